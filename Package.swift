@@ -168,7 +168,7 @@ let package = Package(
     .target(
       name: "SimulatedScenarios", dependencies: ["FailoverSimulation", "VRRPWire", "VRRP", "NetworkTypes"],
       path: "Tests/SimulatedScenarios", swiftSettings: strict + optimized),
-    program("explore", path: "Tests/Explore", exclude: ["run"], ["SimulatedScenarios", "FailoverSimulation"]),
+    program("explore", path: "Tests/Explore", exclude: ["run"], ["SimulatedScenarios", "FailoverSimulation", "CLinux"]),
 
     // Pictures for the documentation, of transcripts of simulated runs: `Packaging/documentation`.
     program("draw", path: "Tests/Draw", ["Rehearsal"]),

@@ -29,3 +29,5 @@ int clinux_file_in_memory(const void *bytes, size_t size) {
   errno = error;
   return -1;
 }
+
+pid_t clinux_fork(void) { return fork(); }

@@ -5,7 +5,8 @@ import NetworkTypes
 import VRRP
 
 struct EventQueue: Sendable {
-  enum Event: Sendable {
+  /// Indirect, because the heap copies its entries for each comparison.
+  indirect enum Event: Sendable {
     case incident(ExternalEvent)
     /// A datagram reaches a node.
     case datagram(ReceivedDatagram, node: Int)

@@ -285,7 +285,7 @@ extension Simulation {
   mutating func handle(_ event: Node.Event, on node: Int, isRoutine: Bool = false) {
     if !isRoutine { hosts[node].isSpinning = false }
     let directives = hosts[node].vipd?.handle(event, at: now) ?? []
-    if !isRoutine { noteDamping(of: node) }
+    if !isRoutine, !event.isPacket || directives.contains(where: \.isTransition) { noteDamping(of: node) }
     let isRoutine = isRoutine && !directives.contains(where: \.isTransition)
     var hasChanged = false
     for directive in directives { hasChanged = perform(directive, on: node, isRoutine: isRoutine) || hasChanged }
@@ -342,6 +342,15 @@ extension Simulation {
       break  // The simulation has no connections, hooks, or logs.
     }
     return false
+  }
+}
+
+extension Node.Event {
+  fileprivate var isPacket: Bool {
+    switch self {
+    case .datagram, .frame: true
+    default: false
+    }
   }
 }
 

@@ -125,6 +125,8 @@ extension Hello {
   public static let etherType: UInt16 = 0x88b5
   /// "vip", and the format's version.
   static let format: [UInt8] = [0x76, 0x69, 0x70, 1]
+  /// Ethernet's header, the format, and the signature.
+  fileprivate static let headerLength = 34
   /// Fits into a frame on every Ethernet.
   private static let longestMessage = 1400
 
@@ -134,30 +136,45 @@ extension Hello {
   public func frames(
     signedWith secret: Secret?, from hardwareSource: MACAddress, to hardwareDestination: MACAddress
   ) -> [[UInt8]] {
-    let header = hardwareDestination.bytes + hardwareSource.bytes + bigEndianBytes(of: Self.etherType)
-    var parts: [[Router]] = [[]]
-    var length = fixedPart([]).count
-    for router in routers {
-      if length + router.length > Self.longestMessage, !parts[parts.count - 1].isEmpty {
-        parts.append([])
-        length = fixedPart([]).count
-      }
-      parts[parts.count - 1].append(router)
-      length += router.length
-    }
-    return parts.map { routers in
-      let message = fixedPart(routers) + routers.flatMap(\.bytes)
-      let code = secret?.code(for: message) ?? Secret.none
-      return header + Self.format + code + message
-    }
+    var frames: [[UInt8]] = []
+    var rest = routers[...]
+    repeat {
+      let message = message(takingFrom: &rest)
+      var frame: [UInt8] = []
+      frame.reserveCapacity(Self.headerLength + message.count)
+      frame += hardwareDestination.bytes
+      frame += hardwareSource.bytes
+      frame.append(bigEndian: Self.etherType)
+      frame += Self.format
+      frame += secret?.code(for: message) ?? Secret.none
+      frame += message
+      frames.append(frame)
+    } while !rest.isEmpty
+    return frames
   }
 
-  private func fixedPart(_ routers: [Router]) -> [UInt8] {
-    let start =
-      sender.sixteenBytes + receiver.sixteenBytes + (linkLocal?.sixteenBytes ?? Secret.none)
-      + bigEndianBytes(of: time) + bigEndianBytes(of: echo) + (secret?.bytes ?? Secret.none)
-    return start + centiseconds(interval) + [isQuestion ? 1 : 0, UInt8(networks.count), UInt8(routers.count)]
-      + networks.flatMap { bigEndianBytes(of: $0.digest.rawValue) + centiseconds($0.silence) }
+  /// What is signed, with the virtual routers that fit into one frame: at least one.
+  private func message(takingFrom routers: inout ArraySlice<Router>) -> [UInt8] {
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(160)
+    bytes.append(bigEndian: sender.mapped)
+    bytes.append(bigEndian: receiver.mapped)
+    bytes.append(bigEndian: linkLocal?.mapped ?? 0)
+    bytes.append(bigEndian: time)
+    bytes.append(bigEndian: echo)
+    bytes += secret?.bytes ?? Secret.none
+    bytes.append(bigEndian: centiseconds(interval))
+    bytes += [isQuestion ? 1 : 0, UInt8(networks.count), 0]
+    let routerCount = bytes.count - 1
+    for network in networks {
+      bytes.append(bigEndian: network.digest.rawValue)
+      bytes.append(bigEndian: centiseconds(network.silence))
+    }
+    while let router = routers.first, bytes[routerCount] == 0 || bytes.count + router.length <= Self.longestMessage {
+      routers.removeFirst().write(to: &bytes)
+      bytes[routerCount] += 1
+    }
+    return bytes
   }
 }
 
@@ -165,7 +182,7 @@ extension Hello.Router {
   private static let fixedLength = 9
   fileprivate var length: Int { Self.fixedLength + 4 * addresses.count }
 
-  fileprivate var bytes: [UInt8] {
+  fileprivate func write(to bytes: inout [UInt8]) {
     let (state, priority): (UInt8, UInt8) =
       switch role {
       case .backup(let priority): (0, priority.rawValue)
@@ -174,14 +191,22 @@ extension Hello.Router {
     let flags =
       state | (namesReceiver ? 2 : 0) | (lacksAdvertisements ? 4 : 0) | (isRequest ? 8 : 0) | (isConsent ? 16 : 0)
       | (isMulticast ? 32 : 0) | (isOffer ? 64 : 0)
-    return [vrid.rawValue, flags, priority, healthyPriority.rawValue]
-      + bigEndianBytes(of: UInt16(interval.centiseconds)) + centiseconds(silence) + [UInt8(clamping: addresses.count)]
-      + addresses.prefix(255).flatMap { bigEndianBytes(of: $0.rawValue) }
+    bytes += [vrid.rawValue, flags, priority, healthyPriority.rawValue]
+    bytes.append(bigEndian: UInt16(interval.centiseconds))
+    bytes.append(bigEndian: centiseconds(silence))
+    bytes.append(UInt8(clamping: addresses.count))
+    for address in addresses.prefix(255) { bytes.append(bigEndian: address.rawValue) }
   }
 }
 
-private func centiseconds(_ duration: Duration) -> [UInt8] {
-  bigEndianBytes(of: UInt16(clamping: duration.attoseconds / 10_000_000_000_000_000))
+private func centiseconds(_ duration: Duration) -> UInt16 {
+  UInt16(clamping: duration.attoseconds / 10_000_000_000_000_000)
+}
+
+extension [UInt8] {
+  mutating func append(bigEndian number: some FixedWidthInteger) {
+    Swift.withUnsafeBytes(of: number.bigEndian) { append(contentsOf: $0) }
+  }
 }
 
 // MARK: - Reading
@@ -190,42 +215,41 @@ private func centiseconds(_ duration: Duration) -> [UInt8] {
 public struct SealedHello: Sendable {
   /// What the frame says.
   public let hello: Hello
-  private let code: [UInt8]
-  private let message: [UInt8]
+  private let frame: [UInt8]
 
   /// Reads a whole Ethernet frame; nil if it is not a hello.
   public init?(_ frame: [UInt8]) {
-    guard frame.count >= 34, frame[12..<14].elementsEqual(bigEndianBytes(of: Hello.etherType)),
-      frame[14..<18].elementsEqual(Hello.format)
+    var rest = Reader(bytes: frame, position: 12)
+    guard rest.takeNumber(2) == UInt64(Hello.etherType), rest.take(4)?.elementsEqual(Hello.format) == true,
+      rest.take(16) != nil, let hello = Hello(&rest)
     else { return nil }
-    code = Array(frame[18..<34])
-    message = Array(frame[34...])
-    guard let hello = Hello(message) else { return nil }
     self.hello = hello
+    self.frame = frame
   }
 
-  public func isSigned(with secret: Secret) -> Bool { secret.isRight(code, for: message) }
+  public func isSigned(with secret: Secret) -> Bool {
+    secret.isRight(frame[..<Hello.headerLength].suffix(16), for: Array(frame[Hello.headerLength...]))
+  }
 }
 
 extension Hello {
-  fileprivate init?(_ message: [UInt8]) {
-    var rest = message[...]
+  fileprivate init?(_ rest: inout Reader) {
     guard let sender = rest.takeAddress(), let receiver = rest.takeAddress(), sender.isUnicast, receiver.isUnicast,
-      let linkLocal = rest.take(16), let time = rest.takeNumber(8), let echo = rest.takeNumber(8),
+      let linkLocal = rest.takeAddress(), let time = rest.takeNumber(8), let echo = rest.takeNumber(8),
       let secret = rest.take(16), let interval = rest.takeNumber(2), let flags = rest.takeNumber(1),
       let networkCount = rest.takeNumber(1),
       let routerCount = rest.takeNumber(1)
     else { return nil }
-    let source = IPAddress(bytes: linkLocal)
     self.init(
       from: sender, to: receiver, time: time, echo: echo, secret: Secret(bytes: Array(secret)),
       isQuestion: flags & 1 != 0, interval: .milliseconds(10 * Int(interval)),
-      linkLocal: source?.isLinkLocal == true ? source : nil)
+      linkLocal: linkLocal.isLinkLocal ? linkLocal : nil)
     for _ in 0..<networkCount {
       guard let digest = rest.takeNumber(4), let silence = rest.takeNumber(2) else { return nil }
       networks.append(
         Network(digest: AddressDigest(rawValue: UInt32(digest)), silence: .milliseconds(10 * Int(silence))))
     }
+    routers.reserveCapacity(Int(routerCount))
     for _ in 0..<routerCount {
       guard let router = Router(&rest) else { return nil }
       routers.append(router)
@@ -235,7 +259,7 @@ extension Hello {
 }
 
 extension Hello.Router {
-  fileprivate init?(_ rest: inout ArraySlice<UInt8>) {
+  fileprivate init?(_ rest: inout Reader) {
     guard let vrid = rest.takeNumber(1).flatMap({ VRID(rawValue: UInt8($0)) }), let flags = rest.takeNumber(1),
       let priority = rest.takeNumber(1), let healthy = rest.takeNumber(1).flatMap({ Priority(rawValue: UInt8($0)) }),
       let interval = rest.takeNumber(2).flatMap({ AdvertisementInterval(centiseconds: Int($0)) }),
@@ -252,6 +276,7 @@ extension Hello.Router {
       vrid: vrid, role: role, healthyPriority: healthy, interval: interval, silence: .milliseconds(10 * Int(silence)),
       namesReceiver: flags & 2 != 0, lacksAdvertisements: flags & 4 != 0, isRequest: flags & 8 != 0,
       isConsent: flags & 16 != 0, isOffer: flags & 64 != 0, isMulticast: flags & 32 != 0)
+    addresses.reserveCapacity(Int(count))
     for _ in 0..<count {
       guard let digest = rest.takeNumber(4) else { return nil }
       addresses.append(AddressDigest(rawValue: UInt32(digest)))
@@ -259,25 +284,37 @@ extension Hello.Router {
   }
 }
 
-extension ArraySlice<UInt8> {
-  fileprivate mutating func take(_ count: Int) -> ArraySlice<UInt8>? {
-    guard self.count >= count else { return nil }
-    defer { removeFirst(count) }
-    return prefix(count)
+/// Each function returns nil if too few bytes are left.
+private struct Reader {
+  let bytes: [UInt8]
+  var position: Int
+
+  var isEmpty: Bool { position == bytes.count }
+
+  mutating func take(_ count: Int) -> ArraySlice<UInt8>? { advance(count).map { bytes[$0] } }
+
+  mutating func takeNumber(_ count: Int) -> UInt64? { advance(count)?.reduce(0) { $0 << 8 | UInt64(bytes[$1]) } }
+
+  mutating func takeAddress() -> IPAddress? {
+    guard let high = takeNumber(8), let low = takeNumber(8) else { return nil }
+    return high == 0 && low >> 32 == 0xffff
+      ? .v4(IPv4Address(rawValue: UInt32(truncatingIfNeeded: low)))
+      : .v6(IPv6Address(rawValue: UInt128(high) << 64 | UInt128(low)))
   }
 
-  fileprivate mutating func takeNumber(_ count: Int) -> UInt64? { take(count)?.reduce(0) { $0 << 8 | UInt64($1) } }
-
-  fileprivate mutating func takeAddress() -> IPAddress? { take(16).flatMap { IPAddress(sixteenBytes: $0) } }
+  private mutating func advance(_ count: Int) -> Range<Int>? {
+    guard position + count <= bytes.count else { return nil }
+    position += count
+    return position - count..<position
+  }
 }
 
 extension IPAddress {
   /// An IPv4 address as an IPv4-mapped one. RFC 4291 §2.5.5.2
-  fileprivate var sixteenBytes: [UInt8] { family == .ipv6 ? bytes : Self.mapped + bytes }
-
-  fileprivate init?(sixteenBytes bytes: ArraySlice<UInt8>) {
-    self.init(bytes: bytes.starts(with: Self.mapped) ? bytes.dropFirst(12) : bytes)
+  fileprivate var mapped: UInt128 {
+    switch self {
+    case .v4(let address): 0xffff << 32 | UInt128(address.rawValue)
+    case .v6(let address): address.rawValue
+    }
   }
-
-  private static let mapped = [UInt8](repeating: 0, count: 10) + [0xff, 0xff]
 }

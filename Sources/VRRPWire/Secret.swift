@@ -19,10 +19,10 @@ public struct Secret: Sendable, Hashable {
   /// HMAC-SHA256, cut to 128 bits. RFC 2104 §5
   func code(for message: [UInt8]) -> [UInt8] {
     var code = [UInt8](repeating: 0, count: 32)
-    var length: UInt32 = 0
-    let result = HMAC(EVP_sha256(), bytes, 16, message, message.count, &code, &length)
-    precondition(result != nil && length == 32, "HMAC-SHA256 is always available")
-    return Array(code.prefix(16))
+    let isDone = vipd_hmac_sha256(bytes, bytes.count, message, message.count, &code)
+    precondition(isDone, "HMAC-SHA256 is always available")
+    code.removeLast(16)
+    return code
   }
 
   func isRight(_ code: some Sequence<UInt8>, for message: [UInt8]) -> Bool {

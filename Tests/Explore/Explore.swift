@@ -1,18 +1,19 @@
 // `explore FIRST-LAST`: simulates every seed of a range with all checkers, and prints the progress and the failures.
 // ExplorationTests does the same for a fixed set of seeds. `explore FILE` runs one scenario, and prints the transcript.
 
+import CLinux
 import FailoverSimulation
 import Glibc
 import SimulatedScenarios
 
 @main struct Explore {
-  static func main() async {
+  static func main() {
     let words = CommandLine.arguments.dropFirst()
     if let path = words.first, path.hasSuffix(".txt") { runFile(path) }
     guard let range = range(of: words.first ?? "1-20000"), words.count <= 1 else {
       fail("usage: explore [FIRST-LAST | FILE.txt], for example: explore 1-20000")
     }
-    let failures = await explore(range)
+    let failures = explore(range)
     for failure in failures.prefix(reportLimit) { print(report(failure)) }
     let rest = failures.dropFirst(reportLimit)
     if !rest.isEmpty { print("… and \(rest.count) more: \(rest.map { "\($0.seed)" }.joined(separator: ", "))") }
@@ -54,31 +55,32 @@ private struct Failure: Sendable {
   var rule: String
 }
 
-/// Number of seeds that a task takes at a time.
-private let blockLength: UInt64 = 50
-
-private func explore(_ range: ClosedRange<UInt64>) async -> [Failure] {
-  let start = ContinuousClock().now
+/// Uses a process for each core, not a thread: without threads, `run` can build with reference counts that are not atomic.
+private func explore(_ range: ClosedRange<UInt64>) -> [Failure] {
+  var ends: [CInt] = [0, 0]
+  guard pipe(&ends) == 0, let results = fdopen(ends[0], "r") else { fail("pipe: \(String(cString: strerror(errno)))") }
+  let cores = max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))
+  for core in 0..<cores where clinux_fork() == 0 {
+    close(ends[0])
+    for seed in stride(from: range.lowerBound + UInt64(core), through: range.upperBound, by: cores) {
+      write("\(seed) \(failure(seed)?.rule ?? "")\n", to: ends[1])
+    }
+    exit(0)
+  }
+  close(ends[1])
   var failures: [Failure] = []
   var finished = 0
-  var next = range.lowerBound
-  await withTaskGroup(of: (Int, [Failure]).self) { group in
-    func add() {
-      guard next <= range.upperBound else { return }
-      let block = next...min(next + (blockLength - 1), range.upperBound)
-      next = block.upperBound + 1
-      group.addTask { (block.count, block.compactMap(failure)) }
+  while let words = readLine(from: results)?.split(separator: " ") {
+    finished += 1
+    if words.count == 2, let seed = UInt64(words[0]) {
+      failures.append(Failure(seed: seed, rule: String(words[1])))
+      show("")
+      write("seed \(seed): \(words[1])\n")
     }
-    for _ in 0..<max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))) { add() }
-    while let (count, found) = await group.next() {
-      finished += count
-      failures += found
-      let seconds = (ContinuousClock().now - start).components.seconds
-      show("\(finished) of \(range.count) seeds, \(failures.count) violated an invariant, \(seconds) s")
-      add()
-    }
+    if finished % 50 == 0 { show("\(finished) of \(range.count) seeds, \(failures.count) violated an invariant") }
   }
   show("")
+  guard finished == range.count else { fail("only \(finished) of \(range.count) seeds ran: a simulation crashed") }
   return failures.sorted { $0.seed < $1.seed }
 }
 
@@ -105,7 +107,7 @@ private func report(_ failure: Failure) -> String {
 private func range(of text: String) -> ClosedRange<UInt64>? {
   let bounds = text.split(separator: "-", omittingEmptySubsequences: false).map { UInt64($0) }
   guard let first = bounds.first ?? nil, let last = bounds.last ?? nil, bounds.count <= 2, first <= last,
-    last < UInt64.max - blockLength
+    last < Int64.max
   else { return nil }
   return first...last
 }
@@ -121,7 +123,7 @@ private func fail(_ words: String) -> Never {
   exit(2)
 }
 
-private func write(_ text: String) {
+private func write(_ text: String, to descriptor: CInt = STDERR_FILENO) {
   let bytes = Array(text.utf8)
-  _ = Glibc.write(STDERR_FILENO, bytes, bytes.count)
+  _ = Glibc.write(descriptor, bytes, bytes.count)
 }

@@ -110,7 +110,7 @@ package struct ClusterPicture: Sendable {
 
   package var worstLatency: Duration { networks.worstLatency }
 
-  package subscript(name: String) -> Node? { nodes.first { $0.name == name } }
+  package subscript(name: String) -> Node? { nodes.indices.first { nodes[$0].name == name }.map { nodes[$0] } }
 
   /// Whether vipd is not running, or has not yet checked its addresses after a pause.
   package func isAbsent(_ node: Node) -> Bool {
@@ -303,7 +303,9 @@ extension ClusterPicture {
   /// have to wait (`preempt: {after: …}`), receives another one (one interval), and waits for its Skew_Time (less than one
   /// interval). With `preempt: rfc`, it waits for Active_Down_Interval, after the first hello of a node with another version.
   package var settlingTime: Duration {
-    let mayWait = nodes.contains { $0.hasManualAddresses || $0.hasAbandonedAddresses }
+    let mayWait = nodes.indices.contains {
+      nodes[$0].hasManualAddresses || !nodes[$0].abandoned.isEmpty && nodes[$0].hasAbandonedAddresses
+    }
     let lease = mayWait ? longestLease : .zero
     // Nodes with different versions or transports wait for each other's hellos.
     let hello = vridsOfManyLanguages.isEmpty ? .zero : max(.seconds(1), longestInterval) + .milliseconds(100)

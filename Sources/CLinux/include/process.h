@@ -16,3 +16,6 @@ _Bool clinux_is_mounted_noexec(const char *path);
 /// Creates a file in memory with these bytes, to be read from its start. It is closed on exec. Returns -1 with errno if that
 /// fails.
 int clinux_file_in_memory(const void *bytes, size_t size);
+
+/// fork(2). The calling thread must be the only one.
+pid_t clinux_fork(void);

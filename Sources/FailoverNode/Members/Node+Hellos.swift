@@ -131,7 +131,12 @@ extension Node {
 
   /// The source of advertisements over IPv6 multicast.
   private var linkLocalSource: IPAddress? {
-    routers.lazy.flatMap { $0.core.configuration.families.map(\.primaryAddress) }.first(where: \.isLinkLocal)
+    for index in routers.indices {
+      for family in routers[index].core.configuration.families where family.primaryAddress.isLinkLocal {
+        return family.primaryAddress
+      }
+    }
+    return nil
   }
 
   private func reports(to member: Member, at now: Instant) -> [Hello.Router] {
