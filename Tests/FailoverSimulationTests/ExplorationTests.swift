@@ -25,5 +25,7 @@ struct ExplorationTests {
     }
   }
 
-  private static let seeds = UInt64(1)...250
+  private static let seeds = Array(1...250) + regressions
+  /// Seeds that once violated an invariant.
+  private static let regressions: [UInt64] = [133351, 134174, 188628, 195647, 200590]
 }

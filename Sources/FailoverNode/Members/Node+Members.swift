@@ -44,6 +44,8 @@ extension Node {
     carriers = Set(routers.filter { !$0.isRemoved }.flatMap { ($0.placement?.carrying ?? [:]).values.map(\.index) })
       .sorted()
     let hasLink = routers.contains { $0.displacement == nil && $0.placement?.speaking.isEmpty == false }
+    // A member may have started while this node had no link.
+    if hasLink, linkedSince == nil { for index in members.indices { members[index].probed = nil } }
     linkedSince = hasLink ? linkedSince ?? now : nil
     carrierSince = carrierSince.filter { carriers.contains($0.key) }
     for carrier in carriers where carrierSince[carrier] == nil { carrierSince[carrier] = now }
@@ -158,7 +160,7 @@ extension Node {
   private mutating func spare(_ member: Int, _ hello: Hello, sentAt date: Instant, at now: Instant) {
     for report in hello.routers where report.role.isActive && !report.isUnhealthyHolder {
       guard let index = index(of: report.vrid), routers[index].isRemoved || !routers[index].isActive,
-        routers[index].shares(report.addresses)
+        routers[index].core.configuration.addresses.shares(report.addresses)
       else { continue }
       pass(
         .member(
@@ -239,9 +241,9 @@ extension Node {
 
   /// The virtual router that a report is about. While a VRID is changed on one node after another, the addresses show it.
   private func index(of report: Hello.Router, in hello: Hello) -> Int? {
-    if let index = index(of: report.vrid), routers[index].shares(report.addresses) { return index }
+    if let index = index(of: report.vrid), routers[index].core.configuration.addresses.shares(report.addresses) { return index }
     return routers.indices.first { index in
-      routers[index].shares(report.addresses) && !hello.routers.contains { $0.vrid == routers[index].vrid }
+      routers[index].core.configuration.addresses.shares(report.addresses) && !hello.routers.contains { $0.vrid == routers[index].vrid }
     }
   }
 
@@ -260,9 +262,9 @@ extension Hello.Router {
   }
 }
 
-extension Router {
+extension [VirtualAddress] {
   fileprivate func shares(_ digests: [AddressDigest]) -> Bool {
-    core.configuration.addresses.contains {
+    contains {
       !$0.address.address.isLinkLocal && digests.contains(AddressDigest($0.address.address))
     }
   }

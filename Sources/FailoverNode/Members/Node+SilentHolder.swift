@@ -22,7 +22,8 @@ extension Node {
     let suspects = suspects(of: index, since: recently(index, at: now))
     // During a flood of claims, this node does not see the answers.
     if claims.pause != nil, !suspects.isEmpty { return pass(.answered, to: index, at: now) }
-    let probes = questions(for: index) + suspects.compactMap(ownAddress)
+    // The hosts' own addresses come first: an answer for a virtual address counts only after that.
+    let probes = suspects.compactMap(ownAddress) + questions(for: index)
     if !probes.isEmpty { output.append(.probe(probes)) }
   }
 

@@ -197,7 +197,7 @@ public struct Node: Sendable {
   /// The shortest advertisement interval of all virtual routers.
   public var shortestInterval: Duration? {
     // By index: iterating would copy every virtual router.
-    routers.indices.lazy.map { routers[$0].core.configuration.interval }.min()?.duration
+    routers.indices.map { routers[$0].core.configuration.interval }.min()?.duration
   }
 
   package var drain: Drain? { conditions.drain }
@@ -308,9 +308,11 @@ extension Node {
     renewLeases(at: now)
     // Only those that are due: there may be hundreds, and each has its own timers.
     for index in routers.indices {
+      guard let next = routers[index].nextDeadline, next <= now else { continue }
+      if routers[index].mustAsk(at: now) { pass(.stalled, to: index, at: now) }
       if let due = routers[index].core.nextDeadline, due <= now {
         checkBlindness(of: index)
-        pass(routers[index].mustAsk(at: now) ? .stalled : .deadline, to: index, at: now)
+        pass(.deadline, to: index, at: now)
       }
       if let due = routers[index].nextChore, due <= now { doChores(of: index, at: now) }
       askForHolder(of: index, at: now)

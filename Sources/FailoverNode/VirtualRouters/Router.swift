@@ -118,7 +118,10 @@ package struct Router: Sendable {
   /// Whether this node must not take over yet: it did not run when it should have asked for a holder, and has not asked since it last
   /// received an advertisement or an answer.
   func mustAsk(at now: Instant) -> Bool {
-    guard nextProbe != nil, case .backup(let backup) = core.state, backup.activeDownTimer <= now else { return false }
+    guard let nextProbe, nextProbe <= now, case .backup(let backup) = core.state else { return false }
+    // The answer to a late question needs time too.
+    let margin = min(now - nextProbe, backup.activeAdverInterval.duration / 4)
+    guard backup.activeDownTimer <= now + margin else { return false }
     let heard = max(core.activeRouter?.heard ?? backup.began, answered ?? backup.began)
     return asked.map { $0 <= heard } ?? true
   }

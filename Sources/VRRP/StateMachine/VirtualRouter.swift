@@ -21,7 +21,7 @@ public struct VirtualRouter: Sendable, Hashable {
     case shutdown(Blocker)
     /// The time of ``VirtualRouter/nextDeadline`` has come. Has no effect before that.
     case deadline
-    /// The time of ``VirtualRouter/nextDeadline`` has come, but this node did not run when it should have asked for a holder.
+    /// Active_Down_Timer is about to expire, but this node did not run when it should have asked for a holder.
     case stalled
     /// An advertisement that passed every receive check.
     case advertisement(ReceivedAdvertisement)

@@ -93,6 +93,8 @@ struct HandOverChecker: Checker {
       if isKill || picture.nodes.contains(where: \.hasManualAddresses) {
         longest = max(longest, picture.longestLease) + longestPause(vrid, picture)
       }
+      // Addresses that an admin added outlast the lease. Skew_Time follows it, which is less than an interval.
+      if picture[name]?.hasManualAddresses == true { longest += longestPause(vrid, picture) }
       expectedTakeovers[vrid] = ExpectedTakeover(
         candidates: candidates,
         latest: picture.time + longest + picture.worstLatency * 5 + ClusterPicture.helloDistance,

@@ -82,7 +82,8 @@ struct RivalryChecker: Checker {
     guard case .contending = sending.advertisement.priority, sending.passage == .arrives,
       let loser = picture[sending.sender], let winner = picture[sending.receiver],
       loser.active[vrid] != nil, winner.active[vrid] != nil, picture.beats(winner, loser, vrid),
-      !picture.isIsolated(winner, vrid)
+      // Only members decide.
+      !picture.isIsolated(winner, vrid), picture.isNamedByAll(winner, vrid)
     else { return }
     let conflict = Conflict(loser: loser.name, winner: winner.name, vrid: vrid)
     guard ends[conflict] == nil else { return }
