@@ -5,7 +5,7 @@ import NetworkTypes
 extension VirtualRouter {
   mutating func checkTimers(_ backup: BackupState, at now: Instant) -> [Action] {
     guard now >= backup.activeDownTimer else { return sendRequest(backup, at: now) }
-    if now - backup.activeDownTimer >= Self.longestStall { return listenAgain(backup, at: now) }
+    if isTooLate(backup, at: now) { return listenAgain(backup, at: now) }
     let reason: Transition.Reason =
       switch backup.expectation {
       case .silence: activeRouter.map(Transition.Reason.silence) ?? .noAdvertisement
@@ -17,6 +17,17 @@ extension VirtualRouter {
 
   /// A host that is short of CPU time may be this late, at any interval.
   private static let longestStall = Duration.milliseconds(500)
+
+  private func isTooLate(_ backup: BackupState, at now: Instant) -> Bool {
+    let delay = now - backup.activeDownTimer
+    // A holder that has found no successor may have left the addresses to their lease.
+    if case .released(let predecessor) = backup.expectation, delay > .milliseconds(10),
+      now - predecessor.heard > releaseTimeout
+    {
+      return true
+    }
+    return delay >= Self.longestStall
+  }
 
   /// This node did not run when the timer expired. It may have missed advertisements, and it has not asked for a holder. So it
   /// listens for another interval.

@@ -21,6 +21,9 @@ extension VirtualRouter {
     configuration.version == .v2 ? .seconds(1) : configuration.interval.duration
   }
 
+  /// 20 ms more, for the successor's advertisement to arrive.
+  var releaseTimeout: Duration { min(longestSkewTime + .milliseconds(20), Self.longestRelease) }
+
   /// Docker kills a container after 10 s.
   private static let longestRelease = Duration.seconds(8)
 
@@ -37,9 +40,8 @@ extension VirtualRouter {
   /// successor's Skew_Time.
   private mutating func beginRelease(for blocker: Blocker, _ active: ActiveState, at now: Instant) -> [Action] {
     var next = active
-    // 20 ms more, for the successor's advertisement to arrive.
-    let timeout = min(longestSkewTime + .milliseconds(20), Self.longestRelease)
-    next.pendingRelease = PendingRelease(blocker: blocker, until: now + timeout, limit: now + Self.longestRelease)
+    next.pendingRelease = PendingRelease(
+      blocker: blocker, until: now + releaseTimeout, limit: now + Self.longestRelease)
     return callForSuccessor(next, at: now)
   }
 

@@ -90,6 +90,8 @@ struct NeighborChecker: Checker {
       picture.clients.compactMap { client in
         let log = clients[client]?[address] ?? AnnouncementLog()
         if log.announcer != holder.name {
+          // The holder does not learn that a node has yielded if its file no longer names that node.
+          if let other = log.announcer.flatMap({ picture[$0] }), !picture.isNamedByAll(other, vrid) { return nil }
           if isExcused(log, holder.name, vrid, picture.lastMisunderstanding(vrid)) { return nil }
           return
             "the last announcement of \(address) to \(client) was for \(log.announcer ?? "no node"), but \(holder.name) holds it"
