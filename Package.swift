@@ -110,7 +110,7 @@ let package = Package(
       "VIPDaemon",
       [
         "FailoverNode", "VRRPWire", "VRRP", "NetworkTypes", "ClusterConfiguration", "ControlAPI", "HealthProbes",
-        "HTTPClient", "HostTools", "LinuxNetwork", "TextOutput", "CLibcap", "CLinux", logging,
+        "HostTools", "LinuxNetwork", "TextOutput", "CLibcap", "CLinux", logging,
       ] + nio, resources: [.embedInCode("Control/LivePage.html")]),
     module(
       "Rehearsal",
@@ -168,7 +168,8 @@ let package = Package(
     .target(
       name: "SimulatedScenarios", dependencies: ["FailoverSimulation", "VRRPWire", "VRRP", "NetworkTypes"],
       path: "Tests/SimulatedScenarios", swiftSettings: strict + optimized),
-    program("explore", path: "Tests/Explore", exclude: ["run"], ["SimulatedScenarios", "FailoverSimulation", "CLinux"]),
+    program(
+      "explore", path: "Tests/Explore", exclude: ["run"], ["SimulatedScenarios", "FailoverSimulation", "CLinux"]),
 
     // Pictures for the documentation, of transcripts of simulated runs: `Packaging/documentation`.
     program("draw", path: "Tests/Draw", ["Rehearsal"]),

@@ -24,16 +24,22 @@ address, and why.
 cp -a %{stage}/. %{buildroot}/
 
 %pre
-getent group vipd >/dev/null || groupadd --system vipd
 getent group vipd-admin >/dev/null || groupadd --system vipd-admin
-getent passwd vipd >/dev/null ||
-  useradd --system --gid vipd --no-create-home --home-dir /nonexistent --shell /sbin/nologin vipd
+for user in vipd vipd-checks vipd-docker; do
+  getent group $user >/dev/null || groupadd --system $user
+  getent passwd $user >/dev/null ||
+    useradd --system --gid $user --no-create-home --home-dir /nonexistent --shell /sbin/nologin $user
+done
+# Version 0.1.0 needed this group. Now only the user vipd-docker has it.
+if id -nG vipd | grep -qw docker; then gpasswd --delete vipd docker; fi
 exit 0
 
 %post
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload || :
 if [ "$1" -gt 1 ] && systemctl is-active --quiet vipd.service; then
+  # Starts the sockets that the unit wants, if they are new.
+  systemctl start vipd.service || :
   # Switches to the new version without moving an address.
   systemctl reload vipd.service || echo "vipd: upgrade failed, the old version is still running (journalctl -u vipd)" >&2
 fi
@@ -43,6 +49,7 @@ exit 0
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
   systemctl --quiet disable --now vipd.service || :
+  systemctl stop 'vipd-*.socket' 'system-vipd*.slice' || :
 fi
 exit 0
 
@@ -55,7 +62,7 @@ exit 0
 /usr/sbin/vipd
 /usr/bin/vipctl
 /usr/lib/vipd
-/usr/lib/systemd/system/vipd.service
+/usr/lib/systemd/system/vipd*
 /usr/lib/sysusers.d/vipd.conf
 /usr/lib/sysctl.d/60-vipd.conf
 /usr/share/vipd

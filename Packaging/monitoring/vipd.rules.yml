@@ -24,6 +24,14 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: {{ $labels.kind }} {{ $labels.address }}{{ $labels.node }}"
           action: "`vipctl status` on any node says what is wrong, and names the next step."
+      # The details of a `failed_follower`, for which one of the alerts above fires too.
+      - alert: VipdFollowerFails
+        expr: vipd_followers_failing_seconds > 10
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.virtual_router }} has failed for {{ $value | humanizeDuration }}: {{ $labels.failure }}"
+          action: "Fix the cause. vipd tries again at least once a minute."
+
       - alert: VipdDrained
         expr: vipd:problem{kind="drained_node"} == 1
         for: 1d

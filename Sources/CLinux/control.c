@@ -1,7 +1,10 @@
 #define _GNU_SOURCE
 #include "control.h"
 
+#include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
+#include <errno.h>
 
 pid_t clinux_peer_process(int descriptor) {
   struct ucred credentials = {0};
@@ -19,4 +22,26 @@ int clinux_peer_identity(int descriptor, uid_t *user, gid_t *group, gid_t *group
   size = (socklen_t)(sizeof(gid_t) * (size_t)capacity);
   if (getsockopt(descriptor, SOL_SOCKET, SO_PEERGROUPS, groups, &size) != 0) return -1;
   return (int)(size / sizeof(gid_t));
+}
+
+union rights {
+  struct cmsghdr header;
+  char bytes[CMSG_SPACE(sizeof(int))];
+};
+
+void clinux_send_descriptor(int socket, unsigned char byte, int descriptor) {
+  union rights rights = {.header = {.cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
+  memcpy(CMSG_DATA(&rights.header), &descriptor, sizeof descriptor);
+  struct msghdr message = {.msg_iov = &(struct iovec){&byte, 1}, .msg_iovlen = 1, .msg_control = &rights, .msg_controllen = sizeof rights};
+  sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+int clinux_receive_descriptor(int socket, unsigned char *byte) {
+  union rights rights = {0};
+  struct msghdr message = {.msg_iov = &(struct iovec){byte, 1}, .msg_iovlen = 1, .msg_control = &rights, .msg_controllen = sizeof rights};
+  if (TEMP_FAILURE_RETRY(recvmsg(socket, &message, MSG_CMSG_CLOEXEC)) != 1) return -1;
+  if (rights.header.cmsg_type != SCM_RIGHTS || rights.header.cmsg_len != CMSG_LEN(sizeof(int))) return -1;
+  int descriptor;
+  memcpy(&descriptor, CMSG_DATA(&rights.header), sizeof descriptor);
+  return descriptor;
 }

@@ -1,8 +1,12 @@
 #define _GNU_SOURCE
 #include "privileges.h"
 #include <errno.h>
+#include <fcntl.h>
+#include <linux/landlock.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 int prctl_int(int option, unsigned long argument) { return prctl(option, argument, 0, 0, 0); }
@@ -37,3 +41,25 @@ void keep_real_time_to_this_thread(void) {
     sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &parameters);
   }
 }
+
+int file_rules_create(void) {
+  // All rights of Landlock's first version.
+  struct landlock_ruleset_attr rules = {.handled_access_fs = (LANDLOCK_ACCESS_FS_MAKE_SYM << 1) - 1};
+  return (int)syscall(SYS_landlock_create_ruleset, &rules, sizeof rules, 0);
+}
+
+void file_rules_allow(int rules, const char *path, bool may_write, bool may_execute) {
+  struct landlock_path_beneath_attr rule = {.allowed_access = LANDLOCK_ACCESS_FS_READ_FILE, .parent_fd = open(path, O_PATH | O_CLOEXEC)};
+  struct stat file;
+  if (fstat(rule.parent_fd, &file) != 0) return;
+  if (S_ISDIR(file.st_mode)) rule.allowed_access |= LANDLOCK_ACCESS_FS_READ_DIR;
+  if (may_execute) rule.allowed_access |= LANDLOCK_ACCESS_FS_EXECUTE;
+  if (may_write) {
+    rule.allowed_access |=
+        LANDLOCK_ACCESS_FS_WRITE_FILE | LANDLOCK_ACCESS_FS_REMOVE_FILE | LANDLOCK_ACCESS_FS_MAKE_REG | LANDLOCK_ACCESS_FS_MAKE_SOCK;
+  }
+  syscall(SYS_landlock_add_rule, rules, LANDLOCK_RULE_PATH_BENEATH, &rule, 0);
+  close(rule.parent_fd);
+}
+
+int file_rules_enforce(int rules) { return (int)syscall(SYS_landlock_restrict_self, rules, 0); }

@@ -225,6 +225,7 @@ extension Simulation {
       trace.append(.noticed(name, .link(isUp: isUp)))
       handle(.interfaces(hosts[node].interfaces), on: node)
     case .addresses: handle(.interfaces(hosts[node].interfaces), on: node)
+    case .reload where hosts[node].isStopping: break
     case .reload:
       let configurations = hosts[node].configurations
       trace.append(.noticed(name, .reloaded(configurations)))
@@ -338,8 +339,8 @@ extension Simulation {
     case .join, .countTraffic,  // `handle` reports the result after all directives.
       .tap,
       .filter, .prepareHandover, .keepConnections, .stopKeepingConnections, .forwardConnections,
-      .stopForwardingConnections, .repeatHooks, .log, .publish:
-      break  // The simulation has no connections, hooks, or logs.
+      .stopForwardingConnections, .route, .repeatPrograms, .stopUnits, .log, .publish:
+      break  // The simulation has no connections, routes, programs, or logs.
     }
     return false
   }

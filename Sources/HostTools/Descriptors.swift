@@ -18,9 +18,6 @@ public enum Descriptors {
     return Int(clamping: limit.rlim_cur) - (count - 3)
   }
 
-  /// Whether a client that was just accepted may keep its descriptor.
-  public static var areEnough: Bool { claimed.withLock { claimed in free.map { $0 >= claimed } ?? true } }
-
   public static func raiseLimit() {
     guard var limit else { return }
     limit.rlim_cur = limit.rlim_max
@@ -38,14 +35,13 @@ public final class DescriptorClaim: Sendable {
   private let count: Int
   private let hasEnded = Atomic(false)
 
-  /// Waits up to a second, because clients may use the descriptors for a moment.
+  /// Waits up to a second, because other trackers may use the descriptors for a moment.
   ///
   /// - Returns: Nil if there are still too few.
   public static func wait(for number: () -> Int) async -> DescriptorClaim? {
     for _ in 0..<100 {
       let count = number()
       let isPossible = Descriptors.claimed.withLock { claimed in
-        // A client that is being rejected has one more.
         guard Descriptors.free.map({ $0 > claimed + count }) ?? true else { return false }
         claimed += count
         return true

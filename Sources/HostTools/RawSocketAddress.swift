@@ -1,5 +1,6 @@
 // A socket address in the kernel's format: an IP address and a port, or a path. An abstract address begins with a zero byte.
 
+import CLinux
 import Glibc
 
 package struct RawSocketAddress: Sendable {
@@ -59,5 +60,25 @@ package struct RawSocketAddress: Sendable {
     withUnsafePointer(to: storage) {
       $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { body($0, length) }
     }
+  }
+}
+
+extension RawSocketAddress {
+  /// The body of the response of a vipd at this address; nil if there is none within a second. Blocks, and needs no thread.
+  package func get(_ path: String) -> ArraySlice<UInt8>? {
+    let client = socket(family, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    defer { close(client) }
+    var timeout = timeval(tv_sec: 1, tv_usec: 0)
+    for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
+      setsockopt(client, SOL_SOCKET, option, &timeout, socklen_t(MemoryLayout<timeval>.size))
+    }
+    let request = "GET \(path) HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
+    guard withPointer({ connect(client, $0, $1) }) == 0,
+      send(client, request, request.utf8.count, CInt(MSG_NOSIGNAL)) > 0
+    else { return nil }
+    let response = [UInt8](unsafeUninitializedCapacity: 1 << 20) { buffer, count in
+      count = max(0, recv(client, buffer.baseAddress, buffer.count, CInt(MSG_WAITALL)))
+    }
+    return response.firstRange(of: "\r\n\r\n".utf8).map { response[$0.upperBound...] }
   }
 }

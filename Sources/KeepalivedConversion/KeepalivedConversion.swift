@@ -122,7 +122,7 @@ private struct KeepalivedMerger {
     result.password = password(of: router, version)
     if first.usesOldChecksum { result.checksum = .rfc9568 }
     result.trackers = tracked(by: router, subject)
-    result.notify = hooks(of: router, subject)
+    result.notify = hooks(of: router, subject).map { .init($0) }
     compare(router)
     return result
   }

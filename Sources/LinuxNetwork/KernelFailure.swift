@@ -31,6 +31,7 @@ struct Attempt {
   static let openNetlinkSocket = Attempt("open a netlink socket", netlink)
   static let readInterfaces = Attempt("read the interfaces", netlink)
   static let changeAddresses = Attempt("change addresses", netlink)
+  static let addRoute = Attempt("install it", gone, otherwise: "compare 'routes' in the cluster file with `ip address`")
   static let sendFrame = Attempt("send a frame", gone)
   static let keepConnections = Attempt("keep connections for the successor", nftables)
   static let forwardConnections = Attempt("pass connections on to the predecessor", nftables)

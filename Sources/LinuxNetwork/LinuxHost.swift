@@ -327,6 +327,16 @@ extension LinuxHost {
     return results(of: Array(answers), for: placements, accepting: [0, EADDRNOTAVAIL, ENODEV], Attempt.removeAddress)
   }
 
+  /// Changes routes in one exchange with the kernel.
+  /// - Returns: an error for each route that could not be installed.
+  public func changeRoutes(removing old: [Route], installing new: [Route], lease: Duration?) -> [HostNetworkFailure] {
+    let answers = route.exchange(
+      old.reversed().map { RouteRequest.remove($0) } + new.map { RouteRequest.add($0, lifetime: lease) })
+    return zip(new, answers.dropFirst(old.count)).filter { ![0, EEXIST].contains($1.code) }.map {
+      HostNetworkFailure(.addRoute, on: "route \($0)", code: $1.code, explanation: $1.explanation)
+    }
+  }
+
   /// Keeps the other addresses of a network when one is removed. Errors are ignored, because addresses can be changed without
   /// this setting.
   private func keepSecondaries(where placements: [AddressPlacement]) {

@@ -77,12 +77,14 @@ public struct Hello: Sendable, Hashable {
     public var isOffer: Bool
     /// Whether it advertises to the group. Over IPv6, its primary address is then a link-local one.
     public var isMulticast: Bool
+    /// Whether it is Active, and a program that follows the addresses has not succeeded yet.
+    public var isUnfinished: Bool
     public var addresses: [AddressDigest]
 
     public init(
       vrid: VRID, role: MemberRole, healthyPriority: Priority, interval: AdvertisementInterval, silence: Duration,
       namesReceiver: Bool = true, lacksAdvertisements: Bool = false, isRequest: Bool = false, isConsent: Bool = false,
-      isOffer: Bool = false, isMulticast: Bool = false, addresses: [AddressDigest] = []
+      isOffer: Bool = false, isMulticast: Bool = false, isUnfinished: Bool = false, addresses: [AddressDigest] = []
     ) {
       self.namesReceiver = namesReceiver
       self.lacksAdvertisements = lacksAdvertisements
@@ -94,6 +96,7 @@ public struct Hello: Sendable, Hashable {
       self.isRequest = isRequest
       self.isConsent = isConsent
       self.isOffer = isOffer
+      self.isUnfinished = isUnfinished
       self.isMulticast = isMulticast
       self.addresses = addresses
     }
@@ -191,7 +194,7 @@ extension Hello.Router {
     let flags =
       state | (namesReceiver ? 2 : 0) | (lacksAdvertisements ? 4 : 0) | (isRequest ? 8 : 0) | (isConsent ? 16 : 0)
       | (isMulticast ? 32 : 0) | (isOffer ? 64 : 0)
-    bytes += [vrid.rawValue, flags, priority, healthyPriority.rawValue]
+    bytes += [vrid.rawValue, isUnfinished ? flags | 128 : flags, priority, healthyPriority.rawValue]
     bytes.append(bigEndian: UInt16(interval.centiseconds))
     bytes.append(bigEndian: centiseconds(silence))
     bytes.append(UInt8(clamping: addresses.count))
@@ -275,7 +278,8 @@ extension Hello.Router {
     self.init(
       vrid: vrid, role: role, healthyPriority: healthy, interval: interval, silence: .milliseconds(10 * Int(silence)),
       namesReceiver: flags & 2 != 0, lacksAdvertisements: flags & 4 != 0, isRequest: flags & 8 != 0,
-      isConsent: flags & 16 != 0, isOffer: flags & 64 != 0, isMulticast: flags & 32 != 0)
+      isConsent: flags & 16 != 0, isOffer: flags & 64 != 0, isMulticast: flags & 32 != 0, isUnfinished: flags & 128 != 0
+    )
     addresses.reserveCapacity(Int(count))
     for _ in 0..<count {
       guard let digest = rest.takeNumber(4) else { return nil }

@@ -41,6 +41,9 @@ struct Vipd: ParsableCommand {
   @Flag(help: "Check whether vipd could start like this, print its version, and exit.")
   var check = false
 
+  @Option(help: .private)
+  var helper: HelperKind?
+
   /// The cluster file, or what the arguments say instead.
   var source: ClusterSource {
     let arguments = (["vipd"] + words).joined(separator: " ")
@@ -56,9 +59,11 @@ struct Vipd: ParsableCommand {
   }
 
   func run() throws {
+    if let helper { throw ExitCode(Helper.main(helper, source: source)) }
     let daemon = Daemon(source, node: node, control: control, logLevel: logLevel)
     throw ExitCode(check ? daemon.check() : daemon.run())
   }
 }
 
 extension Logger.Level: @retroactive ExpressibleByArgument {}
+extension HelperKind: ExpressibleByArgument {}

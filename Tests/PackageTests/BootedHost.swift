@@ -75,9 +75,9 @@ struct BootedHost: Sendable {
     return result.output
   }
 
-  /// The end of the journal of vipd's unit.
+  /// The end of the journal of vipd's units.
   func journal() throws -> String {
-    try run("journalctl", "--unit", "vipd", "--no-pager", "--lines", "40").output
+    try run("journalctl", "--unit", "vipd*", "--no-pager", "--lines", "40").output
   }
 
   func write(_ text: String, to path: String) throws {

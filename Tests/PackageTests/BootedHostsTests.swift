@@ -62,10 +62,10 @@ struct BootedHostsTests {
     }
     // The lines that build the packages are skipped.
     let commands = lines.filter { !$0.hasPrefix("Packaging/") }
-    #expect(commands.count >= 5)
+    #expect(commands.count >= 4)
     try await Testbed.with { testbed in
       let host = try await BootedHost.boot(on: testbed["n1"])
-      try host.must("groupadd", "docker")
+      try host.must("groupadd", "--force", "docker")
       try host.must("useradd", "alice")
       for command in commands {
         try host.must("sh", "-c", "cd /packages && \(command)")
@@ -102,7 +102,7 @@ struct BootedHostsTests {
     let package = try "/packages/" + #require(Packages.find(".deb").split(separator: "/").last)
     try await Testbed.with { testbed in
       let host = try await BootedHost.boot(on: testbed["n1"], sharing: Self.docker)
-      try host.must("groupadd", "docker")
+      try host.must("groupadd", "--force", "docker")
       try host.write(
         #"{"iptables": false, "ip6tables": false, "bridge": "none", "storage-driver": "vfs"}"#,
         to: "/etc/docker/daemon.json")
@@ -111,7 +111,6 @@ struct BootedHostsTests {
       try host.must("systemctl", "daemon-reload")
       try host.must("systemctl", "start", "docker.service")
       try host.must("apt-get", "install", "--yes", package)
-      try host.must("usermod", "-aG", "docker", "vipd")
       try host.write(
         Self.file.replacing("service: {unit: web.service}", with: "service: {docker: true, interval: 100ms}"),
         to: "/etc/vipd/vipd.yaml")
@@ -282,7 +281,7 @@ struct BootedHostsTests {
         set -e
         dpkg-deb --raw-extract \(package) /tmp/next
         sed -i 's/^Version: .*/&+next/' /tmp/next/DEBIAN/control
-        echo >>/tmp/next/usr/sbin/vipd
+        echo >>/tmp/next/usr/lib/vipd/vipd
         dpkg-deb -Znone --build --root-owner-group /tmp/next /tmp/next.deb
         apt-get install --yes /tmp/next.deb
         """)
@@ -290,7 +289,7 @@ struct BootedHostsTests {
         try host.status().upgrades == 1
       }
       #expect(try host.unit("MainPID") == pid && host.unit("NRestarts") == "0")
-      #expect(try host.must("readlink", "/proc/\(pid)/exe") == "/usr/sbin/vipd\n")
+      #expect(try host.must("readlink", "/proc/\(pid)/exe") == "/usr/lib/vipd/vipd\n")
     }
     try await isActive(hosts[0])
   }

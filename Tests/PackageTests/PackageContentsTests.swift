@@ -79,17 +79,19 @@ struct PackageContentsTests {
     #expect(differences.isEmpty, "\(differences)")
   }
 
-  @Test("systemd accepts the unit, and rates its exposure at 2.2 or lower")
-  func unit() throws {
-    let unit = "\(Packages.root)/Systemd/vipd.service"
+  @Test(
+    "systemd accepts the units, and rates their exposure as low",
+    arguments: ["vipd": 2.0, "vipd-checks@": 1.6, "vipd-docker@": 1.0])
+  func unit(_ name: String, _ limit: Double) throws {
+    let unit = "\(Packages.root)/Systemd/\(name).service"
     // The programs are not installed on this machine, so warnings about missing programs are ignored.
     let warnings = try shell("systemd-analyze verify --man=no \(unit) 2>&1 || true").split(separator: "\n").filter {
       !$0.contains("is not executable")
     }
     #expect(warnings.isEmpty, "\(warnings)")
     let analysis = try shell("systemd-analyze security --offline=yes --no-pager \(unit)")
-    let exposure = try #require(analysis.firstMatch(of: /exposure level for vipd.service: ([0-9.]+)/)?.output.1)
-    #expect(try #require(Double(exposure)) <= 2.2)
+    let exposure = try #require(analysis.firstMatch(of: /exposure level for \S+: ([0-9.]+)/)?.output.1)
+    #expect(try #require(Double(exposure)) <= limit)
   }
 
   @Test("man(1) shows the manual pages without a warning")

@@ -336,19 +336,21 @@ struct DoctorTests {
   func clock() async throws {
     try await Cluster.with(ClusterFile(interval: "200ms"), services: false, daemons: false) { cluster in
       let node = cluster["n1"]
-      try node.write("0", toRun: "offset")
+      try node.write("0", toRun: "rehearsal/offset")
       try node.write(cluster.fileText, toRun: "rehearsal/vipd.yaml")
       try node.run("mkdir", ["-p", "/run/vipd"])
       // All processes share this machine's clock, so only the daemon gets another time.
       let daemon = try node.spawn(
         Programs.beside("vipd"), ["--config", "/run/rehearsal/vipd.yaml", "--control", "/run/vipd/vipd.sock"],
-        environment: ["LD_PRELOAD": Programs.beside("libShiftedClock.so"), "VIPD_CLOCK_OFFSET": "/run/offset"])
+        environment: [
+          "LD_PRELOAD": Programs.beside("libShiftedClock.so"), "VIPD_CLOCK_OFFSET": "/run/rehearsal/offset",
+        ])
       try await cluster.wait(until: "n1 holds the address: \(daemon.log)") {
         try cluster.router(on: "n1").state == .active
       }
       #expect(try cluster.doctor.examine("n1")["clock"].isEmpty)
       let transitions = try cluster.router(on: "n1").transitions
-      try node.write("-3600", toRun: "offset")
+      try node.write("-3600", toRun: "rehearsal/offset")
       try cluster.doctor.standIn("timedatectl", on: "n1", "[ \"$*\" = 'set-ntp true' ]")
       let finding = try await cluster.doctor.cure(
         "clock", on: "n1", saying: "set back by 1 h", afterwards: ["--memory", "0"])

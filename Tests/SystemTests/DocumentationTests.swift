@@ -1,7 +1,7 @@
 // Runs each command of the documentation's pages on the hosts that the page names, in the order of the page, and compares the
 // output.
 //
-// The hosts belong to a test bed, so some commands are stubs: `systemctl` starts the real daemons, and `apt-get` and `usermod` do
+// The hosts belong to a test bed, so some commands are stubs: `systemctl` starts the real daemons, and `apt-get` does
 // nothing. BootedHostsTests uses the real ones.
 
 import FoundationEssentials
@@ -108,7 +108,7 @@ private struct PageReader {
     for node in testbed.nodes {
       try doctor.makeConfigurationPrivate(on: node.name)
       try doctor.standIn("systemctl", on: node.name, try serviceManager(for: node))
-      for program in ["apt-get", "usermod"] { try doctor.standIn(program, on: node.name, "true") }
+      try doctor.standIn("apt-get", on: node.name, "true")
     }
     let examples = "\(DocumentationPage.directory)/../../../Packaging/examples"
     try testbed.client.write(

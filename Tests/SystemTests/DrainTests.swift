@@ -114,7 +114,7 @@ struct DrainTests {
     try await Cluster.with(ClusterFile(interval: "200ms")) { cluster in
       try await cluster.stop("n1")
       let node = cluster["n1"]
-      let settings = try "LD_PRELOAD=\(Programs.beside("libShiftedClock.so")) VIPD_CLOCK_OFFSET=/run/offset"
+      let settings = try "LD_PRELOAD=\(Programs.beside("libShiftedClock.so")) VIPD_CLOCK_OFFSET=/run/rehearsal/offset"
       try cluster.start("n1", executable: try node.script("exec env \(settings) \(Programs.beside("vipd")) \"$@\""))
       try await cluster.holder(is: "n1")
       #expect(try command("drain?for=3600", on: "n1", cluster).status == 200)
@@ -130,12 +130,12 @@ struct DrainTests {
         let rest = try #require(cluster.status("n1").drain?.remaining)
         #expect(seconds.contains(Int(rest.components.seconds)))
       }
-      try node.write("7200", toRun: "offset")
+      try node.write("7200", toRun: "rehearsal/offset")
       try await restart {}
       try expectRest(3300...3600)
       // Another boot, half an hour later by the host's clock.
       try await restart {
-        try node.write("9000", toRun: "offset")
+        try node.write("9000", toRun: "rehearsal/offset")
         try node.write("00000000-0000-0000-0000-000000000001", toRun: "boot_id")
         try #require(
           node.run("mount", ["--bind", "/run/boot_id", "/proc/sys/kernel/random/boot_id"]).status.isSuccess)

@@ -160,7 +160,7 @@ struct FitnessTests {
     }
   }
 
-  @Test("Hooks run for every transition, a hook that hangs does not delay a move, and the history survives a restart")
+  @Test("A hook that hangs does not delay a move, and the history survives a restart")
   func hooksAndHistory() async throws {
     let file = ClusterFile(trackers: ["service": "file: /run/in-service"], more: ["notify: [/run/hook, x]"])
     try await Cluster.with(file, daemons: false) { cluster in
@@ -180,11 +180,11 @@ struct FitnessTests {
       try await cluster.holder(is: "n2")
       #expect(try cluster["n1"].run("cat", ["/run/heard"]).output == "", "the address moved while the first hook ran")
       try cluster["n1"].write("", toRun: "go-on")
-      try await cluster.wait(until: "the hook has run for each transition") {
-        try cluster["n1"].run("cat", ["/run/heard"]).output.split(separator: "\n").count >= 3
+      try await cluster.wait(until: "the hook has run for the newest role") {
+        try cluster.status("n1").followers?.first?.isDone == true
       }
       let heard = try cluster["n1"].run("cat", ["/run/heard"]).output.split(separator: "\n")
-      #expect(heard.prefix(3).map { $0.prefix { $0 != " " } } == ["backup", "active", "backup"])
+      #expect(heard.last?.hasPrefix("backup x {") == true)
 
       func transitions() throws -> [ControlEvent] {
         try JSON.decode(TransitionRecord.self, from: cluster["n1"].ask("/v1/history").body).transitions

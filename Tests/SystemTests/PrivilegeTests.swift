@@ -31,31 +31,30 @@ struct PrivilegeTests {
     }
   }
 
-  @Test("All threads of the daemon run without root and with two capabilities, and its scripts have none")
+  @Test("vipd has two capabilities and only its own files; scripts have none; one helper has Docker's group")
   func capabilities() async throws {
     let report = "cat /proc/self/status >/run/report/new && mv /run/report/new /run/report/status"
     let file = ClusterFile(
       trackers: [
-        "report": "script: \"\(report)\", shell: true, weight: -10", "docker": "process: dockerd, weight: -10",
+        "report": "script: \"\(report)\", shell: true, weight: -10", "docker": "docker: on, weight: -10",
       ])
     try await Cluster.with(file, services: false, daemons: false) { cluster in
       let node = cluster["n1"]
       try node.run("install", ["-d", "-m", "777", "/run/report"])
-      try node.startProcess(named: "dockerd")
+      try addAccounts(to: node)
+      try node.run("install", ["-g", "2006", "-m", "660", "/dev/null", "/run/docker.sock"])
       let daemon = try cluster.start("n1")
       try await cluster.wait(until: "n1 is Active, and its script has run") {
         try cluster.router(on: "n1").state == .active && cluster.tracker("report", on: "n1").up
+          && cluster.tracker("docker", on: "n1").pending == false
       }
 
-      let nobody = try node.run("id", ["-u", "nobody"]).output.dropLast()
-      let vipd = try node.run("id", ["-u", "vipd"])
-      let user = vipd.status.isSuccess ? vipd.output.dropLast() : nobody
       // Read on this machine, because the daemon's files in /proc belong to root.
       let threads = try threadStatuses(of: daemon.processIdentifier)
       #expect(threads.count > 1)
       for thread in threads {
         let fields = fields(thread)
-        #expect(fields["Uid"] == Array(repeating: String(user), count: 4).joined(separator: " "))
+        #expect(fields["Uid"] == "2000 2000 2000 2000")
         #expect(fields["Groups"] == "")
         #expect(fields["CapPrm"] == Self.netAdminAndRaw && fields["CapEff"] == Self.netAdminAndRaw, "\(thread)")
         #expect(fields["CapBnd"] == Self.netAdminAndRaw)
@@ -64,11 +63,27 @@ struct PrivilegeTests {
       }
 
       let script = fields(try node.run("cat", ["/run/report/status"]).output)
-      #expect(script["Uid"] == Array(repeating: String(user), count: 4).joined(separator: " "))
+      #expect(script["Uid"] == "2004 2004 2004 2004" && script["Groups"] == "2000")
       for set in ["CapInh", "CapPrm", "CapEff", "CapAmb"] { #expect(script[set] == Self.none) }
       #expect(script["NoNewPrivs"] == "1")
       // The script starts without blocked signals.
       #expect(script["SigBlk"] == Self.none)
+
+      func process(_ name: String) throws -> [String: String] {
+        fields(try node.run("sh", ["-c", "cat /proc/$(pgrep -o -x \(name))/status"]).output)
+      }
+      let docker = try process("vipd-docker")
+      #expect(docker["Uid"] == "2005 2005 2005 2005" && docker["Groups"] == "2000 2006")
+      #expect(try docker["CapPrm"] == Self.none && process("vipd-checks")["CapPrm"] == Self.none)
+      // DAC_READ_SEARCH, KILL, SETGID, SETUID, and SETPCAP.
+      #expect(try process("vipd-launcher")["CapPrm"] == "00000000000001e4")
+      #expect(try !node.run("pgrep", ["-x", "vipd-root"]).status.isSuccess, "it has no job")
+
+      // Every user may read this file, but it is not one of vipd's.
+      try node.write(cluster.fileText, toRun: "report/vipd.yaml")
+      try node.run("ln", ["-sf", "/run/report/vipd.yaml", "/run/rehearsal/vipd.yaml"])
+      let reload = try node.run(Programs.beside("vipctl"), ["reload"]).output
+      #expect(reload.contains("permission denied") != daemon.log.contains("needs Landlock"), "\(reload)")
     }
   }
 
@@ -118,11 +133,12 @@ struct PrivilegeTests {
     }
   }
 
-  /// Adds accounts to a node: vipd, and two users.
+  /// Adds accounts to a node: those of the package, and two people.
   private func addAccounts(to node: TestbedNode) throws {
     let accounts = [
-      "passwd": "vipd:x:2000:2000::/:/bin/false\nalice:x:2001:2001::/:/bin/sh\nbob:x:2002:2002::/:/bin/sh\n",
-      "group": "vipd:x:2000:\nalice:x:2001:\nbob:x:2002:\nvipd-admin:x:2003:bob\n",
+      "passwd": "vipd:x:2000:2000::/:/bin/false\nalice:x:2001:2001::/:/bin/sh\nbob:x:2002:2002::/:/bin/sh\n"
+        + "vipd-checks:x:2004:2004::/:/bin/false\nvipd-docker:x:2005:2005::/:/bin/false\n",
+      "group": "vipd:x:2000:\nalice:x:2001:\nbob:x:2002:\nvipd-admin:x:2003:bob\ndocker:x:2006:vipd\n",
     ]
     for (file, lines) in accounts {
       // They come before the machine's own accounts, which may have the same names.

@@ -45,8 +45,8 @@ struct ReportTests {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.stop("n2")
       let node = cluster["n2"]
-      let settings = try "LD_PRELOAD=\(Programs.beside("libShiftedClock.so")) VIPD_CLOCK_OFFSET=/run/offset"
-      try node.write("3600", toRun: "offset")
+      let settings = try "LD_PRELOAD=\(Programs.beside("libShiftedClock.so")) VIPD_CLOCK_OFFSET=/run/rehearsal/offset"
+      try node.write("3600", toRun: "rehearsal/offset")
       try cluster.start("n2", executable: try node.script("exec env \(settings) \(Programs.beside("vipd")) \"$@\""))
       try await cluster.wait(until: "n1 knows that the clock of n2 is wrong") {
         let errors =

@@ -14,6 +14,12 @@ struct SwarmServiceTests {
     --cap-add NET_ADMIN --mount type=bind,src=/var/run/docker.sock,dst=/var/run/docker.sock vipd 10.0.10.39/24
     """
 
+  /// From the page about the service. They include the volume for the history.
+  private static func strictOptions() throws -> String {
+    let page = try #require(try DocumentationPage.all().first { $0.name == "SwarmService.md" })
+    return String(try #require(page.text.firstMatch(of: /(?s)(--read-only.*?)--mount type=bind/)).output.1)
+  }
+
   @Test("One command gives three managers an address; a fourth joins, the holder is demoted, and a dockerd stops")
   func life() async throws {
     let testbed = try Testbed(.lan(nodes: 4))
@@ -120,11 +126,10 @@ struct SwarmServiceTests {
     let all = ["n1", "n2", "n3"]
     do {
       for node in all { try await swarm.join(node) }
-      try swarm.run(Self.command + " 10.0.10.40/24", on: "n1")
+      try swarm.run(
+        Self.command.replacing("--cap-add NET_ADMIN", with: Self.strictOptions()) + " 10.0.10.40/24", on: "n1")
       try await swarm.holds("n1", nodes: all)
       #expect(testbed.holders(of: "10.0.10.40").map(\.name) == ["n1"])
-      try swarm.run("docker service update --mount-add type=volume,src=vipd,dst=/var/lib/vipd vipd", on: "n2")
-      try await swarm.holds("n1", nodes: all)
 
       let client = try TrafficClient(
         from: testbed.client, to: "10.0.10.39", period: .milliseconds(10), deadline: .seconds(10))

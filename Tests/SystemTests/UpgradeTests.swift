@@ -121,10 +121,10 @@ struct UpgradeTests {
     let file = ClusterFile(interval: "500ms", more: ["notify: [/run/hook]"])
     try await Cluster.with(file, daemons: false) { cluster in
       try cluster["n1"].write(Self.slowHook, toRun: "hook")
-      // The hook runs as vipd's user.
+      // The hook does not run as root.
       try cluster["n1"].run("sh", ["-c", "chmod 755 /run/hook; touch /run/told; chmod 666 /run/told"])
       try await start(cluster)
-      try await cluster.wait(until: "the hook runs") { try hookStates(cluster) == ["backup", "active"] }
+      try await cluster.wait(until: "the hook runs") { try hookStates(cluster) == ["active"] }
       // The command waits until the new program runs.
       try cluster["n1"].spawn(Programs.beside("vipctl"), ["upgrade"])
       try await cluster.wait(until: "the upgrade has begun") {
@@ -135,21 +135,19 @@ struct UpgradeTests {
   }
 
   private func hookStates(_ cluster: Cluster) throws -> [String] {
-    try cluster["n1"].run("cat", ["/run/told"]).output.split(separator: "\n").map(String.init)
+    try cluster["n1"].run("cat", ["/run/told"]).output.split(separator: "\n").drop { $0 == "backup" }.map(String.init)
   }
 
-  @Test("While a slow hook delays an upgrade, the old program participates; the new program runs the waiting hooks")
+  @Test("While a slow hook delays an upgrade, the old program participates; the new one does not repeat the last hook")
   func slowHook() async throws {
     try await withSlowHook { cluster in
-      // While the hook runs, the old program continues.
+      // While the hook runs, the old program continues. A new role ends the hook.
+      #expect(try cluster.status("n1").upgrades == 0)
       #expect(try cluster["n1"].ask("/v1/drain", method: "POST").status == 200)
       try await cluster.holder(is: "n2")
-      #expect(try cluster.status("n1").upgrades == 0)
-      try cluster["n1"].run("touch", ["/run/go"])
       try await cluster.wait(until: "the new program runs") { try cluster.status("n1").upgrades == 1 }
-      try await cluster.wait(until: "the hook has run for each transition") {
-        try hookStates(cluster) == ["backup", "active", "backup"]
-      }
+      try await cluster.wait(until: "no hook runs") { try cluster.status("n1").followers?.first?.isDone == true }
+      #expect(try hookStates(cluster) == ["active", "backup"])
     }
   }
 

@@ -5,6 +5,7 @@ import ClusterConfiguration
 import Dispatch
 import FailoverNode
 import Glibc
+import HostTools
 import Logging
 import NetworkTypes
 import Synchronization
@@ -242,6 +243,8 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
     return state.withLock { $0.claims.isEmpty ? nil : $0.claims.removeFirst() }
   }
 
+  func changeRoutes(removing old: [Route], installing new: [Route], lease: Duration?) -> [HostNetworkFailure] { [] }
+
   func isIPv6Router(interface: String) -> Bool { false }
 }
 
@@ -298,7 +301,8 @@ final class Bench: Sendable {
     let source = ClusterSource(file: file)
     let setup = NodeDriver.Setup(
       source: source, configuration: try LoadedConfiguration(source), node: NodeName("n1")!, version: "test",
-      logger: logger, memory: memory, watchdog: watchdog)
+      logger: logger, connect: { Self.startHelper($0, source) }, controlSocket: "/nonexistent", memory: memory,
+      watchdog: watchdog)
     agent = try NodeDriver(setup, loop: loop, host: host)
     let agent = agent
     let loop = loop
@@ -307,6 +311,17 @@ final class Bench: Sendable {
   }
 
   deinit { unlink(file) }
+
+  /// A helper on a thread of this process.
+  static func startHelper(_ kind: HelperKind, _ source: ClusterSource) -> CInt {
+    var ends: [CInt] = [0, 0]
+    socketpair(AF_UNIX, CInt(SOCK_SEQPACKET.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends)
+    HostThread.run { [socket = ends[1]] in
+      var helper = Helper(kind, source: source, socket: socket)
+      helper.run()
+    }
+    return ends[0]
+  }
 
   /// Waits until the node is Active and has announced its addresses, which another thread installs.
   func becomesActive(sourceLocation: SourceLocation = #_sourceLocation) async throws {

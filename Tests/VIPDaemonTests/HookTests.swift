@@ -1,4 +1,4 @@
-// Hooks that run at each transition, and the history of transitions.
+// Hooks that run for each role, and the history of transitions.
 
 import ControlAPI
 import Glibc
@@ -50,18 +50,25 @@ struct HookTests {
     await bench.agent.status().virtualRouters.first?.state == .active
   }
 
-  @Test("Hooks get every transition in order, one at a time, as text and as JSON, including the last one")
+  @Test("Hooks get each role in order, one at a time, as text and as JSON, including the last one")
   func order() async throws {
     let listener = try Listener(
       "echo \"$1 $VIPD_FROM $VIPD_STATE $VIPD_VIRTUAL_ROUTER $VIPD_VRID $VIPD_NODE [$VIPD_PEER] $VIPD_ADDRESSES\" >>heard\n"
         + "echo \"$VIPD_REASON\" >>heard; cat >>heard; sleep 0.05; echo end $1 >>heard")
     let keys = ["notify: [[\(listener.program), one], [\(listener.program), two]]"]
-    let bench = try Bench(Bench.clusterFile(keys: keys))
-    try await eventually("Active") { await isActive(bench) }
+    let bench = try Bench(Bench.clusterFile(interval: "40s", keys: keys))
+    func reaches(_ role: String) async throws {
+      try await eventually("the hooks have run for \(role)") {
+        await bench.agent.status().followers?.contains { $0.role == role && $0.isDone } == true
+      }
+    }
+    try await reaches("backup")
+    bench.hear(from: "10.0.0.2", priority: priority(250))
+    try await reaches("active")
     bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 4000)
-    try await eventually("Backup") { await !isActive(bench) }
+    try await reaches("backup")
     await bench.end()
-    await bench.agent.hooksEnded()
+    try await eventually("the last hook has run") { await !bench.agent.areProgramsRunning }
 
     let lines = listener.heard.split(separator: "\n").map(String.init)
     let reported = lines.filter { $0.contains("[") && !$0.hasPrefix("{") || $0.hasPrefix("end") }
@@ -78,18 +85,21 @@ struct HookTests {
   @Test("After another node was Active too, the holder's hook runs again, so that its changes are the last")
   func afterConflict() async throws {
     let listener = try Listener("echo \"$VIPD_FROM $VIPD_STATE $VIPD_REASON\" >>heard")
-    let bench = try Bench(Bench.clusterFile(keys: ["notify: [\(listener.program)]"]))
+    let bench = try Bench(
+      Bench.clusterFile(interval: "2s", priorities: [255, 150, 100], keys: ["notify: [\(listener.program)]"]))
     try await eventually("Active") { await isActive(bench) }
     // The last advertisement of the previous holder must not make the hook run again.
     bench.hear(from: "10.0.0.2", priority: priority(50))
     try await eventually("received") {
       await bench.agent.node.router(VRID(rawValue: 12)!)?.competingAdvertisements == 1
     }
-    #expect(await bench.agent.node.router(VRID(rawValue: 12)!)?.hookRepetitions == [])
+    #expect(await bench.agent.node.router(VRID(rawValue: 12)!)?.repetitions == [])
     bench.hear(from: "10.0.0.2", priority: priority(50))
-    try await eventually("the hook ran again") { listener.heard.contains("active active another node was Active too") }
+    try await eventually("the hook ran again", within: .seconds(30)) {
+      listener.heard.contains("active active another node was Active too")
+    }
     await bench.end()
-    await bench.agent.hooksEnded()
+    try await eventually("the last hook has run") { await !bench.agent.areProgramsRunning }
   }
 
   @Test("A failover does not wait for hooks, and a failed hook is reported")
@@ -109,7 +119,26 @@ struct HookTests {
       } ?? false
     }
     await bench.end()
-    await bench.agent.hooksEnded()
+    try await eventually("the last hook has run") { await !bench.agent.areProgramsRunning }
+  }
+
+  @Test("A helper runs only what its own cluster file has for it, whatever vipd asks", arguments: HelperKind.allCases)
+  func refusal(_ kind: HelperKind) async throws {
+    @Sendable func file(_ program: String) -> ClusterSource {
+      ClusterSource(
+        name: "/bin/sh", text: Bench.clusterFile(keys: ["track: [a]"], more: "trackers: {a: {script: [\(program)]}}"))
+    }
+    let link = HelperLink(kind, logger: .init(label: "link")) { Bench.startHelper($0, file("/bin/true")) }
+    let hasRun = Mutex<[String: Bool]>([:])
+    for program in ["/bin/true", "/bin/false"] {
+      let digest = try file(program).outcome().get().trackers[0].digest
+      link.start(program, .tracker(digest: digest, wasUp: nil)) { result in
+        hasRun.withLock { $0[program] = if case .tracker = result { true } else { false } }
+      }
+    }
+    try await eventually("both are answered") { hasRun.withLock { $0.count == 2 } }
+    #expect(hasRun.withLock { $0 } == ["/bin/true": kind == .checks, "/bin/false": false])
+    await link.finish()
   }
 
   @Test("The history keeps the last 1,000 transitions, also on disk")

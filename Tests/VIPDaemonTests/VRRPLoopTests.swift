@@ -51,32 +51,4 @@ import Testing
       try await eventually("a deadline in the past fires immediately") { past.withLock { $0 } }
     }
   }
-
-  @Test("A task that waits for a descriptor continues when the descriptor is readable, or when the task is canceled")
-  func waiting() async throws {
-    try await withLoop { loop in
-      let descriptor = eventfd(0, CInt(EFD_NONBLOCK))
-      defer { close(descriptor) }
-      let waiter = Task { try await loop.untilReadable(descriptor) }
-      eventfd_write(descriptor, 1)
-      try await waiter.value
-
-      var count: eventfd_t = 0
-      eventfd_read(descriptor, &count)
-      let cancelled = Task { try await loop.untilReadable(descriptor) }
-      cancelled.cancel()
-      await #expect(throws: CancellationError.self) { try await cancelled.value }
-
-      let again = Task { try await loop.untilReadable(descriptor) }
-      eventfd_write(descriptor, 1)
-      try await again.value
-    }
-  }
-
-  @Test("An unusable descriptor causes an error, not an endless wait")
-  func unusableDescriptor() async throws {
-    try await withLoop { loop in
-      await #expect(throws: VRRPLoopFailure.self) { try await loop.untilReadable(-1) }
-    }
-  }
 }

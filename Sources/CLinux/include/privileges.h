@@ -24,3 +24,12 @@ int lock_memory(void);
 
 /// Whether the calling thread uses SCHED_RR.
 bool is_real_time(void);
+
+/// Landlock: a set of rules that denies all access to files. Returns its descriptor, or -1 with errno.
+int file_rules_create(void);
+
+/// Allows a file, or everything below a directory, to be read. Does nothing if it does not exist.
+void file_rules_allow(int rules, const char *path, bool may_write, bool may_execute);
+
+/// Applies the rules permanently to the calling thread and its descendants.
+int file_rules_enforce(int rules);

@@ -18,6 +18,10 @@ struct ClusterChecks {
     checkVirtualAddresses()
     checkUnique(cluster.virtualRouters.map(\.name), "virtual router", at: nodes("virtual_routers").map { $0["name"] })
     checkVRIDs()
+    checkUnique(
+      cluster.virtualRouters.flatMap(\.units), "unit",
+      at: nodes("virtual_routers").flatMap { $0["units"]?.elements ?? [] },
+      hint: "a unit can follow one virtual router")
     for (router, node) in zip(cluster.virtualRouters, nodes("virtual_routers")) {
       checkReferences(of: router, node)
       checkFamilies(of: router, node)
@@ -178,6 +182,10 @@ struct ClusterChecks {
   private mutating func checkReferences(of router: ClusterConfiguration.VirtualRouter, _ node: YAMLNode) {
     checkNames(router.members.map(\.node), in: node["nodes"], known: cluster.nodes.map(\.name), "node")
     checkNames(router.trackers.map(\.tracker), in: node["track"], known: cluster.trackers.map(\.name), "tracker")
+    let programs = node["notify"].map { $0["run"] == nil ? $0.elements : [$0] } ?? []
+    for (program, place) in zip(router.notify, programs) {
+      checkNames(program.nodes, in: place["nodes"], known: cluster.nodes.map(\.name), "node")
+    }
     if router.members.count == 1, cluster.nodes.count > 1 {
       problems.warn(
         "virtual router '\(router.name)' has only one node, so no other node can take over",

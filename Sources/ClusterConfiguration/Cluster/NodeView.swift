@@ -25,7 +25,9 @@ extension ClusterConfiguration {
         password: router.password?.text,
         isLeased: router.isLeased,
         backsOff: router.backsOff,
-        releasesWhenUnhealthy: router.releasesWhenUnhealthy
+        releasesWhenUnhealthy: router.releasesWhenUnhealthy,
+        routes: router.routes.map(router.withSource),
+        followTimeout: router.notify.isEmpty && router.units.isEmpty ? nil : router.timeout
       )
     }
   }
@@ -113,6 +115,15 @@ extension ClusterConfiguration.VirtualRouter {
     addresses.map(\.address).filter {
       $0.family == family && !$0.address.isLinkLocal && $0.prefixLength < family.addressBits
     }
+  }
+
+  /// If the gateway is in the network of a virtual IPv4 address, that is the default source. The kernel then removes the route when the
+  /// lease ends. IPv6 routes have a lease of their own.
+  fileprivate func withSource(_ route: Route) -> Route {
+    guard route.source == nil, let gateway = route.gateway else { return route }
+    var route = route
+    route.source = networks(.ipv4).first { $0.network(contains: gateway) }?.address
+    return route
   }
 
   /// The trackers in the form that the module VRRP uses.

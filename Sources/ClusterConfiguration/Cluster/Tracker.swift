@@ -18,6 +18,8 @@ extension ClusterConfiguration {
     public var rise: Int
     /// Consecutive failures needed to mark a tracker as down. At least 1.
     public var fall: Int
+    /// Whether its script runs as root.
+    public var isRoot = false
 
     public init(
       name: TrackerName, kind: TrackerKind, weight: Int? = nil, interval: Duration? = nil,

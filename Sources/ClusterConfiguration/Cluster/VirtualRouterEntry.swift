@@ -37,8 +37,13 @@ extension ClusterConfiguration {
     public var backsOff = true
     /// Whether no node holds the addresses while every node is unhealthy. Otherwise, the best one does.
     public var releasesWhenUnhealthy = false
-    /// Programs to run on transitions: each an absolute path and its arguments.
-    public var notify: [[String]] = []
+    public var routes: [Route] = []
+    /// Programs that bring something to this node's role.
+    public var notify: [Program] = []
+    /// The systemd units that run on the holder only, in the order of their start.
+    public var units: [String] = []
+    /// The time limit of each of these programs, and of each unit's start or stop.
+    public var timeout = Duration.seconds(30)
 
     public init(name: VirtualRouterName, vrid: VRID, addresses: [VirtualAddress], members: [Member]) {
       self.name = name
@@ -58,6 +63,30 @@ extension ClusterConfiguration {
     public var families: [IPFamily] {
       IPFamily.allCases.filter { family in addresses.contains { $0.address.family == family } }
     }
+  }
+
+  /// A program that follows the addresses.
+  public struct Program: Sendable, Hashable {
+    /// An absolute path and the arguments.
+    public var command: [String]
+    /// The roles for which it runs.
+    public var roles = Role.allCases
+    public var isRoot = false
+    /// Empty for all nodes.
+    public var nodes: [NodeName] = []
+
+    public init(_ command: [String]) { self.command = command }
+
+    public func runs(on node: NodeName) -> Bool { nodes.isEmpty || nodes.contains(node) }
+  }
+
+  /// A node's part in a virtual router, as programs see it.
+  public enum Role: String, Sendable, Hashable, Codable, CaseIterable {
+    case active, backup
+    /// It cannot participate.
+    case fault
+    /// vipd ends, or has ended.
+    case stop
   }
 
   /// A password in the file, or the name of the credential that has it.

@@ -21,3 +21,21 @@ extension ClusterConfiguration {
     return lines.joined(separator: "\n") + "\n"
   }
 }
+
+extension ClusterConfiguration.Tracker {
+  /// Identifies the check in another process that reads the same file. The weight does not count.
+  public var digest: String {
+    var check = self
+    check.weight = nil
+    return ClusterFile.digest(of: Array(([name.rawValue] + Self.keys.lines(for: check)).joined(separator: "\n").utf8))
+  }
+}
+
+extension ClusterConfiguration.VirtualRouter {
+  /// Identifies the addresses with their programs and units in another process that reads the same file.
+  public var followerDigest: String {
+    var part = Self(name: name, vrid: advertisedVRID, addresses: addresses, members: [])
+    (part.notify, part.units, part.timeout) = (notify, units, timeout)
+    return ClusterFile.digest(of: Array(Self.keys.lines(for: part).joined(separator: "\n").utf8))
+  }
+}

@@ -80,7 +80,7 @@ extension YAMLNode {
     return nodes.sorted { $0.order < $1.order }.map { ($0.name, $0.address) }
   }
 
-  /// Three managers on the network of the first virtual address, to check a file or to simulate faults without a Swarm.
+  /// Three managers, or all that the file names, on the network of the first virtual address, to check a file or to simulate faults without a Swarm.
   var exampleManagers: [SwarmManager] {
     let virtual = (self["virtual_routers"]?.elements ?? []).flatMap { $0["addresses"]?.elements ?? [] }
       .compactMap { ($0["address"] ?? $0).text }.compactMap { InterfaceAddress($0) }
@@ -89,9 +89,20 @@ extension YAMLNode {
     let hosts = (UInt8(1)...254).compactMap { IPAddress(bytes: start + [$0]) }
       .filter { host in !virtual.contains { $0.address == host } }
     let near = hosts.filter { first.network(contains: $0) }
-    return (near.count < 3 ? hosts : near).prefix(3).enumerated().map { index, address in
-      let name = "manager\(index + 1)"
-      return SwarmManager(id: name, hostName: name, address: "\(address)", joined: name)
+    let named = Set(elements.flatMap(\.mentionedNodes))
+    let names = (named.sorted() + (1...3).map { "manager\($0)" }.filter { !named.contains($0) }).prefix(
+      max(3, named.count))
+    return zip(names, near.count < names.count ? hosts : near).map {
+      SwarmManager(id: $0, hostName: $0, address: "\($1)", joined: $0)
+    }
+  }
+
+  /// The names in all lists of `nodes` below this value.
+  private var mentionedNodes: [String] {
+    switch content {
+    case .sequence(let names) where key == "nodes": names.compactMap(\.text)
+    case .sequence(let values), .mapping(let values): values.flatMap(\.mentionedNodes)
+    case .scalar, .unusable: []
     }
   }
 }

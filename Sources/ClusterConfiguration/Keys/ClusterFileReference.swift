@@ -1,6 +1,7 @@
 // The reference of the cluster file, generated from the declarations of its keys: for `vipctl explain`, as a page of the
 // documentation, and as vipd.yaml(5).
 
+import NetworkTypes
 import VRRP
 
 /// Every key that a cluster file can have.
@@ -36,6 +37,8 @@ public struct ClusterFileReference: Sendable {
       Section(ClusterConfiguration.SwarmCheck.keys),
       Section(ClusterConfiguration.VirtualRouter.keys),
       Section(VirtualAddress.keys),
+      Section(Route.keys),
+      Section(ClusterConfiguration.Program.keys),
       Section(Preemption.keys),
       Section(ClusterConfiguration.Password.keys),
       Section(ClusterConfiguration.Control.keys),

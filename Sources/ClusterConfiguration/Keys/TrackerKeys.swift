@@ -41,6 +41,9 @@ extension ClusterConfiguration.Tracker {
       Key(
         "fall", \.fall, .integer(1...1000), example: "1",
         "Consecutive failures needed to mark a tracker as down. Default: 1."),
+      Key(
+        "root", \.isRoot, .boolean, example: "true",
+        "`true`: `script` runs as root, and only root may be able to change it and the cluster file."),
     ])
 
   private static let time = Format.duration(.milliseconds(10) ... .seconds(3600))
@@ -55,7 +58,7 @@ extension ClusterConfiguration.Tracker {
     kind(
       "script", .script, { .script($0) }, example: "[/usr/lib/vipd/check-proxy, --port, \"443\"]",
       "A list of a program's absolute path and its arguments. It must exit with 0 before the timeout; then its whole process "
-        + "group is killed. It runs as vipd's user, without capabilities, with `VIPD_TRACKER` and `PATH` as its environment."
+        + "group is killed. It runs as the user vipd-checks, without capabilities, with `VIPD_TRACKER` and `PATH` as its environment."
     ) { if case .script(let check) = $0 { check } else { nil } },
     kind(
       "http", .mapping(ClusterConfiguration.HTTPCheck.keys), { .http($0) }, example: "http://127.0.0.1:8080/ping",
@@ -79,13 +82,11 @@ extension ClusterConfiguration.Tracker {
     ) { if case .interface(let name) = $0 { name } else { nil } },
     kind(
       "docker", .mapping(ClusterConfiguration.DockerCheck.keys), { .docker($0) }, example: "{service: proxy}",
-      "`on`: Docker must respond in time. Or a mapping, to require a service. vipd's user must be in the group of Docker's socket: "
-        + "`usermod -aG docker vipd && systemctl restart vipd`."
+      "`on`: Docker must respond in time. Or a mapping, to require a service."
     ) { if case .docker(let check) = $0 { check } else { nil } },
     kind(
       "swarm", .mapping(ClusterConfiguration.SwarmCheck.keys), { .swarm($0) }, example: "on",
-      "`on`: this node must be a manager with availability `active`, in a Swarm with a leader and a quorum. Or a mapping. It needs "
-        + "Docker's socket, as `docker` does."
+      "`on`: this node must be a manager with availability `active`, in a Swarm with a leader and a quorum. Or a mapping."
     ) { if case .swarm(let check) = $0 { check } else { nil } },
   ]
 
@@ -124,7 +125,7 @@ extension ClusterConfiguration.Tracker {
   /// `script` is a list, or a text if there is `shell: true`.
   private static func requireShellForText(_ node: YAMLNode) throws {
     guard let script = node["script"] else {
-      if let shell = node["shell"] { throw shell.error("'shell' is only for 'script'", atKey: true) }
+      if let key = node["shell"] ?? node["root"] { throw key.error("'\(key.key)' is only for 'script'", atKey: true) }
       return
     }
     let usesShell = try node["shell"].map(Format.boolean.read) ?? false

@@ -68,11 +68,21 @@ extension ClusterConfiguration.VirtualRouter {
         "If every node is unhealthy: `keep` (default) leaves the addresses on the best one, `release` removes them from every "
           + "node."),
       Key(
-        "notify", \.notify, .commands, example: "[/usr/local/bin/on-transition]",
-        "A list of a program's absolute path and its arguments, or a list of such lists. It runs for each transition, one at a time "
-          + "and for up to 10 s, with `VIPD_CLUSTER`, `VIPD_NODE`, `VIPD_VIRTUAL_ROUTER`, `VIPD_VRID`, `VIPD_ADDRESSES`, "
+        "routes", \.routes, .list(of: .route), example: "[{to: default, via: 10.0.10.1}]",
+        "Routes that are installed and removed with the addresses."),
+      Key(
+        "units", \.units, .list(of: .followingUnit), example: "[srv-data.mount, nfs-server.service]",
+        "systemd units that run on the holder only. They start in this order, and stop in the opposite one. A planned move waits "
+          + "until they have stopped."),
+      Key(
+        "notify", \.notify, .programs, example: "[/usr/local/bin/on-transition]",
+        "A list of a program's absolute path and its arguments, or a list of such lists or mappings. It runs for each new role, "
+          + "and again until it exits with 0, with `VIPD_CLUSTER`, `VIPD_NODE`, `VIPD_VIRTUAL_ROUTER`, `VIPD_VRID`, `VIPD_ADDRESSES`, "
           + "`VIPD_FROM`, `VIPD_STATE`, `VIPD_REASON` and `VIPD_PEER` in its environment, and as JSON on its standard input."
       ),
+      Key(
+        "timeout", \.timeout, .duration(.milliseconds(100) ... .seconds(600)), example: "2m",
+        "Time limit for each program in `notify`, and for the start or stop of each of the `units`. Default: `30s`."),
     ])
 }
 
@@ -102,19 +112,6 @@ extension Format<ClusterConfiguration.TrackedBy> {
 extension Format<ClusterConfiguration.Member> {
   fileprivate static var member: Format {
     Format<NodeName>.name().map({ .init(node: $0, priority: .addressOwner) }, back: { $0.node })
-  }
-}
-
-extension Format<[[String]]> {
-  /// One command, or a list of commands.
-  fileprivate static var commands: Format {
-    let list = list(of: .command)
-    return Format { node in
-      if case .sequence = node.elements.first?.content { return try list.read(node) }
-      return [try Format<[String]>.command.read(node)]
-    } write: {
-      list.write($0)
-    }
   }
 }
 

@@ -59,6 +59,8 @@ public struct ClusterProblem: Codable, Sendable, Hashable {
     public static let cutOff = Kind(rawValue: "cut_off")
     /// The node that is next would not serve, although it is healthy: it has another file, for example.
     public static let unreadyStandby = Kind(rawValue: "unready_standby")
+    /// A program or a unit that follows an address fails. It is critical on the holder.
+    public static let failedFollower = Kind(rawValue: "failed_follower")
     public static let silentNode = Kind(rawValue: "silent_node")
     public static let stoppedNode = Kind(rawValue: "stopped_node")
     public static let drainedNode = Kind(rawValue: "drained_node")

@@ -209,6 +209,12 @@ extension ClusterView {
     let file = rejected.map { $0.split(separator: "\n").map { "the last reload was rejected: \($0)" } } ?? []
     let clock = nodes.first { $0.node == name }?.clockProblem
     return (known.report.health.problems + file + [clock].compactMap(\.self)).map { text in
+      if let role = known.report.virtualRouters.first(where: { text.hasPrefix(FollowerStatus.problemStart($0.name)) }) {
+        return ClusterProblem(
+          kind: .failedFollower, level: role.state == .active ? .critical : .warning, node: name,
+          virtualRouter: role.name,
+          text: "\(name): \(text)")
+      }
       let isDrain = known.report.isDrained && text.hasPrefix(NodeHealth.drain)
       return ClusterProblem(
         kind: isDrain ? .drainedNode : .nodeProblem, level: .warning, node: name, text: "\(name): \(text)")

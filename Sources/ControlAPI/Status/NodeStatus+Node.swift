@@ -13,7 +13,7 @@ extension NodeStatus {
   ///   - isBrief: whether to leave out the texts and numbers that reports to other nodes do not need.
   package init(
     of node: Node, named name: String, in configuration: ClusterConfiguration, version: String, uptime: Duration,
-    trackers: [TrackerStatus], absence: String?, isBrief: Bool, at now: Instant
+    trackers: [TrackerStatus], followers: [FollowerStatus], absence: String?, isBrief: Bool, at now: Instant
   ) {
     let report = StatusReport(node: node, name: name, trackers: trackers, isBrief: isBrief, now: now)
     self.init(
@@ -29,10 +29,12 @@ extension NodeStatus {
       addressConflicts: node.claims.sorted.map { AddressConflictStatus($0, $1, at: now) },
       unknownSenders: report.unknownSenders,
       drain: node.drain.map { DrainStatus(forced: $0.isForced, remaining: $0.end.map { max(.zero, $0 - now) }) })
+    self.followers = followers
     nodeNames = configuration.nodes.map(\.name.rawValue)
     // A node is healthy if it participates in all its virtual routers and has no problems of its own.
     let failures = trackers.filter { !$0.up }.map { "\($0.name) fails: \($0.detail)" }
-    let own = [absence, report.drain].compactMap(\.self) + node.problems(at: now) + failures
+    let own =
+      [absence, report.drain].compactMap(\.self) + node.problems(at: now) + failures + followers.compactMap(\.problem)
     health = NodeHealth(isHealthy: own.isEmpty, problems: own + node.foreignProblems(at: now))
   }
 }

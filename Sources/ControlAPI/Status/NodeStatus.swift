@@ -15,6 +15,8 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var virtualRouters: [VirtualRouterStatus]
   public var trackers: [TrackerStatus]
   public var peers: [PeerStatus]
+  /// One for each virtual router that has programs or units on this node.
+  public var followers: [FollowerStatus]?
 
   /// This node's own addresses in the cluster file.
   public var addresses: [String]?
@@ -45,7 +47,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
 
   enum CodingKeys: String, CodingKey {
     case cluster, node, version, trackers, peers, addresses, nodes, summary, health, configuration, pid, strays, drain
-    case upgrades, clock
+    case upgrades, clock, followers
     case nodeNames = "node_names"
     case uptime = "uptime_seconds"
     case virtualRouters = "virtual_routers"

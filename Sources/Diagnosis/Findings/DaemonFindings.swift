@@ -190,7 +190,9 @@ struct DaemonFindings: Sendable {
     case .file(let file): return ["ls -l \(file.path.shellWord)"]
     case .interface(let name): return ["ip link set dev \(name.shellWord) up"]
     case .docker, .swarm:
-      if isForbidden { return ["usermod -aG docker vipd", "systemctl restart vipd"] }
+      if isForbidden, let socket = kind.engineSocket?.shellWord {
+        return ["chgrp docker \(socket)", "chmod 0660 \(socket)"]
+      }
       // Docker responds, so the service's name may be wrong, or its containers fail.
       guard case .docker(let check) = kind, let service = check.service, detail.hasPrefix(service + " ") else {
         return ["systemctl start docker"]
@@ -199,6 +201,8 @@ struct DaemonFindings: Sendable {
     }
   }
 
-  /// Runs a command as vipd's user, if this host has it.
-  private func asUser(_ command: String) -> String { (getpwnam("vipd") == nil ? "" : "sudo -u vipd ") + command }
+  /// Runs a command as the user of scripts, if this host has it.
+  private func asUser(_ command: String) -> String {
+    (getpwnam("vipd-checks") == nil ? "" : "sudo -u vipd-checks ") + command
+  }
 }

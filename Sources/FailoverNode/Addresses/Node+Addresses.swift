@@ -70,6 +70,7 @@ extension Node {
   mutating func leaveToLease(_ index: Int) {
     renewLease(of: index)
     routers[index].installed = []
+    leaveRoutesToLease(index)
   }
 
   private mutating func renewLease(of index: Int) {
@@ -185,10 +186,17 @@ extension Node {
       let repetition = count >= AddressLosses.suspicious ? " (\(count) times within a minute)" : ""
       publish(.address, text + repetition, about: index)
     }
-    install(missing, of: index, at: now)
-    announce(missing, of: index)
+    reinstall(missing, of: index, at: now)
     // If other programs keep removing them, another node should hold them. Until it does, this node keeps installing them.
     if routers[index].losses.retreat != nil { setHostBlocker(of: index, at: now) }
+  }
+
+  /// What depends on the addresses may have gone with them.
+  private mutating func reinstall(_ addresses: [VirtualAddress], of index: Int, at now: Instant) {
+    install(addresses, of: index, at: now)
+    announce(addresses, of: index)
+    reviewRoutes(of: index)
+    output.append(.repeatPrograms(routers[index].vrid, reason: "an address was installed again"))
   }
 
   /// Lets this node hold the addresses as usual again when the retreat is over.
@@ -288,8 +296,7 @@ extension Node {
       guard deadline != nil else { return false }
       routers[index].ownAddressDeadline = nil
       output.append(log(.notice, "\(configuration.name): this host's own address was removed and added again"))
-      install(configuration.addresses, of: index, at: now)
-      announce(configuration.addresses, of: index)
+      reinstall(configuration.addresses, of: index, at: now)
       return false
     case _?:
       routers[index].ownAddressDeadline = nil
@@ -354,9 +361,6 @@ extension Node {
       )
     }
     for (index, addresses) in moving { remove(addresses, of: index) }
-    for (index, addresses) in moving where !addresses.isEmpty {
-      install(addresses, of: index, at: now)
-      announce(addresses, of: index)
-    }
+    for (index, addresses) in moving where !addresses.isEmpty { reinstall(addresses, of: index, at: now) }
   }
 }

@@ -23,6 +23,7 @@ extension Node {
     watchClaims(at: now)
     for index in routers.indices { settle(index, isStart: true, at: now) }
     removeUnusedAdoptions()
+    adoptRoutes()
   }
 
   /// Updates every virtual router after a report from the kernel.

@@ -141,7 +141,15 @@ extension Node {
 
   private func reports(to member: Member, at now: Instant) -> [Hello.Router] {
     routers.indices.compactMap { index in
-      routers[index].role(at: now).map { routers[index].report($0, to: member, at: now) }
+      guard let role = routers[index].role(at: now) else { return nil }
+      // Once there is a successor, a third node must not take the release for its turn.
+      if role == .active(.releasing), !routers[index].isActive, case let vrid = routers[index].vrid,
+        member.standings[vrid]?.activeSince == nil,
+        members.contains(where: { $0.standings[vrid]?.activeSince.map { now - $0 < .seconds(1) } == true })
+      {
+        return nil
+      }
+      return routers[index].report(role, to: member, at: now)
     }
   }
 }
@@ -166,7 +174,7 @@ extension Router {
       lacksAdvertisements: lacksAdvertisements(of: member, at: now), isRequest: requests(from: member),
       isConsent: consents(to: member, at: now),
       isOffer: offer.map { $0.member == member.node && now < $0.end } ?? false,
-      isMulticast: configuration.transport == .multicast,
+      isMulticast: configuration.transport == .multicast, isUnfinished: followers.areUnfinished,
       addresses: configuration.addresses.filter { !$0.address.address.isLinkLocal }
         .map { AddressDigest($0.address.address) })
   }

@@ -217,6 +217,7 @@ extension Node {
             namesThisNode: report.namesReceiver, winsTies: winsTies(report, members[member], in: routers[index]),
             isRequest: report.isRequest && now - date < .milliseconds(500), isConsent: report.isConsent)), to: index,
         at: now)
+      if report.isConsent { noteYield(in: index, at: now) }
       guard wasActive, routers[index].isActive, case .active(.contending(let priority)) = report.role else { continue }
       // It may not have received this node's advertisements.
       noteSplitBrain(with: address, priority, of: index, at: now)
@@ -241,9 +242,12 @@ extension Node {
 
   /// The virtual router that a report is about. While a VRID is changed on one node after another, the addresses show it.
   private func index(of report: Hello.Router, in hello: Hello) -> Int? {
-    if let index = index(of: report.vrid), routers[index].core.configuration.addresses.shares(report.addresses) { return index }
+    if let index = index(of: report.vrid), routers[index].core.configuration.addresses.shares(report.addresses) {
+      return index
+    }
     return routers.indices.first { index in
-      routers[index].core.configuration.addresses.shares(report.addresses) && !hello.routers.contains { $0.vrid == routers[index].vrid }
+      routers[index].core.configuration.addresses.shares(report.addresses)
+        && !hello.routers.contains { $0.vrid == routers[index].vrid }
     }
   }
 

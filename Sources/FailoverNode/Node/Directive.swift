@@ -12,6 +12,8 @@ public enum Directive: Sendable, Hashable {
   /// Restarts the lease of installed addresses.
   case renew(AddressChange, lease: Duration?)
   case remove(AddressChange)
+  /// Answered by ``Node/Event/routed(_:failures:)``.
+  case route(RouteChange)
   /// Announces the hardware address for these addresses. Skipped for addresses that the kernel rejected.
   case announce(VRID, [Announcement])
 
@@ -49,8 +51,10 @@ public enum Directive: Sendable, Hashable {
   case drainEnded
 
   case transition(Transition, of: VirtualRouterConfiguration)
-  /// Run the hooks of a transition once more, for the reason given.
-  case repeatHooks(Transition, of: VirtualRouterConfiguration, reason: String)
+  /// Run the programs of the Active role once more.
+  case repeatPrograms(VRID, reason: String)
+  /// A member wants to take over. Repeated as long as it asks.
+  case stopUnits(VRID)
   case log(Message)
   case publish(Notice)
 }

@@ -44,6 +44,9 @@ extension Node {
 
     /// Follows each ``Directive/install(_:lease:)``, with the error message for each address that the kernel rejected.
     case installed(VRID, failures: [IPAddress: String])
+    /// Follows each ``Directive/route(_:)``.
+    case routed(VRID, failures: [String])
+    case followers(VRID, FollowerProgress)
     case notRemoved(AddressChange)
     /// The driver could renew a virtual router's lease only after it had ended.
     case renewedLate(VRID)

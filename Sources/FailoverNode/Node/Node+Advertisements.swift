@@ -29,7 +29,7 @@ extension Node {
       return
     }
     noteSplitBrain(with: received.source, priority, of: index, at: now)
-    scheduleHooks(of: index, at: now)
+    countCompetitor(of: index, at: now)
   }
 
   /// Adds what the sender's hellos say. They also tell its interval: a forged one could delay a takeover by two minutes.
@@ -159,10 +159,7 @@ extension Node {
       case .announceAddresses(let addresses): announce(addresses, of: index)
       case .announceForPeer(let addresses, let peer): announce(addresses, for: peer, of: index)
       case .request: hellos.sendNow(asQuestions: true, at: now)
-      case .consent(let successor):
-        routers[index].consent = (successor, now)
-        endChoice(of: index, at: now)
-        hellos.sendNow(at: now)
+      case .consent(let successor): consent(to: successor, in: index, at: now)
       case .transition(let transition): record(transition, of: index, at: now)
       }
     }
@@ -236,8 +233,8 @@ extension Node {
     routers[index].statistics.since = now
     routers[index].statistics.transitions += 1
     routers[index].statistics.lastTransition = transition
-    routers[index].competingAdvertisements = 0
-    routers[index].hookRepetitions = []
+    reviewRoutes(of: index)
+    reviewRepetitions(of: index, at: now)
     hellos.sendSoon(at: now)
     let isBlind = transition.to == .active && routers[index].core.isBlind
     routers[index].blindness = isBlind ? Blindness() : routers[index].blindness.map { _ in Blindness(end: now) }

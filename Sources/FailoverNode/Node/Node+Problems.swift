@@ -23,7 +23,9 @@ extension Node {
     let failure = router.vrrpFailure.map {
       ["\(messages(about: index, at: now).text(for: $0)), so VRRP can be neither sent nor received"]
     }
-    return (blocker + (failure ?? []) + sending.map { "cannot send advertisements: \($0)" } + addresses)
+    return
+      (blocker + (failure ?? []) + sending.map { "cannot send advertisements: \($0)" } + addresses
+      + router.routes.failures)
       .map { "\(configuration.name): \($0)" }
   }
 

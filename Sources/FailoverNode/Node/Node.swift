@@ -19,6 +19,7 @@
 //     Router+Participation      whether this node participates in it, and with which priority
 //     Sender                    the senders of advertisements, and configuration mismatches
 //     FlapDamping               a node that keeps failing
+//     Node+Followers            programs and units that follow the addresses
 //     SplitBrain                another Active Router beside this node
 //   Addresses/
 //     Node+Interfaces           links and addresses as the kernel reports them
@@ -26,6 +27,7 @@
 //     Node+MovedAddresses       addresses that a new file gives to another virtual router
 //     AddressTable              the addresses that the kernel has, rejected, or lost
 //     Node+Addresses            installs missing virtual addresses, and removes those that this node should not hold
+//     Node+Routes               routes that move with the addresses
 //     Node+Claims               other hosts that claim an address of this node
 //     Node+Connections          connections that outlive a planned move
 //   Messages/
@@ -159,6 +161,8 @@ public struct Node: Sendable {
         receiveNeighborFrame(frame, at: now)
       }
     case .installed(let vrid, let failures): installed(vrid, failures, at: now)
+    case .routed(let vrid, let failures): if let index = index(of: vrid) { routed(index, failures, at: now) }
+    case .followers(let vrid, let progress): if let index = index(of: vrid) { note(progress, of: index, at: now) }
     case .notRemoved(let change): notRemoved(change, at: now)
     case .renewedLate(let vrid): if let index = index(of: vrid) { routers[index].renewedLate = now }
     case .notSent(let vrid, let family, let reason, let isTotal): notSent(vrid, family, reason, isTotal, at: now)
@@ -238,9 +242,7 @@ extension Node {
   private func isCalm(at now: Instant) -> Bool {
     routers.indices.allSatisfy { index in
       let router = routers[index]
-      if router.isRemoved || router.keeping != nil || router.forwarding != nil || !router.hookRepetitions.isEmpty {
-        return false
-      }
+      if router.isRemoved || router.keeping != nil || router.forwarding != nil { return false }
       switch router.core.state {
       case .initialize: return true
       case .active(let active): return !active.isLeaving
@@ -337,7 +339,8 @@ extension Node {
     endSplitBrain(of: index, at: now)
     endBlindness(of: index, at: now)
     endUnusedChoice(of: index, at: now)
-    repeatHooks(of: index, at: now)
+    repeatPrograms(of: index, at: now)
+    if let due = routers[index].routes.nextReview, due <= now { reviewRoutes(of: index) }
   }
 }
 

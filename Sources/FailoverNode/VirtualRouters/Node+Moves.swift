@@ -39,7 +39,9 @@ extension Node {
     routers[index].core.isChosen = true
     // With `preempt: rfc`, a Backup waits for more than three intervals.
     let longest = max(Offer.duration, routers[index].core.configuration.interval.duration * 5)
-    if !routers[index].isActive { routers[index].choiceEnd = now + longest }
+    if !routers[index].isActive {
+      routers[index].choiceEnd = now + longest + (routers[index].configuration.followTimeout ?? .zero)
+    }
     rememberChoices()
     settle(index, at: now)
     // The holder's answer starts the preemption.

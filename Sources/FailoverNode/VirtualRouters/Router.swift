@@ -41,6 +41,7 @@ package struct Router: Sendable {
   var renewedLate: Instant?
   /// Addresses that a member still holds for another virtual router, because it has not read the new file yet.
   var awaited: [VirtualAddress] = []
+  var routes = RouteState() { didSet { updateChore() } }
   var installFailure: InstallFailure? { didSet { updateChore() } }
   package internal(set) var losses = AddressLosses() { didSet { updateChore() } }
   /// When a holder stops waiting for the host's own address.
@@ -77,8 +78,9 @@ package struct Router: Sendable {
   var reportedLinks: [OneWayLink] = []
   /// Number of advertisements from other Active Routers since this node became Active.
   package internal(set) var competingAdvertisements = 0
-  /// When to run the hooks again, because another node's hooks may have run after this node's.
-  package internal(set) var hookRepetitions: [Instant] = [] { didSet { updateChore() } }
+  var followers = FollowerProgress()
+  /// When to run the programs again, because those of another node may have finished later.
+  package internal(set) var repetitions: [Instant] = [] { didSet { updateChore() } }
 
   package internal(set) var statistics: RouterStatistics
 
@@ -134,7 +136,7 @@ package struct Router: Sendable {
     nextChore = earliest(
       installFailure?.retry, losses.retreat?.end, ownAddressDeadline, keeping?.end, forwarding?.end,
       splitBrain.present?.end,
-      hookRepetitions.first, blindness?.end, choiceEnd)
+      repetitions.first, routes.nextReview, blindness?.end, choiceEnd)
     updateNextDeadline()
   }
 

@@ -48,14 +48,12 @@ package struct SplitBrain: Sendable {
 }
 
 extension Node {
-  /// Time limit of a hook.
-  public static let hookTimeout = Duration.seconds(10)
-
   /// Another router says that it is Active, and this node stays Active: there are two holders.
   mutating func noteSplitBrain(with other: IPAddress, _ priority: Priority, of index: Int, at now: Instant) {
     // Shortly after a takeover it may be the previous holder's last advertisement.
     let interval = routers[index].core.configuration.interval.duration
     guard now - routers[index].statistics.since > max(interval, .milliseconds(100)) else { return }
+    scheduleRepetitions(of: index, at: now)
     let node = routers[index].core.configuration.peer(at: other)?.node
     let memory = routers[index].memory
     guard routers[index].splitBrain.record(other, node, priority, at: now, memory: memory),
@@ -83,28 +81,5 @@ extension Node {
     let name = messages(about: index, at: now).name(of: present.other)
     return "\(configuration.name): \(name) is Active too, with priority \(present.priority): two nodes answer for "
       + configuration.addresses.map(\.address.address.description).joined(separator: ", ")
-  }
-
-  // MARK: Hooks
-
-  /// Another node was Active for a moment and has yielded to this one. Its hooks may run after this node's and,
-  /// for example, move a cloud address to the wrong node. So this node's hooks run again: soon, and when the
-  /// slowest of the other node's hooks must have ended.
-  mutating func scheduleHooks(of index: Int, at now: Instant) {
-    routers[index].competingAdvertisements += 1
-    // The first one may be the previous holder's last advertisement.
-    guard routers[index].competingAdvertisements > 1 else { return }
-    let soon = now + routers[index].memory
-    routers[index].hookRepetitions = [soon, max(soon, now + Self.hookTimeout)]
-  }
-
-  mutating func repeatHooks(of index: Int, at now: Instant) {
-    guard let due = routers[index].hookRepetitions.first, due <= now else { return }
-    routers[index].hookRepetitions.removeAll { $0 <= now }
-    guard let last = routers[index].statistics.lastTransition, last.to == .active else { return }
-    output.append(
-      .repeatHooks(
-        Transition(from: .active, to: .active, reason: last.reason), of: routers[index].core.configuration,
-        reason: "another node was Active too: running again, so that this node's changes apply last"))
   }
 }

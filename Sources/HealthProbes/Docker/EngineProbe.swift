@@ -138,7 +138,7 @@ package struct Engine: Sendable {
     switch failure.code {
     case ENOENT: "dockerd is not running: \(socket) does not exist"
     case ECONNREFUSED: "dockerd is not running: no process listens on \(socket)"
-    case EACCES, EPERM: "\(socket): \(failure.reason) (usermod -aG docker vipd && systemctl restart vipd)"
+    case EACCES, EPERM: "\(socket): \(failure.reason) (it must belong to the group docker, with mode 0660)"
     case EAGAIN: "dockerd does not respond: its connection queue is full"
     default: "\(socket): \(failure.reason)"
     }

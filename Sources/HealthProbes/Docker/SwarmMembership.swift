@@ -17,6 +17,18 @@ public enum SwarmMembership: Codable, Sendable, Hashable {
   /// Shared by all requests, because it detects when dockerd is stopping.
   private static let engine = Engine(socket: socket)
 
+  /// Reports the answer every few seconds, until the task is canceled.
+  public static func watch(_ report: (SwarmMembership) -> Void) async {
+    var isKnown = false
+    while !Task.isCancelled {
+      // vipd waits for the first answer. Later, requests must be few, because a stopped dockerd keeps each of them.
+      let membership = await current(timeout: .seconds(isKnown ? 60 : 10))
+      if case .unknown = membership {} else { isKnown = true }
+      report(membership)
+      try? await Task.sleep(for: .seconds(isKnown ? 5 : 1))
+    }
+  }
+
   public static func current(timeout: Duration = .seconds(10)) async -> SwarmMembership {
     do throws(ConnectionFailure) {
       let swarm = try await engine.ask("/info", timeout: timeout)["Swarm"]

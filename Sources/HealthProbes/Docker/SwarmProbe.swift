@@ -14,10 +14,11 @@ struct SwarmProbe: Probe {
   private var health: SwarmHealth
   private let progress = SwarmProgress()
 
-  init(_ check: ClusterConfiguration.SwarmCheck, timeout: Duration) {
+  init(_ check: ClusterConfiguration.SwarmCheck, timeout: Duration, wasHealthy: Bool = false) {
     let engine = Engine(socket: check.socket)
     self.engine = engine
     health = SwarmHealth(gracePeriod: check.gracePeriod)
+    health.wasHealthy = wasHealthy
     // dockerd continues to process a request after its client has disconnected.
     question = OpenQuestion(timeout: timeout) { [progress] in Run { await SwarmSnapshot.look(at: engine, progress) } }
   }
@@ -64,7 +65,7 @@ struct SwarmHealth: Sendable {
   /// When the quorum became doubtful; nil if it is not.
   private(set) var doubtSince: Instant?
   /// Whether the node was healthy before that.
-  private(set) var wasHealthy = false
+  var wasHealthy = false
 
   init(gracePeriod: Duration) { self.gracePeriod = gracePeriod }
 

@@ -1,4 +1,4 @@
-// Programs that vipd runs with a timeout: hooks, once for each transition, and the scripts of trackers.
+// Programs that vipd runs with a timeout: those that follow the addresses, and the scripts of trackers.
 
 import Glibc
 import TextOutput
@@ -19,14 +19,20 @@ public struct Hook: Sendable, Hashable, Codable {
 }
 
 extension TrackerHost {
-  /// Runs a hook. At the timeout, or if the task is cancelled, its process group is killed.
+  /// Runs a hook. At the timeout, or if the task is cancelled, its process group gets SIGTERM, and SIGKILL 2 s later.
   ///
   /// - Returns: the error, in one line; nil if it exited with 0.
   public func run(_ hook: Hook, timeout: Duration) async -> String? {
     let run = ScriptRun(hook, descriptors: descriptors)
     if let result = await run.result(within: timeout) { return result.verdict == .success ? nil : result.detail }
-    run.kill()
-    let reason = Task.isCancelled ? "vipd is stopping" : "timed out after \(timeout.written)"
-    return oneLine("\(reason), \(run.interruption)")
+    let interruption = run.interruption
+    // A cancelled task cannot wait itself.
+    await Task.detached {
+      if run.terminate(), await run.result(within: .seconds(2)) != nil { return }
+      run.kill()
+      _ = await run.result(within: .seconds(1))
+    }.value
+    let reason = Task.isCancelled ? "the role has changed" : "timed out after \(timeout.written)"
+    return oneLine("\(reason), \(interruption)")
   }
 }

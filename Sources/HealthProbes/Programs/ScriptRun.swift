@@ -26,6 +26,13 @@ final class ScriptRun: Sendable {
 
   func kill() { run.cancel() }
 
+  /// Sends SIGTERM to its process group.
+  ///
+  /// - Returns: False if it does not run.
+  func terminate() -> Bool {
+    state.withLock { state in !state.hasEnded && state.pid.map { Glibc.kill(-$0, SIGTERM) == 0 } ?? false }
+  }
+
   /// Collects a process that has ended unnoticed: if no descriptor was free for its pidfd, Subprocess waits forever.
   func collectIfForgotten() -> Bool {
     let (pid, hasEnded) = state.withLock { ($0.pid, $0.hasEnded) }

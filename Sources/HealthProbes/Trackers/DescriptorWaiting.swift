@@ -1,5 +1,6 @@
-// Lets trackers wait for the end of a process without their own thread: the daemon's event loop does it.
+// Lets trackers wait for the end of a process without their own thread.
 
+import Dispatch
 import HostTools
 import NetworkTypes
 
@@ -34,5 +35,30 @@ extension DescriptorWaiting {
       defer { group.cancelAll() }
       return await group.next() ?? false
     }
+  }
+}
+
+/// Waits for descriptors with libdispatch.
+struct DispatchWaiting: DescriptorWaiting {
+  private static let queue = DispatchQueue(label: "vipd.descriptors")
+
+  /// Dispatch sources are thread-safe, but not marked as such.
+  private struct Source: @unchecked Sendable {
+    let source: any DispatchSourceRead
+  }
+
+  func untilReadable(_ descriptor: CInt) async throws {
+    let source = Source(source: DispatchSource.makeReadSource(fileDescriptor: descriptor, queue: Self.queue))
+    await withTaskCancellationHandler {
+      await withCheckedContinuation { continuation in
+        source.source.setEventHandler { source.source.cancel() }
+        // Called when dispatch no longer uses the descriptor.
+        source.source.setCancelHandler { continuation.resume() }
+        source.source.activate()
+      }
+    } onCancel: {
+      source.source.cancel()
+    }
+    try Task.checkCancellation()
   }
 }

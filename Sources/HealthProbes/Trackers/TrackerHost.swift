@@ -13,39 +13,47 @@ public struct TrackerHost: Sendable {
 
   let descriptors: any DescriptorWaiting
 
-  public init(descriptors: any DescriptorWaiting) {
+  public init() { descriptors = DispatchWaiting() }
+
+  init(descriptors: any DescriptorWaiting) {
     self.descriptors = descriptors
   }
 
   /// Repeats the check until the task is cancelled, and reports each result. When this returns, the tracker has no processes
   /// left.
-  public func run(_ tracker: ClusterConfiguration.Tracker, report: @Sendable (TrackerReport) -> Void) async {
+  ///
+  /// - Parameter wasUp: the state from which `rise` and `fall` count. Default: the first check decides alone.
+  public func run(
+    _ tracker: ClusterConfiguration.Tracker, wasUp: Bool? = nil, report: @Sendable (TrackerReport) -> Void
+  ) async {
     switch tracker.kind {
     case .process(let check):
-      await run(ProcessProbe(check), tracker, report)
+      await run(ProcessProbe(check), tracker, wasUp: wasUp, report)
     case .script(let check):
-      await run(ScriptProbe(check, of: tracker, self), tracker, report)
+      await run(ScriptProbe(check, of: tracker, self), tracker, wasUp: wasUp, report)
     case .http(let check):
-      await run(HTTPProbe(check, timeout: tracker.timeout), tracker, report)
+      await run(HTTPProbe(check, timeout: tracker.timeout), tracker, wasUp: wasUp, report)
     case .tcp(let service):
-      await run(TCPProbe(service: service, timeout: tracker.timeout), tracker, report)
+      await run(TCPProbe(service: service, timeout: tracker.timeout), tracker, wasUp: wasUp, report)
     case .unit(let name):
-      await run(UnitProbe(name: name), tracker, report)
+      await run(UnitProbe(name: name), tracker, wasUp: wasUp, report)
     case .file(let check):
-      await run(FileProbe(check, timeout: tracker.timeout), tracker, report)
+      await run(FileProbe(check, timeout: tracker.timeout), tracker, wasUp: wasUp, report)
     case .interface(let name):
-      await run(InterfaceProbe(name: name), tracker, report)
+      await run(InterfaceProbe(name: name), tracker, wasUp: wasUp, report)
     case .docker(let check):
-      await run(DockerProbe(check, timeout: tracker.timeout), tracker, report)
+      await run(DockerProbe(check, timeout: tracker.timeout), tracker, wasUp: wasUp, report)
     case .swarm(let check):
-      await run(SwarmProbe(check, timeout: tracker.timeout), tracker, report)
+      await run(SwarmProbe(check, timeout: tracker.timeout, wasHealthy: wasUp == true), tracker, wasUp: wasUp, report)
     }
   }
 
   func run(
-    _ probe: consuming some Probe, _ tracker: ClusterConfiguration.Tracker, _ report: @Sendable (TrackerReport) -> Void
+    _ probe: consuming some Probe, _ tracker: ClusterConfiguration.Tracker, wasUp: Bool? = nil,
+    _ report: @Sendable (TrackerReport) -> Void
   ) async {
     var latest = TrackerReport(pending: tracker)
+    latest.isUp = wasUp
     var nextCheck = Instant.now()
     while !Task.isCancelled {
       let start = Instant.now()

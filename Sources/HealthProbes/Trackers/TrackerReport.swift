@@ -3,7 +3,7 @@
 import ClusterConfiguration
 
 /// The state of one tracker after its latest check.
-public struct TrackerReport: Sendable, Hashable {
+public struct TrackerReport: Codable, Sendable, Hashable {
   public var name: String
   /// The key of the cluster file: `process`, `script`, …
   public var kind: String

@@ -1,4 +1,4 @@
-// The rtnetlink requests that vipd sends, built with libnl: add, renew, and remove addresses; list links and addresses.
+// The rtnetlink requests that vipd sends, built with libnl: add, renew, and remove addresses and routes; list links and addresses.
 
 import CLibnl
 import Glibc
@@ -39,6 +39,21 @@ enum RouteRequest {
       require(rtnl_addr_build_delete_request(address, 0, &message))
       return message
     }
+  }
+
+  /// Adds a route in front of others to the same network, and does not replace them. If the kernel has it already, the answer is
+  /// EEXIST, and an IPv6 route gets the new lifetime.
+  static func add(_ route: Route, lifetime: Duration?) -> [UInt8] {
+    message(RTM_NEWROUTE, NLM_F_CREATE, header(of: route)) { message in
+      addAttributes(of: route, to: message)
+      guard let lifetime, route.destination.family == .ipv6 else { return }
+      require(nla_put_u32(message, CInt(RTA_EXPIRES.rawValue), UInt32(clamping: lifetime.components.seconds + 1)))
+    }
+  }
+
+  /// Matches only a route with vipd's mark.
+  static func remove(_ route: Route) -> [UInt8] {
+    message(RTM_DELROUTE, 0, header(of: route)) { addAttributes(of: route, to: $0) }
   }
 
   /// Turns on `promote_secondaries` for an interface, as systemd does for all. Without it, removing the first address of a
@@ -85,6 +100,28 @@ extension RouteRequest {
     if placement.interfaceIndex == loopback { rtnl_addr_set_scope(address, CInt(RT_SCOPE_HOST.rawValue)) }
     require(rtnl_addr_set_local(address, value))
     return bytes(of: build(address))
+  }
+
+  private static func header(of route: Route) -> rtmsg {
+    var header = rtmsg()
+    header.rtm_family = UInt8(route.destination.family == .ipv4 ? AF_INET : AF_INET6)
+    header.rtm_dst_len = UInt8(route.destination.prefixLength)
+    header.rtm_protocol = ourMark
+    header.rtm_scope = UInt8((route.gateway == nil ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE).rawValue)
+    header.rtm_type = UInt8(RTN_UNICAST)
+    return header
+  }
+
+  private static func addAttributes(of route: Route, to message: OpaquePointer) {
+    let addresses = [(RTA_DST, route.destination.address), (RTA_GATEWAY, route.gateway), (RTA_PREFSRC, route.source)]
+    for case (let type, let address?) in addresses {
+      require(nla_put(message, CInt(type.rawValue), CInt(address.bytes.count), address.bytes))
+    }
+    require(nla_put_u32(message, CInt(RTA_TABLE.rawValue), UInt32(route.table)))
+    require(nla_put_u32(message, CInt(RTA_PRIORITY.rawValue), UInt32(route.metric)))
+    guard let index = route.interface.map({ if_nametoindex($0) }) else { return }
+    // 0 would mean any interface. The kernel rejects an index that it does not have.
+    require(nla_put_u32(message, CInt(RTA_OIF.rawValue), index == 0 ? UInt32(Int32.max) : index))
   }
 
   private static func message<Header: BitwiseCopyable>(

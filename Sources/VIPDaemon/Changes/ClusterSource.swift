@@ -12,8 +12,8 @@ package final class ClusterSource: Sendable {
   let name: String
   /// Nil if the text is in a file, which can change.
   private let fixed: String?
-  /// The managers that the Swarm had last.
-  private let managers = Mutex<[SwarmManager]>([])
+  /// The managers that the Swarm had last. Until they are known, the file is read with made-up ones.
+  private let managers = Mutex<[SwarmManager]?>(nil)
 
   package init(file: String) {
     name = file
@@ -43,7 +43,10 @@ package final class ClusterSource: Sendable {
     }
   }
 
-  var lastManagers: [SwarmManager] { managers.withLock { $0 } }
+  /// Nil for arguments.
+  var path: String? { fixed == nil ? name : nil }
+
+  var lastManagers: [SwarmManager]? { managers.withLock { $0 } }
 
   /// Takes the Swarm's answer. If this host is no longer a manager, only the others remain. Without an answer, nothing changes.
   ///
@@ -53,11 +56,11 @@ package final class ClusterSource: Sendable {
       let new: [SwarmManager]
       switch membership {
       case .managers(let known, _): new = known
-      case .none: new = managers.filter { $0.id != own }
+      case .none: new = managers?.filter { $0.id != own } ?? []
       case .unknown: return false
       }
       defer { managers = new }
-      return Set(new) != Set(managers)
+      return Set(new) != Set(managers ?? [])
     }
   }
 

@@ -44,12 +44,13 @@ extension NodeDriver {
 
   package func drain(_ request: DrainRequest) async -> Result<String, ControlFailure> {
     guard !isStopping else { return .failure(ControlFailure("vipd is stopping")) }
-    let begin = Instant.now()
-    if !request.isForced, let obstacle = node.drainObstacle(at: begin) {
+    if !request.isForced, let obstacle = node.drainObstacle(at: .now()) {
       return .failure(
         ControlFailure(
           "\(obstacle); `vipctl status` says why, and `vipctl drain --force` gives up the addresses anyway"))
     }
+    await stopAllUnits()
+    let begin = Instant.now()
     let held = node.routers.filter(\.isActive).map(\.configuration)
     saved.drain = DrainOrder(request, at: begin)
     async let saveWarning = saveDrain()

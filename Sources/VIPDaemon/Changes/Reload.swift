@@ -123,6 +123,7 @@ extension NodeDriver {
       .file(
         loaded.cluster.virtualRouters(for: setup.node), trackers: reports.compactMapValues(\.isUp),
         weights: reports.compactMapValues(\.dynamicWeight)))
+    updateFollowers(because: "the cluster file has changed")
     rearm()
 
     let control =

@@ -1,66 +1,23 @@
-// With `nodes: swarm`, vipd needs the list of managers before it can start, and follows it afterwards.
-//
-// The HTTP client has threads, but privileges must be dropped before there are any. So vipd first asks Docker, and then starts itself
-// again with the answer in an environment variable.
+// With `nodes: swarm`, vipd needs the list of managers before it can start, and follows it afterwards. A helper asks Docker.
 
 import ClusterConfiguration
 import ControlAPI
 import Glibc
-import HTTPClient
 import HealthProbes
-import Synchronization
+import HostTools
+import NetworkTypes
 import TextOutput
 
 struct SwarmMembers: Codable, Sendable {
   private static let variable = "VIPD_SWARM"
-  /// Docker's socket.
-  static let socket = SwarmMembership.socket
 
   var managers: [SwarmManager]
   /// This host's ID in the Swarm.
   var own: String
 
-  init(managers: [SwarmManager], own: String) {
-    self.managers = managers
-    self.own = own
-  }
-
-  /// Asks Docker for the managers, then restarts vipd, which reads the answer from the environment.
-  static func find() throws(ControlFailure) -> SwarmMembers {
-    if let known = getenv(variable).flatMap({ try? JSON.decode(Self.self, from: Array(String(cString: $0).utf8)) }) {
-      return known
-    }
-    switch ask() {
-    case .managers(let managers, let own):
-      SwarmMembers(managers: managers, own: own).save()
-      let words = CommandLine.arguments.map { strdup($0) }
-      execv("/proc/self/exe", words + [nil])
-      throw ControlFailure("cannot start vipd again: \(String(cString: strerror(errno)))")
-    case .none(let reason): throw ControlFailure("nodes: swarm: \(reason) (on a manager, see `docker node ls`)")
-    case .unknown(let reason): throw ControlFailure("nodes: swarm: \(reason)")
-    }
-  }
-
-  /// Whether this program has started itself again, with the answer or as a new version.
-  static var isKnown: Bool { getenv(variable) != nil }
-
-  /// Another vipd on this host that does not end: its file, or its arguments. Nil if there is none.
-  static func otherVipd() -> String? {
-    let answer = Answer()
-    // While a service is updated, Docker may still be stopping the previous container.
-    BoundedWait.run(atMost: .seconds(20)) {
-      let port = UInt16(NodeReport.port)
-      for _ in 0..<15 {
-        let request = HTTPRequest(
-          endpoint: .tcp(host: "127.0.0.1", port: port), target: "/v1/status", bodyLimit: 16 << 20)
-        guard let response = try? await request.ask(within: .seconds(1)),
-          let status = try? JSON.decode(JSONTree.self, from: response.body)
-        else { return answer.other.withLock { $0 = nil } }
-        answer.other.withLock { $0 = status["configuration"]["file"].text }
-        try? await Task.sleep(for: .seconds(1))
-      }
-    }
-    return answer.other.withLock { $0 }
+  /// What the previous version of vipd knew.
+  static var inherited: SwarmMembers? {
+    getenv(variable).flatMap { try? JSON.decode(Self.self, from: String(cString: $0).utf8) }
   }
 
   /// For the program that replaces this one.
@@ -68,35 +25,50 @@ struct SwarmMembers: Codable, Sendable {
     if let text = try? JSON.line(self) { setenv(Self.variable, text, 1) }
   }
 
-  /// Waits up to 20 s, because managers do not respond while they elect a leader.
-  private static func ask() -> SwarmMembership {
-    let answer = Answer()
-    BoundedWait.run(atMost: .seconds(20)) {
-      while true {
-        let membership = await SwarmMembership.current()
-        answer.value.withLock { $0 = membership }
-        guard case .unknown = membership else { return }
-        try? await Task.sleep(for: .seconds(1))
+  /// Waits up to 20 s, because managers do not respond while they elect a leader. Starts no thread.
+  static func find(_ connect: HelperLink.Connect) throws(ControlFailure) -> SwarmMembers {
+    let absence = ControlFailure("nodes: swarm: vipd-docker does not start (journalctl -u 'vipd-docker*')")
+    guard let channel = connect(.docker).map(HelperLink.Channel.init) else { throw absence }
+    channel.send(JobMessage(id: "swarm", serial: 0, content: .swarm))
+    let end = Instant.now() + .seconds(20)
+    var cause = "Docker does not respond"
+    while true {
+      switch channel.receive(until: end) {
+      case .heartbeat: continue
+      case .closed: throw absence
+      case .timeout: throw ControlFailure("nodes: swarm: \(cause)")
+      case .message(let message):
+        switch message.content {
+        case .swarm(.managers(let managers, let own)): return SwarmMembers(managers: managers, own: own)
+        case .swarm(.none(let reason)):
+          throw ControlFailure("nodes: swarm: \(reason) (on a manager, see `docker node ls`)")
+        case .swarm(.unknown(let reason)): cause = reason
+        default: continue
+        }
       }
     }
-    return answer.value.withLock { $0 }
   }
 
-  private final class Answer: Sendable {
-    let value = Mutex(SwarmMembership.unknown("Docker does not respond"))
-    let other = Mutex<String?>(nil)
+  /// Another vipd on this host that does not end: its file, or its arguments. Nil if there is none.
+  static func otherVipd() -> String? {
+    var other: String?
+    // While a service is updated, Docker may still be stopping the previous container.
+    for _ in 0..<15 {
+      guard let body = RawSocketAddress("127.0.0.1", port: UInt16(NodeReport.port))?.get("/v1/status"),
+        let status = try? JSON.decode(JSONTree.self, from: body)
+      else { return nil }
+      other = status["configuration"]["file"].text
+      sleep(1)
+    }
+    return other
   }
+}
 
-  private static let interval = Duration.seconds(5)
-
+extension NodeDriver {
   /// Reads the file again whenever the Swarm has other managers.
-  static func follow(_ source: ClusterSource, own: String, _ driver: NodeDriver) {
-    Task.detached {
-      while true {
-        try? await Task.sleep(for: interval)
-        // A stopped dockerd keeps each request, so they must not be many.
-        if source.adopt(await SwarmMembership.current(timeout: .seconds(60)), own: own) { await driver.reloadAsked() }
-      }
+  func followSwarm(as own: String) {
+    helper(.docker).start("swarm", .swarm) { [source = setup.source] result in
+      if case .swarm(let membership) = result, source.adopt(membership, own: own) { Task { await self.reloadAsked() } }
     }
   }
 }

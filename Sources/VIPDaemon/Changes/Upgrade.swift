@@ -6,8 +6,8 @@
 //   2. The cluster file is read again.
 //   3. vipd waits until no hook runs and no address is about to move. Everything else continues.
 //   4. The file is checked once more, because an admin may have changed it during the wait.
-//   5. The control server and the trackers end. The holder advertises, so that the new program has three intervals to start.
-//   6. exec.
+//   5. The control server ends. The holder advertises, so that the new program has three intervals to start.
+//   6. exec. The helpers end with their connections, and the new program starts new ones.
 // If a step fails, this program continues. If vipd is stopped in the meantime, the upgrade is canceled.
 
 import ControlAPI
@@ -24,7 +24,7 @@ extension NodeDriver {
     isUpgrading = true
     logger.notice("handing over to vipd's installed version")
     Task {
-      await hooks.end()
+      await programsEnded()
       guard isUpgrading else { return }
       handle(.upgrade)
       rearm()
@@ -41,8 +41,7 @@ extension NodeDriver {
 
   /// Stops everything that exec would interrupt, and then the loop. Called when no address is about to move.
   func prepareExec() async {
-    // The new program does not know which hooks are waiting.
-    await hooks.end()
+    await programsEnded()
     let source = setup.source
     let problem = await Task.detached { () -> ControlFailure? in
       do throws(ControlFailure) { _ = try LoadedConfiguration(source) } catch { return error }
@@ -51,13 +50,14 @@ extension NodeDriver {
     guard isUpgrading else { return }
     if let problem { return upgradeFailed(because: problem.error) }
     await setup.endControl?()
-    trackers.cancel()
-    await trackersEnded()
     guard isUpgrading else { return }
-    trackers.running = [:]
     handle(.refresh)
     await worker.finish()
     if isUpgrading { loop.stop() }
+  }
+
+  private func programsEnded() async {
+    while areProgramsRunning, isUpgrading { try? await Task.sleep(for: .milliseconds(10)) }
   }
 
   /// Continues with this program, because the new one did not start.
@@ -65,7 +65,6 @@ extension NodeDriver {
     isUpgrading = false
     logger.error("\(reason); the old version continues")
     publish(.daemon, "\(reason); the old version continues")
-    startTrackers()
     rearm()
     reloadIfAsked()
   }
@@ -73,7 +72,10 @@ extension NodeDriver {
   var succession: Succession {
     Succession(
       node: setup.node.rawValue, startedAt: startedAt, count: (setup.succession?.count ?? 0) + 1, time: .now(),
-      states: node.states, checksums: node.checksums, trackers: node.trackers, weights: node.weights, drain: saved.drain
+      states: node.states, checksums: node.checksums, trackers: node.trackers, weights: node.weights,
+      drain: saved.drain,
+      followed: Set(
+        followers.values.filter { $0.isDone && node.router($0.vrid)?.repetitions.isEmpty == true }.map(\.mark))
     )
   }
 }

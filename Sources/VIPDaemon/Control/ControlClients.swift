@@ -53,7 +53,7 @@ actor ControlClients {
 
   /// Prepares a connection that was just accepted.
   func welcome(_ channel: any Channel, over transport: ControlTransport) throws {
-    guard counts[transport, default: 0] < limits.connections, whenEmpty == nil, Descriptors.areEnough else {
+    guard counts[transport, default: 0] < limits.connections, whenEmpty == nil else {
       return try channel.pipeline.syncOperations.addHandler(Overcrowded())
     }
     let connection = ControlConnection(self, transport)

@@ -11,6 +11,7 @@ enum PrometheusMetrics {
     daemon(status, &page)
     virtualRouters(status.virtualRouters, &page)
     trackers(status.trackers, &page)
+    followers(status.followers ?? [], &page)
     peers(status.peers, &page)
     page.gauge("unknown_senders", "Multicast routers that are not in the cluster file.", status.unknownSenders.count)
     addressConflicts(status.addressConflicts ?? [], &page)
@@ -154,6 +155,18 @@ enum PrometheusMetrics {
     page.gauge("tracker_check_duration_seconds", "How long the last check took.", all) { $0.duration }
     page.counter("tracker_checks_total", "Checks run by the tracker.", all) { $0.checks }
     page.counter("tracker_timeouts_total", "Checks that timed out.", all) { $0.timeouts }
+  }
+
+  private static func followers(_ followers: [FollowerStatus], _ page: inout MetricsPage) {
+    let all = Series(followers) { ["virtual_router": $0.virtualRouter, "role": $0.role] }
+    page.gauge("followers_done", "Whether all programs and units have reached the role.", all) { $0.isDone }
+    let failed = Series(followers.filter { $0.failure != nil }) {
+      // Without numbers that change with each attempt, which would each make a new series.
+      ["virtual_router": $0.virtualRouter, "failure": ($0.failure ?? "").replacing(/[0-9][0-9a-f:.-]{3,}/, with: "…")]
+    }
+    page.gauge(
+      "followers_failing_seconds", "For how long a program or a unit has failed; its output is in the labels.", failed
+    ) { $0.since }
   }
 
   private static func peers(_ peers: [PeerStatus], _ page: inout MetricsPage) {

@@ -201,6 +201,9 @@ extension AddressWorker {
     case .send(let transmission): if let failure = host.send(transmission) { report(failure, changes) }
     case .join(let wanted, let sampled):
       report(.notJoined(host.setMemberships(wanted, sampled: sampled).mapValues(\.description)), changes)
+    case .route(let change):
+      let failures = host.changeRoutes(removing: change.remove, installing: change.install, lease: change.lease)
+      report(.routed(change.vrid, failures: failures.map(\.description)), changes)
     case .prepareHandover: host.prepareHandover()
     case .keepConnections(let addresses):
       attempt { () throws(HostNetworkFailure) in
@@ -216,7 +219,7 @@ extension AddressWorker {
     case .sendFrames(let frames, _): host.send(frames)
     case .countTraffic: report(.traffic(host.receivedPackets()), changes)
     case .install, .renew, .announce: break  // Performed in rounds.
-    case .filter, .watch, .probe, .tap, .upgrade, .remember, .drainEnded, .transition, .repeatHooks,
+    case .filter, .watch, .probe, .tap, .upgrade, .remember, .drainEnded, .transition, .repeatPrograms, .stopUnits,
       .log,
       .publish:
       break  // Performed by the driver.

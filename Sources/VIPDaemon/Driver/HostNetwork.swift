@@ -60,6 +60,8 @@ protocol HostNetwork: AnyObject, Sendable {
   func renew(_ placements: [AddressPlacement], lease: Duration?) -> [Result<Void, HostNetworkFailure>]
   /// Removes all addresses in one exchange. It is a success if an address is already gone.
   func remove(_ placements: [AddressPlacement]) -> [Result<Void, HostNetworkFailure>]
+  /// Returns an error for each route that could not be installed.
+  func changeRoutes(removing old: [Route], installing new: [Route], lease: Duration?) -> [HostNetworkFailure]
   /// Joins these groups, and leaves all others. Returns those that could not be joined, and why. Packets to `sampled` groups are
   /// only returned by ``nextRejectedDatagram()``.
   func setMemberships(

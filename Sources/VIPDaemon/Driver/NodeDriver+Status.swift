@@ -24,6 +24,7 @@ extension NodeDriver: ControlSource {
     if !isBrief { countRejected(atMost: 512, at: now) }
     return Snapshot(
       setup: setup, configuration: configuration, node: node.snapshot(), trackers: trackers.running,
+      followers: followers,
       startedAt: startedAt, loadedAt: loadedAt, digest: digest, rejected: lastRejection, absence: absence,
       timerDelay: timerDelay, clock: clockSteps.status(at: now), unexamined: host.unsampledRejections, isBrief: isBrief,
       now: now)
@@ -37,6 +38,7 @@ private struct Snapshot: Sendable {
   var configuration: ClusterConfiguration
   var node: Node
   var trackers: [String: TrackerTask]
+  var followers: [String: Followers]
   var startedAt: Instant
   var loadedAt: Instant
   var digest: String
@@ -51,7 +53,9 @@ private struct Snapshot: Sendable {
   var status: NodeStatus {
     var status = NodeStatus(
       of: node, named: setup.node.rawValue, in: configuration, version: setup.version, uptime: now - startedAt,
-      trackers: configuration.trackers.compactMap(status), absence: absence, isBrief: isBrief, at: now)
+      trackers: configuration.trackers.compactMap(status),
+      followers: followers.sorted { $0.key < $1.key }.map { $1.status(of: $0, at: now) }, absence: absence,
+      isBrief: isBrief, at: now)
     status.configuration = ConfigurationStatus(
       setup.source.name, digest: digest, loaded: now - loadedAt, rejected: rejected)
     status.timerDelay = timerDelay

@@ -23,6 +23,8 @@ actor NodeDriver {
     var node: NodeName
     var version: String
     var logger: Logger
+    var connect: HelperLink.Connect
+    var controlSocket: String
     /// Nil if nothing is saved for a restart.
     var memory: (any NodeMemory)?
     var history = TransitionHistory()
@@ -57,7 +59,12 @@ actor NodeDriver {
   /// State that survives a restart.
   var saved: SavedState
   var trackers = TrackerTasks()
-  let hooks = HookRunner()
+  private(set) var helpers: [HelperKind: HelperLink] = [:]
+  /// By the virtual router's name.
+  var followers: [String: Followers] = [:]
+  var nextFollowerReview: Instant? = .now()
+  /// Whether virtual routers without any transition have been given their role.
+  var hasToldAllRoles = false
   /// The state of each virtual router before an in-place upgrade. Entering the same state again is not reported.
   var inherited: [VRID: StateName]
 
@@ -101,6 +108,12 @@ actor NodeDriver {
   nonisolated var name: NodeName { setup.node }
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
+
+  func helper(_ kind: HelperKind) -> HelperLink {
+    let helper = helpers[kind] ?? HelperLink(kind, logger: logger, connect: setup.connect)
+    helpers[kind] = helper
+    return helper
+  }
 }
 
 // MARK: - Starting and stopping
@@ -146,13 +159,21 @@ extension NodeDriver {
     logger.notice("stopping: \(reason)")
     publish(.daemon, "vipd is stopping: \(reason)")
     trackers.cancel()
+    guard followers.values.contains(where: \.mustStop) else { return leave() }
+    Task {
+      await stopAllUnits()
+      leave()
+    }
+  }
+
+  private func leave() {
     handle(.stop)
     rearm()
   }
 
-  /// Sets the loop's timer to the next deadline, or ends the loop if this node has stopped.
+  /// Sets the loop's timer to the next deadline, or ends the loop if this node has stopped and its last programs have run.
   func rearm() {
-    if isStopping, node.hasStopped {
+    if isStopping, node.hasStopped, !areProgramsRunning {
       guard !isEnding else { return }
       isEnding = true
       // The worker may still be removing the last addresses.
@@ -160,7 +181,7 @@ extension NodeDriver {
       return
     }
     nextDeadline = node.nextDeadline
-    loop.setDeadline(earliest(nextDeadline, nextFeed))
+    loop.setDeadline(earliest(nextDeadline, nextFeed, nextFollowerReview))
   }
 
   private func end() {
@@ -237,6 +258,7 @@ extension NodeDriver {
     receive()
     receiveFrames()
     handle(.deadline)
+    reviewFollowers(at: now)
     countRejected(at: now)
     watchClock()
     rearm()
@@ -267,7 +289,7 @@ extension NodeDriver {
     case .send(let transmission) where !transmission.isAfterRelease:
       if let failure = host.send(transmission) { handle(failure, at: now) }
     case .sendFrames(let frames, isAfterRelease: false): host.send(frames)
-    case .send, .sendFrames, .install, .renew, .remove, .announce, .join, .prepareHandover, .countTraffic,
+    case .send, .sendFrames, .install, .renew, .remove, .route, .announce, .join, .prepareHandover, .countTraffic,
       .keepConnections,
       .stopKeepingConnections,
       .forwardConnections, .stopForwardingConnections:
@@ -290,8 +312,8 @@ extension NodeDriver {
       endDrain("the drain has expired")
       save()
     case .transition(let transition, let configuration): tell(transition, configuration, at: now)
-    case .repeatHooks(let transition, let configuration, let reason):
-      runHooks(for: transition, configuration, reason: reason)
+    case .repeatPrograms(let vrid, let reason): repeatPrograms(of: vrid, reason: reason)
+    case .stopUnits(let vrid): stopUnits(of: vrid)
     case .log(let message): logger.log(level: Logger.Level(message.level), "\(message.text)")
     case .publish(let notice):
       publish(notice.topic == .peer ? .peer : .address, notice.text, virtualRouter: notice.virtualRouter)
@@ -303,10 +325,11 @@ extension NodeDriver {
   }
 
   private func tell(_ transition: Transition, _ configuration: VirtualRouterConfiguration, at now: Instant) {
-    if inherited.removeValue(forKey: configuration.vrid) == transition.to { return }
     let health = node.router(configuration.vrid)?.health
     var cause = MessageFormatter(configuration: configuration, now: now).cause(of: transition.reason, health: health)
     if case .superseded = transition.reason { cause += failures(of: health) }
+    follow(transition, of: configuration, reason: cause)
+    if inherited.removeValue(forKey: configuration.vrid) == transition.to { return }
     let message = "\(configuration.name): \(transition.from) → \(transition.to): \(cause)"
     logger.notice("\(message)")
     for family in configuration.families {
@@ -318,7 +341,6 @@ extension NodeDriver {
       // Both families change their state together, which is one entry in the history.
       if family == configuration.families.first { history.append(event) }
     }
-    runHooks(for: transition, configuration, reason: cause)
   }
 
   /// Why trackers have lowered the priority, for the end of a sentence.
@@ -344,7 +366,7 @@ extension Directive {
   /// Whether it only informs people and programs.
   fileprivate var isReport: Bool {
     switch self {
-    case .transition, .repeatHooks, .log, .publish: true
+    case .transition, .repeatPrograms, .stopUnits, .log, .publish: true
     default: false
     }
   }

@@ -1,12 +1,11 @@
 // The VRRP thread's event loop: epoll for descriptors, one timerfd for the next deadline, and one eventfd for work from other
 // threads. It is also the executor of the actor on that thread, so the compiler checks what runs there.
 //
-// It does not use SwiftNIO or Task.sleep, because it must watch netlink sockets and pidfds, which NIO cannot, and because it
+// It does not use SwiftNIO or Task.sleep, because it must watch netlink sockets, which NIO cannot, and because it
 // needs 3 system calls per timer instead of 14.
 
 import CLinux
 import Glibc
-import HealthProbes
 import NetworkTypes
 import Synchronization
 
@@ -24,39 +23,11 @@ final class VRRPLoop: SerialExecutor {
     var work: [Work] = []
     var isAwake = false
     var thread: pthread_t?
-    var waiters: [CInt: Waiter] = [:]
-    var lastWaiter: UInt32 = 0
   }
 
   private enum Work {
     case job(UnownedJob)
     case closure(@Sendable () -> Void)
-  }
-
-  private struct Waiter {
-    var id: UInt32
-    var continuation: CheckedContinuation<Void, any Error>
-  }
-
-  /// The data of an epoll event: the descriptor, and the ID of the waiting task, if any. The ID detects events for a descriptor
-  /// that was closed and whose number was reused.
-  private struct Registration {
-    var descriptor: CInt
-    var waiter: UInt32 = 0
-
-    init(_ descriptor: CInt, waiter: UInt32 = 0) {
-      self.descriptor = descriptor
-      self.waiter = waiter
-    }
-
-    init(_ data: epoll_data_t) {
-      descriptor = CInt(truncatingIfNeeded: data.u64)
-      waiter = UInt32(truncatingIfNeeded: data.u64 >> 32)
-    }
-
-    var data: epoll_data_t {
-      epoll_data_t(u64: UInt64(waiter) << 32 | UInt64(UInt32(bitPattern: descriptor)))
-    }
   }
 
   private struct Local {
@@ -73,7 +44,7 @@ final class VRRPLoop: SerialExecutor {
     timer = try Descriptor(
       timerfd_create(CLOCK_BOOTTIME, CInt(TFD_CLOEXEC | TFD_NONBLOCK)), "timerfd_create")
     for descriptor in [wakeUp, timer] {
-      guard add(Registration(descriptor.number), EPOLLIN.rawValue) else {
+      guard add(descriptor.number) else {
         throw VRRPLoopFailure(operation: "epoll_ctl", code: errno)
       }
     }
@@ -91,10 +62,10 @@ final class VRRPLoop: SerialExecutor {
         continue
       }
       // Packets come before expired timers. Otherwise peers would look dead after a stall of this process.
-      let ready = events.prefix(Int(count)).map { Registration($0.data) }
-      for registration in ready where registration.descriptor != timer.number { dispatch(registration) }
+      let ready = events.prefix(Int(count)).map { $0.data.fd }
+      for descriptor in ready where descriptor != timer.number { dispatch(descriptor) }
       performWork()
-      if ready.contains(where: { $0.descriptor == timer.number }) { timerExpired() }
+      if ready.contains(timer.number) { timerExpired() }
     }
   }
 
@@ -114,7 +85,7 @@ final class VRRPLoop: SerialExecutor {
 extension VRRPLoop {
   /// Calls `handler` whenever `descriptor` is readable. Call this on the loop's thread, or before the loop runs.
   func watch(_ descriptor: CInt, handler: @escaping () -> Void) throws(VRRPLoopFailure) {
-    guard add(Registration(descriptor), EPOLLIN.rawValue) else {
+    guard add(descriptor) else {
       throw VRRPLoopFailure(operation: "epoll_ctl", code: errno)
     }
     local.handlers[descriptor] = handler
@@ -140,11 +111,8 @@ extension VRRPLoop {
     local.deadlineHandler?()
   }
 
-  private func dispatch(_ registration: Registration) {
-    let descriptor = registration.descriptor
-    if registration.waiter != 0 {
-      takeWaiter(descriptor, registration.waiter)?.resume()
-    } else if descriptor == wakeUp.number {
+  private func dispatch(_ descriptor: CInt) {
+    if descriptor == wakeUp.number {
       var count: UInt64 = 0
       _ = read(wakeUp.number, &count, 8)
     } else {
@@ -205,52 +173,9 @@ extension VRRPLoop {
     if mustWake { wake() }
   }
 
-  private func add(_ registration: Registration, _ events: UInt32) -> Bool {
-    var event = epoll_event(events: events, data: registration.data)
-    return epoll_ctl(epoll.number, EPOLL_CTL_ADD, registration.descriptor, &event) == 0
-  }
-}
-
-// `waiters` and epoll must always agree, so both change under the lock.
-extension VRRPLoop: DescriptorWaiting {
-  /// Returns when `descriptor` is readable. Only one task at a time may wait for a descriptor.
-  func untilReadable(_ descriptor: CInt) async throws {
-    let id = shared.withLock { shared in
-      shared.lastWaiter = shared.lastWaiter == .max ? 1 : shared.lastWaiter + 1
-      return shared.lastWaiter
-    }
-    try await withTaskCancellationHandler {
-      try await withCheckedThrowingContinuation { continuation in
-        let failure = shared.withLock { shared -> VRRPLoopFailure? in
-          precondition(shared.waiters[descriptor] == nil, "two tasks wait for descriptor \(descriptor)")
-          guard add(Registration(descriptor, waiter: id), EPOLLIN.rawValue | EPOLLONESHOT.rawValue) else {
-            return VRRPLoopFailure(operation: "epoll_ctl", code: errno)
-          }
-          shared.waiters[descriptor] = Waiter(id: id, continuation: continuation)
-          return nil
-        }
-        if let failure {
-          continuation.resume(throwing: failure)
-        } else if Task.isCancelled {
-          abandon(descriptor, id)
-        }
-      }
-    } onCancel: {
-      abandon(descriptor, id)
-    }
-  }
-
-  private func abandon(_ descriptor: CInt, _ id: UInt32) {
-    takeWaiter(descriptor, id)?.resume(throwing: CancellationError())
-  }
-
-  /// Removes a waiting task. The caller must resume it. Nil if it was already removed.
-  private func takeWaiter(_ descriptor: CInt, _ id: UInt32) -> CheckedContinuation<Void, any Error>? {
-    shared.withLock { shared in
-      guard shared.waiters[descriptor]?.id == id else { return nil }
-      epoll_ctl(epoll.number, EPOLL_CTL_DEL, descriptor, nil)
-      return shared.waiters.removeValue(forKey: descriptor)?.continuation
-    }
+  private func add(_ descriptor: CInt) -> Bool {
+    var event = epoll_event(events: EPOLLIN.rawValue, data: epoll_data_t(fd: descriptor))
+    return epoll_ctl(epoll.number, EPOLL_CTL_ADD, descriptor, &event) == 0
   }
 }
 

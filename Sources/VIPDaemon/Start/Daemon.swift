@@ -1,6 +1,6 @@
 // Starts vipd: reads the file, opens sockets, drops privileges, and runs the VRRP loop on the main thread.
 //
-// The order matters. Sockets and real-time scheduling need root. Privileges are dropped before any other thread exists, because
+// The order matters. The launcher of the helpers comes first, so that it has none of the sockets. Sockets and real-time scheduling need root. Privileges are dropped before any other thread exists, because
 // the kernel keeps them per thread. The control server, which has its own thread, comes last.
 
 import CLinux
@@ -68,7 +68,7 @@ package struct Daemon {
   /// Checks whether vipd could start like this. Changes nothing.
   package func check() -> Int32 {
     reportingFailure {
-      _ = try load(try findSwarm())
+      _ = try load(SwarmMembers.inherited)
       print("vipd \(vipdVersion)")
       return 0
     }
@@ -113,15 +113,19 @@ package struct Daemon {
 
   private func assemble() throws -> Parts {
     try checkKernel()
-    if !SwarmMembers.isKnown, let addresses = source.arguments { try checkArguments(addresses) }
-    let swarm = try findSwarm()
     let inherited = Succession.take()
+    if inherited == nil, let addresses = source.arguments { try checkArguments(addresses) }
+    let file = try? source.outcome()
+    let connect = try Launcher.start(
+      allowsRoot: file?.configuration?.needsRoot == true)
+    let swarm = try file?.followsSwarm == true ? SwarmMembers.inherited ?? SwarmMembers.find(connect) : nil
     let loaded = try load(swarm)
     let signals = try SignalDescriptor.open()
     let host = try LinuxHost()
     let identity = try Privileges.identity()
     let control = try openControl(loaded.cluster.control, identity, inheriting: inherited?.socket)
-    let stateFile = openFile("state.json", beside: control.path, identity, "a restart ends a drain").map(StateFile.init)
+    let state = openFile("state.json", beside: control.path, identity, "a restart ends a drain")
+    let stateFile = state.map(StateFile.init)
     let node: NodeName
     do {
       node = try findNode(of: loaded.cluster, on: host, inheriting: inherited?.values, after: stateFile?.load())
@@ -134,7 +138,9 @@ package struct Daemon {
       openFile("history.jsonl", beside: control.path, identity, "the history will be lost at the next restart")
     ) { logger.warning("\($0)") }
     RealTime.request(logger)
-    try Privileges.drop(to: identity, keeping: engineGroups(of: loaded.cluster, swarm))
+    try Privileges.drop(to: identity)
+    Confinement.apply(
+      reading: [source.path].compactMap(\.self), writing: [control.path, state?.path].compactMap(\.self), logger)
     if identity.isChange, identity.name != "vipd" {
       logger.warning("user vipd: not found, running as \(identity.name) (adduser --system --group vipd)")
     }
@@ -142,7 +148,8 @@ package struct Daemon {
     let loop = try VRRPLoop()
     let driver = try NodeDriver(
       NodeDriver.Setup(
-        source: source, configuration: loaded, node: node, version: vipdVersion, logger: logger, memory: stateFile,
+        source: source, configuration: loaded, node: node, version: vipdVersion, logger: logger, connect: connect,
+        controlSocket: control.path, memory: stateFile,
         history: history, watchdog: ServiceManager.watchdog,
         endControl: { [server] in await server.stop(leavingFile: true) }, succession: inherited?.values),
       loop: loop, host: host)
@@ -163,14 +170,13 @@ package struct Daemon {
       while let signal = signals.next() { driver.assumeIsolated { $0.signalled(signal) } }
     }
     try driver.assumeIsolated { driver throws in try driver.start() }
-    if let swarm = parts.swarm { SwarmMembers.follow(source, own: swarm.own, driver) }
+    if let swarm = parts.swarm { driver.assumeIsolated { $0.followSwarm(as: swarm.own) } }
     runUntilStopped(parts)
     ServiceManager.notify("STOPPING=1")
     BoundedWait.run(atMost: .milliseconds(1000)) { [server] in await server.stop(leavingFile: false) }
     parts.control.removeFile()
-    BoundedWait.run(atMost: .milliseconds(500)) { await driver.trackersEnded() }
-    // The last hooks still run, but a program that hangs does not keep vipd from exiting.
-    BoundedWait.run(atMost: .milliseconds(2000)) { await driver.hooksEnded() }
+    let helpers = driver.assumeIsolated { Array($0.helpers.values) }
+    BoundedWait.run(atMost: .milliseconds(1500)) { for helper in helpers { await helper.finish() } }
     _ = parts.finishWriting(within: .milliseconds(2000))
     return 0
   }
@@ -188,7 +194,7 @@ extension Daemon {
       // If vipd was asked to stop just before exec, the loop runs until the addresses are released.
       while parts.driver.assumeIsolated({ !$0.isUpgrading && !$0.hasStopped }) { parts.loop.run() }
       guard let succession = parts.driver.assumeIsolated({ $0.isUpgrading ? $0.succession : nil }) else { return }
-      if let swarm = parts.swarm { SwarmMembers(managers: source.lastManagers, own: swarm.own).save() }
+      if let swarm = parts.swarm { SwarmMembers(managers: source.lastManagers ?? [], own: swarm.own).save() }
       // exec waits for all threads, also for one that waits for a disk.
       let failure =
         parts.finishWriting(within: .milliseconds(100))
@@ -209,11 +215,6 @@ extension Daemon {
     let numbers = release.split { !$0.isNumber }.prefix(2).compactMap { Int($0) }
     guard numbers.lexicographicallyPrecedes([5, 18]) else { return }
     throw ConfigurationFailure("Linux \(release): too old for vipd (it needs 5.18 or newer)")
-  }
-
-  /// Nil if the file has a list of nodes.
-  private func findSwarm() throws -> SwarmMembers? {
-    try (try? source.outcome())?.followsSwarm == true ? SwarmMembers.find() : nil
   }
 
   private func load(_ swarm: SwarmMembers?) throws -> LoadedConfiguration {
@@ -241,16 +242,6 @@ extension Daemon {
     } catch {
       logger.warning("\(error), so \(consequence)")
       return nil
-    }
-  }
-
-  /// The groups that may access the Docker sockets that the file's trackers use.
-  private func engineGroups(of cluster: ClusterConfiguration, _ swarm: SwarmMembers?) -> [gid_t] {
-    let sockets = Set(cluster.trackers.compactMap(\.kind.engineSocket) + (swarm == nil ? [] : [SwarmMembers.socket]))
-    return sockets.sorted().compactMap { socket in
-      var status = stat()
-      // dockerd may not have been started yet.
-      return stat(socket, &status) == 0 ? status.st_gid : LocalGroups()["docker"]
     }
   }
 

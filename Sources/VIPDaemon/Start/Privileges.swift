@@ -1,4 +1,4 @@
-// Switches from root to a user with two capabilities. This happens before any other thread exists, because the kernel keeps
+// Gives each process its user and its capabilities. This happens before any other thread exists, because the kernel keeps
 // capabilities per thread, and libcap changes only the calling one.
 
 import CLibcap
@@ -26,70 +26,97 @@ enum Privileges {
   /// Needed to change addresses and links, and for raw sockets and packet sockets.
   private static let needed: [cap_value_t] = [cap_value_t(CAP_NET_ADMIN), cap_value_t(CAP_NET_RAW)]
 
-  /// Root switches to the user `vipd`, or to `nobody` if that does not exist. Other users stay the same.
-  static func identity() throws(ControlFailure) -> Identity {
+  /// Root switches to the preferred user, or to `nobody` if that does not exist. Other users stay the same.
+  static func identity(_ preferred: String = "vipd") throws(ControlFailure) -> Identity {
     guard geteuid() == 0 else {
       let name = getpwuid(geteuid()).map { String(cString: $0.pointee.pw_name) } ?? "user \(geteuid())"
       return Identity(
         name: name, user: geteuid(), group: getegid(), isChange: false, isService: services.contains(name))
     }
-    for name in services {
+    for name in [preferred, "nobody"] {
       if let entry = getpwnam(name) {
         return Identity(
           name: name, user: entry.pointee.pw_uid, group: entry.pointee.pw_gid, isChange: true, isService: true)
       }
     }
-    throw ControlFailure("users vipd and nobody: not found (adduser --system --group vipd)")
+    throw ControlFailure("users \(preferred) and nobody: not found (adduser --system --group \(preferred))")
   }
 
   /// Drops all privileges except the two capabilities, permanently.
-  ///
-  /// The bounding set keeps these two. Without them, programs with file capabilities, such as ping in a check script, could not
-  /// start at all. no_new_privs ensures that child processes do not gain any privileges.
-  ///
-  /// - Parameter groups: groups to keep in addition to the user's own.
-  static func drop(to identity: Identity, keeping groups: [gid_t] = []) throws(ControlFailure) {
+  static func drop(to identity: Identity) throws(ControlFailure) {
+    try drop(to: identity, groups: [], keeping: needed, bounds: needed)
+  }
+
+  /// A helper keeps no capability. It gets vipd's group, to read the cluster file.
+  static func drop(for helper: HelperKind, dockerSockets: [String]) throws(ControlFailure) {
+    guard helper != .root else { return }
+    let user = try identity(helper.name)
+    var groups = try LocalGroups().groups(of: user.name) + [identity().group]
+    for socket in dockerSockets where helper == .docker {
+      var status = stat()
+      // dockerd may not have been started yet.
+      if let group = stat(socket, &status) == 0 ? status.st_gid : LocalGroups()["docker"] { groups.append(group) }
+    }
+    try drop(to: user, groups: groups, keeping: [], bounds: helper == .checks ? pingBounds : [])
+    // Scripts have the same user, and must not change this process's memory.
+    try attempt("forbid tracing", prctl_int(PR_SET_DUMPABLE, 0))
+  }
+
+  /// The launcher keeps what it needs to start helpers as other users, and to end them.
+  static func dropForLauncher() throws(ControlFailure) {
+    var same = try identity()
+    let wanted = same.isChange ? [CAP_SETUID, CAP_SETGID, CAP_SETPCAP, CAP_KILL, CAP_DAC_READ_SEARCH] : []
+    if same.isChange { try dropBounding(except: wanted + pingBounds) }
+    same.isChange = false
+    try drop(to: same, groups: [], keeping: wanted.filter { cap_get_bound($0) == 1 }, bounds: [])
+  }
+
+  /// Grants nothing. Without it, programs with this file capability, such as ping in a check script, could not start at all.
+  private static let pingBounds = [cap_value_t(CAP_NET_RAW)]
+
+  private static func drop(
+    to identity: Identity, groups: [gid_t], keeping capabilities: [cap_value_t], bounds: [cap_value_t]
+  ) throws(ControlFailure) {
     if identity.isChange {
-      try dropBounding()
+      try dropBounding(except: bounds)
       try attempt("keep capabilities", prctl_int(PR_SET_KEEPCAPS, 1))
-      let kept = Set(groups + LocalGroups().groups(of: identity.name)).subtracting([0]).sorted()
+      let kept = Set(groups).subtracting([0]).sorted()
       try attempt("drop root's groups", setgroups(kept.count, kept))
       try attempt("switch to user \(identity.name)", become(identity.user, identity.group))
     }
-    try keepNeeded()
+    try keep(capabilities)
     try attempt("clear the ambient capabilities", prctl_int(PR_CAP_AMBIENT, UInt(PR_CAP_AMBIENT_CLEAR_ALL)))
     try attempt("set no_new_privs", prctl_int(PR_SET_NO_NEW_PRIVS, 1))
   }
 
-  private static func dropBounding() throws(ControlFailure) {
+  private static func dropBounding(except kept: [cap_value_t]) throws(ControlFailure) {
     var capability: cap_value_t = 0
     while cap_get_bound(capability) >= 0 {
-      if !needed.contains(capability), cap_get_bound(capability) == 1 {
+      if !kept.contains(capability), cap_get_bound(capability) == 1 {
         try attempt("drop capability \(capability)", cap_drop_bound(capability))
       }
       capability += 1
     }
   }
 
-  private static func keepNeeded() throws(ControlFailure) {
+  private static func keep(_ capabilities: [cap_value_t]) throws(ControlFailure) {
     guard let empty = cap_init() else { throw ControlFailure("cannot set capabilities: out of memory") }
     defer { cap_free(UnsafeMutableRawPointer(empty)) }
-    var values = needed
-    for set in [CAP_PERMITTED, CAP_EFFECTIVE] {
-      try attempt("select capabilities", cap_set_flag(empty, set, CInt(values.count), &values, CAP_SET))
+    for set in [CAP_PERMITTED, CAP_EFFECTIVE] where !capabilities.isEmpty {
+      try attempt("select capabilities", cap_set_flag(empty, set, CInt(capabilities.count), capabilities, CAP_SET))
     }
     let result = cap_set_proc(empty)
     // A systemd unit may grant exactly these capabilities, and forbid any change.
-    if result != 0, hasNeededAlone { return }
-    try attempt("keep CAP_NET_ADMIN and CAP_NET_RAW", result)
+    if result != 0, hasExactly(capabilities) { return }
+    try attempt(capabilities == needed ? "keep CAP_NET_ADMIN and CAP_NET_RAW" : "drop capabilities", result)
   }
 
-  private static var hasNeededAlone: Bool {
+  private static func hasExactly(_ capabilities: [cap_value_t]) -> Bool {
     guard let current = cap_get_proc() else { return false }
     defer { cap_free(UnsafeMutableRawPointer(current)) }
     let all = (0...cap_value_t(CAP_LAST_CAP))
     return [CAP_PERMITTED, CAP_EFFECTIVE].allSatisfy { set in
-      all.allSatisfy { isSet($0, set, in: current) == needed.contains($0) }
+      all.allSatisfy { isSet($0, set, in: current) == capabilities.contains($0) }
     }
   }
 
@@ -99,7 +126,7 @@ enum Privileges {
   }
 
   /// Keeps the two capabilities during the next exec. If the user is not root, only ambient capabilities survive it. The next
-  /// `drop` clears the ambient ones, so that scripts do not get them.
+  /// `drop` clears the ambient ones.
   ///
   /// - Returns: False if it failed; errno has the cause.
   static func keepAcrossExec() -> Bool {
@@ -114,7 +141,7 @@ enum Privileges {
     return values.allSatisfy { cap_set_ambient($0, CAP_SET) == 0 }
   }
 
-  /// Called after a failed exec, so that child processes do not get the capabilities.
+  /// Called after a failed exec.
   static func clearAmbientCapabilities() { _ = prctl_int(PR_CAP_AMBIENT, UInt(PR_CAP_AMBIENT_CLEAR_ALL)) }
 
   private static func attempt(_ what: String, _ result: CInt) throws(ControlFailure) {

@@ -27,6 +27,8 @@ struct Succession: Codable, Sendable {
   var weights: [String: Int]
   /// The file with it may not be readable for the user that vipd runs as.
   var drain: DrainOrder?
+  /// The programs that need not run again.
+  var followed: Set<String>?
 
   var predecessor: Predecessor {
     Predecessor(advertised: states.filter { $0.value == .active }.mapValues { _ in time }, checksums: checksums)

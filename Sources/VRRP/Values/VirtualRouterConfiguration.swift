@@ -34,13 +34,18 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
   public var backsOff: Bool
   /// Whether a node with a failed tracker does not participate, even if no other node can hold the addresses.
   public var releasesWhenUnhealthy: Bool
+  /// Installed and removed with the addresses.
+  public var routes: [Route]
+  /// The time limit of each program or unit that follows the addresses; nil if there are none on any node.
+  public var followTimeout: Duration?
 
   public init(
     name: String, vrid: VRID, advertisedVRID: VRID? = nil, version: VRRPVersion = .v3, priority: Priority,
     interval: AdvertisementInterval = .oneSecond,
     preemption: Preemption = .immediate, families: [FamilyConfiguration], trackers: [TrackerWeight] = [],
     minimumHopLimit: UInt8 = 255, transport: Transport = .unicast, checksum: ChecksumPreference = .auto,
-    password: SimplePassword? = nil, isLeased: Bool = true, backsOff: Bool = true, releasesWhenUnhealthy: Bool = false
+    password: SimplePassword? = nil, isLeased: Bool = true, backsOff: Bool = true, releasesWhenUnhealthy: Bool = false,
+    routes: [Route] = [], followTimeout: Duration? = nil
   ) {
     self.name = name
     self.vrid = vrid
@@ -57,6 +62,8 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
     self.password = password
     self.isLeased = isLeased
     self.backsOff = backsOff
+    self.routes = routes
+    self.followTimeout = followTimeout
     self.releasesWhenUnhealthy = releasesWhenUnhealthy
   }
 }

@@ -24,27 +24,28 @@ struct ControlClient: Sendable {
   func reload() async throws(ClientFailure) -> String {
     // Detects a frozen vipd within the normal timeout.
     _ = try await statusJSON()
-    return try await withTrackerTimeout.command("reload")
+    return try await withLongTimeout.command("reload")
   }
 
   /// - Returns: a message with the new holders.
   func drain(for duration: Duration?, force: Bool) async throws(ClientFailure) -> String {
     let query = [duration.map { "for=\($0.components.seconds)" }, force ? "force=true" : nil].compactMap(\.self)
-    return try await command("drain" + (query.isEmpty ? "" : "?" + query.joined(separator: "&")))
+    return try await withLongTimeout.command("drain" + (query.isEmpty ? "" : "?" + query.joined(separator: "&")))
   }
 
   /// - Returns: a message with the new holder.
   func move(_ addresses: [String], to node: String) async throws(ClientFailure) -> String {
-    try await command("move?to=\(node)" + addresses.map { "&only=\($0)" }.joined())
+    _ = try await statusJSON()
+    return try await withLongTimeout.command("move?to=\(node)" + addresses.map { "&only=\($0)" }.joined())
   }
 
   func resume() async throws(ClientFailure) -> String { try await command("resume") }
 
   /// - Returns: a message with the new version.
-  func upgrade() async throws(ClientFailure) -> String { try await withTrackerTimeout.command("upgrade") }
+  func upgrade() async throws(ClientFailure) -> String { try await withLongTimeout.command("upgrade") }
 
-  /// For commands that apply the cluster file. Before vipd responds, it checks new trackers, whose timeout can be an hour.
-  private var withTrackerTimeout: ControlClient { ControlClient(endpoint, timeout: max(timeout, .seconds(3620))) }
+  /// Before vipd responds to these commands, it stops units, or checks new trackers, whose timeout can be an hour.
+  private var withLongTimeout: ControlClient { ControlClient(endpoint, timeout: max(timeout, .seconds(3620))) }
 
   /// - Parameter lastEventID: the last event that is already known; the stream continues after it.
   func events(after lastEventID: String?) async throws(ClientFailure) -> EventStream {

@@ -73,7 +73,7 @@ struct RehearseCommand: AsyncParsableCommand {
       virtualRouter, of: "virtual router", from: configuration.virtualRouters.map(\.name), in: file)
     let executable = try vipd.map(Files.absolutePath) ?? Programs.beside("vipd")
     // Not the file itself: standard input cannot be read twice, and the nodes have no Docker to ask for the managers of a Swarm.
-    let daemon = DaemonUnderTest.vipd(file: configuration.fileText, executable: executable)
+    let daemon = DaemonUnderTest.vipd(file: configuration.withoutFollowers.fileText, executable: executable)
     let progress = RehearsalProgress(isTerminal: isatty(STDERR_FILENO) == 1)
     var run = RehearsalRun(configuration, daemon: daemon) { progress.tell($0) }
     run.routers = routers ?? []
@@ -98,3 +98,17 @@ struct RehearseCommand: AsyncParsableCommand {
 }
 
 extension RehearsalFault.Keyword: ExpressibleByArgument {}
+
+extension ClusterConfiguration {
+  /// Programs, units, and scripts as root would change this machine, or a cloud, for real.
+  fileprivate var withoutFollowers: ClusterConfiguration {
+    var cluster = self
+    for index in trackers.indices { cluster.trackers[index].isRoot = false }
+    for index in virtualRouters.indices {
+      cluster.virtualRouters[index].notify = []
+      cluster.virtualRouters[index].units = []
+      cluster.virtualRouters[index].routes = []
+    }
+    return cluster
+  }
+}

@@ -60,12 +60,14 @@ struct UpgradeCommand: AsyncParsableCommand {
 
   /// Waits until the new version responds.
   private func waitForNewVersion(after before: NodeStatus) async throws {
-    // The upgrade waits for hooks, which may run for 10 seconds.
-    let limit = ContinuousClock.now + .seconds(15)
+    // The upgrade waits up to 10 s for a move, and for programs until their timeout.
+    var limit = ContinuousClock.now + .seconds(15)
     var failure = ClientFailure.failed(daemon.client.endpoint, "still the old version (journalctl -u vipd)")
     while ContinuousClock.now < limit {
       do throws(ClientFailure) {
-        if try await daemon.client.status().upgrades > before.upgrades { return }
+        let status = try await daemon.client.status()
+        if status.upgrades > before.upgrades { return }
+        if status.followers?.contains(where: \.isRunning) == true { limit = .now + .seconds(15) }
       } catch {
         // The control server of the old version has stopped, and that of the new one has not started.
         failure = error

@@ -42,6 +42,11 @@ struct DetailsPage {
         .init(group.holder, group.isDeserted ? .bad : .plain), .init(group.priority))
       table.addNote("\(why): \(group.reason)", group.state == .initialize ? .bad : .plain)
       addAddresses(of: group, to: &table)
+      for followers in status.followers ?? [] where followers.virtualRouter == group.label.prefix(while: { $0 != " " })
+      {
+        let progress = followers.failure ?? (followers.isDone ? "done" : "running for \(followers.since.inWords)")
+        table.addNote("programs and units, as \(followers.role): \(progress)", followers.failure == nil ? .plain : .bad)
+      }
       let place = group.interfaces.isEmpty ? "no interface" : group.interfaces.joined(separator: ", ")
       table.addNote("VRID \(group.vrid), \(group.families) on \(place)", .dim)
       if !group.discarded.isEmpty {

@@ -1,9 +1,8 @@
-// Runs the file's trackers as tasks, outside the VRRP thread, which receives their reports in order.
+// Gives the file's trackers to the helpers. The VRRP thread receives their reports in order.
 
 import ClusterConfiguration
 import ControlAPI
 import FailoverNode
-import HTTPClient
 import HealthProbes
 import HostTools
 import NetworkTypes
@@ -15,11 +14,13 @@ struct TrackerTask {
   var check: ClusterConfiguration.Tracker
   /// Distinguishes its reports from late ones of an earlier tracker with the same name.
   var generation: Int
-  var task: Task<Void, Never>
+  var helper: HelperLink
   /// Nil until the first check is over.
   var lastReport: TrackerReport?
   /// When it went up or down.
   var since: Instant
+
+  func cancel() { helper.end("\(generation)") }
 }
 
 /// All trackers of a node.
@@ -32,12 +33,12 @@ struct TrackerTasks {
   var lastGeneration = 0
 
   mutating func cancelCandidates() {
-    for tracker in candidates.values { tracker.task.cancel() }
+    for tracker in candidates.values { tracker.cancel() }
     candidates = [:]
   }
 
   func cancel() {
-    for tracker in Array(running.values) + Array(candidates.values) { tracker.task.cancel() }
+    for tracker in Array(running.values) + Array(candidates.values) { tracker.cancel() }
   }
 }
 
@@ -46,7 +47,7 @@ extension NodeDriver {
   func startTrackers() {
     let wanted = wantedTrackers(of: configuration)
     for (name, running) in trackers.running where wanted[name] != running.check {
-      running.task.cancel()
+      running.cancel()
       trackers.running[name] = nil
     }
     for (name, check) in wanted where trackers.running[name] == nil {
@@ -68,14 +69,15 @@ extension NodeDriver {
   private func run(_ check: ClusterConfiguration.Tracker) -> TrackerTask {
     trackers.lastGeneration += 1
     let generation = trackers.lastGeneration
-    let loop = loop
-    // The loop keeps the reports in order; separate tasks might not.
-    let report: @Sendable (TrackerReport) -> Void = { report in
+    let helper = helper(HelperKind(for: check))
+    let job = Job.tracker(
+      digest: check.digest, wasUp: isReloading ? nil : setup.succession?.trackers[check.name.rawValue])
+    helper.start("\(generation)", job) { [loop] result in
+      guard let report = TrackerReport(result, of: check) else { return }
+      // The loop keeps the reports in order; separate tasks might not.
       loop.execute { self.assumeIsolated { $0.take(report, generation) } }
     }
-    let task = Task.detached { await TrackerHost(descriptors: loop).run(check, report: report) }
-    return TrackerTask(
-      check: check, generation: generation, task: task, lastReport: nil, since: Instant.now())
+    return TrackerTask(check: check, generation: generation, helper: helper, lastReport: nil, since: Instant.now())
   }
 
   private func take(_ report: TrackerReport, _ generation: Int) {
@@ -104,11 +106,6 @@ extension NodeDriver {
     events.publish(ControlEvent(kind: .tracker, message: message, tracker: report.name, up: isUp))
   }
 
-  /// Returns when all trackers and their processes have ended.
-  func trackersEnded() async {
-    for tracker in trackers.running.values { await tracker.task.value }
-  }
-
   // MARK: Reloads
 
   /// Checks new trackers once before the file applies: a tracker without a result must not lower the priority.
@@ -117,7 +114,7 @@ extension NodeDriver {
       trackers.candidates[name] = run(check)
     }
     guard let longest = trackers.candidates.values.map(\.check.timeout).max() else { return }
-    let wait = Task { try await Task.sleep(for: longest + .seconds(1)) }
+    let wait = Task { try await Task.sleep(for: longest + .seconds(HelperLink.longestOutage)) }
     trackers.wait = wait
     _ = await wait.result
   }
@@ -125,11 +122,27 @@ extension NodeDriver {
   /// Replaces the trackers when the new file applies.
   func adoptTrackers() {
     for (name, candidate) in trackers.candidates.sorted(by: { $0.key < $1.key }) {
-      trackers.running[name]?.task.cancel()
+      trackers.running[name]?.cancel()
       trackers.running[name] = candidate
       if let report = candidate.lastReport, let isUp = report.isUp { tell(report, isUp) }
     }
     trackers.candidates = [:]
     startTrackers()
+  }
+}
+
+extension TrackerReport {
+  fileprivate init?(_ result: Job.Result, of tracker: ClusterConfiguration.Tracker) {
+    switch result {
+    case .tracker(let report):
+      self = report
+      // A script may have taken control of the helper.
+      dynamicWeight = dynamicWeight.map { min(max($0, -254), 254) }
+      lastCheckDuration = lastCheckDuration.map { min(max($0, .zero), .seconds(86_400)) }
+    case .failed(let cause):
+      self.init(pending: tracker)
+      (isUp, detail) = (false, cause)
+    case .followed, .swarm: return nil
+    }
   }
 }

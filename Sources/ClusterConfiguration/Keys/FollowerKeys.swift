@@ -1,0 +1,110 @@
+// The keys of what follows the addresses: programs, units, and routes.
+
+import NetworkTypes
+
+extension ClusterConfiguration.Program {
+  static let keys = Mapping(
+    path: "virtual_routers.notify", title: "A program, in full", defaults: Self([]),
+    keys: [
+      Key(
+        "run", \.command, .command, isRequired: true,
+        example: "[/etc/keepalived/notify.sh, INSTANCE, VI_1, $STATE, $PRIORITY]",
+        "The program's absolute path and its arguments. As in keepalived, the argument `$STATE` becomes MASTER, BACKUP, FAULT, or "
+          + "STOP, and `$PRIORITY` this node's priority."),
+      Key(
+        "when", \.roles, .oneOrMore(.words(["active": .active, "backup": .backup, "fault": .fault, "stop": .stop])),
+        example: "[active]",
+        "The roles for which it runs: `active`, `backup`, `fault` (the node cannot participate), `stop` (vipd ends). Default: all."
+      ),
+      Key(
+        "root", \.isRoot, .boolean, example: "true",
+        "`true`: it runs as root, and only root may be able to change it and the cluster file. Default: as the user vipd-checks."
+      ),
+      Key("nodes", \.nodes, .list(of: .name()), example: "[swarm1]", "The nodes on which it runs. Default: all."),
+    ])
+}
+
+extension Format<[ClusterConfiguration.Program]> {
+  /// One program, or a list of them.
+  static var programs: Format {
+    let program = Format<ClusterConfiguration.Program>.mapping(ClusterConfiguration.Program.keys)
+    let list = list(of: program)
+    return Format { node in
+      if case .sequence(let elements) = node.content, elements.first?.text == nil { return try list.read(node) }
+      return [try program.read(node)]
+    } write: {
+      list.write($0)
+    }
+  }
+}
+
+extension Format<String> {
+  /// Not a pattern, which `systemctl` would expand. systemd.unit(5)
+  static var followingUnit: Format {
+    .text("the name of a systemd unit") { text in
+      text.contains(".") ? nil : "write '\(text).service'"
+    } parse: { text in
+      let isValid = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ":-_.@\\".contains($0)) }
+      return isValid && text.contains(".") && text.utf8.count <= 255 ? text : nil
+    }
+  }
+}
+
+extension Route {
+  static let keys = Mapping(
+    path: "virtual_routers.routes", title: "A route", defaults: Self(to: valid(InterfaceAddress("0.0.0.0/0"))),
+    keys: [
+      Key(
+        "to", \.destination, .network, isRequired: true, example: "default",
+        "A network with its prefix length, or `default`."),
+      Key("via", \.gateway, .optional(address), example: "10.0.10.1", "The gateway."),
+      Key(
+        "interface", \.interface, .optional(.interface), example: "eth1",
+        "The interface. Default: the one that reaches the gateway."),
+      Key(
+        "source", \.source, .optional(address), example: "10.0.10.39",
+        "The source address of this host's own packets. Default: the virtual IPv4 address in the gateway's network, if there is one."
+      ),
+      Key(
+        "metric", \.metric, .integer(0...Int(Int32.max)), example: "100", "The route with the lowest metric is used."),
+      Key(
+        "table", \.table, .integer(1...Int(Int32.max)), example: "100",
+        "The routing table's number. Default: the main one."),
+    ])
+
+  private static let address = Format<IPAddress>.text("an IP address") {
+    IPAddress($0).flatMap { $0.isUnicast ? $0 : nil }
+  }
+}
+
+extension Format<Route> {
+  static var route: Format {
+    Format { node in
+      var route = try Route.keys.read(node)
+      let families = [route.gateway, route.source].compactMap { $0?.family }
+      if node["to"]?.text == "default", families.first == .ipv6 { route.destination = valid(InterfaceAddress("::/0")) }
+      guard families.allSatisfy({ $0 == route.destination.family }) else {
+        throw node.error("the route has both IPv4 and IPv6 addresses", hint: "make a route for each family")
+      }
+      guard route.interface != nil || route.gateway?.isLinkLocal == false else {
+        throw node.error(
+          route.gateway == nil ? "missing key: 'via' or 'interface'" : "a link-local gateway needs an 'interface'")
+      }
+      return route
+    } write: {
+      "{\(Route.keys.lines(for: $0).joined(separator: ", "))}"
+    }
+  }
+}
+
+extension Format<InterfaceAddress> {
+  fileprivate static var network: Format {
+    .text("a network with its prefix length, or 'default'") { text in
+      InterfaceAddress(text).map { "write '\($0.network)/\($0.prefixLength)'" }
+    } parse: { text in
+      InterfaceAddress(text == "default" ? "0.0.0.0/0" : text).flatMap { $0.address == $0.network ? $0 : nil }
+    } write: {
+      $0.prefixLength == 0 && $0.family == .ipv4 ? "default" : "\($0)"
+    }
+  }
+}

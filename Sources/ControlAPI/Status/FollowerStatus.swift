@@ -1,0 +1,38 @@
+// Whether the programs and units of a virtual router have reached this node's role.
+
+import TextOutput
+
+public struct FollowerStatus: Codable, Sendable, Hashable {
+  public var virtualRouter: String
+  /// `active`, `backup`, `fault`, `stop`, or `leaving` before a planned move.
+  public var role: String
+  /// Whether all have succeeded.
+  public var isDone: Bool
+  /// Time since the role began, or since something failed later.
+  @Seconds public var since: Duration
+  /// What has failed in the last attempt, with its last line of output.
+  public var failure: String?
+
+  enum CodingKeys: String, CodingKey {
+    case role, failure
+    case virtualRouter = "virtual_router"
+    case isDone = "done"
+    case since = "since_seconds"
+  }
+
+  /// Whether the first attempt has not ended.
+  public var isRunning: Bool { !isDone && failure == nil }
+}
+
+extension FollowerStatus {
+  package init(_ virtualRouter: String, role: String, isDone: Bool, since: Duration, failure: String?) {
+    self.init(virtualRouter: virtualRouter, role: role, isDone: isDone, since: since, failure: failure)
+  }
+
+  /// `ingress: failing since 2026-03-01 02:16 UTC, as active: notify /usr/local/bin/assign: exit status 22`
+  var problem: String? {
+    failure.map { "\(Self.problemStart(virtualRouter))\((Duration.wallClock - since).clockTime), as \(role): \($0)" }
+  }
+
+  static func problemStart(_ virtualRouter: String) -> String { "\(virtualRouter): failing since " }
+}

@@ -1,0 +1,136 @@
+// What a role means for one helper: which programs run, with which arguments, and which units start or stop.
+
+import ClusterConfiguration
+import ControlAPI
+import HealthProbes
+import NetworkTypes
+import TextOutput
+import VRRP
+
+struct Assignment: Sendable {
+  var order: FollowOrder
+  var router: ClusterConfiguration.VirtualRouter
+  var cluster: String
+  var isRoot: Bool
+  var report: @Sendable (Job.Result) -> Void
+
+  enum Step: Sendable {
+    case program([String])
+    case start(String)
+    case stop(String)
+
+    var isStart: Bool { if case .start = self { true } else { false } }
+  }
+
+  /// Units start last, and stop first.
+  var steps: [Step] {
+    let programs = router.notify.filter { program in
+      program.isRoot == isRoot && program.roles.contains(order.role) && NodeName(order.node).map(program.runs) == true
+    }.map { Step.program($0.command) }
+    if order.isHolding { return programs + startedUnits.map { .start($0) } }
+    return (isRoot ? router.units.reversed().map { .stop($0) } : []) + (order.isLeaving ? [] : programs)
+  }
+
+  var startedUnits: [String] { isRoot && order.isHolding ? router.units : [] }
+
+  /// What follows this one if vipd does not renew the lease.
+  var abandoned: Assignment {
+    var next = self
+    (next.order.role, next.order.from, next.order.peer) = (.stop, .active, nil)
+    (next.order.isLeaving, next.order.isDone) = (false, false)
+    next.order.reason = "vipd has ended or hangs, and the lease is over"
+    next.report = { _ in }
+    return next
+  }
+
+  /// - Returns: The error; nil if it has succeeded.
+  func perform(_ step: Step) async -> String? {
+    switch step {
+    case .program(let command):
+      if isRoot, let problem = ownershipProblem(of: command[0]) { return "notify \(problem)" }
+      return await TrackerHost().run(hook(command), timeout: router.timeout).map { "notify \(command[0]): \($0)" }
+    case .start(let unit): return await systemctl("start", unit).map { "\(unit) does not start: \($0)" }
+    case .stop(let unit): return await systemctl("stop", unit).map { "\(unit) does not stop: \($0)" }
+    }
+  }
+
+  /// A message about the first unit that has failed after its start; nil if none has.
+  func failedUnit() async -> String? {
+    for unit in startedUnits where await run("systemctl is-failed --quiet -- \"$1\"", unit) == nil {
+      return "\(unit) has failed (`systemctl status \(unit)`)"
+    }
+    return nil
+  }
+
+  /// If a unit fails, systemctl only refers to the journal. So the unit's last line follows, if there is one.
+  private func systemctl(_ verb: String, _ unit: String) async -> String? {
+    await run(
+      """
+      begin=$(date +%s)
+      systemctl \(verb) -- "$1" && exit
+      journalctl --sync
+      journalctl --quiet --lines 1 --output cat --since "@$begin" "_SYSTEMD_UNIT=$1"
+      exit 1
+      """, unit)
+  }
+
+  private func run(_ script: String, _ unit: String) async -> String? {
+    await TrackerHost().run(Hook(["/bin/sh", "-c", script, "sh", unit]), timeout: router.timeout)
+  }
+
+  private func hook(_ command: [String]) -> Hook {
+    let notice = HookNotice(self)
+    let words = [
+      "$STATE": order.role == .active ? "MASTER" : order.role.rawValue.uppercased(), "$PRIORITY": "\(order.priority)",
+    ]
+    // Text and numbers can always be written as JSON.
+    let json = (try? JSON.line(notice)) ?? ""
+    return Hook(command.map { words[$0] ?? $0 }, environment: notice.environment, input: Array((json + "\n").utf8))
+  }
+}
+
+/// What a program receives: environment variables, and JSON on standard input.
+struct HookNotice: Codable, Sendable, Hashable {
+  var time: String
+  var cluster: String
+  var node: String
+  var virtualRouter: String
+  var vrid: Int
+  var addresses: [String]
+  var from: StateName
+  var to: StateName
+  /// Why the state changed.
+  var reason: String
+  /// The other node that was involved: its name, or its address if the file does not name it; null if there was none.
+  @ExplicitNull var peer: String?
+
+  enum CodingKeys: String, CodingKey {
+    case time, cluster, node, vrid, addresses, from, to, reason, peer
+    case virtualRouter = "virtual_router"
+  }
+
+  /// Texts from vipd are checked, because a script that runs as root may give them to a shell.
+  fileprivate init(_ assignment: Assignment) {
+    let (order, router) = (assignment.order, assignment.router)
+    time = Duration.wallClock.timestamp()
+    cluster = assignment.cluster
+    node = order.node
+    virtualRouter = router.name.rawValue
+    vrid = Int(router.advertisedVRID.rawValue)
+    addresses = router.addresses.map(\.address.description)
+    from = order.from
+    to = StateName(rawValue: order.role.rawValue) ?? .initialize
+    reason = printable(order.reason).filter {
+      !assignment.isRoot || $0.isASCII && ($0.isLetter || $0.isNumber) || " .,:_".contains($0)
+    }
+    peer = order.peer.flatMap { NodeName($0) != nil || IPAddress($0) != nil ? $0 : nil }
+  }
+
+  fileprivate var environment: [String: String] {
+    [
+      "VIPD_CLUSTER": cluster, "VIPD_NODE": node, "VIPD_VIRTUAL_ROUTER": virtualRouter, "VIPD_VRID": "\(vrid)",
+      "VIPD_ADDRESSES": addresses.joined(separator: " "), "VIPD_FROM": from.rawValue, "VIPD_STATE": to.rawValue,
+      "VIPD_REASON": reason, "VIPD_PEER": peer ?? "",
+    ]
+  }
+}

@@ -1,0 +1,81 @@
+// Finds what a job means in the cluster file. A helper runs nothing else, whatever vipd sends.
+
+import ClusterConfiguration
+import ControlAPI
+import Glibc
+import HealthProbes
+import TextOutput
+
+struct Definitions {
+  private let kind: HelperKind
+  private let source: ClusterSource
+  private(set) var cluster = ""
+  /// By their digests.
+  private var trackers: [String: ClusterConfiguration.Tracker] = [:]
+  private var virtualRouters: [String: ClusterConfiguration.VirtualRouter] = [:]
+
+  /// Reads the file, which may be readable only until the helper drops its privileges.
+  init(for kind: HelperKind, in source: ClusterSource) {
+    self.kind = kind
+    self.source = source
+    try? read()
+  }
+
+  var dockerSockets: [String] { trackers.values.compactMap(\.kind.engineSocket) + [SwarmMembership.socket] }
+
+  mutating func tracker(_ digest: String) throws(ControlFailure) -> ClusterConfiguration.Tracker {
+    if trackers[digest] == nil { try read() }
+    guard let tracker = trackers[digest], HelperKind(for: tracker) == kind else { throw otherFile }
+    if tracker.isRoot, case .script(let check) = tracker.kind, case .program(let path, _) = check.command,
+      let problem = ownershipProblem(of: path)
+    {
+      throw ControlFailure(problem)
+    }
+    return tracker
+  }
+
+  /// - Parameter known: that of the job's last role. The file may have changed since.
+  mutating func virtualRouter(
+    _ digest: String, known: ClusterConfiguration.VirtualRouter?
+  ) throws(ControlFailure) -> ClusterConfiguration.VirtualRouter {
+    if let known, known.followerDigest == digest { return known }
+    if virtualRouters[digest] == nil { try read() }
+    guard let router = virtualRouters[digest], kind != .docker else { throw otherFile }
+    return router
+  }
+
+  private var otherFile: ControlFailure {
+    ControlFailure("\(source.name): it differs from what vipd has read (vipctl reload)")
+  }
+
+  private mutating func read() throws(ControlFailure) {
+    if kind == .root {
+      guard geteuid() == 0 else { throw ControlFailure("not root (start vipd as root, or with its systemd units)") }
+      if let problem = ownershipProblem(of: source.name) { throw ControlFailure(problem) }
+    }
+    guard let file = try source.outcome().configuration else {
+      throw ControlFailure("\(source.name): it has errors (vipctl check)")
+    }
+    cluster = file.name
+    trackers = Dictionary(file.trackers.map { ($0.digest, $0) }) { $1 }
+    virtualRouters = Dictionary(file.virtualRouters.map { ($0.followerDigest, $0) }) { $1 }
+  }
+}
+
+/// Why root must not trust a file: another user can change it, or a directory on the way to it. Nil if only root can.
+func ownershipProblem(of path: String) -> String? {
+  let resolved = realpath(path, nil)
+  defer { free(resolved) }
+  for way in [path, resolved.map { String(cString: $0) } ?? path] {
+    for part in way.indices.dropFirst().filter({ way[$0] == "/" }).map({ String(way[..<$0]) }) + [way] {
+      var (link, file) = (stat(), stat())
+      // Another user might create it in the next moment.
+      guard lstat(part, &link) == 0, stat(part, &file) == 0 else { return "\(part): \(systemError(errno))" }
+      let isSticky = file.st_mode & (S_IFDIR | S_ISVTX) == S_IFDIR | S_ISVTX
+      let isShared = file.st_mode & (file.st_gid == 0 ? S_IWOTH : S_IWOTH | S_IWGRP) != 0
+      guard link.st_uid != 0 || file.st_uid != 0 || isShared && !isSticky else { continue }
+      return "\(part): other users than root can change it (chown root \(part); chmod go-w \(part))"
+    }
+  }
+  return nil
+}

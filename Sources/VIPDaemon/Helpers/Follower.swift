@@ -1,0 +1,118 @@
+// Brings the programs and units of one virtual router to its newest role: one at a time, and again until they succeed.
+//
+// If the node gets or loses the addresses, a running program is ended, because it works for the opposite. Otherwise it may finish. Roles in
+// between are skipped.
+
+import Synchronization
+
+final class Follower: Sendable {
+  /// The pause after a failure. It doubles each time.
+  private static let pauses = Duration.seconds(1) ... .seconds(60)
+  /// Time between two questions whether a started unit has failed.
+  private static let watchInterval = Duration.seconds(3)
+
+  private let state = Mutex(State())
+
+  private struct State {
+    var next: Assignment?
+    /// Whether the assignment that is being worked on is out of date.
+    var isOvertaken = false
+    /// What runs now. `isHolding` is nil for a pause.
+    var running: (task: Task<String?, Never>, isHolding: Bool?)?
+    var hasWorker = false
+  }
+
+  /// Whether a program runs, or is about to.
+  var isBusy: Bool {
+    state.withLock { $0.hasWorker && ($0.next != nil || $0.running.map { $0.isHolding != nil } ?? true) }
+  }
+
+  func follow(_ assignment: Assignment) {
+    state.withLock { state in
+      (state.next, state.isOvertaken) = (assignment, true)
+      if state.running?.isHolding != assignment.order.isHolding { state.running?.task.cancel() }
+      guard !state.hasWorker else { return }
+      state.hasWorker = true
+      Task { while let next = takeNext() { await work(on: next) } }
+    }
+  }
+
+  /// Ends a running program, and leaves everything else as it is.
+  func cancel() {
+    state.withLock { state in
+      (state.next, state.isOvertaken) = (nil, true)
+      state.running?.task.cancel()
+    }
+  }
+
+  private var isCurrent: Bool { state.withLock { !$0.isOvertaken } }
+
+  private func takeNext() -> Assignment? {
+    state.withLock { state in
+      (state.hasWorker, state.isOvertaken) = (state.next != nil, false)
+      return state.next.take()
+    }
+  }
+
+  private func work(on assignment: Assignment) async {
+    var pause = Self.pauses.lowerBound
+    if !assignment.order.isDone { await complete(assignment.steps, of: assignment, &pause) }
+    guard isCurrent else { return }
+    assignment.report(.followed)
+    while !assignment.startedUnits.isEmpty, await wait(Self.watchInterval) {
+      let failure = await run(assignment.order.isHolding) { await assignment.failedUnit() }
+      guard isCurrent else { return }
+      assignment.report(failure.map { .failed($0) } ?? .followed)
+      if failure == nil {
+        pause = Self.pauses.lowerBound
+      } else if await backOff(&pause) {
+        await complete(assignment.startedUnits.map { .start($0) }, of: assignment, &pause)
+      }
+    }
+  }
+
+  /// Returns when each step has succeeded once, or at a newer role.
+  private func complete(_ steps: [Assignment.Step], of assignment: Assignment, _ pause: inout Duration) async {
+    var open = steps
+    repeat {
+      var failed: [Assignment.Step] = []
+      var causes: [String] = []
+      for step in open {
+        // A database must not start without its disk.
+        if step.isStart, failed.contains(where: \.isStart) {
+          failed.append(step)
+        } else if let cause = await run(assignment.order.isHolding, { await assignment.perform(step) }) {
+          failed.append(step)
+          causes.append(cause)
+        }
+      }
+      guard isCurrent, !failed.isEmpty else { return }
+      assignment.report(.failed(causes.prefix(4).joined(separator: "; ")))
+      open = failed
+    } while await backOff(&pause)
+  }
+
+  private func backOff(_ pause: inout Duration) async -> Bool {
+    defer { pause = min(pause * 2, Self.pauses.upperBound) }
+    return await wait(pause)
+  }
+
+  /// - Returns: False, and immediately, at a newer role.
+  private func wait(_ duration: Duration) async -> Bool {
+    _ = await run(nil) {
+      try? await Task.sleep(for: duration)
+      return nil
+    }
+    return isCurrent
+  }
+
+  /// Does nothing if there is a newer role.
+  private func run(_ isHolding: Bool?, _ body: @escaping @Sendable () async -> String?) async -> String? {
+    let task = state.withLock { state in
+      if !state.isOvertaken { state.running = (Task { await body() }, isHolding) }
+      return state.running?.task
+    }
+    defer { state.withLock { $0.running = nil } }
+    return await task?.value
+  }
+}

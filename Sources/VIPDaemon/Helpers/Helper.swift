@@ -1,0 +1,162 @@
+// A process beside vipd that does its jobs (`Jobs/Job.swift`): `vipd --helper KIND`, with the socket to vipd as standard input. It ends
+// with that connection.
+
+import CLinux
+import ClusterConfiguration
+import ControlAPI
+import Dispatch
+import Glibc
+import HealthProbes
+import HostTools
+import NetworkTypes
+
+package struct Helper {
+  private let kind: HelperKind
+  private let channel: JobChannel<Job.Result, Job>
+  private var definitions: Definitions
+  private var tasks: [String: Task<Void, Never>] = [:]
+  /// Canceled tasks, whose scripts may still run.
+  private let ending = DispatchGroup()
+  private var followers: [String: (follower: Follower, assignment: Assignment)] = [:]
+  /// Jobs that the cluster file does not have. They are tried again once a second.
+  private var refused: [String: JobMessage<Job>] = [:]
+  /// When vipd last sent something.
+  private var heard = Instant.now()
+  /// The followers that were stopped because vipd did not run.
+  private var abandoned: Set<String> = []
+
+  /// - Returns: The process's exit status.
+  package static func main(_ kind: HelperKind, source: ClusterSource) -> Int32 {
+    _ = kind.name.withCString { prctl_int(PR_SET_NAME, UInt(bitPattern: $0)) }
+    var helper = Helper(kind, source: source, socket: STDIN_FILENO)
+    do throws(ControlFailure) {
+      try Privileges.drop(for: kind, dockerSockets: helper.definitions.dockerSockets)
+    } catch {
+      StandardErrorLog.logger(level: .critical).critical("\(kind.name): \(error)")
+      return 71
+    }
+    Descriptors.reserve()
+    helper.run()
+    return 0
+  }
+
+  init(_ kind: HelperKind, source: ClusterSource, socket: CInt) {
+    self.kind = kind
+    channel = JobChannel(socket)
+    definitions = Definitions(for: kind, in: source)
+  }
+
+  /// Blocks until vipd has closed the connection, and all programs have ended.
+  mutating func run() {
+    var next = Instant.now()
+    while true {
+      switch channel.receive(until: next) {
+      case .message(let message):
+        heard = .now()
+        start(message)
+      case .heartbeat: resume()
+      case .timeout:
+        // After a stall of this process, heartbeats may be waiting.
+        if .now() - next < .milliseconds(500) { abandonExpired() }
+        next = .now() + .seconds(1)
+        channel.sendHeartbeat()
+        ServiceManager.notify("WATCHDOG=1")
+        for message in refused.values { start(message) }
+      case .closed: return finish()
+      }
+    }
+  }
+}
+
+// MARK: - Jobs
+
+extension Helper {
+  private mutating func start(_ message: JobMessage<Job>) {
+    let id = message.id
+    let report: @Sendable (Job.Result) -> Void = { [channel] in
+      channel.send(JobMessage(id: id, serial: message.serial, content: $0))
+    }
+    tasks.removeValue(forKey: id).map(end)
+    refused[id] = nil
+    abandoned.remove(id)
+    do throws(ControlFailure) {
+      switch message.content {
+      case nil: followers.removeValue(forKey: id)?.follower.cancel()
+      case .tracker(let digest, let wasUp):
+        let tracker = try definitions.tracker(digest)
+        tasks[id] = Task { await TrackerHost().run(tracker, wasUp: wasUp) { report(.tracker($0)) } }
+      case .follow(let order):
+        let known = followers[id]
+        let router = try definitions.virtualRouter(order.digest, known: known?.assignment.router)
+        let assignment = Assignment(
+          order: order, router: router, cluster: definitions.cluster, isRoot: kind == .root, report: report)
+        followers[id] = (known?.follower ?? Follower(), assignment)
+        followers[id]?.follower.follow(assignment)
+      case .swarm:
+        guard kind == .docker else { throw ControlFailure("it does not ask Docker") }
+        tasks[id] = Task { await SwarmMembership.watch { report(.swarm($0)) } }
+      }
+    } catch {
+      refused[id] = message
+      report(.failed("\(kind.name): \(error)"))
+    }
+  }
+
+  private func end(_ task: Task<Void, Never>) {
+    task.cancel()
+    ending.enter()
+    Task { [ending] in
+      await task.value
+      ending.leave()
+    }
+  }
+}
+
+// MARK: - Without vipd
+
+extension Helper {
+  /// Stops what follows addresses whose lease has ended.
+  private mutating func abandonExpired() {
+    for (id, entry) in followers where entry.assignment.order.role == .active {
+      guard let lease = entry.assignment.order.lease, .now() - heard > lease + .milliseconds(500),
+        abandoned.insert(id).inserted
+      else { continue }
+      entry.follower.follow(entry.assignment.abandoned)
+    }
+  }
+
+  /// vipd runs. If it has lost the addresses meanwhile, the new role arrives before the next heartbeat.
+  private mutating func resume() {
+    defer { heard = .now() }
+    guard .now() - heard < .seconds(1) else { return }
+    for var entry in abandoned.compactMap({ followers[$0] }) {
+      entry.assignment.order.isDone = false
+      entry.follower.follow(entry.assignment)
+    }
+    abandoned = []
+  }
+
+  /// vipd has ended. If it is started again within the lease, its new helper continues, and nothing stops.
+  private mutating func finish() {
+    tasks.values.forEach(end)
+    while hasWork, !hasSuccessor {
+      ServiceManager.notify("WATCHDOG=1")
+      abandonExpired()
+      usleep(50_000)
+    }
+    for entry in followers.values { entry.follower.cancel() }
+    while followers.values.contains(where: \.follower.isBusy) { usleep(2000) }
+    _ = ending.wait(timeout: .now() + .seconds(2))
+  }
+
+  private var hasWork: Bool {
+    followers.contains { id, entry in
+      let order = entry.assignment.order
+      return entry.follower.isBusy || order.role == .active && order.lease != nil && !abandoned.contains(id)
+    }
+  }
+
+  private var hasSuccessor: Bool {
+    followers.values.first.flatMap { RawSocketAddress(path: $0.assignment.order.controlSocket)?.get("/") } != nil
+  }
+}

@@ -1,0 +1,224 @@
+// Tells the helpers each virtual router's present role, and keeps what they report about its programs and units. A failover never waits
+// for them. A planned move waits until the units have stopped.
+
+import ClusterConfiguration
+import ControlAPI
+import FailoverNode
+import HostTools
+import NetworkTypes
+import TextOutput
+import VRRP
+
+/// The programs and units of one virtual router on this node.
+struct Followers: Sendable {
+  var vrid: VRID
+  var order: FollowOrder
+  var hasUnits: Bool
+  var progress: [HelperKind: Progress]
+  /// When the order was given.
+  var since = Instant.now()
+  /// When something failed after all had succeeded.
+  var failedSince: Instant?
+  /// Whether a planned move began before all had succeeded.
+  var wasInterrupted = false
+  /// When the units start again, if the addresses are still here. Nil unless they have stopped for a move.
+  var leavingEnd: Instant?
+
+  enum Progress: Sendable, Hashable {
+    case running, done
+    case failed(String)
+  }
+
+  var isRunning: Bool { progress.values.contains(.running) }
+  var isDone: Bool { progress.values.allSatisfy { $0 == .done } }
+  /// Whether a planned move must wait. A unit that fails to stop does not keep the addresses here.
+  var mustStop: Bool { hasUnits && order.role == .active && (!order.isLeaving || progress[.root] == .running) }
+  /// Names what is done, for the next version of vipd.
+  var mark: String { "\(order.digest) \(order.role) \(order.isLeaving)" }
+
+  func status(of name: String, at now: Instant) -> FollowerStatus {
+    let failures = HelperKind.allCases.compactMap { if case .failed(let text) = progress[$0] { text } else { nil } }
+    return FollowerStatus(
+      name, role: order.isLeaving ? "leaving" : order.role.rawValue, isDone: isDone,
+      since: now - (failedSince ?? since),
+      failure: failures.isEmpty ? nil : failures.joined(separator: "; "))
+  }
+}
+
+// MARK: - Roles
+
+extension NodeDriver {
+  /// Call this after each transition.
+  func follow(_ transition: Transition, of router: VirtualRouterConfiguration, reason: String) {
+    let peer = transition.reason.otherRouter.map { router.peer(at: $0.address)?.node ?? $0.address.description }
+    follow(router, from: transition.from, to: transition.to, reason: reason, peer: peer)
+  }
+
+  func repeatPrograms(of vrid: VRID, reason: String) {
+    guard let router = node.configuration(of: vrid), followers[router.name]?.order.isHolding == true else { return }
+    follow(router, from: .active, to: .active, reason: reason)
+  }
+
+  /// Handles what has changed without a transition: the file has other programs, or a virtual router has not started.
+  func updateFollowers(because reason: String) {
+    let states = node.states
+    for (name, old) in followers where states[old.vrid] == .active && node.configuration(of: old.vrid)?.name != name {
+      // It was renamed.
+      endFollowers(of: name)
+    }
+    for entry in configuration.virtualRouters where entry.hasFollowers || followers[entry.name.rawValue] != nil {
+      guard followers[entry.name.rawValue]?.order.digest != entry.followerDigest, let state = states[entry.vrid],
+        let router = node.configuration(of: entry.vrid)
+      else { continue }
+      follow(router, from: state, to: state, reason: reason)
+    }
+  }
+
+  private func follow(
+    _ router: VirtualRouterConfiguration, from: StateName, to: StateName, reason: String, peer: String? = nil
+  ) {
+    let old = followers[router.name]
+    guard router.followTimeout != nil || old != nil else { return }
+    // A virtual router that the file no longer has ends with the programs that it had.
+    let entry = configuration.virtualRouters.first { $0.name.rawValue == router.name }
+    let helpers = entry?.helpers(on: name) ?? old.map { Array($0.progress.keys) } ?? []
+    endFollowers(of: router.name, except: helpers)
+    guard !helpers.isEmpty, let digest = entry?.followerDigest ?? old?.order.digest else { return }
+    let order = FollowOrder(
+      digest: digest, node: name.rawValue, role: .init(to, isStopping: isStopping || entry == nil), from: from,
+      priority: Int((node.router(router.vrid)?.core.priority ?? router.priority).rawValue), reason: reason, peer: peer,
+      lease: router.lease, controlSocket: setup.controlSocket)
+    var new = Followers(vrid: router.vrid, order: order, hasUnits: entry?.units.isEmpty == false, progress: [:])
+    new.order.isDone = old == nil && !isReloading && setup.succession?.followed?.contains(new.mark) == true
+    followers[router.name] = new
+    for kind in helpers { send(router.name, to: kind) }
+    reportProgress(of: router.name)
+    if nextFollowerReview == nil { nextFollowerReview = .now() }
+  }
+
+  private func send(_ name: String, to kind: HelperKind) {
+    guard let (order, since) = followers[name].map({ ($0.order, $0.since) }) else { return }
+    followers[name]?.progress[kind] = order.isDone ? .done : .running
+    helper(kind).start("follow \(name)", .follow(order)) { [loop] result in
+      loop.execute {
+        self.assumeIsolated { if $0.followers[name]?.since == since { $0.record(result, of: name, from: kind) } }
+      }
+    }
+  }
+
+  private func endFollowers(of name: String, except kept: [HelperKind] = []) {
+    guard let old = followers.removeValue(forKey: name) else { return }
+    for kind in old.progress.keys where !kept.contains(kind) { helper(kind).end("follow \(name)") }
+    if kept.isEmpty { handle(.followers(old.vrid, FollowerProgress())) }
+  }
+}
+
+// MARK: - Results
+
+extension NodeDriver {
+  private func record(_ result: Job.Result, of name: String, from kind: HelperKind) {
+    let new: Followers.Progress = if case .failed(let cause) = result { .failed(printable(cause)) } else { .done }
+    guard let old = followers[name], old.progress[kind] != new else { return }
+    followers[name]?.progress[kind] = new
+    if old.isDone { followers[name]?.failedSince = .now() }
+    if case .failed(let cause) = new {
+      logger.warning("\(name): \(cause)")
+      publish(.hook, "\(name): \(cause)", virtualRouter: name)
+    } else if old.progress[kind] != .running {
+      logger.notice("\(name): what had failed has succeeded")
+      publish(.hook, "\(name): what had failed has succeeded", virtualRouter: name)
+    }
+    reportProgress(of: name)
+    rearm()
+  }
+
+  private func reportProgress(of name: String) {
+    guard let followers = followers[name], node.configuration(of: followers.vrid)?.name == name else { return }
+    var progress = FollowerProgress()
+    progress.areUnfinished = followers.order.role == .active && (!followers.isDone || followers.wasInterrupted)
+    progress.mustStop = followers.mustStop
+    handle(.followers(followers.vrid, progress))
+  }
+
+  /// Runs twice a second while there are programs or units.
+  func reviewFollowers(at now: Instant) {
+    guard let due = nextFollowerReview, due <= now else { return }
+    if !hasToldAllRoles, now - loadedAt >= .seconds(2) {
+      hasToldAllRoles = true
+      updateFollowers(because: "this node has not participated since vipd started")
+    }
+    for helper in helpers.values { helper.sendHeartbeat() }
+    // Each program has its own time limit.
+    if isStopping { ServiceManager.notify("EXTEND_TIMEOUT_USEC=5000000") }
+    for (name, followers) in followers {
+      let isGone = followers.order.role == .stop || node.configuration(of: followers.vrid)?.name != name
+      if isGone, !followers.isRunning {
+        endFollowers(of: name)
+      } else if let end = followers.leavingEnd, end <= now, !isStopping,
+        let router = node.configuration(of: followers.vrid)
+      {
+        follow(router, from: .active, to: .active, reason: "no other node has taken over")
+      }
+    }
+    nextFollowerReview = followers.isEmpty && hasToldAllRoles ? nil : now + .milliseconds(500)
+  }
+
+  var areProgramsRunning: Bool { followers.values.contains(where: \.isRunning) }
+}
+
+// MARK: - Planned moves
+
+extension NodeDriver {
+  /// Stops the units. They start again if the addresses stay, and this is not called again.
+  func stopUnits(of vrid: VRID) {
+    guard let router = node.configuration(of: vrid), var leaving = followers[router.name], leaving.hasUnits,
+      leaving.order.role == .active
+    else { return }
+    leaving.leavingEnd = .now() + router.interval.duration * 2 + .seconds(3)
+    guard !leaving.order.isLeaving else { return followers[router.name] = leaving }
+    logger.notice("\(router.name): stopping its units before the addresses move")
+    leaving.wasInterrupted = !leaving.isDone
+    (leaving.order.isLeaving, leaving.order.isDone, leaving.since, leaving.failedSince) = (true, false, .now(), nil)
+    followers[router.name] = leaving
+    for kind in leaving.progress.keys { send(router.name, to: kind) }
+  }
+
+  /// Returns when the units of all virtual routers have stopped.
+  func stopAllUnits() async {
+    while followers.values.contains(where: \.mustStop) {
+      for vrid in followers.values.map(\.vrid) { stopUnits(of: vrid) }
+      try? await Task.sleep(for: .milliseconds(10))
+    }
+  }
+}
+
+extension ClusterConfiguration.VirtualRouter {
+  fileprivate var hasFollowers: Bool { !notify.isEmpty || !units.isEmpty }
+
+  fileprivate func helpers(on node: NodeName) -> [HelperKind] {
+    Array(Set(notify.filter { $0.runs(on: node) }.map { $0.isRoot ? .root : .checks } + units.map { _ in .root }))
+  }
+}
+
+extension ClusterConfiguration.Role {
+  fileprivate init(_ state: StateName, isStopping: Bool) {
+    switch state {
+    case .active: self = .active
+    case .backup: self = .backup
+    case .initialize: self = isStopping ? .stop : .fault
+    }
+  }
+}
+
+extension Transition.Reason {
+  /// The other router that was involved; nil if there was none.
+  fileprivate var otherRouter: VRRP.ActiveRouter? {
+    switch self {
+    case .silence(let router), .released(let router), .preemption(let router), .moved(let router),
+      .superseded(let router),
+      .unheard(let router):
+      router
+    case .startup, .addressOwner, .noAdvertisement, .blocker, .absence, .resumption: nil
+    }
+  }
+}

@@ -1,0 +1,161 @@
+// Keeps one helper at its jobs. Each connection starts a new process, so a helper that has ended or hangs is replaced by connecting again.
+//
+// It has a thread of its own while there are jobs. It counts seconds instead of comparing times: if the whole host stands still, the
+// helper is not to blame.
+
+import Glibc
+import HostTools
+import Logging
+import NetworkTypes
+import Synchronization
+
+final class HelperLink: Sendable {
+  /// Starts a helper, and returns the socket to it; nil if that failed.
+  typealias Connect = @Sendable (HelperKind) -> CInt?
+  typealias Channel = JobChannel<Job, Job.Result>
+
+  /// After this number of seconds without a message, a helper is replaced. A new one gets more for its start.
+  private static let longestSilence = (running: 5, starting: 9)
+  /// After this number of seconds without a working helper, its jobs count as failed.
+  static let longestOutage = 10
+
+  private let kind: HelperKind
+  private let connect: Connect
+  private let logger: Logger
+  private let state = Mutex(State())
+
+  private struct State {
+    var jobs: [String: Entry] = [:]
+    var serial = 0
+    var channel: Channel?
+    var hasThread = false
+  }
+
+  private struct Entry {
+    var message: JobMessage<Job>
+    var report: @Sendable (Job.Result) -> Void
+    /// Whether the present helper has reported a result.
+    var isAnswered = false
+  }
+
+  init(_ kind: HelperKind, logger: Logger, connect: @escaping Connect) {
+    self.kind = kind
+    self.logger = logger
+    self.connect = connect
+  }
+
+  /// Starts or replaces a job. `report` is called on the link's thread.
+  func start(_ id: String, _ job: Job, report: @escaping @Sendable (Job.Result) -> Void) {
+    state.withLock { state in
+      state.serial += 1
+      let message = JobMessage(id: id, serial: state.serial, content: job)
+      state.jobs[id] = Entry(message: message, report: report)
+      state.channel?.send(message)
+      if !state.hasThread { state.hasThread = HostThread(named: "to-\(kind.name)") { self.run() } != nil }
+    }
+  }
+
+  func end(_ id: String) {
+    state.withLock { state in
+      state.jobs[id] = nil
+      state.channel?.send(JobMessage(id: id, serial: 0, content: nil))
+    }
+  }
+
+  /// Shows the helper that the calling thread runs.
+  func sendHeartbeat() { state.withLock { $0.channel?.sendHeartbeat() } }
+
+  /// Ends all jobs, and returns when the helper has ended.
+  func finish() async {
+    state.withLock { state in
+      state.jobs = [:]
+      state.channel?.finish()
+    }
+    while state.withLock({ $0.hasThread }) { try? await Task.sleep(for: .milliseconds(2)) }
+  }
+}
+
+// MARK: - The thread
+
+extension HelperLink {
+  private func run() {
+    var outage = 0
+    while isNeeded() {
+      let end = Instant.now() + .seconds(1)
+      if let socket = connect(kind) { serve(Channel(socket), &outage) }
+      guard isNeeded() else { return }
+      // A helper that fails at its start is started once a second.
+      guard case let rest = end - .now(), rest > .zero else { continue }
+      usleep(UInt32(rest / .microseconds(1)))
+      count(&outage)
+    }
+  }
+
+  /// If it returns false, the thread must end.
+  private func isNeeded() -> Bool {
+    state.withLock { state in
+      state.hasThread = !state.jobs.isEmpty
+      return state.hasThread
+    }
+  }
+
+  /// Returns when the helper has ended, hangs, or has no jobs.
+  private func serve(_ channel: Channel, _ outage: inout Int) {
+    use(channel)
+    defer { use(nil) }
+    var (silence, heartbeats) = (0, 0)
+    var next = Instant.now() + .seconds(1)
+    while silence < (heartbeats == 0 ? Self.longestSilence.starting : Self.longestSilence.running) {
+      switch channel.receive(until: next) {
+      case .message(let message): deliver(message)
+      case .heartbeat:
+        (silence, heartbeats) = (0, heartbeats + 1)
+        // A helper that always ends soon after its start does not work either.
+        if heartbeats > 2 { outage = 0 }
+      case .timeout:
+        if state.withLock({ $0.jobs.isEmpty }) { return }
+        (silence, next) = (silence + 1, .now() + .seconds(1))
+        count(&outage)
+      case .closed: return warn("it has ended", outage)
+      }
+    }
+    warn("no answer for \(silence) s", outage)
+  }
+
+  private func use(_ channel: Channel?) {
+    state.withLock { state in
+      state.channel = channel
+      for (id, entry) in state.jobs {
+        state.jobs[id]?.isAnswered = false
+        channel?.send(entry.message)
+      }
+    }
+  }
+
+  private func deliver(_ answer: JobMessage<Job.Result>) {
+    guard let result = answer.content else { return }
+    let entry = state.withLock { state -> Entry? in
+      guard var entry = state.jobs[answer.id], entry.message.serial == answer.serial else { return nil }
+      entry.message.content = entry.message.content?.continued(after: result)
+      entry.isAnswered = true
+      state.jobs[answer.id] = entry
+      return entry
+    }
+    entry?.report(result)
+  }
+
+  /// Counts one more second. The first one may have been shorter.
+  private func count(_ outage: inout Int) {
+    outage += 1
+    guard outage > Self.longestOutage + 1 else { return }
+    for entry in state.withLock({ $0.jobs.values }) where !entry.isAnswered {
+      entry.report(
+        .failed("the process \(kind.name) does not run (`journalctl -u '\(kind.name)*'`, or vipd's log, says why)"))
+    }
+  }
+
+  private func warn(_ cause: String, _ outage: Int) {
+    guard outage <= Self.longestOutage, state.withLock({ !$0.jobs.isEmpty }) else { return }
+    logger.warning("\(kind.name): \(cause); starting it again")
+  }
+}

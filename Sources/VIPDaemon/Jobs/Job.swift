@@ -1,0 +1,91 @@
+// What the process that reads packets asks of a helper, and what it gets back. `Processes.md` has the design.
+//
+// A job is a state, not an event: a helper that was started again gets all jobs again. A job has no commands, only the digest of a part of
+// the cluster file, which the helper reads itself. So a vipd that an attacker controls cannot choose what runs.
+
+import ClusterConfiguration
+import HealthProbes
+import VRRP
+
+/// The processes beside vipd. Each has other rights, and runs only while it has a job.
+package enum HelperKind: String, Sendable, Codable, CaseIterable {
+  /// Trackers and programs, without any privileges.
+  case checks
+  /// Questions to Docker. It starts no programs.
+  case docker
+  /// Units, and programs and trackers with `root: true`.
+  case root
+
+  /// The name of its process and of its systemd unit.
+  var name: String { "vipd-\(rawValue)" }
+
+  init(for tracker: ClusterConfiguration.Tracker) {
+    self = tracker.isRoot ? .root : tracker.kind.engineSocket == nil ? .checks : .docker
+  }
+}
+
+enum Job: Codable, Sendable {
+  /// - Parameter wasUp: the state that an earlier helper has reported. `rise` and `fall` continue from there.
+  case tracker(digest: String, wasUp: Bool?)
+  case follow(FollowOrder)
+  /// Report the Swarm's managers every few seconds.
+  case swarm
+
+  enum Result: Codable, Sendable {
+    case tracker(TrackerReport)
+    /// Programs and units are in the wanted role.
+    case followed
+    case swarm(SwarmMembership)
+    /// It is tried again.
+    case failed(String)
+  }
+
+  /// The job for the next helper, if this one ends now.
+  func continued(after result: Result) -> Job {
+    switch (self, result) {
+    case (.tracker(let digest, _), .tracker(let report)): return .tracker(digest: digest, wasUp: report.isUp)
+    case (.follow(var order), _):
+      order.isDone = if case .followed = result { true } else { false }
+      return .follow(order)
+    default: return self
+    }
+  }
+}
+
+/// The role to which the programs and units of one virtual router must be brought.
+struct FollowOrder: Codable, Sendable {
+  var digest: String
+  var node: String
+  var role: ClusterConfiguration.Role
+  var from: StateName
+  var priority: Int
+  var reason: String
+  /// The other node that was involved: its name, or its address.
+  var peer: String?
+  /// Set before a planned move: the units stop, although the node is still Active.
+  var isLeaving = false
+  /// Whether an earlier helper has done it.
+  var isDone = false
+  /// If vipd ends or hangs, the addresses are gone after this time; nil if they stay.
+  var lease: Duration?
+  /// Shows whether another vipd has been started then.
+  var controlSocket: String
+
+  var isHolding: Bool { role == .active && !isLeaving }
+}
+
+/// One message in either direction.
+struct JobMessage<Content: Codable & Sendable>: Codable, Sendable {
+  var id: String
+  /// Tells the result of a job from that of an earlier one with the same ID.
+  var serial: Int
+  /// Nil ends the job.
+  var content: Content?
+}
+
+extension ClusterConfiguration {
+  var needsRoot: Bool {
+    trackers.contains(where: \.isRoot)
+      || virtualRouters.contains { !$0.units.isEmpty || $0.notify.contains(where: \.isRoot) }
+  }
+}

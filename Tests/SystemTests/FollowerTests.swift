@@ -1,0 +1,211 @@
+// What follows the address, with real daemons: programs that fail, are slow, or are overtaken; routes; and helpers that die or hang.
+
+import ControlAPI
+import Rehearsal
+import TestbedTools
+import Testing
+
+@Suite("What follows the address", .runsClusters, .printsDaemonLogs)
+struct FollowerTests {
+  /// Hetzner's API for one floating IP. It finishes a request that it has begun, also if the client has gone.
+  private static let cloud = #"""
+    #!/bin/sh
+    server=$(head -c "$CONTENT_LENGTH" | tr -cd 0-9)
+    if [ -e /run/broken ] || [ "$HTTP_AUTHORIZATION $REQUEST_METHOD $PATH_INFO" != "Bearer s3cret POST /floating_ips/4711/actions/assign" ]; then
+      printf 'HTTP/1.0 503 Unavailable\r\n\r\n{"error": {"code": "unavailable"}}\n'; exit
+    fi
+    touch "/run/asked-$server"
+    while [ -e "/run/slow-$server" ]; do sleep 0.05; done
+    printf '%s ' "$server" >>/run/assigned
+    printf 'HTTP/1.0 201 Created\r\n\r\n{"action": {"status": "running"}}\n'
+    """#
+
+  @Test("Hetzner's floating IP ends at the holder, although a call fails, and a slow one finishes after a move")
+  func cloud() async throws {
+    let file = ClusterFile(more: ["notify: {run: [/run/assign, '4711'], when: active}", "timeout: 20s"])
+    try await Cluster.with(file, on: .lan(nodes: 2), services: false, daemons: false) { cluster in
+      let api = cluster.testbed.client
+      try api.install(Self.cloud, as: "www/cgi-bin/v1")
+      try api.install("#!/bin/sh\nprintf 'HTTP/1.0 200 OK\\r\\n\\r\\n%s' \"${REMOTE_ADDR##*.}\"", as: "www/cgi-bin/id")
+      try api.shell("touch /run/broken /run/slow-31")
+      try api.spawn("busybox", ["httpd", "-f", "-p", "0.0.0.0:80", "-h", "/run/www"])
+      let url = "http://\(try #require(api.addresses.first { $0.address.hasPrefix("10.") }).address)/cgi-bin"
+      let script = try api.shell("cat \(DocumentationPage.directory)/../../../Packaging/hetzner-floating-ip")
+        .replacing("https://api.hetzner.cloud/v1", with: "\(url)/v1")
+        .replacing("http://169.254.169.254/hetzner/v1/metadata/instance-id", with: "\(url)/id").replacing(
+          "/etc/vipd", with: "/run")
+      for node in cluster.testbed.nodes {
+        try node.install(script, as: "assign")
+        try node.write("s3cret\n", toRun: "hetzner-token")
+        try cluster.start(node.name)
+        try await cluster.holder(is: "n1")
+      }
+
+      let cause = #"notify /run/assign: exit status 22: {"error": {"code": "unavailable"}}"#
+      try await cluster.wait(until: "the other node knows of the failure") {
+        try cluster.status("n2").summary?.problems.contains {
+          $0.kind == .failedFollower && $0.level == .critical && $0.text.hasPrefix("n1: ingress: failing since 2")
+            && $0.text.hasSuffix(cause)
+        } == true
+      }
+      let health = try cluster["n1"].ask("/healthz")
+      #expect(health.status == 503 && health.text.contains(cause))
+      let metrics = try cluster["n1"].ask("/metrics").text
+      #expect(
+        metrics.contains(/vipd_followers_failing_seconds\{.*exit status 22/)
+          && metrics.contains(#"kind="failed_follower""#))
+
+      try api.shell("rm /run/broken")
+      try await cluster.wait(until: "n1 asks again") { try api.shell("ls /run").contains("asked-31") }
+      try #require(try cluster["n1"].ask("/v1/drain", method: "POST").status == 200)
+      try await cluster.wait(until: "n2 has the floating IP") { try api.shell("cat /run/assigned").hasPrefix("32") }
+      try await cluster.wait(until: "n1's program has ended") { try cluster["n1"].shell("pgrep -x curl").isEmpty }
+      try api.shell("rm /run/slow-31")
+      try await cluster.wait(until: "n2 has corrected n1's late call") {
+        try api.shell("cat /run/assigned").contains("31 32")
+      }
+    }
+  }
+
+  @Test(
+    "keepalived's script runs as root: the newest role wins, the last one may take its time, and it stops without vipd")
+  func roles() async throws {
+    let file = ClusterFile(more: ["notify: {run: [/run/notify, INSTANCE, VI_1, $STATE, $PRIORITY], root: true}"])
+    try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      let node = cluster["n1"]
+      try node.install(
+        """
+        #!/bin/sh
+        trap 'echo "ended $3" >>/run/told; exit 1' TERM
+        echo "$(id -u) $*" >>/run/told
+        while [ -e "/run/slow-$3" ]; do sleep 0.05; done
+        echo "done $3" >>/run/told
+        """, as: "notify")
+      func told(_ end: String) async throws {
+        try await cluster.wait(until: "\(end) ends \((try? node.shell("cat /run/told")) ?? "")") {
+          try node.shell("cat /run/told").hasSuffix(end + "\n")
+        }
+        try node.shell("rm /run/told")
+      }
+      try node.shell("touch /run/slow-MASTER /run/slow-STOP; chmod o+w /run/notify")
+      var daemon = try cluster.start("n1")
+      try await cluster.wait(until: "the script is refused") {
+        try node.ask("/healthz").text.contains("chmod go-w /run/notify")
+      }
+      try node.shell("chmod o-w /run/notify")
+      try await told("0 INSTANCE VI_1 MASTER 200")
+
+      daemon.terminate()
+      try await told("ended MASTER\n0 INSTANCE VI_1 STOP 200")
+      try await cluster.wait(until: "the script has run for 15 s") {
+        try cluster.status("n1").followers?.first?.since ?? .zero > .seconds(15)
+      }
+      try node.shell("rm /run/slow-*")
+      #expect(try await daemon.wait() == .exited(0))
+      try await told("done STOP")
+
+      daemon = try cluster.start("n1")
+      try await told("done MASTER")
+      try node.deleteAddress("10.0.10.39/24")
+      try await told("done MASTER")
+      daemon.suspend()
+      try await told("done STOP")
+      daemon.resume()
+      try await told("done MASTER")
+      daemon.kill()
+      try await told("done STOP")
+      try await cluster.wait(until: "no process is left") { try node.shell("pgrep -r R,S vipd-").isEmpty }
+    }
+  }
+
+  @Test("Routes come and go with an address that is the only one of its network, and are repaired with it")
+  func routes() async throws {
+    func file(_ more: String) -> ClusterFile {
+      ClusterFile(
+        addresses: ["{address: 203.0.113.9/28, interface: eth0}", "fd10::39/64"],
+        more: ["routes: [{to: default, via: 203.0.113.1}, {to: 'fd99::/64', via: 'fd10::1'}\(more)]"])
+    }
+    try await Cluster.with(file(", {to: 10.9.0.0/16, interface: eth0, table: 7}"), on: .lan(nodes: 2), services: false)
+    { cluster in
+      func has(_ node: String, _ expected: Set<Substring>) async throws {
+        func routes() throws -> String {
+          try cluster[node].shell("ip route show table all proto 112 | grep -v 'expires -'")
+        }
+        try await cluster.wait(until: "\(node) has \(expected), not \((try? routes()) ?? "")") {
+          try Set(routes().split(separator: "\n").map { $0.prefix { $0 != " " } }) == expected
+        }
+      }
+      let all: Set<Substring> = ["default", "fd99::/64", "10.9.0.0/16"]
+      try await cluster.holder(is: "n1")
+      try await has("n1", all)
+      try #require(try cluster["n1"].ask("/v1/drain", method: "POST").status == 200)
+      try await has("n2", all)
+      try await has("n1", [])
+      try #require(try cluster["n1"].ask("/v1/resume", method: "POST").status == 200)
+      for damage in ["true", "ip address del 203.0.113.9/28 dev eth0", "ip route del default"] {
+        try cluster["n1"].shell(damage)
+        try await has("n1", all)
+      }
+      try cluster.write(file(", {to: 10.8.0.0/16, via: 192.0.2.1}"))
+      try #require(try cluster["n1"].ask("/v1/reload", method: "POST").status == 200)
+      try await has("n1", ["default", "fd99::/64"])
+      try await cluster.wait(until: "the wrong route is reported") {
+        try cluster["n1"].ask("/healthz").text.contains("route 10.8.0.0/16 via 192.0.2.1: cannot install it")
+      }
+      try cluster.daemon("n1").kill()
+      try await has("n1", [])
+    }
+  }
+
+  @Test("A helper that dies or hangs is replaced, and nothing moves; after 10 s without one, its checks fail")
+  func helpers() async throws {
+    let file = ClusterFile(interval: "500ms", trackers: ["here": "file: /run/vipd, timeout: 20s"])
+    try await Cluster.with(file, on: .lan(nodes: 2), services: false) { cluster in
+      let node = cluster["n1"]
+      try await cluster.allNodesAreHealthy()
+      try await cluster.holder(is: "n1")
+      for signal in ["KILL", "STOP"] {
+        try await cluster.wait(until: "the helper works") { try cluster.tracker("here", on: "n1").checks ?? 0 > 4 }
+        try node.shell("pkill -\(signal) -x vipd-checks")
+        try await cluster.wait(until: "a new helper works") { try cluster.tracker("here", on: "n1").checks ?? 0 <= 4 }
+        #expect(try node.shell("pgrep -c -x vipd-checks") == "1\n")
+      }
+      try await cluster.wait(until: "the helper works") { try cluster.tracker("here", on: "n1").checks ?? 0 > 4 }
+      #expect(try !cluster.daemon("n1").log.contains("here is down"))
+
+      let begin = ContinuousClock.now
+      try node.shell("pkill -STOP -x vipd-launcher; pkill -KILL -x vipd-checks")
+      try await cluster.holder(is: "n2")
+      #expect(.now - begin >= .seconds(10))
+      #expect(try cluster.tracker("here", on: "n1").detail.hasPrefix("the process vipd-checks does not run"))
+      try node.shell("pkill -CONT -x vipd-launcher")
+      try await cluster.allNodesAreHealthy()
+    }
+  }
+
+  @Test("As process 1, vipd leaves no zombies of checks that hang")
+  func zombies() async throws {
+    let file = ClusterFile(trackers: ["hangs": "script: 'sleep 99 & sleep 99', shell: true, interval: 200ms"])
+    try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      let node = cluster["n1"]
+      try cluster.start(
+        "n1", executable: node.script("exec unshare --pid --fork --mount-proc \(Programs.beside("vipd")) \"$@\""))
+      try await cluster.wait(until: "ten checks have timed out") {
+        try cluster.tracker("hangs", on: "n1").timeouts ?? 0 >= 10
+      }
+      #expect(try cluster.status("n1").pid == 1)
+      try await cluster.wait(until: "there is no zombie") { try node.shell("pgrep -r Z sleep").isEmpty }
+    }
+  }
+}
+
+extension TestbedNode {
+  /// - Returns: Its output.
+  @discardableResult
+  fileprivate func shell(_ line: String) throws -> String { try run("sh", ["-c", line]).output }
+
+  /// Writes a script below /run.
+  fileprivate func install(_ text: String, as path: String) throws {
+    try shell("chmod 755 \(write(text + "\n", toRun: path))")
+  }
+}
