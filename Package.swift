@@ -85,7 +85,7 @@ let package = Package(
     pureModule("VRRPWire", ["VRRP", "NetworkTypes", "CLibssl"]),
     pureModule("FailoverNode", ["VRRPWire", "VRRP", "NetworkTypes", "TextOutput"]),
     module("ClusterConfiguration", ["VRRP", "NetworkTypes", "TextOutput", "CLibyaml"]),
-    pureModule("KeepalivedConversion", ["ClusterConfiguration", "VRRP", "NetworkTypes"], settings: []),
+    pureModule("KeepalivedConversion", ["ClusterConfiguration", "VRRP", "NetworkTypes", "TextOutput"], settings: []),
     pureModule(
       "FailoverSimulation",
       [

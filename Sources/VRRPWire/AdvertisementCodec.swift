@@ -28,8 +28,11 @@ public struct DecodedAdvertisement: Sendable, Hashable {
   public var advertisement: Advertisement
   /// The form that matched. Over IPv6 it is always the pseudo-header, in version 2 never.
   public var checksumForm: ChecksumForm
+  /// Whether a ``Signature`` follows the message. It has not been checked.
+  public var isSigned: Bool
 
-  public init(advertisement: Advertisement, checksumForm: ChecksumForm) {
+  public init(advertisement: Advertisement, checksumForm: ChecksumForm, isSigned: Bool = false) {
+    self.isSigned = isSigned
     self.advertisement = advertisement
     self.checksumForm = checksumForm
   }
@@ -56,8 +59,9 @@ extension Advertisement {
   /// it checks that the version exists for the address family, and of RX-11 that the authentication type is known. The other
   /// checks need the configuration.
   public static func decode(
-    _ message: [UInt8], source: IPAddress, destination: IPAddress
+    _ payload: [UInt8], source: IPAddress, destination: IPAddress
   ) throws(DiscardedMessage) -> DecodedAdvertisement {
+    var message = payload
     func discard(_ reason: DiscardReason) -> DiscardedMessage {
       DiscardedMessage(reason: reason, vrid: message.count > 1 ? VRID(rawValue: message[1]) : nil)
     }
@@ -70,8 +74,12 @@ extension Advertisement {
 
     let count = Int(message[3])
     let addressesEnd = fixedPart + count * source.family.addressBytes
+    let isSigned = message.count == addressesEnd + version.trailerBytes + Signature.length
+    if isSigned { message.removeLast(Signature.length) }
     guard message.count == addressesEnd + version.trailerBytes else { throw discard(.length) }  // RX-4
-    guard let form = verifyingForm(of: message, version, source, destination) else { throw discard(.checksum) }  // RX-5
+    // Over IPv6, the checksum includes the signature.
+    let summed = source.family == .ipv4 ? message : payload
+    guard let form = verifyingForm(of: summed, version, source, destination) else { throw discard(.checksum) }  // RX-5
     guard let vrid = VRID(rawValue: message[1]) else { throw discard(.vrid) }
     guard count >= 1 else { throw discard(.addressCount) }  // RX-7, erratum 8299
     guard let interval = interval(of: message, version) else {
@@ -88,13 +96,15 @@ extension Advertisement {
       advertisement: Advertisement(
         version: version, vrid: vrid, priority: AdvertisedPriority(fieldValue: message[2]), interval: interval,
         addresses: addresses, authentication: authentication),
-      checksumForm: form)
+      checksumForm: form, isSigned: isSigned)
   }
 
   /// The payload of one datagram from `source` to `destination`, with its checksum.
   ///
   /// - Parameter checksum: the form for version 3 over IPv4. All other advertisements have only one form.
-  public func encode(from source: IPAddress, to destination: IPAddress, checksum: ChecksumForm) -> [UInt8] {
+  public func encode(
+    from source: IPAddress, to destination: IPAddress, checksum: ChecksumForm, signature: Signature? = nil
+  ) -> [UInt8] {
     precondition((1...255).contains(addresses.count), "an advertisement lists 1 to 255 addresses")
     precondition(addresses.allSatisfy { $0.family == source.family }, "TX-6: addresses are of the packet's family")
     precondition(source.family == .ipv4 || addresses[0].isLinkLocal, "TX-5: an IPv6 list starts with a link-local one")
@@ -106,9 +116,12 @@ extension Advertisement {
     for address in addresses { message += address.bytes }
     if version == .v2 { message += authentication.data }
     let form = Self.form(version, source.family, preferred: checksum)
-    let field = InternetChecksum(of: message, form, source, destination).field
+    let trailer = signature?.trailer(for: message, from: source) ?? []
+    let field = InternetChecksum(of: source.family == .ipv4 ? message : message + trailer, form, source, destination)
+      .field
     message[6] = UInt8(field >> 8)
     message[7] = UInt8(field & 0xff)
+    message += trailer
     return message
   }
 

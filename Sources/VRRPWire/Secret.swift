@@ -2,6 +2,7 @@
 
 import CLibssl
 import NetworkTypes
+import VRRP
 
 /// 128 bits that only two nodes know.
 public struct Secret: Sendable, Hashable {
@@ -16,19 +17,15 @@ public struct Secret: Sendable, Hashable {
   /// Stands for a missing secret, or for a missing signature.
   static let none = [UInt8](repeating: 0, count: 16)
 
-  /// HMAC-SHA256, cut to 128 bits. RFC 2104 §5
-  func code(for message: [UInt8]) -> [UInt8] {
-    var code = [UInt8](repeating: 0, count: 32)
-    let isDone = vipd_hmac_sha256(bytes, bytes.count, message, message.count, &code)
-    precondition(isDone, "HMAC-SHA256 is always available")
-    code.removeLast(16)
-    return code
+  /// The secret for one direction between two nodes that have a key in their cluster file.
+  public init(of key: Signing.Key, from sender: IPAddress, to receiver: IPAddress) {
+    // What is signed for an advertisement starts with another byte.
+    bytes = shortHMAC(of: Array("vipd".utf8) + sender.bytes + receiver.bytes, key: key.bytes)
   }
 
-  func isRight(_ code: some Sequence<UInt8>, for message: [UInt8]) -> Bool {
-    // Compares all bytes, so that the time does not tell how many of them were right.
-    zip(self.code(for: message), code).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
-  }
+  func code(for message: [UInt8]) -> [UInt8] { shortHMAC(of: message, key: bytes) }
+
+  func isRight(_ code: some Sequence<UInt8>, for message: [UInt8]) -> Bool { isSameCode(self.code(for: message), code) }
 
   /// The secret for one of many partners, who cannot find out the others.
   public func derived(for address: IPAddress) -> Secret {
@@ -49,4 +46,18 @@ extension Secret: Codable {
     var container = encoder.singleValueContainer()
     try container.encode(bytes)
   }
+}
+
+/// HMAC-SHA256, cut to 128 bits. RFC 2104 §5
+func shortHMAC(of message: [UInt8], key: [UInt8]) -> [UInt8] {
+  var code = [UInt8](repeating: 0, count: 32)
+  let isDone = vipd_hmac_sha256(key, key.count, message, message.count, &code)
+  precondition(isDone, "HMAC-SHA256 is always available")
+  code.removeLast(16)
+  return code
+}
+
+/// Compares all bytes, so that the time does not tell how many of them were right.
+func isSameCode(_ one: [UInt8], _ other: some Sequence<UInt8>) -> Bool {
+  zip(one, other).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
 }

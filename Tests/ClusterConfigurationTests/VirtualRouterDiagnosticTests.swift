@@ -310,7 +310,7 @@ private func many(_ count: Int) -> String {
     #expect(
       hints(about: clusterFile(trackerKey: "color: red"))
         == [
-          "the keys here are docker, fall, file, http, interface, interval, process, rise, script, shell, swarm, tcp,"
+          "the keys here are docker, fall, file, http, interface, interval, nodes, process, rise, root, script, shell, swarm, tcp,"
             + " timeout, unit, weight"
         ])
     #expect(

@@ -71,11 +71,54 @@ struct HelloTests {
     var time: UInt64 { 1 << 60 + UInt64(now.sinceBoot / .microseconds(1)) }
   }
 
+  private static let key = Signing.Key(id: 1, text: 0..<32)!
+
+  private static func signed(_ mode: Signing.Mode) -> VirtualRouterConfiguration {
+    var signed = configuration()
+    signed.signing = Signing(keys: [key], activeKey: key, mode: mode, window: 5)
+    return signed
+  }
+
+  @Test("With an enforced key, a secret that was read on the network no longer speaks for a member")
+  func keyReplacesSecrets() throws {
+    var pair = Pair()
+    try pair.meet()
+    _ = pair.pass(.file([Self.signed(.enforce)]), after: .milliseconds(50))
+    for (secret, isAnswered) in [
+      (nil, false), (pair.ours, false), (Secret(of: Self.key, from: pair.low, to: pair.own), true),
+    ] {
+      let answers = pair.pass(
+        pair.frame(.backup(priority(1)), echo: 0, question: true, signed: secret, time: 4711), after: .milliseconds(50))
+      #expect(pair.hellos(answers).contains { $0.echo == 4711 } == isAnswered)
+    }
+  }
+
+  @Test(
+    "Each mode discards wrong and repeated advertisements, and only one those without a signature",
+    arguments: Signing.Mode.allCases)
+  func signedAdvertisements(_ mode: Signing.Mode) {
+    var pair = Pair(Self.signed(mode))
+    let advertisement = Advertisement(
+      version: .v3, vrid: vrid(12), priority: .contending(priority(254)), interval: .oneSecond,
+      addresses: [ip("10.0.0.39")])
+    for key in [Self.key, nil, Self.key, Signing.Key(id: 1, text: 1..<33), Signing.Key(id: 2, text: 0..<32)] {
+      let signature = key.map { Signature(key: $0, sequence: .init(rawValue: 1)) }
+      let payload = advertisement.encode(from: pair.low, to: pair.own, checksum: .pseudoHeader, signature: signature)
+      _ = pair.pass(
+        .datagram(
+          ReceivedDatagram(payload: payload, source: pair.low, destination: pair.own, hopLimit: 255, interfaceIndex: 1))
+      )
+    }
+    var expected: [DiscardReason: Int] = [.replay: 1, .signature: 1, .unknownKey: 1]
+    if mode == .enforce { expected[.unsigned] = 1 }
+    #expect(pair.node.node.routers[0].statistics[.ipv4].discarded == expected)
+  }
+
   @Test("An unsigned question is answered, but not believed; a signed hello is")
   func firstContact() throws {
     var pair = Pair(configuration(priority: 200))
     try pair.meet()
-    #expect(pair.node.node.members.first { $0.node == "low" }?.secret == pair.theirs)
+    #expect(pair.node.node.members.first { $0.node == "low" }?.sendingSecret == pair.theirs)
     while pair.node.states == [.backup], let due = pair.node.node.nextDeadline {
       pair.now = due
       _ = pair.node.pass(.deadline, at: due)

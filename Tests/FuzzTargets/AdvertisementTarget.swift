@@ -61,6 +61,7 @@ enum AdvertisementTarget: FuzzTarget {
   private static func check(_ decoded: DecodedAdvertisement, of message: [UInt8], _ carrier: Carrier) throws(Violation)
   {
     let advertisement = decoded.advertisement
+    let message = Array(message.dropLast(decoded.isSigned ? Signature.length : 0))
     try require((1...255).contains(advertisement.addresses.count), "\(advertisement.addresses.count) addresses")
     try require(advertisement.addresses.allSatisfy { $0.family == carrier.source.family }, "addresses of two families")
     try require(
@@ -98,14 +99,16 @@ enum AdvertisementTarget: FuzzTarget {
       case .carp: message.count == 36 && message[0] == 0x21 && message[3] == 7
       case .version: message[0] >> 4 != 3 && (!isVersion2 || carrier.source.family == .ipv6)
       case .type: message[0] & 0x0f != 1
-      case .checksum: !carrier.verifies(message)
+      case .checksum:
+        !carrier.verifies(
+          carrier.source.family == .ipv6 ? message : Array(message.prefix((isVersion2 ? 16 : 8) + Int(message[3]) * 4)))
       case .vrid: message[1] == 0
       case .addressCount: message[3] == 0
       case .interval: (isVersion2 || message[4] & 0x0f == 0) && message[5] == 0
       case .intervalMismatch: isVersion2 && message[5] > 40
       case .authentication: isVersion2 && message[4] > 1
       case .linkLocal: carrier.source.family == .ipv6 && (message[8] != 0xfe || message[9] & 0xc0 != 0x80)
-      case .ttl, .peer, .destination: false
+      case .ttl, .peer, .destination, .unsigned, .unknownKey, .signature, .stale, .replay: false
       }
     try require(isTrue, "wrong reason \(discarded.reason): \(message)")
   }

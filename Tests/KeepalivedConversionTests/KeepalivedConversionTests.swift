@@ -82,7 +82,6 @@ struct KeepalivedConversionTests {
           - {name: n2, address: [10.0.10.32], priority: 150}
           - {name: n3, address: [10.0.10.33], priority: 100}
         trackers:
-          # was: /usr/bin/pgrep -x dockerd; its end is now detected immediately
           dockerd:
             process: dockerd
             weight: -120
@@ -94,6 +93,7 @@ struct KeepalivedConversionTests {
             interval: 5s
             timeout: 3s
             rise: 2
+            root: true
         virtual_routers:
           - name: VI_1
             vrid: 12
@@ -121,13 +121,84 @@ struct KeepalivedConversionTests {
     "Differences from keepalived are reported, and handled in the file",
     arguments: [
       Difference(
-        testDescription: "nopreempt", keys: "nopreempt\n track_script {\n a\n }",
-        more: "vrrp_script a {\n script \"/bin/true\"\n}",
-        message: "nopreempt: in keepalived, a failed check then never moves the address; in vipd, it does",
-        text: "preempt: false"),
+        testDescription: "nopreempt", keys: "nopreempt\ntrack_script { a }",
+        more: "vrrp_script a {\n script /bin/true\n weight -60\n}",
+        message: "a check with a weight never moves the address with nopreempt", text: "preempt: false"),
+      Difference(
+        testDescription: "no shell for &", keys: "track_script { a }",
+        more: "vrrp_script a {\n script \"/usr/bin/curl -sf http://a/?b=1&c={2}\"\n}", message: "",
+        text: "script: [/usr/bin/curl, \"-sf\", \"http://a/?b=1&c={2}\"]\n"),
+      Difference(
+        testDescription: "pgrep -f", keys: "track_script { a }",
+        more: "vrrp_script a {\n script \"pgrep -f 'caddy run'\"\n}", message: "",
+        text: "process: {command_line: \"caddy run\"}"),
+      Difference(
+        testDescription: "a part of a name", keys: "track_script { a }",
+        more: "vrrp_script a {\n script \"pgrep docker\"\n}", message: "", text: "script: [/usr/bin/env, pgrep, docker]"
+      ),
+      Difference(
+        testDescription: "a redirection", keys: "track_script { a }",
+        more: "vrrp_script a {\n script \"pidof ftpd > /dev/null\"\n}", message: "", text: "process: ftpd"),
+      Difference(
+        testDescription: "another user", keys: "track_script { a }",
+        more: "vrrp_script a {\n script /x\n user postgres\n}", message: "postgres: scripts run as this user",
+        text: "runuser, \"-u\", postgres, \"--\", /x]"),
+      Difference(
+        testDescription: "a weight that is too small", keys: "track_script { a }",
+        more: "vrrp_script a {\n script /bin/true\n weight -50\n}",
+        message: "weight -50 cannot move the address (a fails on n1: 200 → 150", text: "[/bin/true]\nvirtual_routers"),
+      Difference(
+        testDescription: "a weight that lifts all to 254", keys: "track_script { a }",
+        more: "vrrp_script a {\n script /bin/true\n weight 200\n}", message: "weight 200 cannot move",
+        text: "[/bin/true]\nvirtual_routers"),
+      Difference(
+        testDescription: "a weight in the instance", keys: "track_script { a weight -70 }",
+        more: "vrrp_script a {\n script /bin/true\n weight -2\n}", message: "", text: "weight: -70"),
+      Difference(
+        testDescription: "a file that means a fault", keys: "track_file { f }",
+        more: "track_file f {\n file /run/f\n weight 0\n}", message: "", text: "! grep -qs '[1-9]'"),
+      Difference(
+        testDescription: "an undefined check", keys: "track_script { a }", message: "a: tracked, but not defined",
+        text: "interval: 1s\n"),
+      Difference(
+        testDescription: "a late check", keys: "track_script { a }\n}\nvrrp_script a {\n script /bin/true",
+        message: "it counts from now on", text: "track: [a]"),
+      Difference(
+        testDescription: "a misspelled keyword", keys: "prioritty 5",
+        message:
+          "n1.conf:20: warning: prioritty: unknown in vrrp_instance, and ignored, as in keepalived (did you mean 'priority'?)",
+        text: "priority: 200"),
+      Difference(
+        testDescription: "AH", keys: "version 2\n authentication { auth_type AH }",
+        message: "instead of AH: stop keepalived", text: "version: 2"),
+      Difference(
+        testDescription: "a password in strict mode",
+        keys: "version 2\n strict_mode\n authentication {\n auth_type PASS\n auth_pass x\n }",
+        message: "keepalived ignores it with vrrp_strict", text: "version: 2"),
+      Difference(
+        testDescription: "0.0.0.0", keys: "virtual_ipaddress { 0.0.0.0 }", message: "",
+        text: "addresses: [10.0.10.39/24]"),
+      Difference(
+        testDescription: "routes",
+        keys: "virtual_routes {\n 0.0.0.0/0 via 10.0.10.1\n src 10.0.10.39 to 10.9.0.0/16 dev eth1 table 7\n}",
+        message: "",
+        text:
+          "routes: [{to: default, via: 10.0.10.1}, {to: 10.9.0.0/16, interface: eth1, source: 10.0.10.39, table: 7}]"),
+      Difference(
+        testDescription: "a virtual MAC", keys: "use_vmac v\n virtual_ipaddress { 10.0.10.40/24 dev v }",
+        message: "stay with keepalived", text: "[10.0.10.39/24, 10.0.10.40/24]"),
+      Difference(
+        testDescription: "load balancing", keys: "", more: "virtual_server 10.0.10.39 80 {\n}",
+        message: "keepalived --check", text: "vrid: 12"),
+      Difference(
+        testDescription: "keys",
+        keys:
+          "auth_hmac {\n key 1 file:/etc/k\n key 2 file:${_ENV CREDENTIALS_DIRECTORY}/k\n active_key 2\n mode permissive\n}",
+        message: "LoadCredential=",
+        text: "keys: {1: {file: /etc/k}, 2: {credential: k}}\n  active: 2\n  mode: permissive"),
       Difference(
         testDescription: "preempt_delay", keys: "preempt_delay 30",
-        message: "preempt_delay 30.0: keepalived waits this long",
+        message: "",
         text: "preempt: {after: 30s}"),
       Difference(
         testDescription: "rounded intervals", keys: "version 2\n advert_int 1.4",
@@ -135,35 +206,33 @@ struct KeepalivedConversionTests {
       Difference(
         testDescription: "a long password",
         keys: "version 2\n authentication {\n auth_type PASS\n auth_pass secret-12\n }",
-        message: "auth_pass has 9 bytes, but only the first 8 are used", text: "password: secret-1"),
+        message: "only its first 8 bytes are used", text: "password: secret-1"),
       Difference(
         testDescription: "a password in version 3", keys: "authentication {\n auth_type PASS\n auth_pass x\n }",
         message: "not supported by version 3, and keepalived ignores it too", text: "vrid: 12"),
       Difference(
         testDescription: "no prefix length", keys: "virtual_ipaddress {\n 10.0.10.40\n }",
-        message: "10.0.10.40 has no prefix length, which means /32", text: "10.0.10.40/32"),
+        message: "", text: "10.0.10.40/32"),
       Difference(
         testDescription: "an option after an address",
         keys: "virtual_ipaddress {\n 203.0.113.9/28 dev eth1 label eth1:1\n }",
-        message: "'label' is not carried over", text: "{address: 203.0.113.9/28, interface: eth1}"),
+        message: "label: vipd has no such option", text: "{address: 203.0.113.9/28, interface: eth1}"),
       Difference(
         testDescription: "excluded addresses", keys: "virtual_ipaddress_excluded {\n 10.0.10.50/24\n }",
-        message: "keepalived holds these without advertising them", text: "10.0.10.50/24"),
+        message: "excluded addresses too: stop keepalived on all hosts first", text: "10.0.10.50/24"),
       Difference(
-        testDescription: "a hook for one state", keys: "notify_master \"/etc/keepalived/up.sh a 'b c'\" root",
-        message: "notify_master: it runs as vipd's user, not as root",
-        text: #"notify: [[/bin/sh, "-c", "[ \"$VIPD_STATE\" != active ] || exec /etc/keepalived/up.sh a 'b c'"]]"#),
+        testDescription: "a hook for one state", keys: "notify_master \"/up.sh a;b 'c d'\"", message: "safe to repeat",
+        text: "notify: [{run: [/up.sh, \"a;b\", \"c d\"], when: [active], root: true}]"),
       Difference(
-        testDescription: "a hook for all states", keys: "notify /etc/keepalived/tell.sh",
-        message: "the scripts get the same arguments as from keepalived",
-        text: "exec /etc/keepalived/tell.sh INSTANCE VI_1 $s 200"),
+        testDescription: "a hook for all states", keys: "notify /tell.sh nobody", message: "",
+        text: "notify: [[/tell.sh, INSTANCE, VI_1, \"$STATE\", \"$PRIORITY\"]]"),
       Difference(
         testDescription: "a hook for an event other than a transition", keys: "notify_master_rx_lower_pri /x",
-        message: "'notify_master_rx_lower_pri' is not carried over", text: "vrid: 12"),
+        message: "notify_master_rx_lower_pri: not carried over", text: "vrid: 12"),
       Difference(
         testDescription: "a shell command", keys: "track_script {\n a\n }",
         more: "vrrp_script a {\n script \"curl -s localhost | grep OK\"\n weight -101\n}",
-        message: "uses a shell", text: "shell: true"),
+        message: "'|': an ordinary argument", text: #"script: [/usr/bin/env, curl, "-s", localhost, "|", grep, OK]"#),
       Difference(
         testDescription: "another link", keys: "track_interface {\n eth1 weight -101\n }", message: "",
         text: "interface: eth1"),
@@ -173,7 +242,7 @@ struct KeepalivedConversionTests {
         text: "process: {name: haproxy, count: 2}"),
       Difference(
         testDescription: "a keyword without an equivalent", keys: "garp_master_delay 5",
-        message: "'garp_master_delay' is not carried over: vipd announces an address immediately", text: "vrid: 12"),
+        message: "garp_master_delay: not needed with vipd [3 times]", text: "vrid: 12"),
       Difference(
         testDescription: "a long interval", keys: "track_script {\n a\n }",
         more: "vrrp_script a {\n script \"/bin/true\"\n interval 7200\n timeout 7200\n}",
@@ -187,11 +256,11 @@ struct KeepalivedConversionTests {
         more: "vrrp_script a {\n script \"/bin/true\"\n weight -254\n}",
         message: "weight -254: replaced with -253, which has the same effect", text: "weight: -253"),
       Difference(
-        testDescription: "the old checksum", keys: "old_unicast_checksum", message: "", text: "checksum: rfc9568"),
+        testDescription: "the other checksum", keys: "v3_checksum_as_v2", message: "", text: "checksum: rfc9568"),
     ])
   func traps(_ difference: Difference) {
     let conversion = convert(three(keys: difference.keys, more: difference.more))
-    #expect(conversion.isComplete, "\(conversion.findings)")
+    #expect(conversion.configuration != nil, "\(conversion.findings)")
     if !difference.message.isEmpty {
       #expect(conversion.findings.contains { $0.description.contains(difference.message) }, "\(conversion.findings)")
     }
@@ -201,17 +270,18 @@ struct KeepalivedConversionTests {
   }
 
   @Test(
-    "An unsupported setting is an error with its position, and a suggestion if there is a similar keyword",
+    "An unsupported setting is an error with its position",
     arguments: [
-      ("prioritty 5", "n1.conf:20: error: unknown keyword 'prioritty' in vrrp_instance (did you mean 'priority'?)"),
       ("virtual_router_id 300", "n1.conf:20: error: virtual_router_id 300: must be a number from 1 to 255"),
-      ("version 2\n authentication {\n auth_type AH\n }", "auth_type AH: vipd supports only PASS"),
-      ("track_script {\n nothing\n }", "n1.conf:21: error: nothing is tracked, but not defined"),
+      ("virtual_rules { from 10.0.10.39 table 7 }", "a reason to stay with keepalived"),
+      ("virtual_routes { blackhole 10.9.0.0/16 }", "set it in a `notify` program"),
+      ("auth_hmac {\n key 1 short\n active_key 1\n }", "active_key names no valid key"),
+      ("virtual_ipaddress { 10.0.10.32/24 }", "n1.conf:6: error: 10.0.10.32 is the address of node 'n2'"),
       ("advert_int 60", "advert_int 60.0: must be at most 40.95 s"),
     ])
   func errors(keys: String, expected: String) {
     let conversion = convert(three(keys: keys))
-    #expect(!conversion.isComplete && conversion.text.isEmpty)
+    #expect(conversion.configuration == nil && conversion.text.isEmpty)
     #expect(
       conversion.findings.contains { $0.severity == .error && $0.description.contains(expected) },
       "\(conversion.findings)")
@@ -221,22 +291,20 @@ struct KeepalivedConversionTests {
   func masterWithoutPriority() {
     let conversion = convert([instance(1, priority: "", state: "MASTER"), instance(2), instance(3)])
     #expect(conversion.configuration?.nodes.map(\.priority.rawValue) == [254, 150, 100])
-    #expect(conversion.text.contains("  # no priority with 'state MASTER' means 255"), "\(conversion.text)")
+    #expect("\(conversion.findings)".contains("no priority with 'state MASTER' means 255"), "\(conversion.text)")
   }
 
   @Test("A single host: its peers get generated names; with multicast, its address must be given")
   func alone() {
     let conversion = convert([instance(1)])
     #expect(conversion.configuration?.nodes.map(\.name.rawValue) == ["n1", "node-10-0-10-32", "node-10-0-10-33"])
-    #expect(conversion.text.contains("  # a peer without a file"))
+    #expect(conversion.text.contains("a host without a file"))
 
     let multicast =
       "vrrp_instance V {\n interface eth0\n virtual_router_id 7\n priority 9\n virtual_ipaddress {\n 10.0.10.9/24\n }\n}"
-    let rejected = convert([multicast])
-    #expect(rejected.findings.contains { $0.message.contains("add --address n1=ADDRESS") }, "\(rejected.findings)")
-    let given = convert([multicast], addresses: ["n1": [IPAddress("10.0.10.31")!]])
-    #expect(given.isComplete && given.text.contains("transport: multicast") && given.text.contains("version: 2"))
-    #expect(given.text.contains("interface: eth0"))
+    #expect(convert([multicast]).questions == ["n1=IPV4_ON_eth0", "OTHER_HOST=IPV4_ON_eth0"])
+    let given = convert([multicast], addresses: ["n1": [IPAddress("10.0.10.31")!], "n2": [IPAddress("10.0.10.32")!]])
+    #expect(given.text.contains("transport: multicast") && given.text.contains("version: 2"))
   }
 
   @Test("The address of a host that does not state it is taken from the other hosts")
@@ -289,9 +357,7 @@ struct KeepalivedConversionTests {
       """
     func addresses(_ texts: String...) -> [IPAddress] { texts.map { IPAddress($0)! } }
     let rejected = convert([text, text], addresses: ["n1": addresses("10.0.10.31"), "n2": addresses("10.0.10.32")])
-    #expect(
-      rejected.findings.contains { $0.message.contains("no IPv6 source address (add --address n2=ADDRESS)") },
-      "\(rejected.findings)")
+    #expect(rejected.questions == ["n1=IPV6_ON_eth0", "n2=IPV6_ON_eth0"])
     let conversion = convert(
       [text, text],
       addresses: ["n1": addresses("10.0.10.31", "fd10::31"), "n2": addresses("10.0.10.32", "fd10::32")])
@@ -300,32 +366,5 @@ struct KeepalivedConversionTests {
     let outcome = ClusterFile.parse(text: conversion.text, fileName: "c.yaml")
     #expect(!outcome.diagnostics.contains { $0.severity == .error }, "\(outcome.diagnostics) \(conversion.text)")
     #expect(outcome.configuration?.virtualRouters.map(\.families) == [[.ipv4, .ipv6]])
-  }
-
-  @Test("Two instances with the same VRID, one for each family, are an error")
-  func sameVRID() {
-    let second = "vrrp_instance VI_6 {\n virtual_router_id 12\n virtual_ipaddress {\n fd10::39/64\n }\n}\n"
-    let conversion = convert([instance(1) + second], addresses: ["n1": [IPAddress("fd10::31")!]])
-    #expect(!conversion.isComplete)
-    #expect(
-      conversion.findings.contains { $0.message.contains("virtual_router_id 12: VI_1 has the same") },
-      "\(conversion.findings)")
-  }
-
-  @Test("The members of a sync group get the group's trackers")
-  func group() {
-    let more = """
-      vrrp_sync_group G {
-        group {
-          VI_1
-        }
-        track_interface {
-          eth7
-        }
-      }
-      """
-    let conversion = convert(three(more: more))
-    #expect(conversion.text.contains("track: [link-eth7]"), "\(conversion.text)")
-    #expect(conversion.text.contains("# in vrrp_sync_group G: it has the group's trackers"))
   }
 }

@@ -119,14 +119,23 @@ struct KeepalivedStatementTests {
   @Test(
     "Errors have a position",
     arguments: [
-      ("a {\n b", "k.conf:1: error: the block of 'a' is not closed"),
-      ("a\n}\n", "k.conf:2: error: '}' without a '{'"),
+      ("a {\n b", "k.conf:1: warning: the block of 'a' is not closed"),
+      ("a\n}\n", "k.conf:2: warning: '}' without a '{': ignored, as in keepalived"),
       ("\n{\n}\n", "k.conf:2: error: '{' without a keyword"),
-      ("include nothing.conf", "k.conf:1: error: include nothing.conf: there is no such file"),
+      (
+        "include nothing.conf",
+        "k.conf:1: error: include nothing.conf: there is no such file (copy the host's whole /etc/keepalived)"
+      ),
       ("$A=x $A\n$A", "k.conf:2: error: a parameter refers to itself, or there are too many lines"),
     ])
   func flaws(text: String, expected: String) {
     #expect(read(text).findings.first?.description == expected)
+  }
+
+  @Test("Lists, and sequences in all forms")
+  func lists() {
+    let text = "~SEQ(N, 2) a$N\n~SEQx(N, 9, 0xa) b$N\n~LST(N, x, y) c$N\n~LST({N, M}, {1, 2}) d$N $M ${_BANG}"
+    #expect(outline(read(text).statements) == "a1; a2; b9; ba; cx; cy; d1 2 !")
   }
 
   @Test("A file that includes itself does not cause an endless loop")

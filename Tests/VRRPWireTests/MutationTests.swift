@@ -197,7 +197,7 @@ struct MutationTests {
   private static func means(_ decoded: DecodedAdvertisement, _ packet: Packet) -> Bool {
     let again = decoded.advertisement.encode(
       from: packet.source, to: packet.destination, checksum: decoded.checksumForm)
-    var expected = packet.message
+    var expected = Array(packet.message.dropLast(decoded.isSigned ? Signature.length : 0))
     switch decoded.advertisement.authentication {
     case .none where decoded.advertisement.version == .v2:
       // With authentication type 0, these bytes are ignored.
@@ -211,14 +211,16 @@ struct MutationTests {
 
   private static func isTrue(_ reason: DiscardReason, of packet: Packet) -> Bool {
     let message = packet.message
+    guard message.count >= 8 else { return reason == .length }
+    let length = 8 + Int(message[3]) * packet.source.family.addressBytes + (message[0] >> 4 == 2 ? 8 : 0)
     switch reason {
-    case .length:
-      let trailer = message.count > 0 && message[0] >> 4 == 2 ? 8 : 0
-      return message.count < 8 || message.count != 8 + Int(message[3]) * packet.source.family.addressBytes + trailer
+    case .length: return ![length, length + Signature.length].contains(message.count)
     case .carp: return message.count == 36 && message[0] == 0x21 && message[3] == 7
     case .version: return message[0] >> 4 != 3 && (message[0] >> 4 != 2 || packet.source.family == .ipv6)
     case .type: return message[0] & 0x0f != 1
     case .checksum:
+      var packet = packet
+      if packet.source.family == .ipv4 { packet.message = Array(message.prefix(length)) }
       return (message[0] >> 4 == 2 || packet.sum(withPseudoHeader: true) != 0xffff)
         && (packet.source.family == .ipv6 || packet.sum(withPseudoHeader: false) != 0xffff)
     case .vrid: return message[1] == 0
@@ -227,7 +229,7 @@ struct MutationTests {
     case .authentication: return message[0] >> 4 == 2 && message[4] > 1
     case .linkLocal: return message[8] != 0xfe || message[9] & 0xc0 != 0x80
     case .intervalMismatch: return message[0] >> 4 == 2 && message[5] > 40
-    case .ttl, .peer, .destination: return false
+    case .ttl, .peer, .destination, .unsigned, .unknownKey, .signature, .stale, .replay: return false
     }
   }
 }

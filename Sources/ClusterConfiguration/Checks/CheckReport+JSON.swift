@@ -42,7 +42,7 @@ extension CheckReport {
     [
       "holder": failover.holder.name.rawValue, "priority": failover.holder.priority.rawValue,
       "next": failover.next?.name.rawValue, "next_priority": failover.next?.priority.rawValue,
-      "trackers": trackers.map { tracked -> JSONObject in
+      "trackers": trackers.filter { failover.tracks($0.tracker) }.map { tracked -> JSONObject in
         [
           "name": tracked.tracker.rawValue, "weight": tracked.weight, "computed": tracked.isAutomatic,
           "priority_after": failover.priority(failed: [tracked.tracker])?.rawValue,

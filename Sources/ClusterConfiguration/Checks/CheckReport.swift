@@ -94,9 +94,12 @@ struct ClusterSummary {
   private func effects(of tracker: ClusterConfiguration.TrackedBy, _ cases: [FailoverCase]) -> [String] {
     let kind = cluster.tracker(named: tracker.tracker).map { ": \($0.words)" } ?? ""
     let weight = (tracker.weight > 0 ? "+" : "") + "\(tracker.weight)" + (tracker.isAutomatic ? ", computed" : "")
-    let heading = "  tracks \(tracker.tracker)\(kind), weight \(weight)"
+    let heading =
+      "  tracks \(tracker.tracker)\(kind), weight \(weight)"
+      + (tracker.nodes.isEmpty ? "" : ", only on \(tracker.nodes.map(\.rawValue).joined(separator: ", "))")
     return [heading]
-      + cases.indices.filter { cases[$0].next != nil || cases.count == 1 }.map { index in
+      + cases.indices.filter { cases[$0].tracks(tracker.tracker) && (cases[$0].next != nil || cases.count == 1) }.map {
+        index in
         "    " + cases[index].message(for: tracker.tracker, away: cases[..<index].map(\.holder.name))
       }
   }

@@ -111,6 +111,7 @@ struct ClusterChecks {
   private mutating func checkTrackers() {
     let used = Set(cluster.virtualRouters.flatMap(\.trackers).map(\.tracker))
     for (tracker, node) in zip(cluster.trackers, nodes("trackers")) {
+      checkNames(tracker.nodes, in: node["nodes"], known: cluster.nodes.map(\.name), "node")
       if tracker.timeout > tracker.interval {
         problems.warn(
           "the timeout of \(tracker.timeout.written) is longer than the interval of \(tracker.interval.written)",
@@ -264,7 +265,7 @@ struct ClusterChecks {
     if router.password != nil {
       problems.warn(
         "the password is sent in clear text, so it protects nothing", at: node["password"],
-        hint: "use it only for routers that require it; version 3 with unicast is safer")
+        hint: "keep it while any host runs keepalived; after that, use 'signing'")
     }
     if router.checksum != .auto { problems.warn("'checksum' has no effect with version 2", at: node["checksum"]) }
     if router.families.contains(.ipv6) {
@@ -304,5 +305,5 @@ struct ClusterChecks {
 }
 
 extension IPFamily {
-  fileprivate var label: String { self == .ipv4 ? "IPv4" : "IPv6" }
+  package var label: String { self == .ipv4 ? "IPv4" : "IPv6" }
 }

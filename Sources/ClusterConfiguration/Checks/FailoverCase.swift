@@ -11,6 +11,8 @@ public struct FailoverCase: Sendable, Hashable {
   /// The best of the nodes that rank below the holder, with all its trackers up. Nil for the last node.
   public let next: RankedNode?
   fileprivate let router: ClusterConfiguration.VirtualRouter
+  /// The trackers that only other nodes have.
+  var absent: [TrackerName]
 
   /// A node, ordered by who wins an election while all trackers are up. RFC 9568 §6.4.3
   public struct RankedNode: Sendable, Hashable, Comparable {
@@ -22,6 +24,14 @@ public struct FailoverCase: Sendable, Hashable {
     fileprivate let address: IPAddress
 
     public static func < (lhs: Self, rhs: Self) -> Bool { (lhs.priority, lhs.address) < (rhs.priority, rhs.address) }
+  }
+
+  /// Whether the holder has this tracker.
+  public func tracks(_ tracker: TrackerName) -> Bool { !absent.contains(tracker) }
+
+  /// Whether the tracker's weight is too small to ever move the addresses to the next node.
+  package func isStuck(_ tracker: TrackerName) -> Bool {
+    next != nil && holder.base != .addressOwner && tracks(tracker) && !canMove(tracker)
   }
 
   /// The holder's priority while these trackers are down; nil if it does not participate then.
@@ -66,7 +76,7 @@ extension FailoverCase {
   /// `docker fails on swarm1: 200 → 80, swarm2 (150) takes over`
   ///
   /// - Parameter away: the better nodes, which must be away for this case.
-  func message(for tracker: TrackerName, away: [NodeName] = []) -> String {
+  package func message(for tracker: TrackerName, away: [NodeName] = []) -> String {
     let aside = away.isEmpty ? "" : " (\(away.map(\.rawValue).joined(separator: ", ")) away)"
     let left = priority(failed: [tracker])
     let change = left.map { "\(holder.priority) → \($0)" } ?? "it does not participate"
@@ -80,15 +90,19 @@ extension FailoverCase {
 extension ClusterConfiguration {
   /// One case for each node that participates, the best node first.
   public func failoverCases(of router: VirtualRouter) -> [FailoverCase] {
+    let local = router.trackers.filter { !$0.nodes.isEmpty }
+    func own(_ node: NodeName) -> VirtualRouter { local.isEmpty ? router : router.on(node) }
     let ranking = router.members.compactMap { member -> FailoverCase.RankedNode? in
-      guard let priority = router.effectivePriority(of: member.priority, failed: []),
+      guard let priority = own(member.node).effectivePriority(of: member.priority, failed: []),
         let family = router.families.first, let node = node(named: member.node),
         let address = address(of: node, in: router, family)
       else { return nil }
       return FailoverCase.RankedNode(name: member.node, base: member.priority, priority: priority, address: address)
     }.sorted(by: >)
     return ranking.indices.map { index in
-      FailoverCase(holder: ranking[index], next: ranking.dropFirst(index + 1).first, router: router)
+      FailoverCase(
+        holder: ranking[index], next: ranking.dropFirst(index + 1).first, router: own(ranking[index].name),
+        absent: local.filter { !$0.nodes.contains(ranking[index].name) }.map(\.tracker))
     }
   }
 }

@@ -52,7 +52,7 @@ struct WeightReview {
   // MARK: Weights that are too small
 
   private func nothingMoves(_ router: VirtualRouter, _ node: YAMLNode, _ cases: [FailoverCase]) -> Diagnostic? {
-    let trackers = router.trackers.map(\.tracker)
+    let trackers = router.trackers.map(\.tracker).filter { cases.first?.tracks($0) == true }
     guard let first = cases.first, let next = first.next, !trackers.isEmpty, first.holder.base != .addressOwner,
       !trackers.contains(where: first.canMove)
     else { return nil }
@@ -76,7 +76,7 @@ struct WeightReview {
   private func cannotMove(
     _ tracker: TrackerName, in router: VirtualRouter, _ node: YAMLNode, _ cases: [FailoverCase]
   ) -> Diagnostic? {
-    let stuck = cases.filter { $0.next != nil && $0.holder.base != .addressOwner && !$0.canMove(tracker) }
+    let stuck = cases.filter { $0.isStuck(tracker) }
     guard let first = stuck.first else { return nil }
     let isEverywhere = stuck.count == cases.count { $0.next != nil }
     let problem =
@@ -116,7 +116,7 @@ struct WeightReview {
     }
     return cluster.failoverCases(of: changed).allSatisfy { failover in
       failover.next == nil || failover.holder.base == .addressOwner
-        || weights.allSatisfy { failover.moves(failed: [$0.tracker]) }
+        || weights.allSatisfy { !failover.tracks($0.tracker) || failover.moves(failed: [$0.tracker]) }
     }
   }
 

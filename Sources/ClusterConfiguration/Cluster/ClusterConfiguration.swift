@@ -14,6 +14,7 @@ public struct ClusterConfiguration: Sendable, Hashable {
   public var trackers: [Tracker]
   /// At least one, in the file's order. Names, VRIDs and addresses are unique.
   public var virtualRouters: [VirtualRouter]
+  public var signing: SigningEntry?
   public var control = Control()
 
   public init(

@@ -18,7 +18,7 @@ extension ClusterConfiguration {
         interval: router.interval,
         preemption: router.preemption,
         families: router.families.compactMap { familyConfiguration(of: router, family: $0, for: me) },
-        trackers: router.trackerWeights,
+        trackers: router.on(name).trackerWeights,
         minimumHopLimit: router.minimumHopLimit,
         transport: router.transport,
         checksum: router.checksum,
@@ -27,7 +27,8 @@ extension ClusterConfiguration {
         backsOff: router.backsOff,
         releasesWhenUnhealthy: router.releasesWhenUnhealthy,
         routes: router.routes.map(router.withSource),
-        followTimeout: router.notify.isEmpty && router.units.isEmpty ? nil : router.timeout
+        followTimeout: router.notify.isEmpty && router.units.isEmpty ? nil : router.timeout,
+        signing: signing?.signing(interval: router.interval)
       )
     }
   }
@@ -43,7 +44,7 @@ extension ClusterConfiguration {
       else { return nil }
       return Peer(
         node: member.node.rawValue, address: address,
-        healthyPriority: router.effectivePriority(of: member.priority, failed: []))
+        healthyPriority: router.on(member.node).effectivePriority(of: member.priority, failed: []))
     }
     return FamilyConfiguration(
       localAddress: localAddress,
@@ -69,7 +70,7 @@ extension ClusterConfiguration {
     let candidates = virtualRouters.filter { $0.advertisedVRID == vrid }
     return candidates.first { router in
       participants(in: router).contains { address(of: $0, in: router, source.family) == source }
-    } ?? candidates.first
+    } ?? candidates.first { $0.families.contains(source.family) } ?? candidates.first
   }
 
   /// The nodes that participate. Before the file's defaults are added, an empty list means all.
@@ -78,8 +79,10 @@ extension ClusterConfiguration {
   }
 
   /// Whether the advertisements of two virtual routers never meet, so that they may have the same VRID.
-  func areSeparate(_ one: VirtualRouter, _ other: VirtualRouter) -> Bool {
-    [(one, other), (other, one)].allSatisfy { router, stranger in
+  package func areSeparate(_ one: VirtualRouter, _ other: VirtualRouter) -> Bool {
+    // Each family has its own VRIDs. RFC 9568 §1
+    if Set(one.families).isDisjoint(with: other.families) { return true }
+    return [(one, other), (other, one)].allSatisfy { router, stranger in
       router.families.allSatisfy { family in
         let networks = router.networks(family)
         let isHere = { (router: VirtualRouter, node: Node) in

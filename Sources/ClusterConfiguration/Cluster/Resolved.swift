@@ -21,7 +21,9 @@ extension ClusterConfiguration {
       cluster.virtualRouters[index].members = members
       cluster.virtualRouters[index].trackers = read.trackers.map { tracked in
         let weight = tracker(named: tracked.tracker)?.weight
-        return TrackedBy(tracker: tracked.tracker, weight: weight ?? automatic, isAutomatic: weight == nil)
+        return TrackedBy(
+          tracker: tracked.tracker, weight: weight ?? automatic, isAutomatic: weight == nil,
+          nodes: tracker(named: tracked.tracker)?.nodes ?? [])
       }
       cluster.virtualRouters[index].vrid = uniqueVRID(index, among: cluster.virtualRouters[..<index])
       cluster.virtualRouters[index].addresses = Self.withLinkLocalFirst(

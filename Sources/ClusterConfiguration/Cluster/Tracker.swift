@@ -20,6 +20,8 @@ extension ClusterConfiguration {
     public var fall: Int
     /// Whether its script runs as root.
     public var isRoot = false
+    /// The nodes that have it; empty for all.
+    public var nodes: [NodeName] = []
 
     public init(
       name: TrackerName, kind: TrackerKind, weight: Int? = nil, interval: Duration? = nil,

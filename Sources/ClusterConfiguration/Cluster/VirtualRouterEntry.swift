@@ -59,6 +59,13 @@ extension ClusterConfiguration {
       set { chosenInterval = newValue }
     }
 
+    /// With only the trackers that this node has.
+    public func on(_ node: NodeName) -> VirtualRouter {
+      var router = self
+      router.trackers.removeAll { !$0.nodes.isEmpty && !$0.nodes.contains(node) }
+      return router
+    }
+
     /// The families of its addresses: one or two, IPv4 first.
     public var families: [IPFamily] {
       IPFamily.allCases.filter { family in addresses.contains { $0.address.family == family } }
@@ -124,8 +131,11 @@ extension ClusterConfiguration {
     public var weight: Int
     /// Whether `weight` was computed from the priorities, because the file has none.
     public var isAutomatic: Bool
+    /// Empty for all.
+    public var nodes: [NodeName]
 
-    public init(tracker: TrackerName, weight: Int, isAutomatic: Bool = false) {
+    public init(tracker: TrackerName, weight: Int, isAutomatic: Bool = false, nodes: [NodeName] = []) {
+      self.nodes = nodes
       self.tracker = tracker
       self.weight = weight
       self.isAutomatic = isAutomatic

@@ -16,6 +16,7 @@ extension ClusterConfiguration {
       if router.members == nodes.map({ Member(node: $0.name, priority: $0.priority) }) { router.members = [] }
       lines += VirtualRouter.keys.lines(for: router).enumerated().map { ($0 == 0 ? "  - " : "    ") + $1 }
     }
+    if let signing { lines += ["signing:"] + SigningEntry.keys.lines(for: signing).map { "  \($0)" } }
     let control = Control.keys.lines(for: control)
     if !control.isEmpty { lines += ["control:"] + control.map { "  \($0)" } }
     return lines.joined(separator: "\n") + "\n"

@@ -41,6 +41,7 @@ public struct ClusterFileReference: Sendable {
       Section(ClusterConfiguration.Program.keys),
       Section(Preemption.keys),
       Section(ClusterConfiguration.Password.keys),
+      Section(SigningEntry.keys),
       Section(ClusterConfiguration.Control.keys),
     ]
   }

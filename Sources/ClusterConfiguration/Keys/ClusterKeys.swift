@@ -40,6 +40,12 @@ extension ClusterConfiguration {
         guard !cluster.virtualRouters.isEmpty else { throw node.error("'virtual_routers' is empty") }
       },
       Key(
+        "signing", example: "{keys: {1: {file: /etc/vipd/key}}}",
+        "Signs advertisements like keepalived's `auth_hmac`, and everything else that the nodes send to each other."
+      ) { node, cluster in
+        cluster.signing = try SigningEntry.read(node)
+      },
+      Key(
         "control", example: "{listen: \"127.0.0.1:9112\"}", "Where `vipctl` and monitoring connect."
       ) { node, cluster in
         cluster.control = try Control.keys.read(node)

@@ -41,6 +41,7 @@ extension ClusterConfiguration.Tracker {
       Key(
         "fall", \.fall, .integer(1...1000), example: "1",
         "Consecutive failures needed to mark a tracker as down. Default: 1."),
+      Key("nodes", \.nodes, .list(of: .name()), example: "[swarm1]", "The nodes that have this tracker. Default: all."),
       Key(
         "root", \.isRoot, .boolean, example: "true",
         "`true`: `script` runs as root, and only root may be able to change it and the cluster file."),

@@ -216,7 +216,7 @@ extension Format<ClusterConfiguration.Password> {
 }
 
 extension Format<String> {
-  fileprivate static var credentialName: Format {
+  static var credentialName: Format {
     .text("the name of a credential") { text in
       let isValid =
         text != "." && text != ".." && text.utf8.allSatisfy { (0x21..<0x7f).contains($0) } && !text.contains("/")

@@ -30,6 +30,7 @@ extension NodeStatus {
       unknownSenders: report.unknownSenders,
       drain: node.drain.map { DrainStatus(forced: $0.isForced, remaining: $0.end.map { max(.zero, $0 - now) }) })
     self.followers = followers
+    signing = configuration.signing?.summary
     nodeNames = configuration.nodes.map(\.name.rawValue)
     // A node is healthy if it participates in all its virtual routers and has no problems of its own.
     let failures = trackers.filter { !$0.up }.map { "\($0.name) fails: \($0.detail)" }
@@ -133,7 +134,7 @@ private struct StatusReport {
           checksum: heard?.checksums, priority: heard.map { Int($0.advertisement.priority.fieldValue) },
           advertisementsReceived: heard?.count, protocolVersion: heard.map { Int($0.advertisement.version.rawValue) },
           interval: heard?.advertisement.interval.duration, hopLimit: heard.map { Int($0.hopLimit) },
-          mismatches: node.problems(ofPeer: peer.address, at: now))
+          key: node.key(of: peer, at: now).map { Int($0) }, mismatches: node.problems(ofPeer: peer.address, at: now))
       }
   }
 

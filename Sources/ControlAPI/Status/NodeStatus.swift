@@ -32,6 +32,8 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   /// How late the VRRP thread's timers fire.
   public var timerDelay: TimerDelayStatus?
   public var pid: Int?
+  /// `enforce, key 1`; nil if the cluster file has no keys.
+  public var signing: String?
   /// VRRP packets that belong to no virtual router of this node.
   public var strays: StrayStatus?
   /// Other hosts that claim an address of this node.
@@ -47,7 +49,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
 
   enum CodingKeys: String, CodingKey {
     case cluster, node, version, trackers, peers, addresses, nodes, summary, health, configuration, pid, strays, drain
-    case upgrades, clock, followers
+    case upgrades, clock, followers, signing
     case nodeNames = "node_names"
     case uptime = "uptime_seconds"
     case virtualRouters = "virtual_routers"

@@ -57,11 +57,13 @@ public struct PeerStatus: Codable, Sendable, Hashable {
   @OptionalSeconds public var interval: Duration? = nil
   /// The TTL or hop limit of its last packet. It should be 255.
   public var hopLimit: Int?
+  /// The ID of the key with which it signs; nil if it does not, or has sent nothing yet.
+  public var key: Int?
   /// Differences from this node's configuration, and why its packets are discarded. One sentence for each.
   public var mismatches: [String] = []
 
   enum CodingKeys: String, CodingKey {
-    case node, address, checksum, priority, mismatches
+    case node, address, checksum, priority, key, mismatches
     case lastHeard = "last_heard_seconds"
     case sendsHellos = "sends_hellos"
     case advertisementsReceived = "advertisements_received"

@@ -6,12 +6,12 @@ import VRRPWire
 
 extension Member {
   /// How its reports start.
-  package var reportMark: UInt32 { ownSecret.reportMark }
+  package var reportMarks: [UInt32] { acceptedSecrets.map(\.reportMark) }
 
   /// - Parameter last: the time that its last report named; nil if there was none.
   /// - Returns: Nil unless it has sent this report, after the last one and at most 3 s before its last hello.
   package func openReport(_ bytes: [UInt8], after last: UInt64?) -> (text: ArraySlice<UInt8>, time: UInt64)? {
-    guard let report = ownSecret.openReport(bytes),
+    guard let report = acceptedSecrets.compactMap({ $0.openReport(bytes) }).first,
       let age = MemberClock.microseconds(from: clock.latest, to: report.time),
       age >= -3_000_000, last.flatMap({ MemberClock.microseconds(from: $0, to: report.time) }) ?? 1 > 0
     else { return nil }

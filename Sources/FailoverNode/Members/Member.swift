@@ -23,7 +23,10 @@ package struct Member: Sendable {
   /// With what it signs its hellos to this node.
   let ownSecret: Secret
   /// With what this node signs its hellos to it; nil if it has not said so yet.
-  package var secret: Secret?
+  var secret: Secret?
+  var keyed = KeyedSecrets()
+  /// The ID of the key in its latest hello; nil if it had none.
+  var key: UInt8?
   /// The hardware address that answers for its address.
   var hardwareAddress: MACAddress?
   /// When that last answered, and when this node last asked.

@@ -68,7 +68,7 @@ extension Node {
       let isQuestion = areQuestions || members[index].clock.needsAnswer(at: now) || !members[index].isHeard(at: now)
       let hello = hello(to: members[index], networkReports, isQuestion: isQuestion, at: now)
       for network in networks(towards: members[index]) {
-        frames += self.frames(hello, to: members[index], on: network, signedWith: members[index].secret)
+        frames += self.frames(hello, to: members[index], on: network, signedWith: members[index].sendingSecret)
       }
     }
     if !frames.isEmpty { output.append(.sendFrames(frames, isAfterRelease: areAfterRelease)) }
@@ -102,7 +102,7 @@ extension Node {
     let isQuestion = members[index].secret == nil || members[index].clock.needsAnswer(at: now)
     var hello = hello(to: members[index], networkReports(at: now), isQuestion: isQuestion, at: now)
     if let echo { hello.echo = echo }
-    let frames = frames(hello, to: members[index], on: network, signedWith: secret ?? members[index].secret)
+    let frames = frames(hello, to: members[index], on: network, signedWith: secret ?? members[index].sendingSecret)
     if !frames.isEmpty { output.append(.sendFrames(frames, isAfterRelease: false)) }
   }
 
@@ -120,7 +120,7 @@ extension Node {
     else { return [] }
     let isOwn = network == member.interfaceIndex
     // VRRP's own network, and only the member itself, gets the secret.
-    guard let destination = isOwn ? member.hardwareAddress : .broadcast, isOwn || member.secret != nil else {
+    guard let destination = isOwn ? member.hardwareAddress : .broadcast, isOwn || member.sendingSecret != nil else {
       return []
     }
     var hello = hello

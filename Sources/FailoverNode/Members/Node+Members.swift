@@ -39,6 +39,8 @@ extension Node {
       member.interfaceIndex != nil && members.contains { $0.node == member.node && $0.interfaceIndex == nil }
     }
     members = next + unknownHosts.suffix(Self.mostUnknownHosts).map { $0.asUnknownHost(at: now) }
+    // A node without virtual routers keeps the keys that it had.
+    if !routers.isEmpty, case let signing = signing { for index in members.indices { members[index].use(signing) } }
     // VRRP's own network works again: ask for the members there.
     if isBack { hellos.sendSoon(asQuestions: true, at: now) }
     carriers = Set(routers.filter { !$0.isRemoved }.flatMap { ($0.placement?.carrying ?? [:]).values.map(\.index) })
@@ -97,6 +99,7 @@ extension Node {
       node: address.description, address: address, ownAddress: own, isNamed: false, interfaceIndex: interface,
       ownSecret: memory.key.derived(for: address))
     unknownHost.appeared = now
+    unknownHost.use(signing)
     members.append(unknownHost)
     watchClaims(at: now)
     if hellos.next == nil { hellos.next = now }
@@ -119,10 +122,12 @@ extension Node {
     else { return }
     let hello = sealed.hello
     let isOwnNetwork = members[index].interfaceIndex == frame.interfaceIndex
-    guard sealed.isSigned(with: members[index].ownSecret) else {
+    let key = members[index].keyed.accepted.first { sealed.isSigned(with: $0.secret) }?.key
+    let isEnforced = members[index].keyed.isEnforced
+    guard key != nil || !isEnforced && sealed.isSigned(with: members[index].ownSecret) else {
       unsignedHellos += 1
       // First contact. Nothing that the hello says is believed.
-      if hello.isQuestion, isOwnNetwork, let secret = hello.secret {
+      if !isEnforced, hello.isQuestion, isOwnNetwork, let secret = hello.secret {
         answer(index, on: frame.interfaceIndex, signedWith: secret, echo: hello.time, at: now)
       }
       return
@@ -137,6 +142,7 @@ extension Node {
     if hello.isQuestion { answer(index, on: frame.interfaceIndex, echo: hello.time, at: now) }
     guard members[index].heard.map({ date >= $0 }) ?? true else { return }
     members[index].heard = date
+    members[index].key = key
     members[index].clock.note(latest: hello.time)
     if let echo { members[index].received = max(echo, members[index].received ?? echo) }
     members[index].linkLocal = hello.linkLocal

@@ -115,7 +115,7 @@ extension Node {
 
   /// A packet has reached this host. If vipd would accept it, it should also arrive on the usual way.
   mutating func noteArrival(_ datagram: ReceivedDatagram, at now: Instant) {
-    guard tap.end != nil, let index = index(ofAccepted: datagram) else { return }
+    guard tap.end != nil, let index = index(ofAccepted: datagram, at: now) else { return }
     routers[index].arrivals[datagram.source] = now
   }
 }

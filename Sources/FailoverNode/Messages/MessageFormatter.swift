@@ -218,7 +218,8 @@ extension MessageFormatter {
       let ours = configuration.transport == .unicast ? "uses unicast" : "uses multicast"
       return "sent to \(datagram.destination), but \(configuration.name) \(ours) (RX-10): "
         + "'transport' must be the same on all nodes"
-    case .type, .length, .checksum, .vrid, .addressCount, .interval, .linkLocal, .peer, .carp:
+    case .type, .length, .checksum, .vrid, .addressCount, .interval, .linkLocal, .peer, .carp, .unsigned, .unknownKey,
+      .signature, .stale, .replay:
       return reason.message
     }
   }

@@ -9,19 +9,30 @@ import VRRPWire
 extension Node {
   mutating func receive(_ datagram: ReceivedDatagram, at now: Instant) {
     do throws(DiscardedMessage) {
-      let (received, form, index) = try read(datagram)
-      accept(received, form, of: index, at: now)
+      let (received, decoded, index) = try read(datagram)
+      let signature = try signature(of: datagram, decoded, for: index, at: now)
+      accept(received, decoded.checksumForm, signature, of: index, at: now)
     } catch {
       discard(error, datagram, at: now)
     }
   }
 
+  private func signature(
+    of datagram: ReceivedDatagram, _ decoded: DecodedAdvertisement, for index: Int, at now: Instant
+  ) throws(DiscardedMessage) -> Signature? {
+    do throws(DiscardReason) {
+      return try verify(datagram, isSigned: decoded.isSigned, for: index, at: now)
+    } catch {
+      throw DiscardedMessage(reason: error, vrid: decoded.advertisement.vrid)
+    }
+  }
+
   /// Handles an advertisement that passed all checks.
   private mutating func accept(
-    _ received: ReceivedAdvertisement, _ form: ChecksumForm, of index: Int, at now: Instant
+    _ received: ReceivedAdvertisement, _ form: ChecksumForm, _ signature: Signature?, of index: Int, at now: Instant
   ) {
     routers[index].statistics[received.family].received += 1
-    record(received, form, of: index, at: now)
+    record(received, form, signature, of: index, at: now)
     guard isMember(received.source, received.advertisement, of: index) else { return }
     let competes = routers[index].isActive
     pass(.advertisement(completed(received, for: index, at: now)), to: index, at: now)
@@ -67,12 +78,20 @@ extension Node {
   }
 
   /// The virtual router that a packet is for; nil if this node would discard it.
-  func index(ofAccepted datagram: ReceivedDatagram) -> Int? { (try? read(datagram))?.index }
+  func index(ofAccepted datagram: ReceivedDatagram, at now: Instant) -> Int? {
+    do {
+      let (_, decoded, index) = try read(datagram)
+      _ = try verify(datagram, isSigned: decoded.isSigned, for: index, at: now)
+      return index
+    } catch {
+      return nil
+    }
+  }
 
-  /// All receive checks. RFC 9568 §7.1
+  /// All receive checks, except that of the signature. RFC 9568 §7.1
   private func read(
     _ datagram: ReceivedDatagram
-  ) throws(DiscardedMessage) -> (ReceivedAdvertisement, ChecksumForm, index: Int) {
+  ) throws(DiscardedMessage) -> (ReceivedAdvertisement, DecodedAdvertisement, index: Int) {
     let decoded = try Advertisement.decode(
       datagram.payload, source: datagram.source, destination: datagram.destination)
     var received = ReceivedAdvertisement(
@@ -89,7 +108,7 @@ extension Node {
     if let placement = routers[index].placement, placement.speaking[received.family]?.index != datagram.interfaceIndex {
       throw DiscardedMessage(reason: .vrid, vrid: vrid)
     }
-    return (received, decoded.checksumForm, index)
+    return (received, decoded, index)
   }
 
   /// The virtual router with this VRID on the network where the packet arrived. If two networks are connected by mistake, the sender
@@ -185,9 +204,11 @@ extension Node {
     guard !destinations.isEmpty else { return }
     var wire = advertisement
     wire.vrid = configuration.advertisedVRID
+    let signature = nextSignature(for: index, at: now)
     let datagrams = destinations.map { destination in
       let payload = wire.encode(
-        from: family.primaryAddress, to: destination, checksum: routers[index].checksumForm(towards: destination))
+        from: family.primaryAddress, to: destination, checksum: routers[index].checksumForm(towards: destination),
+        signature: signature)
       return Transmission.Datagram(destination: destination, payload: payload)
     }
     routers[index].statistics[family.family].sent += 1

@@ -52,7 +52,11 @@ extension Node {
         next.append(Router(configuration, since: now))
         continue
       }
-      for sender in routers[index].senders.indices { routers[index].senders[sender].heard?.isCompared = false }
+      for sender in routers[index].senders.indices {
+        routers[index].senders[sender].heard?.isCompared = false
+        // Without a window, only a reload helps after a peer's clock was set back.
+        if configuration.signing?.window == nil { routers[index].senders[sender].heard?.sequence = nil }
+      }
       if configuration.canReconfigureInPlace(from: routers[index].core.configuration) {
         routers[index].isRemoved = false
         // New addresses are installed on the interfaces in the new file, while the virtual router keeps its state.

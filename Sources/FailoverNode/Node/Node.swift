@@ -11,6 +11,7 @@
 //     Member                    what this node knows about another one
 //     Node+Hellos               tells the others about this node
 //     Node+Members              what it believes of what they say
+//     Node+Signing              keys in the cluster file
 //     Node+Networks             whether the networks of the addresses work
 //     Node+SilentHolder         asks for a holder before this node takes over
 //     Node+OneWayLinks          advertisements that are lost, and where
@@ -78,6 +79,8 @@ public struct Node: Sendable {
   var ownAddresses: Set<IPAddress> = []
   var memory: MemberMemory
   let helloClock: HelloClock
+  /// When the host booted, as time since 1970 by its present clock. Only signatures depend on it.
+  public var bootTime = Duration.zero
   var hellos = HelloSchedule()
   /// The interfaces that carry virtual addresses.
   var carriers: [Int] = []

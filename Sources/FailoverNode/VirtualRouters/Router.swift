@@ -69,6 +69,8 @@ package struct Router: Sendable {
   var answered: Instant?
   /// The senders whose advertisements reach this host, but not vipd, and when they last did.
   var arrivals: [IPAddress: Instant] = [:]
+  /// That of the last signed advertisement.
+  var lastSequence: SignatureSequence?
   /// When this node asks next, if it is a Backup that receives no advertisements.
   private(set) var nextProbe: Instant?
   /// Checksum forms that the previous vipd knew.

@@ -21,6 +21,9 @@ package struct Sender: Sendable {
     package var advertisement: Advertisement
     /// Version 3 over IPv4 only: other packets have only one form.
     package var checksumForm: ChecksumForm?
+    /// The ID of the key that signed it, and the sequence of the last one that was signed.
+    var key: UInt8?
+    var sequence: SignatureSequence?
     /// Whether `advertisement` was compared with the current file.
     var isCompared = false
   }
@@ -71,7 +74,7 @@ extension Sender {
 extension Node {
   /// Records the sender of an advertisement that passed all checks.
   mutating func record(
-    _ received: ReceivedAdvertisement, _ form: ChecksumForm, of index: Int, at now: Instant
+    _ received: ReceivedAdvertisement, _ form: ChecksumForm, _ signature: Signature?, of index: Int, at now: Instant
   ) {
     let sender = routers[index].entry(for: received.source)
     let advertisement = received.advertisement
@@ -79,6 +82,7 @@ extension Node {
     var heard = known ?? Sender.Heard(last: now, hopLimit: received.hopLimit, advertisement: advertisement)
     heard.last = now
     heard.count += 1
+    (heard.key, heard.sequence) = (signature?.key.id, signature?.sequence ?? heard.sequence)
     heard.hopLimit = received.hopLimit
     if advertisement.version == .v3, received.family == .ipv4 {
       heard.checksumForm = form

@@ -16,7 +16,7 @@ struct Planner {
 
   func plan(nodes: Set<NodeName>?) -> FailoverPlan.VirtualRouter {
     let rows = router.members.map(\.node).filter { nodes?.contains($0) ?? true }.flatMap { node in
-      FailoverPlan.Fault.all(of: router).map { fault in
+      FailoverPlan.Fault.all(of: router.on(node)).map { fault in
         let prediction = simulated.prediction(of: fault, on: node)
         return FailoverPlan.Row(
           fault: fault, node: node, prediction: prediction, warning: warning(fault, on: node, prediction.after))
@@ -45,7 +45,10 @@ extension Planner {
   private func chains() -> [FailoverPlan.Chain] {
     let trackers = router.trackers.map(\.tracker)
     guard holder != nil, router.members.count > 1 else { return [] }
-    return trackers.flatMap { first in trackers.map { chain(first, then: $0) } }
+    return trackers.flatMap { first in trackers.map { chain(first, then: $0) } }.filter { chain in
+      chain.failures.allSatisfy { failure in router.on(failure.node).trackers.contains { $0.tracker == failure.tracker }
+      }
+    }
   }
 
   private func chain(_ first: TrackerName, then second: TrackerName) -> FailoverPlan.Chain {

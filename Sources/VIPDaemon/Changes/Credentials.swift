@@ -1,13 +1,15 @@
-// Reads passwords that are not in the cluster file, which other users may read. systemd provides them as files in a directory
+// Reads passwords and keys that are not in the cluster file, which other users may read. systemd provides credentials as files in a directory
 // that only this service can access (systemd.exec(5), "Credentials").
 
 import ClusterConfiguration
 import ControlAPI
 import Glibc
+import HostTools
+import TextOutput
 import VRRP
 
 enum Credentials {
-  /// Fills in the passwords for which the file has only a credential's name.
+  /// Fills in the passwords and keys that the file only refers to.
   ///
   /// - Throws: The credential that is missing or invalid, and the fix.
   static func fill(_ cluster: inout ClusterConfiguration) throws(ControlFailure) {
@@ -16,32 +18,51 @@ enum Credentials {
       let router = cluster.virtualRouters[index].name
       cluster.virtualRouters[index].password = .text(try password(named: name, for: router))
     }
+    for (id, source) in cluster.signing?.sources ?? [:] {
+      cluster.signing?.sources[id] = .text(try key(id, from: source))
+    }
   }
 
-  private static func password(
-    named name: String, for router: VirtualRouterName
-  ) throws(ControlFailure) -> SimplePassword {
+  private static func password(named name: String, for router: VirtualRouterName) throws(ControlFailure)
+    -> SimplePassword
+  {
     let subject = "\(router): password: credential \(name)"
-    guard let directory = getenv("CREDENTIALS_DIRECTORY").map({ String(cString: $0) }) else {
-      throw ControlFailure(
-        "\(subject): there are no credentials (add LoadCredential=\(name):PATH to vipd's unit, and restart vipd)")
-    }
-    let path = "\(directory)/\(name)"
-    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else {
-      throw ControlFailure(
-        "\(subject): \(path): \(String(cString: strerror(errno)))"
-          + " (add LoadCredential=\(name):PATH to vipd's unit, and restart vipd)")
-    }
-    defer { close(descriptor) }
-    var bytes = [UInt8](repeating: 0, count: 64)
-    let count = read(descriptor, &bytes, bytes.count)
-    guard count >= 0 else { throw ControlFailure("\(subject): \(path): \(String(cString: strerror(errno)))") }
     // Only the first line counts, because editors end it with a newline.
-    let line = bytes[..<count].split(separator: UInt8(ascii: "\n"), maxSplits: 1, omittingEmptySubsequences: false)
-    guard let text = line.first, let password = SimplePassword(String(decoding: text, as: UTF8.self)) else {
+    let line = try credential(name, subject).prefix { $0 != UInt8(ascii: "\n") }
+    guard let password = SimplePassword(String(decoding: line, as: UTF8.self)) else {
       throw ControlFailure("\(subject): its first line must have 1 to 8 bytes; VRRPv2 carries 8")
     }
     return password
+  }
+
+  private static func key(_ id: Int, from source: SigningEntry.Source) throws(ControlFailure) -> [UInt8] {
+    let subject = "signing: key \(id)"
+    var text: [UInt8]
+    switch source {
+    case .text(let given): return given
+    case .credential(let name): text = try credential(name, subject)
+    case .file(let path):
+      text = try read(path, subject, fix: "it must be readable for the user vipd, preferably in /etc/vipd")
+    }
+    while text.last.map("\r\n".utf8.contains) == true { text.removeLast() }
+    guard Signing.Key(id: 1, text: text) != nil else {
+      throw ControlFailure("\(subject): \(SigningEntry.keyRule) (\(SigningEntry.keyCommand))")
+    }
+    return text
+  }
+
+  private static func credential(_ name: String, _ subject: String) throws(ControlFailure) -> [UInt8] {
+    let fix = "add LoadCredential=\(name):PATH to vipd's unit, and restart vipd"
+    guard let directory = getenv("CREDENTIALS_DIRECTORY").map({ String(cString: $0) }) else {
+      throw ControlFailure("\(subject): there are no credentials (\(fix))")
+    }
+    return try read("\(directory)/\(name)", subject, fix: fix)
+  }
+
+  private static func read(_ path: String, _ subject: String, fix: String) throws(ControlFailure) -> [UInt8] {
+    guard let bytes = SmallFile.head(path) else {
+      throw ControlFailure("\(subject): \(path): \(systemError(errno)) (\(fix))")
+    }
+    return bytes
   }
 }

@@ -40,6 +40,9 @@ struct ClockSteps: Sendable {
 }
 
 extension NodeDriver {
+  /// Tells the node the time for signatures.
+  func readClock() { node.bootTime = Duration.wallClock - Instant.now().sinceBoot }
+
   /// Called whenever something happens: reading the clock takes only nanoseconds, and a step does not justify a timer.
   func watchClock() {
     let before = Instant.now()

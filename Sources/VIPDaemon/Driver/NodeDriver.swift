@@ -195,6 +195,7 @@ extension NodeDriver {
 extension NodeDriver {
   /// Passes one event to the node and performs its directives.
   func handle(_ event: Node.Event, at now: Instant = .now()) {
+    if configuration.signing != nil { readClock() }
     let directives = node.handle(event, at: now)
     guard !directives.isEmpty else { return }
     var waiting: [Directive] = []

@@ -154,7 +154,7 @@ actor PeerReports {
     guard let socket, let own = members.first?.ownAddress else { return }
     for member in members where member.ownAddress == own {
       // Without its secret, the member would not accept the report.
-      guard let secret = member.secret,
+      guard let secret = member.sendingSecret,
         let address = try? SocketAddress(ipAddress: member.address.description, port: NodeReport.port)
       else { continue }
       let report = ByteBuffer(bytes: secret.signedReport(text, at: time))
@@ -169,7 +169,7 @@ actor PeerReports {
     nodes = Set(members.map(\.node) + [brief.status.node])
     virtualRouters = Set(brief.status.virtualRouters.map(\.name))
     received = received.filter { nodes.contains($0.key) }
-    let marks = members.map(\.reportMark)
+    let marks = members.flatMap(\.reportMarks)
     guard marks != self.marks else { return }
     self.marks = marks
     filterSocket()

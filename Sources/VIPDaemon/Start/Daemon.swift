@@ -140,7 +140,8 @@ package struct Daemon {
     RealTime.request(logger)
     try Privileges.drop(to: identity)
     Confinement.apply(
-      reading: [source.path].compactMap(\.self), writing: [control.path, state?.path].compactMap(\.self), logger)
+      reading: [source.path].compactMap(\.self) + (file?.configuration?.signing?.files ?? []),
+      writing: [control.path, state?.path].compactMap(\.self), logger)
     if identity.isChange, identity.name != "vipd" {
       logger.warning("user vipd: not found, running as \(identity.name) (adduser --system --group vipd)")
     }

@@ -81,4 +81,14 @@ public enum DiscardReason: String, Sendable, Hashable, CaseIterable, Error {
   case authentication
   /// CARP, which also uses protocol 112 and looks like VRRPv2.
   case carp
+  /// It has no signature, and the mode is `enforce`.
+  case unsigned
+  /// It is signed with a key that this node does not have.
+  case unknownKey = "unknown_key"
+  /// Its signature is malformed or wrong.
+  case signature
+  /// Its signature's time is outside the window.
+  case stale
+  /// It is not newer than the last one of its sender.
+  case replay
 }

@@ -17,6 +17,11 @@ extension DiscardReason {
     case .peer: "its sender is not a configured peer (RX-10)"
     case .destination: "it was not sent to this node's own address (RX-10)"
     case .authentication: "its authentication does not match (RX-11)"
+    case .unsigned: "it is not signed (use 'mode: permissive' until all nodes sign)"
+    case .unknownKey: "it is signed with a key that this node does not have (add it under 'signing')"
+    case .signature: "its signature is wrong (the keys differ, or keepalived is older than 2.4.2)"
+    case .stale: "it is old, or its sender's clock differs from this host's (`timedatectl` on both)"
+    case .replay: "it was received before, or its sender's clock was set back"
     case .carp: "it is CARP, which shares VRRP's protocol number"
     }
   }

@@ -38,6 +38,8 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
   public var routes: [Route]
   /// The time limit of each program or unit that follows the addresses; nil if there are none on any node.
   public var followTimeout: Duration?
+  /// The same for all virtual routers of a node, except for the window.
+  public var signing: Signing?
 
   public init(
     name: String, vrid: VRID, advertisedVRID: VRID? = nil, version: VRRPVersion = .v3, priority: Priority,
@@ -45,7 +47,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
     preemption: Preemption = .immediate, families: [FamilyConfiguration], trackers: [TrackerWeight] = [],
     minimumHopLimit: UInt8 = 255, transport: Transport = .unicast, checksum: ChecksumPreference = .auto,
     password: SimplePassword? = nil, isLeased: Bool = true, backsOff: Bool = true, releasesWhenUnhealthy: Bool = false,
-    routes: [Route] = [], followTimeout: Duration? = nil
+    routes: [Route] = [], followTimeout: Duration? = nil, signing: Signing? = nil
   ) {
     self.name = name
     self.vrid = vrid
@@ -63,6 +65,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
     self.isLeased = isLeased
     self.backsOff = backsOff
     self.routes = routes
+    self.signing = signing
     self.followTimeout = followTimeout
     self.releasesWhenUnhealthy = releasesWhenUnhealthy
   }

@@ -17,7 +17,7 @@ struct ConvertCommand: ParsableCommand {
       Give the file of every host as NAME=FILE, or as FILE if its router_id is the name. If one file serves all hosts (with @NAME in \
       front of lines), give it for each host: swarm1=keepalived.conf swarm2=keepalived.conf.
 
-      Prints the cluster file, with a comment for each decision, on standard output. Prints settings that have no equivalent, with \
+      Prints the cluster file on standard output. Prints settings that have no equivalent, with \
       their position and what to do about them, on standard error. Run `vipctl check` and `vipctl plan` on the result.
 
       Exit codes: 0 success; 1 no cluster file could be made, with the reason on standard error; 64 wrong usage.
@@ -33,7 +33,7 @@ struct ConvertCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "The source address of a host's advertisements, if its file does not have one. Can be repeated.",
+      "A host's own address, if its file does not have it, or if it has no file. Can be repeated.",
       valueName: "name=address"))
   var address: [String] = []
 
@@ -45,39 +45,46 @@ struct ConvertCommand: ParsableCommand {
   func run() throws {
     let addresses = try givenAddresses()
     var hosts: [KeepalivedHost] = []
-    for (index, argument) in files.enumerated() { hosts.append(try host(argument, index)) }
+    for argument in files { hosts.append(try host(argument, after: hosts)) }
     guard Set(hosts.map(\.name)).count == hosts.count else {
       throw ValidationError("two hosts have the same name; give each as NAME=FILE")
     }
     let conversion = KeepalivedConversion(of: hosts, cluster: cluster, addresses: addresses)
+    // The findings follow with the answer.
+    guard conversion.questions.isEmpty else { throw CommandFailure(question(conversion.questions)) }
     for finding in conversion.findings { Terminal.report("\(finding)") }
-    guard conversion.isComplete else {
-      throw CommandFailure("no cluster file was made (fix the errors above)")
-    }
-    // Run the checks of `vipctl check`.
-    let outcome = ClusterFile.parse(text: conversion.text, fileName: output ?? "converted.yaml")
-    for diagnostic in outcome.diagnostics { Terminal.report("\(diagnostic)") }
-    if outcome.diagnostics.contains(where: { $0.severity == .error }) { throw ExitCode.failure }
-    try write(conversion.text)
+    guard let configuration = conversion.configuration else { throw CommandFailure("no cluster file was made") }
+    try write(conversion.text, mode: configuration.signing == nil ? 0o644 : 0o640)
+  }
+
+  private func question(_ missing: [String]) -> String {
+    let words = ["vipctl"] + CommandLine.arguments.dropFirst() + missing.flatMap { ["--address", $0] }
+    let others =
+      missing.contains { $0.hasPrefix("OTHER_HOST=") } ? " Name each other host, or better add its file." : ""
+    return
+      "the files lack addresses of the hosts themselves (`ip -brief address` there).\(others) Replace the capitals in:\n"
+      + words.map(\.shellWord).joined(separator: " ")
   }
 
   /// `NAME=FILE`, or only a file. Without a name, the file's `router_id` is used.
-  private func host(_ argument: String, _ index: Int) throws -> KeepalivedHost {
+  private func host(_ argument: String, after hosts: [KeepalivedHost]) throws -> KeepalivedHost {
     let parts = argument.split(separator: "=", maxSplits: 1).map(String.init)
     let named = parts.count == 2 && !parts[0].contains("/")
     let path = named ? parts[1] : argument
     guard let text = SmallFile.text(path) else { throw CommandFailure("\(path): \(systemError(errno))") }
     let source = KeepalivedSource(file: path, text: text)
     let given = named ? parts[0] : nil
-    let file = KeepalivedFile(reading: source, configurationID: given ?? "", include: Self.includes)
-    return KeepalivedHost(name: given ?? file.routerID ?? "node\(index + 1)", file: file)
+    let file = KeepalivedFile(reading: source, configurationID: given ?? "") { Self.includes($0, of: $1, main: path) }
+    // Many files have the router_id of an example.
+    let own = file.routerID.flatMap { id in hosts.contains { $0.name == id } ? nil : id }
+    return KeepalivedHost(name: given ?? own ?? "node\(hosts.count + 1)", file: file)
   }
 
   private func givenAddresses() throws -> [String: [IPAddress]] {
     var addresses: [String: [IPAddress]] = [:]
     for text in address {
       let parts = text.split(separator: "=", maxSplits: 1)
-      guard parts.count == 2, let address = IPAddress(parts[1]) else {
+      guard parts.count == 2, let address = IPAddress(parts[1].prefix { $0 != "/" }) else {
         throw ValidationError("--address \(text): must be NAME=ADDRESS")
       }
       addresses[String(parts[0]), default: []].append(address)
@@ -85,9 +92,9 @@ struct ConvertCommand: ParsableCommand {
     return addresses
   }
 
-  private func write(_ text: String) throws {
+  private func write(_ text: String, mode: mode_t) throws {
     guard let output else { return Terminal.write(text) }
-    let descriptor = open(output, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
+    let descriptor = open(output, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode)
     defer { close(descriptor) }
     let bytes = Array(text.utf8)
     guard descriptor >= 0, Glibc.write(descriptor, bytes, bytes.count) == bytes.count else {
@@ -97,10 +104,19 @@ struct ConvertCommand: ParsableCommand {
 
   // MARK: Files
 
-  /// A relative pattern starts in the directory of the file that includes it.
-  private static func includes(_ pattern: String, of file: String) -> [KeepalivedSource] {
-    let directory = file.lastIndex(of: "/").map { String(file[..<$0]) } ?? "."
-    let path = pattern.hasPrefix("/") ? pattern : "\(directory)/\(pattern)"
+  /// A relative pattern starts in the directory of the file that includes it. The files are usually copies from other hosts, so
+  /// /etc/keepalived means the directory of the main file.
+  private static func includes(_ pattern: String, of file: String, main: String) -> [KeepalivedSource] {
+    func directory(_ file: String) -> String { file.lastIndex(of: "/").map { String(file[...$0]) } ?? "./" }
+    guard pattern.hasPrefix("/") else { return files(matching: directory(file) + pattern) }
+    let rest =
+      pattern.firstRange(of: "/keepalived/").map { pattern[$0.upperBound...] }
+      ?? pattern.split(separator: "/").suffix(2).joined(separator: "/")[...]
+    let copies = files(matching: directory(main) + rest)
+    return copies.isEmpty && main.contains("/etc/keepalived/") ? files(matching: pattern) : copies
+  }
+
+  private static func files(matching path: String) -> [KeepalivedSource] {
     var found = glob_t()
     defer { globfree(&found) }
     guard glob(path, GLOB_BRACE, nil, &found) == 0 else { return [] }

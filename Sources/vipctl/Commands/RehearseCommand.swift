@@ -103,6 +103,8 @@ extension ClusterConfiguration {
   /// Programs, units, and scripts as root would change this machine, or a cloud, for real.
   fileprivate var withoutFollowers: ClusterConfiguration {
     var cluster = self
+    // The keys may be on the nodes only.
+    cluster.signing = nil
     for index in trackers.indices { cluster.trackers[index].isRoot = false }
     for index in virtualRouters.indices {
       cluster.virtualRouters[index].notify = []

@@ -25,6 +25,7 @@ struct DetailsPage {
     if let configuration = status.configuration {
       about += "; \(configuration.file) loaded \(configuration.loaded.inWords) ago"
     }
+    if let signing = status.signing { about += "; signing: \(signing)" }
     return printable(about).wrapped(to: width).map { style($0, .dim) + "\n" }.joined()
   }
 
@@ -42,8 +43,7 @@ struct DetailsPage {
         .init(group.holder, group.isDeserted ? .bad : .plain), .init(group.priority))
       table.addNote("\(why): \(group.reason)", group.state == .initialize ? .bad : .plain)
       addAddresses(of: group, to: &table)
-      for followers in status.followers ?? [] where followers.virtualRouter == group.label.prefix(while: { $0 != " " })
-      {
+      for followers in status.followers ?? [] where followers.virtualRouter == group.members[0].name {
         let progress = followers.failure ?? (followers.isDone ? "done" : "running for \(followers.since.inWords)")
         table.addNote("programs and units, as \(followers.role): \(progress)", followers.failure == nil ? .plain : .bad)
       }
@@ -105,6 +105,11 @@ struct DetailsPage {
       }
       if peer.protocolVersion == 2 { heard += ", version 2" }
       if let checksum = peer.checksum { heard += ", checksum \(checksum)" }
+      if status.signing != nil {
+        let isKnown = peer.lastHeard != nil || peer.sendsHellos == true
+        heard +=
+          peer.key.map { "; signs with key \($0)" } ?? (isKnown ? "; does not sign" : "; unknown whether it signs")
+      }
       table.addRow(.init(peer.node, .bold), .init(peer.address), .init(heard, peer.lastHeard == nil ? .dim : .plain))
     }
     return table.rendered(width: width, style: style)

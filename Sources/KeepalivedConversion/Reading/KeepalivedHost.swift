@@ -1,5 +1,6 @@
 // The VRRP settings in the keepalived.conf of one host.
 
+import ClusterConfiguration
 import NetworkTypes
 
 /// One host and its file.
@@ -18,6 +19,11 @@ public struct KeepalivedHost: Sendable, Hashable {
 struct KeepalivedMeaning: Sendable {
   /// Default: 2.
   var version = 2
+  var scriptUser: String?
+  var isStrict = false
+  var usesV2Checksum = false
+  /// Whether it has another multicast group than that of RFC 9568.
+  var hasOwnGroup = false
   var scripts: [Script] = []
   var processes: [Process] = []
   var files: [TrackFile] = []
@@ -28,9 +34,11 @@ struct KeepalivedMeaning: Sendable {
     var name: String
     var place: KeepalivedPlace
     var command: [String] = []
-    var interval = 1
+    var user: String?
+    /// In seconds.
+    var interval = 1.0
     /// Nil for the same time as the interval.
-    var timeout: Int?
+    var timeout: Double?
     var weight = 0
     var rise = 1
     var fall = 1
@@ -56,14 +64,17 @@ struct KeepalivedMeaning: Sendable {
     var name: String
     var place: KeepalivedPlace
     var members: [String] = []
+    var appliesWeights = false
     var tracks: [Track] = []
     var hooks: [Hook] = []
   }
 
   /// A program that runs on every transition, or only on transitions to one state.
   struct Hook: Sendable, Hashable {
-    var keyword: String
+    /// Nil for all: then keepalived adds four arguments.
+    var role: ClusterConfiguration.Role?
     var command: [String]
+    var user: String?
     var place: KeepalivedPlace
   }
 
@@ -74,6 +85,8 @@ struct KeepalivedMeaning: Sendable {
     var name: String
     /// Nil for the tracker's own weight.
     var weight: Int?
+    /// Whether its definition does not come before.
+    var isEarly: Bool
     var place: KeepalivedPlace
   }
 
@@ -98,7 +111,16 @@ struct KeepalivedMeaning: Sendable {
     var password: String?
     var source: IPAddress?
     var peers: [IPAddress] = []
-    var isUnicast = false
+    /// Nil without `unicast_ttl`.
+    var hasLowTTL: Bool?
+    var hasOwnGroup = false
+    /// Nil for the setting of the whole file.
+    var isStrict: Bool?
+    var signing: SigningEntry?
+    /// The name of the interface with the virtual MAC address, if the file gives it one.
+    var virtualInterface: String?
+    var routes: [Route] = []
+    var usesV2Checksum = false
     var preempts = true
     var preemptDelay = 0.0
     var usesOldChecksum = false

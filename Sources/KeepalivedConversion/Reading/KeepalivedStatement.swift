@@ -13,6 +13,7 @@ public struct KeepalivedStatement: Sendable, Hashable {
 
 /// A configuration as keepalived would read it on one host.
 public struct KeepalivedFile: Sendable, Hashable {
+  public let path: String
   public var statements: [KeepalivedStatement] = []
   /// Syntax errors.
   public var findings: [KeepalivedFinding] = []
@@ -24,6 +25,7 @@ public struct KeepalivedFile: Sendable, Hashable {
     reading source: KeepalivedSource, configurationID: String,
     include: @escaping (_ pattern: String, _ file: String) -> [KeepalivedSource] = { _, _ in [] }
   ) {
+    path = source.file
     var reader = KeepalivedLineReader(configurationID: configurationID, include: include)
     reader.read(source)
     findings = reader.findings
@@ -50,6 +52,11 @@ private struct TreeBuilder {
 
   mutating func take(_ line: KeepalivedLine) {
     var words: [String] = []
+    // In a password, only double quotes mean something.
+    if let password = line.text.wholeMatch(of: /auth_pass\s+([^\s"]+)/)?.output.1 {
+      words = ["auth_pass", String(password)]
+      return add(&words, at: line.place)
+    }
     for token in KeepalivedToken.all(of: line.text) {
       switch token {
       case .word(let word): words.append(word)
@@ -69,7 +76,7 @@ private struct TreeBuilder {
       case .close:
         add(&words, at: line.place)
         guard var statement = open.popLast() else {
-          report("'}' without a '{'", at: line.place)
+          report("'}' without a '{': ignored, as in keepalived", .warning, at: line.place)
           continue
         }
         statement.block = stack.removeLast()
@@ -81,7 +88,7 @@ private struct TreeBuilder {
 
   mutating func finish() -> [KeepalivedStatement] {
     while var statement = open.popLast() {
-      report("the block of '\(statement.keyword)' is not closed", at: statement.place)
+      report("the block of '\(statement.keyword)' is not closed", .warning, at: statement.place)
       statement.block = stack.removeLast()
       stack[stack.count - 1].append(statement)
     }
@@ -94,8 +101,10 @@ private struct TreeBuilder {
     words = []
   }
 
-  private mutating func report(_ message: String, at place: KeepalivedPlace) {
-    findings.append(KeepalivedFinding(severity: .error, place: place, message: message))
+  private mutating func report(
+    _ message: String, _ severity: KeepalivedFinding.Severity = .error, at place: KeepalivedPlace
+  ) {
+    findings.append(KeepalivedFinding(severity: severity, place: place, message: message))
   }
 }
 
@@ -105,7 +114,8 @@ enum KeepalivedToken: Hashable {
   case open
   case close
 
-  static func all(of text: String) -> [KeepalivedToken] {
+  /// - Parameter hasBlocks: false for a command, in which braces are ordinary characters.
+  static func all(of text: String, hasBlocks: Bool = true) -> [KeepalivedToken] {
     var tokens: [KeepalivedToken] = []
     var word: String?
     var quote: Character?
@@ -129,7 +139,7 @@ enum KeepalivedToken: Hashable {
           word = (word ?? "") + String(next)
           if next == "}" { break }
         }
-      } else if character == "{" || character == "}" {
+      } else if hasBlocks, character == "{" || character == "}" {
         tokens += finished(&word) + [character == "{" ? .open : .close]
       } else if character.isWhitespace {
         tokens += finished(&word)

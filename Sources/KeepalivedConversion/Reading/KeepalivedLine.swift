@@ -21,6 +21,8 @@ public struct KeepalivedFinding: Sendable, Hashable, CustomStringConvertible {
   public enum Severity: String, Sendable, Hashable {
     /// It cannot be converted.
     case error
+    /// The admin must decide or do something.
+    case warning
     /// It was omitted, or converted to something similar.
     case note
   }
@@ -30,7 +32,15 @@ public struct KeepalivedFinding: Sendable, Hashable, CustomStringConvertible {
   /// One sentence with the problem and how to fix it.
   public var message: String
 
-  public var description: String { "\(place): \(severity.rawValue): \(message)" }
+  /// What the message is about. Findings with the same message are merged.
+  var subjects: [String] = []
+  var count = 1
+
+  public var description: String {
+    let names = (subjects.prefix(4) + (subjects.count > 4 ? ["…"] : [])).joined(separator: ", ")
+    return
+      "\(place): \(severity.rawValue): \(names.isEmpty ? "" : names + ": ")\(message)\(count > 1 ? " [\(count) times]" : "")"
+  }
 }
 
 /// The text of one file.
@@ -73,6 +83,7 @@ struct KeepalivedLineReader {
     self.include = include
     parameters["_INSTANCE"] = configurationID
     parameters["_HASH"] = "#"
+    parameters["_BANG"] = "!"
   }
 
   mutating func read(_ source: KeepalivedSource) {
@@ -99,25 +110,32 @@ struct KeepalivedLineReader {
       let joint = isDefinition ? "\n" : " "
       let whole = before.map { $0.text + joint + text } ?? String(text)
       pending = isContinued ? (whole, before?.place ?? place) : nil
-      if !isContinued { take(whole, at: before?.place ?? place, in: source.file) }
+      if !isContinued { take(whole, at: before?.place ?? place) }
     }
-    if let pending { take(pending.text, at: pending.place, in: source.file) }
+    if let pending { take(pending.text, at: pending.place) }
   }
 
   // MARK: One line
 
-  private mutating func take(_ raw: String, at place: KeepalivedPlace, in file: String) {
-    let text = String(trimmed(Self.withoutComment(raw)))
-    guard !text.isEmpty else { return }
+  private mutating func take(_ raw: String, at place: KeepalivedPlace) {
+    expand(String(Self.withoutComment(raw)), at: place, depth: 0)
+  }
+
+  /// - Returns: False if the text is not an `include`.
+  private mutating func readIncluded(_ text: String, at place: KeepalivedPlace) -> Bool {
     let words = text.split(maxSplits: 1, whereSeparator: \.isWhitespace)
-    if ["include", "includer", "includem", "includew", "includeb", "includea"].contains(words[0]), words.count == 2 {
-      let pattern = trimmed(words[1]).trimmingQuotes
-      let found = include(pattern, file)
-      if found.isEmpty { report("include \(pattern): there is no such file", at: place) }
-      for source in found { read(source) }
-      return
-    }
-    expand(text, at: place, depth: 0)
+    guard ["include", "includer", "includem", "includew", "includeb", "includea"].contains(words[0]), words.count == 2
+    else { return false }
+    let pattern = trimmed(words[1]).trimmingQuotes
+    let found = include(pattern, place.file)
+    for source in found { read(source) }
+    guard found.isEmpty else { return true }
+    // A directory may well be empty.
+    findings.append(
+      KeepalivedFinding(
+        severity: pattern.contains("*") ? .warning : .error, place: place,
+        message: "include \(pattern): there is no such file (copy the host's whole /etc/keepalived)"))
+    return true
   }
 
   /// Evaluates conditions, definitions, sequences, and parameters until none is left.
@@ -131,9 +149,9 @@ struct KeepalivedLineReader {
       text = rest
     }
     if define(text) { return }
-    if text.hasPrefix("~SEQ("), let sequence = KeepalivedSequence(text) {
-      for value in sequence.values {
-        parameters[sequence.name] = "\(value)"
+    if let sequence = KeepalivedSequence(text) {
+      for values in sequence.values {
+        parameters.merge(zip(sequence.names, values)) { $1 }
         expand(sequence.rest, at: place, depth: depth + 1)
       }
       return
@@ -143,7 +161,7 @@ struct KeepalivedLineReader {
       for line in replaced.split(whereSeparator: \.isNewline) { expand(String(line), at: place, depth: depth + 1) }
       return
     }
-    if !text.isEmpty { lines.append(KeepalivedLine(text: text, place: place)) }
+    if !text.isEmpty, !readIncluded(text, at: place) { lines.append(KeepalivedLine(text: text, place: place)) }
   }
 
   /// The text after a condition; nil if the condition is false.
@@ -211,24 +229,27 @@ struct KeepalivedLineReader {
   }
 }
 
-/// `~SEQ(NAME, START[, STEP], END) TEXT` repeats the text for each number.
+/// Repeats a text for each number or value: `~SEQ(NAME, [START, [STEP,]] END) TEXT`, the same with `~SEQx` in hexadecimal,
+/// `~LST(NAME, VALUE, …) TEXT`, and `~LST({NAME, …}, {VALUE, …}, …) TEXT`.
 private struct KeepalivedSequence {
-  var name: String
-  var values: [Int]
+  var names: [String]
+  var values: [[String]]
   var rest: String
 
   init?(_ text: String) {
-    guard let close = text.firstIndex(of: ")") else { return nil }
-    let fields = text[..<close].dropFirst("~SEQ(".count).split(separator: ",").map { String(trimmed($0)) }
-    let numbers = fields.dropFirst().compactMap { Int($0) }
-    guard fields.count == numbers.count + 1, let start = numbers.first, let end = numbers.last,
-      (2...3).contains(numbers.count)
-    else { return nil }
+    guard let (_, kind, inside, rest) = text.wholeMatch(of: /~(SEQx?|LST)\(([^)]*)\)(.*)/)?.output else { return nil }
+    func list(_ text: Substring) -> [String] { text.split(separator: ",").map { String(trimmed($0)) } }
+    let fields =
+      trimmed(inside).hasPrefix("{") ? inside.matches(of: /\{([^}]*)\}/).map { list($0.1) } : list(inside).map { [$0] }
+    (names, values, self.rest) = (fields.first ?? [], Array(fields.dropFirst()), String(rest))
+    guard kind != "LST" else { return }
+    let numbers = values.joined().compactMap { $0.hasPrefix("0x") ? Int32($0.dropFirst(2), radix: 16) : Int32($0) }.map
+    { Int($0) }
+    guard numbers.count == values.count, numbers.count <= 3, let end = numbers.last else { return nil }
+    let start = numbers.count > 1 ? numbers[0] : end.signum()
     let step = numbers.count == 3 ? numbers[1] : (start <= end ? 1 : -1)
     guard step != 0, abs((end - start) / step) < 10_000 else { return nil }
-    name = fields[0]
-    values = Array(stride(from: start, through: end, by: step))
-    rest = String(trimmed(text[text.index(after: close)...]))
+    values = stride(from: start, through: end, by: step).map { [String($0, radix: kind == "SEQ" ? 10 : 16)] }
   }
 }
 

@@ -1,0 +1,114 @@
+// `signing` in the cluster file: the keys, or where they are.
+
+import VRRP
+
+public struct SigningEntry: Sendable, Hashable {
+  /// By their IDs. At least one.
+  public var sources: [Int: Source] = [:]
+  /// One of the IDs. Nil if there is only one.
+  public var active: Int?
+  public var mode = Signing.Mode.enforce
+  public var usesTime = true
+  /// Nil for the default.
+  public var window: Duration?
+
+  public init() {}
+
+  public enum Source: Sendable, Hashable {
+    /// As ``Signing/Key`` reads it. vipd replaces the others with this when it loads the file.
+    case text([UInt8])
+    case file(String)
+    case credential(String)
+  }
+
+  public static let keyRule = "a key must have 32 to 64 bytes: a text, or 'hex:' and digits"
+  public static let keyCommand = "echo hex:$(openssl rand -hex 32)"
+
+  public var files: [String] { sources.values.compactMap { if case .file(let path) = $0 { path } else { nil } } }
+
+  /// `enforce, key 1`
+  public var summary: String { "\(Self.modes.write(mode)), key \(active ?? sources.keys.first ?? 0)" }
+
+  /// Nil if the active key has not been loaded, as in `vipctl plan`.
+  func signing(interval: AdvertisementInterval) -> Signing? {
+    let keys = sources.sorted { $0.key < $1.key }.compactMap { id, source in
+      if case .text(let text) = source { Signing.Key(id: UInt8(id), text: text) } else { nil }
+    }
+    let seconds = window.map { Int($0.components.seconds) } ?? max(5, interval.centiseconds / 100 * 3)
+    return keys.first { [nil, Int($0.id)].contains(active) }
+      .map { Signing(keys: keys, activeKey: $0, mode: mode, window: usesTime ? seconds : nil) }
+  }
+}
+
+extension SigningEntry {
+  static let keys = Mapping(
+    path: "signing", title: "Signing", defaults: Self(),
+    keys: [
+      Key(
+        "keys", \.sources, sourceList, isRequired: true, example: "{1: {file: /etc/vipd/key}}",
+        "Up to 6 keys by their IDs, 1 to 255. Each is a text of 32 to 64 bytes, `hex:` with 64 to 128 digits, `{file: PATH}`, or "
+          + "`{credential: NAME}` for a credential of systemd or a secret of Docker."),
+      Key(
+        "active", \.active, .optional(.integer(1...255)), example: "1",
+        "The ID of the key that signs. Needed if there are several."),
+      Key(
+        "mode", \.mode, modes, example: "permissive",
+        "`enforce` (default) discards packets without a signature, and `permissive` accepts them. `receive-only` does not sign either."
+      ),
+      Key(
+        "anti_replay", \.usesTime, .words(["time": true, "monotonic": false]), example: "time",
+        "`time` (default): all clocks must agree within the window. `monotonic`: each node's clock must never go back."),
+      Key(
+        "window", \.window, .optional(.duration(.seconds(1) ... .seconds(300))), example: "30s",
+        "By how much a sender's clock may differ. Default: three intervals, and at least `5s`."),
+    ])
+
+  static func read(_ node: YAMLNode) throws -> SigningEntry {
+    let entry = try keys.read(node)
+    guard entry.active.map({ entry.sources[$0] != nil }) ?? (entry.sources.count == 1) else {
+      let known = entry.sources.keys.sorted().map(String.init).joined(separator: ", ")
+      throw (node["active"] ?? node).error("'active' must be the ID of a key", hint: "the file has \(known)")
+    }
+    return entry
+  }
+
+  private static let modes = Format<Signing.Mode>.words([
+    "enforce": .enforce, "permissive": .permissive, "receive-only": .receiveOnly,
+  ])
+
+  /// The kernel's filter for reports has an entry for each key and node. Messages go to the log, so they do not contain a key.
+  private static let sourceList = Format<[Int: Source]> { node in
+    guard case .mapping(let values) = node.content, (1...6).contains(values.count) else {
+      throw node.error("'keys' must be a mapping of 1 to 6 IDs to keys")
+    }
+    let pairs = try values.readAll { value in
+      guard let id = Int(value.key), (1...255).contains(id), "\(id)" == value.key else {
+        throw value.error("a key's ID must be 1 to 255", atKey: true)
+      }
+      return (id, try source(value))
+    }
+    return Dictionary(pairs) { $1 }
+  } write: { sources in
+    let entries = sources.sorted { $0.key < $1.key }.map { id, source in
+      switch source {
+      case .text(let text): "\(id): \(String(decoding: text, as: UTF8.self).yaml)"
+      case .file(let path): "\(id): {file: \(path.yaml)}"
+      case .credential(let name): "\(id): {credential: \(name.yaml)}"
+      }
+    }
+    return "{\(entries.joined(separator: ", "))}"
+  }
+
+  private static func source(_ node: YAMLNode) throws -> Source {
+    if node.elements.count == 1, let path = node["file"] { return .file(try Format.absolutePath.read(path)) }
+    if node.elements.count == 1, let name = node["credential"] {
+      return .credential(try Format.credentialName.read(name))
+    }
+    // keepalived's `file:PATH` would otherwise be a key that is easy to guess.
+    guard let text = node.text, !text.hasPrefix("file:") else {
+      throw node.error("a key must be a text, {file: PATH}, or {credential: NAME}")
+    }
+    guard Signing.Key(id: 1, text: text.utf8) != nil else { throw node.error(keyRule, hint: keyCommand) }
+    return .text(Array(text.utf8))
+  }
+}

@@ -1,0 +1,101 @@
+// Pairs of hosts whose files differ, or that have several instances and networks.
+
+import ClusterConfiguration
+import KeepalivedConversion
+import NetworkTypes
+import Testing
+
+@Suite("Shapes of keepalived clusters")
+struct ClusterShapeTests {
+  /// - Parameter text: the file of the hosts `a` and `b`, with `;` for line breaks. `N` is 1 for the first and 2 for the second.
+  private func convert(_ text: String, own: [String] = ["10.0.1.N"]) throws -> (ClusterConfiguration, findings: String)
+  {
+    let hosts = [("a", "1"), ("b", "2")]
+    let files = hosts.map { name, number in
+      let source = KeepalivedSource(file: name, text: text.replacing(";", with: "\n").replacing("N", with: number))
+      return KeepalivedHost(name: name, file: KeepalivedFile(reading: source, configurationID: name))
+    }
+    let addresses = hosts.map { name, number in (name, own.map { IPAddress($0.replacing("N", with: number))! }) }
+    let conversion = KeepalivedConversion(
+      of: files, cluster: "c", addresses: Dictionary(uniqueKeysWithValues: addresses))
+    return (
+      try ClusterFile.parse(text: conversion.text, fileName: "\(conversion.findings)").get(), "\(conversion.findings)"
+    )
+  }
+
+  private func instance(_ link: String, _ address: String, vrid: Int = 9, _ more: String = "") -> String {
+    "vrrp_instance \(link) {;interface \(link);virtual_router_id \(vrid);@a priority 101;\(more);virtual_ipaddress { \(address) };};"
+  }
+
+  @Test("Each host keeps its own checks and scripts")
+  func hostsDiffer() throws {
+    let (cluster, _) = try convert(
+      "vrrp_script c { script /check-N };" + instance("eth0", "10.0.1.9/24", "track_script { c };@b notify /promote"))
+    #expect(
+      ["a", "b"].map { cluster.virtualRouters(for: NodeName($0)!)[0].trackers.map(\.tracker) } == [["c"], ["c-2"]])
+    #expect(cluster.virtualRouters[0].notify.map(\.nodes) == [[NodeName("b")!]])
+  }
+
+  @Test("Over IPv6 unicast, keepalived's low hop limit is accepted", arguments: [("", 1), ("unicast_ttl 255", 255)])
+  func hopLimit(setting: String, minimum: Int) throws {
+    let peers = "unicast_src_ip fd00::N;unicast_peer {;@a fd00::2;@b fd00::1;};"
+    let (cluster, _) = try convert(instance("eth0", "fe80::9/64", peers + setting), own: ["fd00::N"])
+    #expect(Int(cluster.virtualRouters[0].minimumHopLimit) == minimum)
+  }
+
+  @Test(
+    "One VRID on two VLANs stays if the hosts' addresses on both are known; no address is lost",
+    arguments: [true, false])
+  func twoVLANs(areKnown: Bool) throws {
+    let (cluster, findings) = try convert(
+      instance("v1", "10.0.1.9/24") + instance("v2", "10.0.2.9/24"),
+      own: areKnown ? ["10.0.1.N", "10.0.2.N"] : ["10.0.1.N"])
+    #expect(cluster.virtualRouters.map(\.advertisedVRID.rawValue) == [9, areKnown ? 9 : 255])
+    #expect(cluster.virtualRouters[1].addresses.map(\.interface) == [areKnown ? nil : "v2"])
+    #expect(findings.contains("stop keepalived on all hosts first") != areKnown)
+  }
+
+  @Test("One VRID serves both families")
+  func twoFamilies() throws {
+    let (cluster, findings) = try convert(
+      instance("eth0", "10.0.1.9/24") + instance("eth0", "fd01::9/64"), own: ["10.0.1.N", "fd01::N"])
+    #expect(cluster.virtualRouters.map(\.advertisedVRID.rawValue) == [9, 9])
+    #expect(findings.contains("link-local address first: stop keepalived on all hosts first"))
+  }
+
+  @Test("A sync group tracks all its links, and its scripts run once")
+  func syncGroup() throws {
+    let (cluster, _) = try convert(
+      "vrrp_sync_group G {;group { eth0 eth2 };notify /tell;};" + instance("eth0", "10.0.1.9/24")
+        + instance("eth2", "10.0.2.9/24", vrid: 8))
+    #expect(cluster.virtualRouters.allSatisfy { $0.trackers.map(\.tracker.rawValue) == ["link-eth0", "link-eth2"] })
+    #expect(
+      cluster.virtualRouters.flatMap(\.notify).map(\.command) == [["/tell", "GROUP", "G", "$STATE", "$PRIORITY"]])
+  }
+
+  @Test("A pair in two subnets accepts a lower TTL; source addresses may have a prefix length")
+  func twoSubnets() throws {
+    let peers = "unicast_src_ip 10.0.N.5/24;@a unicast_peer { 10.0.2.5/24 };@b unicast_peer { 10.0.1.5/24 }"
+    let (cluster, _) = try convert(instance("eth0", "203.0.113.9", peers), own: [])
+    #expect(cluster.nodes.count == 2 && cluster.virtualRouters[0].minimumHopLimit == 240)
+  }
+
+  @Test("An instance without addresses gets one")
+  func noAddress() throws {
+    let (cluster, findings) = try convert(instance("eth0", "", "notify_master /attach"))
+    #expect(cluster.virtualRouters[0].addresses.map(\.address.description) == ["169.254.112.9/32"])
+    #expect(findings.contains("the scripts follow that") && findings.contains("stop keepalived"))
+  }
+
+  @Test(
+    "What keepalived ignores stays ignored: nopreempt with state MASTER, and the block after unicast_peer without braces"
+  )
+  func ignored() throws {
+    let (cluster, _) = try convert(
+      instance(
+        "eth0", "10.0.1.9/24",
+        "@a state MASTER;nopreempt;unicast_peer 10.0.1.2;authentication {;auth_type PASS;auth_pass x;}"))
+    let router = cluster.virtualRouters[0]
+    #expect(router.preemption == .immediate && router.transport == .multicast && router.password == nil)
+  }
+}
