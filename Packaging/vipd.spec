@@ -24,14 +24,17 @@ address, and why.
 cp -a %{stage}/. %{buildroot}/
 
 %pre
-getent group vipd-admin >/dev/null || groupadd --system vipd-admin
+for group in vipd-admin docker; do getent group $group >/dev/null || groupadd --system $group; done
 for user in vipd vipd-checks vipd-docker; do
   getent group $user >/dev/null || groupadd --system $user
   getent passwd $user >/dev/null ||
     useradd --system --gid $user --no-create-home --home-dir /nonexistent --shell /sbin/nologin $user
 done
 # Version 0.1.0 needed this group. Now only the user vipd-docker has it.
-if id -nG vipd | grep -qw docker; then gpasswd --delete vipd docker; fi
+if id -nG vipd | grep -qw docker; then
+  gpasswd --delete vipd docker
+  echo "vipd: a running vipd keeps the group docker (systemctl restart vipd, on one node at a time)" >&2
+fi
 exit 0
 
 %post

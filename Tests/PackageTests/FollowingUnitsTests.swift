@@ -11,7 +11,7 @@ struct FollowingUnitsTests {
     "/etc/vipd/vipd.yaml": """
     cluster: hosts
     nodes: [{name: n1, address: 10.0.10.31}, {name: n2, address: 10.0.10.32}]
-    virtual_routers: [{name: db, vrid: 12, addresses: [10.0.10.39/24], interval: 2s, units: [srv-data.mount, db.service]}]
+    virtual_routers: [{name: db, vrid: 12, addresses: [10.0.10.39/24], interval: 2s, timeout: 5m, units: [srv-data.mount, db.service]}]
     """,
     "/etc/systemd/system/srv-data.mount": "[Mount]\nWhat=tmpfs\nWhere=/srv/data\nType=tmpfs",
     // It stops slowly, and records whether it still has its disk and the address then.
@@ -23,7 +23,7 @@ struct FollowingUnitsTests {
     """,
   ]
 
-  @Test("Through a failed start, a crash, an upgrade, kill -9, a drain, a return, a stop, and a failover")
+  @Test("Through a failed start, a crash, an upgrade, kill -9, a drain, a return, a stop, a failover, and a shutdown")
   func life() async throws {
     let testbed = try Testbed(.lan(nodes: 2))
     defer { testbed.close() }
@@ -38,7 +38,7 @@ struct FollowingUnitsTests {
     let two = try await boot(testbed["n2"])
     try two.must("systemctl", "start", "vipd")
     try await runs(on: one)
-    try one.must("pkill", "-KILL", "-f", "sleep infinity")
+    try one.must("pkill", "-f", "sleep infinity")
     try await wait(for: "the crash", on: one) { try one.journal().contains("db.service has failed") }
     try await runs(on: one)
     #expect(try !one.run("pgrep", "vipd-[cdl]").status.isSuccess, "the other helpers have no job")
@@ -55,7 +55,9 @@ struct FollowingUnitsTests {
     }
 
     for (command, old, new) in [
-      ("vipctl drain", one, two), ("vipctl resume", two, one), ("systemctl stop vipd", one, two),
+      ("vipctl drain", one, two), ("vipctl resume", two, one),
+      ("sed -i.old 's/n1, address: 10.0.10.31/n3, address: 10.0.10.33/' /etc/vipd/vipd.yaml; vipctl reload", one, two),
+      ("cat /etc/vipd/vipd.yaml.old >/etc/vipd/vipd.yaml; vipctl reload", two, one), ("systemctl stop vipd", one, two),
     ] {
       try old.must("rm", "-f", "/stopped")
       try one.must("sh", "-c", command)
@@ -69,6 +71,12 @@ struct FollowingUnitsTests {
     try testbed.cutLink(of: one.node)
     try await runs(on: two)
     try await wait(for: "the stop", on: one) { try states(on: one) == "inactive\ninactive\n" }
+
+    try testbed.restoreLink(of: one.node)
+    try await runs(on: one)
+    try await wait(for: "the stop", on: two) { try states(on: two) == "inactive\ninactive\n" }
+    _ = try one.run("systemctl", "poweroff")
+    try await runs(on: two)
   }
 
   private func boot(_ node: TestbedNode) async throws -> BootedHost {

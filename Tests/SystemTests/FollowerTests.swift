@@ -106,6 +106,15 @@ struct FollowerTests {
 
       daemon = try cluster.start("n1")
       try await told("done MASTER")
+      try cluster.testbed.cutLink(of: node)
+      try await told("done FAULT")
+      daemon.terminate()
+      #expect(try await daemon.wait() == .exited(0))
+      try await told("done STOP")
+      try cluster.testbed.restoreLink(of: node)
+
+      daemon = try cluster.start("n1")
+      try await told("done MASTER")
       try node.deleteAddress("10.0.10.39/24")
       try await told("done MASTER")
       daemon.suspend()

@@ -78,7 +78,7 @@ extension ClusterConfiguration.VirtualRouter {
         "notify", \.notify, .programs, example: "[/usr/local/bin/on-transition]",
         "A list of a program's absolute path and its arguments, or a list of such lists or mappings. It runs for each new role, "
           + "and again until it exits with 0, with `VIPD_CLUSTER`, `VIPD_NODE`, `VIPD_VIRTUAL_ROUTER`, `VIPD_VRID`, `VIPD_ADDRESSES`, "
-          + "`VIPD_FROM`, `VIPD_STATE`, `VIPD_REASON` and `VIPD_PEER` in its environment, and as JSON on its standard input."
+          + "`VIPD_FROM`, `VIPD_STATE`, `VIPD_ROLE`, `VIPD_REASON` and `VIPD_PEER` in its environment, and as JSON on its standard input."
       ),
       Key(
         "timeout", \.timeout, .duration(.milliseconds(100) ... .seconds(600)), example: "2m",

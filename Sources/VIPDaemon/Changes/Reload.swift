@@ -70,6 +70,7 @@ extension NodeDriver {
       let loaded = try read.get()
       try examine(loaded.cluster)
       await checkTrackers(of: loaded.cluster)
+      await stopAllUnits(except: loaded.cluster.virtualRouters(for: setup.node).map(\.vrid))
       if let changeBlocker {
         mustReloadAgain = true
         throw changeBlocker

@@ -168,6 +168,7 @@ extension NodeDriver {
 
   private func leave() {
     handle(.stop)
+    stopFaultedFollowers()
     rearm()
   }
 

@@ -54,20 +54,31 @@ struct Assignment: Sendable {
     }
   }
 
-  /// A message about the first unit that has failed after its start; nil if none has.
+  /// A message about the first unit that has failed or ended after its start; nil if none has.
   func failedUnit() async -> String? {
-    for unit in startedUnits where await run("systemctl is-failed --quiet -- \"$1\"", unit) == nil {
-      return "\(unit) has failed (`systemctl status \(unit)`)"
+    let hasEnded = """
+      show() { systemctl show --value --property "$2" -- "$1"; }
+      case $(show "$1" ActiveState) in
+        failed) true ;;
+        inactive) [ "$(show "$1" Type) $(show "$1" RemainAfterExit)" != "oneshot no" ] ;;
+        *) false ;;
+      esac
+      """
+    for unit in startedUnits where await run(hasEnded, unit) == nil {
+      return "\(unit) has failed or ended (`systemctl status \(unit)`)"
     }
     return nil
   }
 
   /// If a unit fails, systemctl only refers to the journal. So the unit's last line follows, if there is one.
+  ///
+  /// At shutdown, systemd would stop a mount only after vipd, which waits for that.
   private func systemctl(_ verb: String, _ unit: String) async -> String? {
     await run(
       """
       begin=$(date +%s)
-      systemctl \(verb) -- "$1" && exit
+      [ "\(verb) $(systemctl is-system-running)" = "stop stopping" ] && mode=ignore-dependencies
+      systemctl \(verb) ${mode:+--job-mode=$mode} -- "$1" && exit
       journalctl --sync
       journalctl --quiet --lines 1 --output cat --since "@$begin" "_SYSTEMD_UNIT=$1"
       exit 1
@@ -99,13 +110,15 @@ struct HookNotice: Codable, Sendable, Hashable {
   var addresses: [String]
   var from: StateName
   var to: StateName
+  /// Tells `fault` from `stop`, which are both the state `initialize`.
+  var role: String
   /// Why the state changed.
   var reason: String
   /// The other node that was involved: its name, or its address if the file does not name it; null if there was none.
   @ExplicitNull var peer: String?
 
   enum CodingKeys: String, CodingKey {
-    case time, cluster, node, vrid, addresses, from, to, reason, peer
+    case time, cluster, node, vrid, addresses, from, to, role, reason, peer
     case virtualRouter = "virtual_router"
   }
 
@@ -120,6 +133,7 @@ struct HookNotice: Codable, Sendable, Hashable {
     addresses = router.addresses.map(\.address.description)
     from = order.from
     to = StateName(rawValue: order.role.rawValue) ?? .initialize
+    role = order.role.rawValue
     reason = printable(order.reason).filter {
       !assignment.isRoot || $0.isASCII && ($0.isLetter || $0.isNumber) || " .,:_".contains($0)
     }
@@ -130,7 +144,7 @@ struct HookNotice: Codable, Sendable, Hashable {
     [
       "VIPD_CLUSTER": cluster, "VIPD_NODE": node, "VIPD_VIRTUAL_ROUTER": virtualRouter, "VIPD_VRID": "\(vrid)",
       "VIPD_ADDRESSES": addresses.joined(separator: " "), "VIPD_FROM": from.rawValue, "VIPD_STATE": to.rawValue,
-      "VIPD_REASON": reason, "VIPD_PEER": peer ?? "",
+      "VIPD_ROLE": role, "VIPD_REASON": reason, "VIPD_PEER": peer ?? "",
     ]
   }
 }

@@ -36,11 +36,13 @@ struct Definitions {
 
   /// - Parameter known: that of the job's last role. The file may have changed since.
   mutating func virtualRouter(
-    _ digest: String, known: ClusterConfiguration.VirtualRouter?
+    for order: FollowOrder, known: ClusterConfiguration.VirtualRouter?
   ) throws(ControlFailure) -> ClusterConfiguration.VirtualRouter {
-    if let known, known.followerDigest == digest { return known }
-    if virtualRouters[digest] == nil { try read() }
-    guard let router = virtualRouters[digest], kind != .docker else { throw otherFile }
+    if let known, known.followerDigest == order.digest { return known }
+    if virtualRouters[order.digest] == nil { try read() }
+    // Units must stop even if the file was edited.
+    let edited = order.isHolding ? nil : virtualRouters.values.first { $0.name.rawValue == order.virtualRouter }
+    guard let router = virtualRouters[order.digest] ?? edited, kind != .docker else { throw otherFile }
     return router
   }
 

@@ -78,8 +78,8 @@ final class Follower: Sendable {
       var failed: [Assignment.Step] = []
       var causes: [String] = []
       for step in open {
-        // A database must not start without its disk.
-        if step.isStart, failed.contains(where: \.isStart) {
+        // A database must not start without its disk, or before its fencing.
+        if step.isStart, !failed.isEmpty {
           failed.append(step)
         } else if let cause = await run(assignment.order.isHolding, { await assignment.perform(step) }) {
           failed.append(step)

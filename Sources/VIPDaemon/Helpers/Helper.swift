@@ -87,7 +87,7 @@ extension Helper {
         tasks[id] = Task { await TrackerHost().run(tracker, wasUp: wasUp) { report(.tracker($0)) } }
       case .follow(let order):
         let known = followers[id]
-        let router = try definitions.virtualRouter(order.digest, known: known?.assignment.router)
+        let router = try definitions.virtualRouter(for: order, known: known?.assignment.router)
         let assignment = Assignment(
           order: order, router: router, cluster: definitions.cluster, isRoot: kind == .root, report: report)
         followers[id] = (known?.follower ?? Follower(), assignment)

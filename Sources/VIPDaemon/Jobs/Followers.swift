@@ -59,6 +59,13 @@ extension NodeDriver {
     follow(router, from: .active, to: .active, reason: reason)
   }
 
+  /// A virtual router that does not participate has no transition when vipd stops.
+  func stopFaultedFollowers() {
+    for router in node.configurations where followers[router.name]?.order.role == .fault {
+      follow(router, from: .initialize, to: .initialize, reason: "vipd is stopping")
+    }
+  }
+
   /// Handles what has changed without a transition: the file has other programs, or a virtual router has not started.
   func updateFollowers(because reason: String) {
     let states = node.states
@@ -85,7 +92,8 @@ extension NodeDriver {
     endFollowers(of: router.name, except: helpers)
     guard !helpers.isEmpty, let digest = entry?.followerDigest ?? old?.order.digest else { return }
     let order = FollowOrder(
-      digest: digest, node: name.rawValue, role: .init(to, isStopping: isStopping || entry == nil), from: from,
+      virtualRouter: router.name, digest: digest, node: name.rawValue,
+      role: .init(to, isStopping: isStopping || entry == nil), from: from,
       priority: Int((node.router(router.vrid)?.core.priority ?? router.priority).rawValue), reason: reason, peer: peer,
       lease: router.lease, controlSocket: setup.controlSocket)
     var new = Followers(vrid: router.vrid, order: order, hasUnits: entry?.units.isEmpty == false, progress: [:])
@@ -152,7 +160,9 @@ extension NodeDriver {
     if isStopping { ServiceManager.notify("EXTEND_TIMEOUT_USEC=5000000") }
     for (name, followers) in followers {
       let isGone = followers.order.role == .stop || node.configuration(of: followers.vrid)?.name != name
-      if isGone, !followers.isRunning {
+      // The programs of a removed virtual router may be gone too, so this has an end.
+      let isOver = followers.isDone || isStopping || now - followers.since > .seconds(600)
+      if isGone, isOver, !followers.isRunning {
         endFollowers(of: name)
       } else if let end = followers.leavingEnd, end <= now, !isStopping,
         let router = node.configuration(of: followers.vrid)
@@ -184,9 +194,9 @@ extension NodeDriver {
   }
 
   /// Returns when the units of all virtual routers have stopped.
-  func stopAllUnits() async {
-    while followers.values.contains(where: \.mustStop) {
-      for vrid in followers.values.map(\.vrid) { stopUnits(of: vrid) }
+  func stopAllUnits(except kept: [VRID] = []) async {
+    while followers.values.contains(where: { $0.mustStop && !kept.contains($0.vrid) }) {
+      for vrid in followers.values.map(\.vrid) where !kept.contains(vrid) { stopUnits(of: vrid) }
       try? await Task.sleep(for: .milliseconds(10))
     }
   }

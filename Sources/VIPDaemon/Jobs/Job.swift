@@ -54,6 +54,7 @@ enum Job: Codable, Sendable {
 
 /// The role to which the programs and units of one virtual router must be brought.
 struct FollowOrder: Codable, Sendable {
+  var virtualRouter: String
   var digest: String
   var node: String
   var role: ClusterConfiguration.Role
