@@ -267,6 +267,20 @@ struct ClusterViewTests {
     #expect(AddressMove.moves(in: [takeover("web2", from: nil)]).map(\.from) == [nil])
   }
 
+  @Test("A short time as holder before a failure does not hide who has failed", arguments: ["web1", "web2"])
+  func shortTerm(of node: String) {
+    func event(_ second: Int, _ node: String, to: StateName, after predecessor: String? = nil) -> ControlEvent {
+      ControlEvent(
+        time: Duration.seconds(1_800_000_000 + second).timestamp(), kind: .transition, message: "",
+        virtualRouter: "ingress", from: to == .active ? .backup : .active, to: to, predecessor: predecessor, node: node,
+        cause: predecessor == nil ? "an election" : "web1 stopped answering")
+    }
+    let term = [event(0, node, to: .active), event(1, node, to: .backup)]
+    let reported = node == "web1" ? [event(2, "web1", to: .active)] : []
+    let move = AddressMove.moves(in: term + reported + [event(3, "web2", to: .active, after: "web1")]).last
+    #expect(move?.from == "web1" && move?.cause == "web1 stopped answering")
+  }
+
   @Test("A report fits into a datagram, whatever its trackers and hooks print")
   func size() throws {
     var status = Self.status()

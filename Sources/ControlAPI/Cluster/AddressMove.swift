@@ -63,8 +63,12 @@ extension AddressMove {
           continue
         }
         // The old holder may have died before it reported that it was Active.
-        if moves.last.map({ $0.to != nil }) ?? true { move.from = event.predecessor ?? holder }
-        let release = events.last { $0.event.node == move.from && $0.event.from == .active && isNear($0, known) }
+        let hasLeft = moves.last.map { $0.to == nil && $0.from == event.predecessor } ?? false
+        if !hasLeft { move.from = event.predecessor ?? holder }
+        // Not a release from an earlier or a later time as holder.
+        let own = events.filter { $0.event.node == move.from }
+        let begin = own.lastIndex { $0.event.to == .active && $0.time <= known.time }.map { $0 + 1 } ?? 0
+        let release = own[begin...].first { $0.event.from == .active && isNear($0, known) }
         move.to = node
         move.cause = release?.cause ?? known.cause
         holder = node

@@ -329,7 +329,8 @@ actor PeerReports {
         old.next != address.next || old.isReady != address.isReady
       else { continue }
       // The reason may be another host's text.
-      let text = printable("\(address.virtualRouter): \(address.outlook)")
+      let outlook = address.holders.isEmpty ? "no holder is known at the moment" : address.outlook
+      let text = printable("\(address.virtualRouter): \(outlook)")
       if address.isReady { logger.notice("\(text)") } else { logger.warning("\(text)") }
       events.publish(ControlEvent(kind: .peer, message: text, virtualRouter: address.virtualRouter))
     }
