@@ -70,6 +70,8 @@ extension Node {
   mutating func leaveToLease(_ index: Int) {
     renewLease(of: index)
     routers[index].installed = []
+    // Its hellos must not say any longer that it has released them.
+    routers[index].said = nil
     leaveRoutesToLease(index)
   }
 
