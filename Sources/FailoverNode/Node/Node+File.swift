@@ -65,6 +65,8 @@ extension Node {
         }
         pass(.reconfigured(configuration), to: index, at: now)
       } else {
+        // First, because the end of a choice would start the old virtual router again.
+        if routers[index].isActive { endChoice(of: index, at: now) }
         // Stops with the old configuration, which its last advertisement needs.
         pass(.shutdown(.reconfigured), to: index, at: now)
         routers[index].restart(with: configuration)
