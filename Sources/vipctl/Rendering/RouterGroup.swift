@@ -51,7 +51,6 @@ struct RouterGroup: Sendable {
   var isDeserted: Bool { state == .backup && members.contains { $0.activeRouter == nil } }
 
   var addresses: [VirtualAddressStatus] { members.flatMap(\.addresses) }
-  var missingAddresses: [VirtualAddressStatus] { addresses.filter { !$0.installed } }
 
   /// Discarded packets by reason, most frequent first.
   var discarded: [(reason: String, count: Int)] {
@@ -66,11 +65,6 @@ struct RouterGroup: Sendable {
     guard let active = first.activeRouter else { return isDeserted ? "no node known" : "unknown" }
     return active.node == node
       ? "this node (\(active.priority))" : "\(active.node ?? active.address) (\(active.priority))"
-  }
-
-  /// Another node that holds the addresses, if known.
-  var otherHolder: String? {
-    first.activeRouter.flatMap { $0.node == node ? nil : printable($0.node ?? $0.address) }
   }
 
   /// `200`, `80 (200 − 120 docker)`
