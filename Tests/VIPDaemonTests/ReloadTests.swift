@@ -25,6 +25,16 @@ import VRRP
     await bench.end()
   }
 
+  @Test("Another program is reported as a change")
+  func program() async throws {
+    let bench = try Bench(Bench.clusterFile(keys: ["notify: [/bin/true, old]"]))
+    try await bench.becomesActive()
+    bench.rewriteFile(Bench.clusterFile(keys: ["notify: [/bin/true, new]"]))
+    #expect(await bench.agent.reload() == .success("ingress changed"))
+    await bench.end()
+    try await eventually("the last program has run") { await !bench.agent.areProgramsRunning }
+  }
+
   @Test("An invalid file is rejected with the position of the error, and the current configuration stays")
   func broken() async throws {
     let bench = try await activeBench()

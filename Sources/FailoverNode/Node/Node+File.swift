@@ -150,8 +150,12 @@ extension VirtualRouterConfiguration {
 public struct ConfigurationChange: CustomStringConvertible {
   private var old: [VirtualRouterConfiguration]
   private var new: [VirtualRouterConfiguration]
+  private var otherFollowers: [VRID]
 
-  public init(from old: [VirtualRouterConfiguration], to new: [VirtualRouterConfiguration]) {
+  /// - Parameter otherFollowers: the virtual routers whose programs or units have changed.
+  public init(from old: [VirtualRouterConfiguration], to new: [VirtualRouterConfiguration], otherFollowers: [VRID] = [])
+  {
+    self.otherFollowers = otherFollowers
     self.old = old
     self.new = new
   }
@@ -161,7 +165,9 @@ public struct ConfigurationChange: CustomStringConvertible {
     let kept = zip(new, predecessors).compactMap { new, index in index.map { (old: old[$0], new: new) } }
     let added = zip(new, predecessors).filter { $0.1 == nil }.map { "\($0.0.name) added" }
     let removed = old.indices.filter { !predecessors.contains($0) }.map { "\(old[$0].name) removed" }
-    let changed = kept.filter { $0.old != $0.new }.map { "\($0.new.name) changed" }
+    let changed = kept.filter { $0.old != $0.new || otherFollowers.contains($0.new.vrid) }.map {
+      "\($0.new.name) changed"
+    }
     let all = added + removed + changed
     let secrets = kept.filter { $0.old.password != $0.new.password }.map {
       "; until the other nodes have the new password of \($0.new.name), they and this node discard each other's packets"

@@ -129,8 +129,11 @@ extension NodeDriver {
 
     let control =
       old.control == configuration.control ? "" : "; changes under 'control' take effect when vipd is restarted"
-    let message =
-      "\(ConfigurationChange(from: before, to: node.configurations))" + (absence.map { "; " + $0 } ?? "") + control
+    let edited = configuration.virtualRouters.filter { new in
+      old.virtualRouters.contains { $0.vrid == new.vrid && ($0.notify, $0.units) != (new.notify, new.units) }
+    }
+    let change = ConfigurationChange(from: before, to: node.configurations, otherFollowers: edited.map(\.vrid))
+    let message = "\(change)" + (absence.map { "; " + $0 } ?? "") + control
     for warning in loaded.warnings { logger.warning("\(warning)") }
     logger.notice("\(setup.source.name) applied: \(message)")
     publish(.configuration, "\(setup.source.name) applied: \(message)")
