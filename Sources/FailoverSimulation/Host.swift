@@ -106,9 +106,6 @@ struct Host: Sendable {
     hardwareAddresses[interface - 1] = hardwareAddresses[interface - 1].next
   }
 
-  /// Whether an interface can send and receive frames.
-  func isOnNetwork(_ interface: Int) -> Bool { hasPower && !downLinks.contains(interface) }
-
   mutating func losePower() {
     hasPower = false
     held = [:]

@@ -69,6 +69,11 @@ extension Simulation {
 // MARK: - The network
 
 extension Simulation {
+  /// Whether an interface can send and receive frames. Not a method of the host, which Swift would copy for each packet.
+  func hasLink(_ node: Int, on interface: Int) -> Bool {
+    hosts[node].hasPower && !hosts[node].downLinks.contains(interface)
+  }
+
   mutating func send(_ transmission: Transmission, from node: Int, isRoutine: Bool) {
     let family = transmission.source.family
     for sent in transmission.datagrams {
@@ -77,7 +82,7 @@ extension Simulation {
           payload: sent.payload, source: transmission.source, destination: sent.destination, hopLimit: 255,
           interfaceIndex: hosts[receiver].interface(of: sent.destination))
         let (passage, arrivals) =
-          hosts[node].isOnNetwork(transmission.interfaceIndex)
+          hasLink(node, on: transmission.interfaceIndex)
           ? networks.carry(
             from: node, to: receiver, on: transmission.interfaceIndex, family, isVRRP: true, at: now, &random)
           : (.cut, arrivals: [])
@@ -125,7 +130,7 @@ extension Simulation {
     var passages: [Passage] = []
     for client in clients.indices {
       let (passage, arrivals) =
-        hosts[node].isOnNetwork(announcement.interfaceIndex)
+        hasLink(node, on: announcement.interfaceIndex)
         ? networks.carry(
           from: node, to: hosts.count + client, on: announcement.interfaceIndex, announcement.address.family, at: now,
           &random)
@@ -149,7 +154,7 @@ extension Simulation {
     if unknownHosts.contains(interface), !hosts.contains(where: { $0.owns(watched.address) }) {
       reply(claim(of: watched.address, at: .unknownHost), to: node, on: interface)
     }
-    for other in hosts.indices where other != node && hosts[other].isOnNetwork(interface) {
+    for other in hosts.indices where other != node && hasLink(other, on: interface) {
       guard hosts[other].holds(watched.address) || hosts[other].owns(watched.address),
         hosts[node].watched.contains(watched.address)
       else { continue }
@@ -162,7 +167,7 @@ extension Simulation {
   }
 
   private mutating func carry(_ frame: [UInt8], _ family: IPFamily, from node: Int, to other: Int, on interface: Int) {
-    guard hosts[node].isOnNetwork(interface) else { return }
+    guard hasLink(node, on: interface) else { return }
     for arrival in networks.carry(from: node, to: other, on: interface, family, at: now, &random).arrivals {
       queue.add(.claim(ReceivedFrame(bytes: frame, interfaceIndex: interface), node: other), at: arrival)
     }
@@ -170,7 +175,7 @@ extension Simulation {
 
   /// A host that is not a member sends a frame to a node.
   mutating func reply(_ frame: [UInt8], to node: Int, on interface: Int) {
-    guard hosts[node].isOnNetwork(interface), !networks.isAlone(node, on: interface) else { return }
+    guard hasLink(node, on: interface), !networks.isAlone(node, on: interface) else { return }
     queue.add(
       .claim(ReceivedFrame(bytes: frame, interfaceIndex: interface), node: node), at: now + .microseconds(300))
   }
@@ -179,7 +184,7 @@ extension Simulation {
   func traffic(of node: Int) -> [Int: UInt64] {
     var counts = hosts[node].traffic
     for index in 1...networks.names.count
-    where hosts[node].isOnNetwork(index) && networks.hearsClient(node, on: index, of: hosts.count) {
+    where hasLink(node, on: index) && networks.hearsClient(node, on: index, of: hosts.count) {
       counts[index, default: 0] += UInt64(now.sinceBoot / .milliseconds(700))
     }
     return counts

@@ -94,10 +94,10 @@ extension Simulation {
       networks.apply(incident)
       happen(incident, on: 1)
     case .datagram(let datagram, let node):
-      guard hosts[node].isOnNetwork(datagram.interfaceIndex) else { return }
+      guard hasLink(node, on: datagram.interfaceIndex) else { return }
       deliver(.datagram(datagram), to: node)
     case .claim(let frame, let node):
-      guard hosts[node].isOnNetwork(frame.interfaceIndex) else { return }
+      guard hasLink(node, on: frame.interfaceIndex) else { return }
       hosts[node].traffic[frame.interfaceIndex, default: 0] += 1
       deliver(.frame(frame), to: node)
     case .backlog(let input, let node):

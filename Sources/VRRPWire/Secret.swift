@@ -25,7 +25,7 @@ public struct Secret: Sendable, Hashable {
 
   func code(for message: [UInt8]) -> [UInt8] { shortHMAC(of: message, key: bytes) }
 
-  func isRight(_ code: some Sequence<UInt8>, for message: [UInt8]) -> Bool { isSameCode(self.code(for: message), code) }
+  func isRight(_ code: ArraySlice<UInt8>, for message: [UInt8]) -> Bool { isSameCode(self.code(for: message), code) }
 
   /// The secret for one of many partners, who cannot find out the others.
   public func derived(for address: IPAddress) -> Secret {
@@ -58,6 +58,6 @@ func shortHMAC(of message: [UInt8], key: [UInt8]) -> [UInt8] {
 }
 
 /// Compares all bytes, so that the time does not tell how many of them were right.
-func isSameCode(_ one: [UInt8], _ other: some Sequence<UInt8>) -> Bool {
+func isSameCode(_ one: [UInt8], _ other: ArraySlice<UInt8>) -> Bool {
   zip(one, other).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
 }

@@ -30,7 +30,9 @@ public struct Signature: Sendable, Hashable {
     guard sequence.isFresh(at: clock, window: signing.window) else { throw .stale }
     guard let key = signing.keys.first(where: { $0.id == trailer[1] }) else { throw .unknownKey }
     self.key = key
-    guard isSameCode(self.trailer(for: payload.dropLast(Self.length), from: source), trailer) else { throw .signature }
+    guard isSameCode(self.trailer(for: payload.dropLast(Self.length), from: source), trailer[...]) else {
+      throw .signature
+    }
   }
 
   /// The checksum is not signed, so one signature serves all peers.

@@ -27,6 +27,8 @@ package struct ClusterPicture: Sendable {
   private(set) var forgeryEnd = Instant(sinceBoot: .zero)
   /// When something last happened to one of several networks; nil if it never did.
   private(set) var lastNetworkFault: Instant?
+  /// Whether an unknown host has answered for the addresses. Beside a host without vipd, that looks like a lease.
+  private var hasSeenUnknownHost = false
   private var stalledUntil = Instant(sinceBoot: .zero)
   /// When the last killed vipd's lease has ended for sure. Until then, a Backup may wait for it.
   private var leaseEnd = Instant(sinceBoot: .zero)
@@ -42,7 +44,8 @@ package struct ClusterPicture: Sendable {
     package var virtualRouters: [VirtualRouterConfiguration]
     /// Virtual routers that only earlier files had. A holder keeps them until it has a successor.
     package var removed: [VirtualRouterConfiguration] = []
-    package var hasPower = false
+    package var hasPower = false { didSet { hasBooted = hasBooted || hasPower } }
+    private(set) var hasBooted = false
     package var isRunning = false
     /// vipd was told to stop, and may still serve until a successor takes over.
     package var isStopping = false
@@ -305,6 +308,7 @@ extension ClusterPicture {
   package var settlingTime: Duration {
     let mayWait = nodes.indices.contains {
       nodes[$0].hasManualAddresses || !nodes[$0].abandoned.isEmpty && nodes[$0].hasAbandonedAddresses
+        || hasSeenUnknownHost && nodes[$0].hasPower && !nodes[$0].isRunning
     }
     let lease = mayWait ? longestLease : .zero
     // Nodes with different versions or transports wait for each other's hellos.
@@ -370,11 +374,16 @@ extension ClusterPicture {
     case .transition(let name, let vrid, let transition):
       let now = time
       if self[name]?.defers.contains(vrid) == true { lastDisturbance = now }
+      // A holder that a file no longer names is replaced after a minute.
+      if transition.to == .active, nodes.contains(where: { $0.active[vrid] != nil && !isNamedByAll($0, vrid) }) {
+        lastDisturbance = now
+      }
       if let node = self[name], node.isStopping, transition.to == .initialize, node.installed[vrid]?.isEmpty == false {
         // Without a successor, it leaves the addresses to their lease.
         (lastDisturbance, leaseEnd) = (now, now + longestLease)
         change(name) { node in
           (node.wasKilled, node.hasLeftAddresses) = (true, true)
+          node.abandoned.insert(vrid)
           // Its process ends with the last release.
           node.isStopping = node.active.keys.contains { $0 != vrid }
         }
@@ -428,8 +437,9 @@ extension ClusterPicture {
     case .on(let network, let incident): take(incident, on: network)
     case .reload(_, let configurations): networks.add(configurations)
     case .newHardwareAddress(let name): forgetNeighbor(name, on: networks.names[0])
+    case .unknownHost: hasSeenUnknownHost = true
     case .stop, .drain, .move, .resume, .upgrade, .flush, .tracker, .cut, .block, .partition, .heal, .quality,
-      .linkQuality, .unknownHost:
+      .linkQuality:
       break
     }
   }

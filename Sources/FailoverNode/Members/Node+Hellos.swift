@@ -57,7 +57,11 @@ struct HelloSchedule: Sendable {
 extension Node {
   mutating func sendDueHellos(at now: Instant) {
     guard let due = hellos.due, due <= now else { return }
-    guard let (areQuestions, areAfterRelease) = hellos.take(every: helloInterval, at: now) else { return }
+    // A holder that stops must know whether any Backup will take over.
+    let isStopping = !conditions.isStarted && isLeaving
+    if isStopping { hellos.areQuestions = true }
+    let interval = isStopping ? PendingRelease.questionInterval : helloInterval
+    guard let (areQuestions, areAfterRelease) = hellos.take(every: interval, at: now) else { return }
     reviewMembers(at: now)
     reviewNetworks(at: now)
     reviewMoved(at: now)
@@ -143,9 +147,8 @@ extension Node {
     routers.indices.compactMap { index in
       guard let role = routers[index].role(at: now) else { return nil }
       // Once there is a successor, a third node must not take the release for its turn.
-      if role == .active(.releasing), !routers[index].isActive, case let vrid = routers[index].vrid,
-        member.standings[vrid]?.activeSince == nil,
-        members.contains(where: { $0.standings[vrid]?.activeSince.map { now - $0 < .seconds(1) } == true })
+      if role == .active(.releasing), !routers[index].isActive, routers[index].hasSuccessor,
+        member.standings[routers[index].vrid]?.activeSince == nil
       {
         return nil
       }

@@ -155,7 +155,7 @@ extension Node {
     if members[index].isNamed {
       believe(hello, of: index, sentAt: date, at: now)
     } else if let removed = members[index].removed, now - removed < Self.longestRollout {
-      spare(index, hello, sentAt: date, at: now)
+      spare(index, hello.routers, sentAt: date, at: now)
     }
   }
 
@@ -163,9 +163,10 @@ extension Node {
 
   /// A node that was removed from the file holds the addresses until it has read the file too. Backups wait for that, but not for long.
   /// Then it hands over to a node that is no longer a member for it either.
-  private mutating func spare(_ member: Int, _ hello: Hello, sentAt date: Instant, at now: Instant) {
-    for report in hello.routers where report.role.isActive && !report.isUnhealthyHolder {
-      guard let index = index(of: report.vrid), routers[index].isRemoved || !routers[index].isActive,
+  private mutating func spare(_ member: Int, _ reports: [Hello.Router], sentAt date: Instant, at now: Instant) {
+    for report in reports where report.role.isActive && !report.isUnhealthyHolder {
+      guard let index = index(of: report.vrid),
+        routers[index].isRemoved || routers[index].isLeaving || !routers[index].isActive,
         routers[index].core.configuration.addresses.shares(report.addresses)
       else { continue }
       pass(
@@ -194,7 +195,10 @@ extension Node {
     members[member].reports = members[member].reports.filter { date - $0.value.time < validity }
     for report in hello.routers {
       members[member].reports[report.vrid] = Member.Standing(report: report, time: date)
-      guard let index = index(of: report, in: hello), let address = routers[index].address(of: members[member]) else {
+      guard let index = index(of: report, in: hello) else { continue }
+      guard let address = routers[index].address(of: members[member]) else {
+        // It was removed from this virtual router after this node had asked it to take over.
+        if routers[index].isLeaving { spare(member, [report], sentAt: date, at: now) }
         continue
       }
       let vrid = routers[index].vrid
@@ -202,6 +206,7 @@ extension Node {
       var standing = Member.Standing(report: report, time: date)
       if case .active(.contending) = report.role {
         standing.activeSince = known?.activeSince ?? date
+        routers[index].hasSuccessor = true
         // Once it knows of the consent.
         if let consent = routers[index].consent, consent.successor == address,
           members[member].received.map({ $0 >= consent.time }) ?? false
@@ -342,7 +347,7 @@ extension Node {
   /// Whether hellos can replace VRRP while its own network has no link. All members must understand them.
   func canUseHellosAlone(_ index: Int) -> Bool {
     let others = members.filter { $0.isNamed && routers[index].address(of: $0) != nil }
-    return (memory.isComplete || others.contains { $0.secret != nil })
+    return (memory.isComplete || others.isEmpty || others.contains { $0.secret != nil })
       && !others.contains { memory.others.contains($0.address) || $0.secret == nil && $0.answered != nil }
   }
 }

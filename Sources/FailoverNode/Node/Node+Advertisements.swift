@@ -225,6 +225,7 @@ extension Node {
     let news = (advertisement.priority, advertisement.interval)
     if let said = routers[index].said, said == news { return }
     routers[index].said = news
+    routers[index].hasSuccessor = false
     hellos.sendSoon(at: now)
   }
 

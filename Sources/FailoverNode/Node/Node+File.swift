@@ -59,6 +59,7 @@ extension Node {
       }
       if configuration.canReconfigureInPlace(from: routers[index].core.configuration) {
         routers[index].isRemoved = false
+        routers[index].vrid = configuration.vrid
         // New addresses are installed on the interfaces in the new file, while the virtual router keeps its state.
         if let placement = try? Placement(of: configuration, on: interfaces, virtual: virtualLinkLocals) {
           routers[index].placement = placement

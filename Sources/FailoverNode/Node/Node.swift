@@ -195,11 +195,7 @@ public struct Node: Sendable {
   }
 
   /// Whether this node is waiting for another one to take over.
-  public var isLeaving: Bool {
-    routers.contains { router in
-      if case .active(let active) = router.core.state { active.isLeaving } else { false }
-    }
-  }
+  public var isLeaving: Bool { routers.contains(where: \.isLeaving) }
 
   /// The shortest advertisement interval of all virtual routers.
   public var shortestInterval: Duration? {

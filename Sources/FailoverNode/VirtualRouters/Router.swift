@@ -6,6 +6,8 @@ import VRRPWire
 
 package struct Router: Sendable {
   package internal(set) var core: VirtualRouter { didSet { updateNextProbe() } }
+  /// Stored, because Swift copies the whole virtual router to compute a property.
+  package internal(set) var vrid: VRID
 
   // MARK: Participation
 
@@ -63,6 +65,8 @@ package struct Router: Sendable {
   var consent: (successor: IPAddress, time: Instant)?
   /// What the last advertisement said.
   var said: (priority: AdvertisedPriority, interval: AdvertisementInterval)?
+  /// Whether a member has been Active since this node first said that.
+  var hasSuccessor = false
   /// When this node last asked for a holder.
   var asked: Instant?
   /// When another host last answered for the addresses.
@@ -94,17 +98,19 @@ package struct Router: Sendable {
 
   init(_ configuration: VirtualRouterConfiguration, since now: Instant) {
     core = VirtualRouter(configuration: configuration)
+    vrid = configuration.vrid
     health = EffectivePriority(of: configuration, trackers: [:])
     statistics = RouterStatistics(since: now)
   }
 
   /// The key of the group's checksum form among those of peers.
   var groupKey: IPAddress { IPFamily.ipv4.vrrpGroup }
-  package var vrid: VRID { core.configuration.vrid }
   package var configuration: VirtualRouterConfiguration { core.configuration }
   /// Whether it was removed from the file and has released its addresses. It may still serve connections.
   package var hasLeft: Bool { isRemoved && core.state == .initialize }
   package var isActive: Bool { if case .active = core.state { true } else { false } }
+  /// Whether it waits for another node to take over.
+  var isLeaving: Bool { if case .active(let active) = core.state { active.isLeaving } else { false } }
 
   /// When to ask for a holder: four times in the last interval before this node would take over, without Skew_Time, so that all
   /// Backups ask at the same times.
@@ -147,6 +153,7 @@ package struct Router: Sendable {
     let isChosen = core.isChosen
     core = VirtualRouter(configuration: configuration)
     core.isChosen = isChosen
+    vrid = configuration.vrid
     health = EffectivePriority(of: configuration, trackers: [:])
     hostBlocker = nil
     isResuming = false

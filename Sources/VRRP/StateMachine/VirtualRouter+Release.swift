@@ -13,6 +13,11 @@ public struct PendingRelease: Sendable, Hashable {
   var limit: Instant
   /// When a member last said that it is a Backup. It will take over soon.
   var backupSeen: Instant?
+
+  /// How often a holder that stops asks the members for their roles.
+  public static let questionInterval = Duration.milliseconds(300)
+  /// Time for three answers.
+  fileprivate static let backupMemory = Duration.seconds(1)
 }
 
 extension VirtualRouter {
@@ -84,14 +89,13 @@ extension VirtualRouter {
     guard now >= pendingRelease.until else { return [] }
     let blocker = pendingRelease.blocker
     if mayContinue(after: blocker) {
-      guard let seen = pendingRelease.backupSeen, now - seen < backupMemory else { return leaveToLease(for: blocker) }
+      guard let seen = pendingRelease.backupSeen, now - seen < PendingRelease.backupMemory else {
+        return leaveToLease(for: blocker)
+      }
       if now < pendingRelease.limit { return prolong(pendingRelease, active, at: now) }
     }
     return [.removeAddresses(configuration.addresses)] + become(.initialize, because: .blocker(blocker))
   }
-
-  /// Members send a hello every second, or once in an interval.
-  private var backupMemory: Duration { max(.seconds(1), configuration.interval.duration) * 11 / 10 }
 
   /// A Backup that has just started may have learned of the release only now.
   private mutating func prolong(_ pendingRelease: PendingRelease, _ active: ActiveState, at now: Instant) -> [Action] {

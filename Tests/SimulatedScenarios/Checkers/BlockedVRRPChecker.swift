@@ -24,7 +24,7 @@ struct BlockedVRRPChecker: Checker {
       picture.isIsolated(node, vrid)
         && !(picture.knowsOthers(node)
           // Hosts that answer, but have never sent a hello, may run another VRRP implementation.
-          && picture.nodes.allSatisfy { $0.name == node.name || !$0.hasPower || picture.haveMet($0, node) })
+          && picture.nodes.allSatisfy { $0.name == node.name || !$0.hasBooted || picture.haveMet($0, node) })
     }) {
       return nil
     }

@@ -86,6 +86,9 @@ struct HandOverChecker: Checker {
       let candidates = picture.validHolders(vrid).filter { understands($0, name, vrid, picture) }
       // While the transport or the version is changed, a node of the other group may be faster.
       guard !candidates.isEmpty, !candidates.contains(name), picture.electorates(vrid).count == 1 else { continue }
+      // Without VRRP's own network, a node does not know a holder that it has never met.
+      let isolated = candidates.compactMap { picture[$0] }.filter { picture.isIsolated($0, vrid) }
+      if let holder = picture[name], isolated.contains(where: { !picture.haveMet($0, holder) }) { continue }
       let waits = candidates.compactMap { wait(of: $0, vrid, loss, after: name, picture) }
       guard var longest = waits.max() else { continue }
       // Candidates wait for the lease of a host that still answers: that of the killed vipd, or one with addresses by hand.

@@ -45,7 +45,9 @@ struct OneHolderChecker: Checker {
         picture.effectivePriority(node, vrid) == 255 || node.isFrozen
           || node.lastThaw.map { step.time - $0 < picture.longestLease * 2 } ?? false
       }
-      let left = picture.carriesVRRP && !mayBeLate ? picture.nodes.filter(\.hasLeftAddresses).map(\.name) : []
+      // Nor one that was cut off when it stopped, or since then.
+      let informed = picture.nodes.filter { $0.hasLeftAddresses && $0.lastChange > lastOutage }
+      let left = picture.carriesVRRP && !mayBeLate ? informed.map(\.name) : []
       let holders = picture.nodes.filter { node in
         // An owner always has them.
         if picture.effectivePriority(node, vrid) == 255, !picture.isNamedByAll(node, vrid) { return false }
