@@ -102,7 +102,7 @@ let package = Package(
         "ClusterConfiguration", "HTTPClient", "HostTools", "NetworkTypes", "TextOutput", "CLinux", subprocess,
         systemPackage,
       ]),
-    module("LinuxNetwork", ["HostTools", "NetworkTypes", "CLibnl", "CLinux"]),
+    module("LinuxNetwork", ["HostTools", "NetworkTypes", "CLibnl", "CLinux"], settings: optimized),
 
     // The programs.
     module("ControlAPI", ["FailoverNode", "ClusterConfiguration", "VRRP", "NetworkTypes", "TextOutput"]),
@@ -190,7 +190,9 @@ let package = Package(
     tests("TextOutputTests", ["TextOutput"]),
     tests("NetworkTypesTests", ["NetworkTypes"]),
     tests("VRRPTests", ["ProtocolFixtures", "VRRP", "NetworkTypes"]),
-    tests("FailoverNodeTests", ["FailoverNode", "ProtocolFixtures", "VRRPWire", "VRRP", "NetworkTypes"]),
+    tests(
+      "FailoverNodeTests",
+      ["FailoverNode", "FailoverSimulation", "ProtocolFixtures", "VRRPWire", "VRRP", "NetworkTypes"]),
     tests("VRRPWireTests", ["VRRPWire", "VRRP", "NetworkTypes"]),
     tests(
       "ClusterConfigurationTests", ["ClusterConfiguration", "VRRP", "NetworkTypes", "TextOutput"],

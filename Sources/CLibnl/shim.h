@@ -1,7 +1,12 @@
 #pragma once
+#include <linux/fib_rules.h>
 #include <linux/if_addr.h>
 #include <linux/if_link.h>
 #include <linux/ip.h>
+#include <linux/neighbour.h>
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
+#include <linux/netfilter/nfnetlink_conntrack.h>
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
 #include <netlink/errno.h>
@@ -13,3 +18,5 @@
 static const int clibnl_group_link = RTNLGRP_LINK;
 static const int clibnl_group_ipv4_address = RTNLGRP_IPV4_IFADDR;
 static const int clibnl_group_ipv6_address = RTNLGRP_IPV6_IFADDR;
+static const int clibnl_group_conntrack_update = NFNLGRP_CONNTRACK_UPDATE;
+static const int clibnl_group_conntrack_destroy = NFNLGRP_CONNTRACK_DESTROY;

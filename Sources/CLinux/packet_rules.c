@@ -6,15 +6,14 @@
 #include <fcntl.h>
 #include <linux/netlink.h>
 #include <pthread.h>
+#include <stdbool.h>
 #include <stdint.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
 static struct {
   struct clinux_packet_rules *(*begin)(uint32_t flags);
-  void (*end)(struct clinux_packet_rules *);
   int (*buffer_errors)(struct clinux_packet_rules *);
   int (*unbuffer_errors)(struct clinux_packet_rules *);
   const char *(*errors)(struct clinux_packet_rules *);
@@ -36,16 +35,10 @@ static void load(void) {
   if (!handle) return;
   is_available = true;
   find(handle, "nft_ctx_new", &library.begin);
-  find(handle, "nft_ctx_free", &library.end);
   find(handle, "nft_ctx_buffer_error", &library.buffer_errors);
   find(handle, "nft_ctx_unbuffer_error", &library.unbuffer_errors);
   find(handle, "nft_ctx_get_error_buffer", &library.errors);
   find(handle, "nft_run_cmd_from_buffer", &library.run);
-}
-
-bool clinux_packet_rules_available(void) {
-  pthread_once(&once, load);
-  return is_available;
 }
 
 static bool is_packet_filter_socket(int descriptor) {
@@ -68,26 +61,18 @@ static void close_on_exec(void) {
   closedir(descriptors);
 }
 
-bool clinux_packet_rules_change(struct clinux_packet_rules *rules, const char *script, char *error, size_t capacity) {
+struct clinux_packet_rules *clinux_packet_rules_open(void) {
+  pthread_once(&once, load);
+  struct clinux_packet_rules *rules = is_available ? library.begin(0) : NULL;
+  close_on_exec();
+  return rules;
+}
+
+const char *clinux_packet_rules_change(struct clinux_packet_rules *rules, const char *script) {
   // A new buffer, because the old one still contains the errors of earlier scripts.
   library.unbuffer_errors(rules);
   library.buffer_errors(rules);
-  if (library.run(rules, script) == 0) return true;
+  if (library.run(rules, script) == 0) return NULL;
   const char *words = library.errors(rules);
-  snprintf(error, capacity, "%s", words ? words : "");
-  return false;
+  return words ? words : "";
 }
-
-struct clinux_packet_rules *clinux_packet_rules_make(const char *script, char *error, size_t capacity) {
-  struct clinux_packet_rules *rules = library.begin(0);
-  if (!rules) {
-    snprintf(error, capacity, "libnftables does not start");
-    return NULL;
-  }
-  close_on_exec();
-  if (clinux_packet_rules_change(rules, script, error, capacity)) return rules;
-  library.end(rules);
-  return NULL;
-}
-
-void clinux_packet_rules_end(struct clinux_packet_rules *rules) { library.end(rules); }

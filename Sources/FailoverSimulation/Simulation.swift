@@ -338,8 +338,7 @@ extension Simulation {
       trace.append(.transition(hosts[node].name, configuration.vrid, transition))
     case .join, .countTraffic,  // `handle` reports the result after all directives.
       .tap,
-      .filter, .prepareHandover, .keepConnections, .stopKeepingConnections, .forwardConnections,
-      .stopForwardingConnections, .route, .repeatPrograms, .stopUnits, .log, .publish:
+      .filter, .connections, .route, .repeatPrograms, .stopUnits, .log, .publish:
       break  // The simulation has no connections, routes, programs, or logs.
     }
     return false

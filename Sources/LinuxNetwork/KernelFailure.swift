@@ -24,7 +24,6 @@ struct Attempt {
     EPERM: "needs CAP_NET_ADMIN", ENODEV: "the interface does not exist",
     EACCES: "see net.ipv6.conf.INTERFACE.disable_ipv6",
   ]
-  private static let nftables = [ENOENT: "install libnftables1"]
 
   static let openRawSocket = Attempt("open a raw socket", needsRaw)
   static let openPacketSocket = Attempt("open a packet socket", needsRaw)
@@ -33,8 +32,10 @@ struct Attempt {
   static let changeAddresses = Attempt("change addresses", netlink)
   static let addRoute = Attempt("install it", gone, otherwise: "compare 'routes' in the cluster file with `ip address`")
   static let sendFrame = Attempt("send a frame", gone)
-  static let keepConnections = Attempt("keep connections for the successor", nftables)
-  static let forwardConnections = Attempt("pass connections on to the predecessor", nftables)
+  static let readConnections = Attempt("list connections", [:], otherwise: "modprobe nf_conntrack_netlink")
+  static let keepConnections = Attempt("keep connections", [ENOENT: "install libnftables1"])
+  static let forwardConnections = Attempt(
+    "send packets of old connections", [EPERM: "accept outgoing packets with `ct state untracked`"])
   static let setReceptionFilter = Attempt(
     "attach the packet filter", [ENOMEM: "the filter is larger than net.core.optmem_max allows"])
 

@@ -14,7 +14,7 @@ import Synchronization
 /// all calls for which the kernel takes its network lock: interfaces, addresses, and groups. Both may send. A lock protects what
 /// both use.
 public final class LinuxHost: @unchecked Sendable {
-  let route: NetlinkSocket
+  private let route: NetlinkSocket
   private let changes: NetlinkSocket
   private let frames: SocketDescriptor
   /// One for hellos, and one for each address family's neighbors.
@@ -43,10 +43,6 @@ public final class LinuxHost: @unchecked Sendable {
   private var promotingInterfaces: Set<Int> = []
   private var memberships: Set<GroupMembership> = []
   private var sampledMemberships: Set<GroupMembership> = []
-  // See ConnectionHandover.swift.
-  let handoverRules = HandoverRules()
-  /// Addresses on the loopback interface, whose existing connections continue here although another host holds them.
-  var kept: [[IPAddress]: [AddressPlacement]] = [:]
 
   /// Opens all sockets. No VRRP packet is received before `setReceptionFilter`.
   ///
@@ -80,8 +76,6 @@ public final class LinuxHost: @unchecked Sendable {
     if let answer = route.exchange([RouteRequest.promoteSecondaries(interfaceIndex: 0)]).first, answer.code == EPERM {
       throw HostNetworkFailure(.changeAddresses, on: NetlinkSocket.subject, code: answer.code)
     }
-    // Load the library now, and not during the first planned move: reading it from a disk takes milliseconds.
-    _ = clinux_packet_rules_available()
   }
 
   /// Enough for about a thousand advertisements while the daemon is delayed.
@@ -255,7 +249,7 @@ extension LinuxHost {
       link.addresses = before.addresses
       return type == RTM_DELLINK || link != before
     case RTM_NEWADDR, RTM_DELADDR:
-      guard let address = ReportedAddress(message), !isKept(address) else { return false }
+      guard let address = ReportedAddress(message), !address.isKept else { return false }
       let before = known[address.interfaceIndex]?.addresses ?? []
       return type == RTM_NEWADDR
         ? !before.contains(address.held) : before.contains { $0.address == address.held.address }
@@ -266,7 +260,7 @@ extension LinuxHost {
   private func readInterfaces() throws(HostNetworkFailure) -> [NetworkInterface] {
     var byIndex: [Int: NetworkInterface] = [:]
     for link in try route.dump(RouteRequest.listLinks, parse: { NetworkInterface($0) }) { byIndex[link.index] = link }
-    for address in try route.dump(RouteRequest.listAddresses, parse: { ReportedAddress($0) }) where !isKept(address) {
+    for address in try route.dump(RouteRequest.listAddresses, parse: { ReportedAddress($0) }) where !address.isKept {
       byIndex[address.interfaceIndex]?.addresses.append(address.held)
     }
     return byIndex.values.sorted { $0.index < $1.index }

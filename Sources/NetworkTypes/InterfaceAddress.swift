@@ -11,6 +11,9 @@ public struct InterfaceAddress: Sendable, Hashable, Comparable {
     self.prefixLength = prefixLength
   }
 
+  /// An address without a network: /32 or /128.
+  public init(host: IPAddress) { (address, prefixLength) = (host, host.family.addressBits) }
+
   /// Reads `address/length`; nil for anything else, including an address without a length.
   public init?(_ text: some StringProtocol) {
     let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)

@@ -91,3 +91,6 @@ extension Unicode.Scalar {
     0x20000...0x3fffd,
   ]
 }
+
+/// `1 warning`, `2 warnings`.
+public func counted(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }

@@ -289,7 +289,7 @@ extension Hello.Router {
 }
 
 /// Each function returns nil if too few bytes are left.
-private struct Reader {
+struct Reader {
   let bytes: [UInt8]
   var position: Int
 
@@ -315,7 +315,7 @@ private struct Reader {
 
 extension IPAddress {
   /// An IPv4 address as an IPv4-mapped one. RFC 4291 §2.5.5.2
-  fileprivate var mapped: UInt128 {
+  var mapped: UInt128 {
     switch self {
     case .v4(let address): 0xffff << 32 | UInt128(address.rawValue)
     case .v6(let address): address.rawValue

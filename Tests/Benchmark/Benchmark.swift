@@ -16,7 +16,7 @@ import Rehearsal
 
   @Option(help: "How often each failover is measured.") var runs = 20
   @Flag(inversion: .prefixedNo, help: "Measure keepalived too, side by side.") var keepalived = true
-  @Option(help: "Advertisement intervals, in milliseconds.") var intervals = [1000, 100, 10]
+  @Option(help: "Advertisement intervals, in milliseconds.") var intervals = [1000, 80, 10]
   @Option(help: "Which failovers: host-death, stop, link-cut, tracker, script. Default: all.")
   var faults: [Fault] = Fault.allCases
   @Option(help: "How often each row of the fault table is measured, at the first of the intervals; 0 leaves it out.")
@@ -26,12 +26,17 @@ import Rehearsal
   @Option(help: "For how many seconds idle processor time is counted; 0 leaves that out.") var idle = 20
   @Option(help: "With how many virtual routers at 100 ms the daemons are measured; 0 leaves that out.") var routers =
     250
+  @Option(help: "With how many open connections a reboot and a death are measured; 0 leaves that out.")
+  var connections = 10_000
+  @Flag(inversion: .prefixedNo, help: "Measure a holder that stands still.") var standstills = true
   @Option(help: "Of the random phases at which things happen.") var seed: UInt64 = 9568
   @Flag(help: "Print JSON instead of tables.") var json = false
   @Option(help: "Also write the JSON to this file.") var output: String?
 
   func validate() throws {
-    guard runs >= 0, faultCases >= 0, splitBrain >= 0, stability >= 0, idle >= 0, (0...250).contains(routers) else {
+    guard runs >= 0, faultCases >= 0, splitBrain >= 0, stability >= 0, idle >= 0, connections >= 0,
+      (0...250).contains(routers)
+    else {
       throw ValidationError("a number must not be negative, and --routers not above 250")
     }
     guard intervals.allSatisfy({ (10...40950).contains($0) && $0 % 10 == 0 }) else {
@@ -44,7 +49,8 @@ import Rehearsal
     let program = Program(
       contenders: keepalived ? [.vipd, .keepalived] : [.vipd], intervals: intervals, faults: faults, runs: runs,
       faultCases: faultCases, splitBrain: .seconds(splitBrain),
-      stability: .seconds(stability), idle: .seconds(idle), routers: routers, seed: seed)
+      stability: .seconds(stability), idle: .seconds(idle), routers: routers, connections: connections,
+      standstills: standstills, seed: seed)
     let report: Report
     do {
       report = try await Interruption.cancelling { try await program.perform() }
@@ -66,6 +72,8 @@ struct Program: Sendable {
   var stability: Duration
   var idle: Duration
   var routers: Int
+  var connections: Int
+  var standstills: Bool
   var seed: UInt64
 
   func perform() async throws -> Report {
@@ -86,6 +94,7 @@ struct Program: Sendable {
       }
     }
     try await measureFaultCases(&report)
+    try await measureConnections(&report, progress)
     for cause in SplitBrainMeasurement.Cause.allCases where splitBrain > .zero {
       for contender in contenders {
         progress.say("\(contender.rawValue): \(cause.rawValue)")
@@ -112,6 +121,17 @@ struct Program: Sendable {
       }
     }
     return report
+  }
+
+  private func measureConnections(_ report: inout Report, _ progress: Progress) async throws {
+    for contender in contenders where connections > 0 {
+      progress.say("\(contender.rawValue): \(connections) open connections")
+      report.connections.append(try await ConnectionMeasurement(contender, clients: connections))
+    }
+    for interval in Standstill.intervals where standstills {
+      progress.say("a holder stands still, at \(interval) ms")
+      report.standstills += try await Standstill.measure(interval: interval)
+    }
   }
 
   private func measureFaultCases(_ report: inout Report) async throws {

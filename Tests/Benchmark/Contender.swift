@@ -24,6 +24,8 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       case script
     }
 
+    static let defaultInterval = 80
+
     /// The priorities of n1, n2, and n3.
     static let priorities = [200, 150, 100]
 

@@ -54,7 +54,7 @@ enum Fault: String, Sendable, CaseIterable, Codable, ExpressibleByArgument {
     // A holder that serves until its successor takes over causes no outage.
     case .stop: 0...skew
     case .tracker: skew...skew
-    // The last check ran between 0 and 1 s before the fault.
+    // The last check ran between 0 and 1 s before the fault. vipd does not wait for the next one.
     case .script: skew...1000 + skew
     }
   }

@@ -7,7 +7,7 @@ import Rehearsal
 
 struct Footprint: Sendable, Codable {
   var contender: Contender
-  /// The role in one virtual router with an interval of 1 s.
+  /// The role in one virtual router with vipd's default interval.
   var role: Role
   var processes: Int
   var threads: Int
@@ -30,7 +30,7 @@ struct Footprint: Sendable, Codable {
   }
 
   static func measure(_ contender: Contender, for duration: Duration) async throws -> [Footprint] {
-    let cluster = try await BenchmarkCluster(contender, .init(interval: 1000))
+    let cluster = try await BenchmarkCluster(contender, .init(interval: Contender.Setup.defaultInterval))
     defer { cluster.testbed.close() }
     let shares = try await ProcessFamily.processorShares(of: cluster.daemons, during: duration)
     return [("n1", Role.active), ("n2", .backup)].compactMap { node, role in

@@ -15,6 +15,8 @@ struct Report: Sendable, Codable {
   var faultCases: [FaultCaseRow] = []
   var splitBrains: [SplitBrainMeasurement] = []
   var stability: [StabilityMeasurement] = []
+  var connections: [ConnectionMeasurement] = []
+  var standstills: [Standstill] = []
   var footprints: [Footprint] = []
   /// The share of one core that the reports between nodes use, with ``ReportCost/nodes`` nodes.
   var reportShare: Double?
@@ -65,7 +67,7 @@ struct Report: Sendable, Codable {
   }
 
   enum CodingKeys: String, CodingKey {
-    case seed, runs, versions, failovers, faultCases, stability, footprints, scale, failures
+    case seed, runs, versions, failovers, faultCases, stability, connections, standstills, footprints, scale, failures
     case splitBrains = "split_brains"
     case reportShare = "report_share"
     case stabilitySeconds = "stability_seconds"
@@ -91,7 +93,9 @@ struct Report: Sendable, Codable {
 extension Report {
   var text: String {
     [
-      failoverTable, faultCaseTable, splitBrainTable, stabilityTable, footprintTable, reportLine, scaleTable,
+      failoverTable, faultCaseTable, connectionTables, standstillTable, splitBrainTable, stabilityTable, footprintTable,
+      reportLine,
+      scaleTable,
       failureLines,
     ]
     .compactMap(\.self).joined(
@@ -101,6 +105,35 @@ extension Report {
   private var contenders: [Contender] { Contender.allCases.filter { versions[$0.rawValue] != nil } }
 
   private func title(_ contender: Contender) -> String { "\(contender.rawValue) \(versions[contender.rawValue] ?? "")" }
+
+  private var connectionTables: String? {
+    guard let idle = connections.first?.idle else { return nil }
+    return Self.table(
+      ["rolling reboot, \(idle / 10) slow transfers", "finished", "broken", "failed requests"],
+      connections.map { [title($0.contender), "\($0.finished)", "\($0.broken)", "\($0.refused)"] }) + "\n"
+      + Self.table(
+        ["death, \(idle) idle clients", "told", "ms after the takeover: half / all", "CPU: holder / backup"],
+        connections.map {
+          [
+            title($0.contender), "\($0.told)", $0.delays.map(Self.number).joined(separator: " / "),
+            $0.shares.map(Self.percent).joined(separator: " / "),
+          ]
+        })
+  }
+
+  private var standstillTable: String? {
+    guard !standstills.isEmpty else { return nil }
+    let rows = [false, true].flatMap { isWholeHost in
+      Standstill.pauses.map { pause in
+        ["\(isWholeHost ? "whole host" : "processes"), \(pause) ms"]
+          + standstills.filter { $0.isWholeHost == isWholeHost && $0.pause == pause }.map {
+            "\($0.hasMoved ? "moves" : "stays") \(Int($0.outage)) \($0.connection?.rawValue ?? "–")"
+          }
+      }
+    }
+    return Self.table(["what stands still"] + Standstill.intervals.map { "interval \($0) ms" }, rows)
+      + "(the address; milliseconds without an answer; an open connection)\n"
+  }
 
   private var failoverTable: String? {
     guard !failovers.isEmpty else { return nil }
@@ -182,7 +215,10 @@ extension Report {
 
   private var footprintTable: String? {
     guard !footprints.isEmpty else { return nil }
-    let titles = ["one virtual router at 1 s", "role", "processes", "threads", "resident", "private", "processor time"]
+    let titles = [
+      "one virtual router at \(Contender.Setup.defaultInterval) ms", "role", "processes", "threads", "resident",
+      "private", "processor time",
+    ]
     let rows = footprints.map {
       [
         title($0.contender), $0.role.rawValue, "\($0.processes)", "\($0.threads)", Self.mebibytes($0.residentKiB),

@@ -152,7 +152,7 @@ import TextOutput
                     ]
                   }
                 ],
-                "interval_ms" : 300,
+                "interval_ms" : 80,
                 "name" : "web",
                 "vrid" : 12
               }

@@ -102,7 +102,7 @@ extension [Directive] {
   var withoutHellos: [Directive] {
     filter { directive in
       switch directive {
-      case .sendFrames, .probe, .remember, .countTraffic: false
+      case .sendFrames, .probe, .remember, .countTraffic, .connections(.settings): false
       default: true
       }
     }

@@ -3,6 +3,7 @@
 import Glibc
 import HTTPClient
 import NetworkTypes
+import Synchronization
 import Testing
 
 @testable import ClusterConfiguration
@@ -50,6 +51,20 @@ struct EngineTrackerTests {
     try #require(bound == 0)
     Glibc.close(left)
     #expect(try await firstReport(docker(directory)).detail == "dockerd is not running: no process listens on \(path)")
+  }
+
+  @Test("docker: the check runs immediately when a container has ended, although Docker still lists it")
+  func containerEnds() async throws {
+    let directory = try TemporaryDirectory()
+    let hasEnded = Atomic(false)
+    let server = try await engine(directory) { target in
+      guard target.hasPrefix("/events") else { return .answer(200, #"[{"Id":"1","State":"running","Status":"Up"}]"#) }
+      if !target.contains("until") { hasEnded.store(true, ordering: .relaxed) }
+      return .answer(200, hasEnded.load(ordering: .relaxed) ? #"{"Action":"die","Actor":{"ID":"1"}}"# : "")
+    }
+    let check = tracker(docker(directory, service: "proxy"), interval: .seconds(3600), timeout: .seconds(30))
+    await withTracker(check) { log in await log.wait(for: "down") { $0.isUp == false && $0.checks == 2 } }
+    try await server.close()
   }
 
   @Test("docker: if Docker hangs, the tracker fails at the timeout, sends only one request, and recovers later")

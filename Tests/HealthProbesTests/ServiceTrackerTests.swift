@@ -83,6 +83,20 @@ struct ServiceTrackerTests {
     try await server.close()
   }
 
+  @Test("A check runs immediately when its service stops listening", arguments: ["http", "tcp", "script"])
+  func serviceEnds(kind: String) async throws {
+    let server = try await StandInServer { _ in .answer(200, "") }
+    let kinds: [String: ClusterConfiguration.TrackerKind] = [
+      "http": .http(.init(server.service)), "tcp": .tcp(server.service),
+      "script": .script(.init(.shell("curl --silent http://127.0.0.1:\(server.port)/"))),
+    ]
+    try await withTracker(tracker(kinds[kind]!, interval: .seconds(3600), timeout: .seconds(30))) { log in
+      await log.wait(for: "up") { $0.isUp == true }
+      try await server.close()
+      await log.wait(for: "down") { $0.isUp == false }
+    }
+  }
+
   @Test("An incomplete response and a refused connection each have their own reason")
   func broken() async throws {
     let server = try await StandInServer { _ in .rupture }

@@ -33,7 +33,7 @@ struct FailureTests {
       noRaw?.description == "VRRP over IPv4: cannot open a raw socket: operation not permitted (needs CAP_NET_RAW)")
     let noAdmin = failure { try namespace.inside { try without(CAP_NET_ADMIN) { try LinuxHost() } } }
     #expect(
-      noAdmin?.description == "rtnetlink: cannot change addresses: operation not permitted (needs CAP_NET_ADMIN)")
+      noAdmin?.description == "netlink: cannot change addresses: operation not permitted (needs CAP_NET_ADMIN)")
   }
 
   @Test("An interface that does not exist")

@@ -131,6 +131,8 @@ struct SwarmServiceTests {
       try await swarm.holds("n1", nodes: all)
       #expect(testbed.holders(of: "10.0.10.40").map(\.name) == ["n1"])
 
+      try await keepsConnection(swarm)
+
       let client = try TrafficClient(
         from: testbed.client, to: "10.0.10.39", period: .milliseconds(10), deadline: .seconds(10))
       try swarm.run("docker node update --availability drain n1", on: "n2")
@@ -145,9 +147,6 @@ struct SwarmServiceTests {
       let command = "docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl history --details"
       let history = try swarm.run(command, on: "n1")
       #expect(history.split(separator: "\n").count { $0.contains("  ingress: initialize → backup") } > 1, "\(history)")
-      // The capabilities suffice to keep open connections in a move. On a busy machine, the address does not wait for that.
-      let log = try swarm.run("docker service logs vipd 2>&1", on: "n2").split(separator: "\n")
-      #expect(log.filter { $0.contains("nftables") && !$0.contains("timed out") } == [], "\(log)")
       // vipd continues to run without dockerd, but its health check fails.
       try await swarm.holds("n1", nodes: all)
       swarm.engines["n1"]?.process.kill()
@@ -167,6 +166,24 @@ struct SwarmServiceTests {
     } catch {
       Issue.record(error, "\(swarm.logs)")
     }
+  }
+
+  /// A connection to a port with `mode=host` outlives a drain, with the capabilities that the service has.
+  private func keepsConnection(_ swarm: SwarmHosts) async throws {
+    try swarm.run(
+      "docker service create --detach --name echo --constraint node.hostname==n1 --no-healthcheck --entrypoint /busybox"
+        + " --mount type=bind,src=$(which busybox),dst=/busybox --publish mode=host,target=7,published=7"
+        + " --stop-grace-period 0s vipd nc -ll -p 7 -e /busybox cat", on: "n1")
+    var open: OpenConnection?
+    try await eventually(within: DockerEngine.patience, "the container answers") {
+      open = try swarm.testbed.client.living().inNetwork { try? OpenConnection(to: "10.0.10.39", port: 7, timeout: 15) }
+      return open?.exchange([1], expecting: 1) == [1]
+    }
+    let vipctl = "docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl"
+    #expect(try swarm.run("! \(vipctl) drain --wait 3s", on: "n1").contains("1 connection left after 3 s"))
+    #expect(open?.exchange([2], expecting: 1) == [2])
+    try swarm.run("docker service rm echo && \(vipctl) resume", on: "n1")
+    try await swarm.holds("n1", nodes: ["n1", "n2", "n3"])
   }
 }
 

@@ -1,5 +1,6 @@
 // Operations on nodes, processes, and clients of a test bed that only tests and benchmarks need.
 
+import CLinux
 import Glibc
 import HostTools
 import NetworkTypes

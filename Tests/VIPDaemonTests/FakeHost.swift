@@ -21,10 +21,6 @@ enum HostCall: Equatable, Sendable {
   case installed([String])
   case removed([String])
   case frame(on: Int)
-  case kept([IPAddress])
-  case stoppedKeeping([IPAddress])
-  case forwarded([IPAddress], to: IPAddress)
-  case stoppedForwarding([IPAddress])
 }
 
 final class FakeHost: HostNetwork, @unchecked Sendable {
@@ -43,7 +39,6 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
     var forms: [IPAddress: ChecksumForm] = [:]
     var installFailure: HostNetworkFailure?
     var sendFailure: HostNetworkFailure?
-    var handoverFailure: HostNetworkFailure?
     var filter: ReceptionFilter?
     var claims: [ReceivedFrame] = []
     var watched: [[WatchedAddress]] = []
@@ -199,30 +194,6 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
     }
   }
 
-  func prepareHandover() {}
-
-  func keepConnections(to addresses: [IPAddress], within timeout: Duration) throws(HostNetworkFailure) {
-    if let failure = state.withLock({ $0.handoverFailure }) { throw failure }
-    state.withLock { $0.calls.append(.kept(addresses)) }
-  }
-
-  func stopKeepingConnections(to addresses: [IPAddress], within timeout: Duration) {
-    state.withLock { $0.calls.append(.stoppedKeeping(addresses)) }
-  }
-
-  func forwardConnections(
-    to addresses: [IPAddress], predecessor: IPAddress, within timeout: Duration
-  ) throws(HostNetworkFailure) {
-    if let failure = state.withLock({ $0.handoverFailure }) { throw failure }
-    state.withLock { $0.calls.append(.forwarded(addresses, to: predecessor)) }
-  }
-
-  func stopForwardingConnections(to addresses: [IPAddress]) {
-    state.withLock { $0.calls.append(.stoppedForwarding(addresses)) }
-  }
-
-  func failHandovers(_ failure: HostNetworkFailure?) { state.withLock { $0.handoverFailure = failure } }
-
   /// Number of address probes that the driver has sent. They are not in `calls`, because they change nothing.
   var probes: Int { state.withLock { $0.probes } }
 
@@ -252,6 +223,7 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
 final class Bench: Sendable {
   let host: FakeHost
   let loop: VRRPLoop
+  private let hasEnded = DispatchSemaphore(value: 0)
   let agent: NodeDriver
   let file: String
 
@@ -307,7 +279,10 @@ final class Bench: Sendable {
     let agent = agent
     let loop = loop
     loop.execute { agent.assumeIsolated { try? $0.start() } }
-    DispatchQueue(label: "vrrp").async { loop.run() }
+    DispatchQueue(label: "vrrp").async { [hasEnded] in
+      loop.run()
+      hasEnded.signal()
+    }
   }
 
   deinit { unlink(file) }
@@ -329,6 +304,14 @@ final class Bench: Sendable {
       host.calls.contains(.frame(on: 2))
     }
   }
+
+  /// Waits for the last programs too. The driver cannot be asked about them: it answers nothing after its loop has ended.
+  func endAndWait() async throws {
+    await end()
+    try await eventually("the driver has ended") { isOver }
+  }
+
+  private var isOver: Bool { hasEnded.wait(timeout: .now()) == .success }
 
   func end() async { await agent.stop(because: "the test is over") }
 

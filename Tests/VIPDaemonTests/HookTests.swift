@@ -67,8 +67,7 @@ struct HookTests {
     try await reaches("active")
     bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 4000)
     try await reaches("backup")
-    await bench.end()
-    try await eventually("the last hook has run") { await !bench.agent.areProgramsRunning }
+    try await bench.endAndWait()
 
     let lines = listener.heard.split(separator: "\n").map(String.init)
     let reported = lines.filter { $0.contains("[") && !$0.hasPrefix("{") || $0.hasPrefix("end") }
@@ -98,8 +97,7 @@ struct HookTests {
     try await eventually("the hook ran again", within: .seconds(30)) {
       listener.heard.contains("active active another node was Active too")
     }
-    await bench.end()
-    try await eventually("the last hook has run") { await !bench.agent.areProgramsRunning }
+    try await bench.endAndWait()
   }
 
   @Test("A failover does not wait for hooks, and a failed hook is reported")
@@ -118,8 +116,7 @@ struct HookTests {
           && $0.event.message == "ingress: notify \(listener.program): exit status 3: no such luck"
       } ?? false
     }
-    await bench.end()
-    try await eventually("the last hook has run") { await !bench.agent.areProgramsRunning }
+    try await bench.endAndWait()
   }
 
   @Test("A helper runs only what its own cluster file has for it, whatever vipd asks", arguments: HelperKind.allCases)

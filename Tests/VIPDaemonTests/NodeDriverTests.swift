@@ -364,7 +364,7 @@ import VRRP
     let touched = bench.host.calls.contains { call in
       switch call {
       case .installed(let addresses), .removed(let addresses): !addresses.isEmpty
-      case .sent, .frame, .kept, .stoppedKeeping, .forwarded, .stoppedForwarding: false
+      case .sent, .frame: false
       }
     }
     #expect(!touched)

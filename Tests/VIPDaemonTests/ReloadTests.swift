@@ -31,8 +31,7 @@ import VRRP
     try await bench.becomesActive()
     bench.rewriteFile(Bench.clusterFile(keys: ["notify: [/bin/true, new]"]))
     #expect(await bench.agent.reload() == .success("ingress changed"))
-    await bench.end()
-    try await eventually("the last program has run") { await !bench.agent.areProgramsRunning }
+    try await bench.endAndWait()
   }
 
   @Test("An invalid file is rejected with the position of the error, and the current configuration stays")

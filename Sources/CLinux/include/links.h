@@ -1,4 +1,4 @@
-// The state of links in this network namespace, for trackers.
+// The state of links and ports in this network namespace, for trackers.
 #pragma once
 
 enum clinux_link_state {
@@ -13,3 +13,6 @@ enum clinux_link_state clinux_link_state(const char *name);
 
 /// A descriptor that is readable when links change (rtnetlink), non-blocking and closed on exec; -1 with errno.
 int clinux_watch_links(void);
+
+/// The same for the end of a TCP socket that listens on this port (sock_diag). A process that ends closes its sockets.
+int clinux_watch_listeners(unsigned short port);

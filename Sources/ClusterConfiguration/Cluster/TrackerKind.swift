@@ -67,6 +67,27 @@ extension ClusterConfiguration {
 
     public init(_ command: Command) { self.command = command }
 
+    /// The program and its arguments. For a shell's line, this is a guess.
+    public var words: [String] {
+      switch command {
+      case .program(let path, let arguments): [path] + arguments
+      case .shell(let text): text.split(whereSeparator: \.isWhitespace).map { $0.filter { !"\"'".contains($0) } }
+      }
+    }
+
+    /// The port of the service that a script asks: `--port 443`, `--port=443`, `-p 443`, or a URL's.
+    public static func port(in words: [String]) -> UInt16? {
+      for (word, next) in zip(words, words.dropFirst() + [""]) {
+        if word == "--port" || word == "-p", let port = UInt16(next) { return port }
+        if word.hasPrefix("--port="), let port = UInt16(word.dropFirst("--port=".count)) { return port }
+        let parts = word.split { "/?#".contains($0) }
+        if parts.count > 1, let standard: UInt16 = ["http:": 80, "https:": 443][parts[0]] {
+          return parts[1].split(separator: ":").dropFirst().last.flatMap { UInt16($0) } ?? standard
+        }
+      }
+      return nil
+    }
+
     public enum Command: Sendable, Hashable {
       /// The program's absolute path and its arguments, without a shell.
       case program(path: String, arguments: [String])

@@ -33,6 +33,8 @@ extension ClusterConfiguration {
     public var minimumHopLimit: UInt8 = 255
     /// Whether the kernel removes the addresses if vipd does not renew them.
     public var isLeased = true
+    /// Whether clients' connections are kept in a planned move, and reset after a failure.
+    public var keepsConnections = true
     /// Whether an Active Router leaves the addresses to another one that does not receive its advertisements.
     public var backsOff = true
     /// Whether no node holds the addresses while every node is unhealthy. Otherwise, the best one does.

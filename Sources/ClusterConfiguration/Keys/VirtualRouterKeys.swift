@@ -24,7 +24,7 @@ extension ClusterConfiguration.VirtualRouter {
       Key(
         "interval", \.chosenInterval, .optional(.advertisementInterval), example: "300ms",
         "Time from one advertisement to the next, `10ms` to `40.95s`. After a bit more than three of them without an "
-          + "advertisement, another node takes over. Default: `300ms`, or `1s` with `version: 2`."),
+          + "advertisement, another node takes over. Default: `80ms`, or `1s` with `version: 2`."),
       Key(
         "track", \.trackers, .list(of: .tracker, mayBeEmpty: true), example: "[docker, proxy]",
         "The trackers that count for this virtual router."),
@@ -59,6 +59,10 @@ extension ClusterConfiguration.VirtualRouter {
         "lease", \.isLeased, .words(["on": true, "off": false]), example: "off",
         "`on` (default): if vipd crashes or hangs, the kernel removes the addresses before another node takes over. `off`: they "
           + "stay."),
+      Key(
+        "connections", \.keepsConnections, .words(["keep": true, "ignore": false]), example: "ignore",
+        "`keep` (default): open connections continue after a planned move, and their clients get a reset after a failure. This "
+          + "turns on the kernel's connection tracking. `ignore`: only the addresses move."),
       Key(
         "one_way", \.backsOff, .words(["yield": true, "hold": false]), example: "hold",
         "If another node stays Active because it does not receive this node's advertisements: `yield` (default) lets it have the "

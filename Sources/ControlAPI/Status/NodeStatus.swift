@@ -17,6 +17,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var peers: [PeerStatus]
   /// One for each virtual router that has programs or units on this node.
   public var followers: [FollowerStatus]?
+  public var connections: ConnectionsStatus?
 
   /// This node's own addresses in the cluster file.
   public var addresses: [String]?
@@ -49,7 +50,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
 
   enum CodingKeys: String, CodingKey {
     case cluster, node, version, trackers, peers, addresses, nodes, summary, health, configuration, pid, strays, drain
-    case upgrades, clock, followers, signing
+    case upgrades, clock, followers, signing, connections
     case nodeNames = "node_names"
     case uptime = "uptime_seconds"
     case virtualRouters = "virtual_routers"

@@ -14,7 +14,7 @@ struct DaemonFindings: Sendable {
   let memory: Duration
 
   var findings: [Finding] {
-    let others = [file, clock].compactMap(\.self) + addressConflicts + silentPeers + trackers + addresses
+    let others = [file, clock, connections].compactMap(\.self) + addressConflicts + silentPeers + trackers + addresses
     return others + cluster(besides: others)
   }
 
@@ -70,6 +70,17 @@ struct DaemonFindings: Sendable {
       .notReloaded, .warning, configuration.file,
       seen: "it was changed after vipd read it \(configuration.loaded.inWords) ago",
       why: "vipd keeps the previous configuration until the next reload or restart", fix: ["vipctl reload"])
+  }
+
+  private var connections: Finding? {
+    status.connections?.problem.map {
+      Finding(
+        .connections, .warning, "connections", seen: $0, why: ConnectionsStatus.consequence,
+        fix: [
+          $0.contains("libnftables1")
+            ? "apt-get install libnftables1 && systemctl restart vipd" : "vipctl explain connections"
+        ])
+    }
   }
 
   private var clock: Finding? {

@@ -44,6 +44,7 @@ public struct Finding: Codable, Sendable, Hashable {
     case reversePathFilter = "rp_filter"
     case promoteSecondaries = "promote_secondaries"
     case firewall
+    case connections
     case networkManager = "network_manager"
     case foreignVRID = "foreign_vrid"
     case peerUnreachable = "peer_unreachable"

@@ -46,6 +46,7 @@ enum FirewallTool: Sendable, Hashable {
       switch words.first {
       case "table" where words.count > 2: table = "\(words[1]) \(words[2])"
       case "chain" where words.count > 1: chain = "\(table) \(words[1])"
+      case "type" where table.contains(" vipd-"): break
       case "type" where words.starts(with: ["type", "filter", "hook", hook.rawValue[...]]):
         switch chain {
         case "ip filter \(hook.rawValue.uppercased())": return .iptables(command: "iptables")

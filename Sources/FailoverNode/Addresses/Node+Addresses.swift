@@ -59,7 +59,8 @@ extension Node {
   mutating func renewLeases(at now: Instant) {
     guard let requested = renewal else { return }
     renewal = nil
-    for index in routers.indices where routers[index].isActive && !routers[index].core.mayHaveSuccessor(at: now) {
+    for index in routers.indices where routers[index].isActive {
+      if routers[index].core.mayHaveSuccessor(at: now), routers[index].core.hasOutlivedLease(at: now) { continue }
       routers[index].core.renewed(at: requested)
       renewLease(of: index)
     }
@@ -279,7 +280,7 @@ extension Node {
 
 extension Node {
   /// Whether a holder waits for the host's own address, from which it sends VRRP. DHCP clients and `nmcli up` remove that address
-  /// and add it again. Peers do not notice a gap of one interval, so the node stays Active. In the meantime it removes the
+  /// and add it again. Peers do not notice a gap of one interval, and hellos bridge 300 ms, so the node stays Active. In the meantime it removes the
   /// virtual addresses, because the host would use them as source addresses.
   mutating func awaitsOwnAddress(_ index: Int, at now: Instant) -> Bool {
     guard routers[index].isActive else {
@@ -291,7 +292,7 @@ extension Node {
     switch routers[index].displacement {
     case .addressNotHeld, .addressNotOn:
       if deadline == nil { remove(configuration.addresses, of: index) }
-      let end = deadline ?? now + configuration.interval.duration
+      let end = deadline ?? now + max(configuration.interval.duration, .milliseconds(300))
       routers[index].ownAddressDeadline = now < end ? end : nil
       return now < end
     case nil:

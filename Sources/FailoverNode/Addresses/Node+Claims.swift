@@ -197,6 +197,8 @@ extension Node {
       guard let index = holder(of: received.address, at: now) else { return }
       claim.virtualRouter = routers[index].core.configuration.name
       pass(.addressConflict, to: index, at: now)
+      // This node has stood still, and the claim is its successor's.
+      guard routers[index].isActive, !routers[index].core.mayHaveSuccessor(at: now) else { return }
     }
     guard claims.record(claim, at: now) else { return }
     if let next = claims.nextProbe { claims.nextProbe = min(next, now + AddressClaims.confirmation) }

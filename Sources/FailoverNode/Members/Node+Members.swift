@@ -33,6 +33,7 @@ extension Node {
       }
     }
     updateOwnAddresses()
+    areConnectionSettingsOld = true
     // A node that was removed from the file may not know it yet.
     let unknownHosts = members.filter { member in !next.contains { $0.address == member.address } }
     let isBack = next.contains { member in
@@ -182,6 +183,7 @@ extension Node {
     guard members[index].secret != secret else { return }
     members[index].secret = secret
     guard members[index].isNamed else { return }
+    areConnectionSettingsOld = true
     memory.secrets[members[index].address] = secret
     memory.others.remove(members[index].address)
     output.append(.remember(memory))
@@ -290,6 +292,7 @@ extension [VirtualAddress] {
 extension Node {
   /// Asks for the hardware addresses of members that are not known, or that are silent. Once a second, with the hellos.
   mutating func reviewMembers(at now: Instant) {
+    if members.contains(where: { $0.removed != nil }) { areConnectionSettingsOld = true }
     // Unknown hosts that no longer send anything.
     members.removeAll { !$0.isNamed && now - ($0.heard ?? $0.appeared ?? $0.removed ?? now) > .seconds(60) }
     for index in members.indices {
@@ -329,6 +332,7 @@ extension Node {
     members[index].answered = now
     if members[index].hardwareAddress != claim.hardwareAddress {
       members[index].hardwareAddress = claim.hardwareAddress
+      if members[index].isNamed { areConnectionSettingsOld = true }
       hellos.sendSoon(asQuestions: true, at: now)
     }
     return true

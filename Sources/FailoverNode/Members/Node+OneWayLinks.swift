@@ -42,7 +42,7 @@ struct Tap: Sendable {
 extension Node {
   /// All one-way links that this node knows of.
   package func oneWayLinks(of vrid: VRID, at now: Instant) -> [OneWayLink] {
-    guard let router = router(vrid), router.core.state != .initialize else { return [] }
+    guard let router = router(vrid), router.core.state != .initialize, !router.isRemoved else { return [] }
     return members.flatMap { member -> [OneWayLink] in
       guard member.isHeard(at: now) else { return [] }
       guard member.isNamed, let standing = member.standings[vrid] else {

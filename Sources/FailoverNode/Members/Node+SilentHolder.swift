@@ -2,8 +2,8 @@
 //
 // If advertisements stop, VRRP assumes that the holder is dead (FSM-4). But the holder may be alive and its advertisements lost. A
 // holder whose vipd runs answers with a hello. If its vipd was killed, only its kernel answers, and still serves clients: then the
-// Backup waits until the kernel has removed the addresses at the end of their lease (`VRRP/StateMachine/Lease.swift`). Without any
-// answer, the Backup takes over exactly when the RFC requires it.
+// Backup waits until the kernel has removed the addresses at the end of their lease (`VRRP/StateMachine/Lease.swift`), and no longer.
+// Without any answer, the Backup takes over exactly when the RFC requires it.
 //
 // Any host can answer for an address. So this node waits only if the holder's own address is answered for too, and never longer than
 // one lease.
@@ -66,6 +66,59 @@ extension Node {
       member.interfaceIndex == nil || member.answered.map { $0 >= recently } ?? false
     }
     if mayServe { pass(.answered, to: index, at: now) }
+  }
+}
+
+// MARK: - The end of the lease
+
+/// The questions to a silent holder's kernel, in the time in which it removes the addresses.
+struct LeaseWatch: Sendable {
+  /// The holder's last advertisement. The next one ends this watch.
+  var heard: Instant
+  var asked: Instant?
+  var next: Instant?
+  /// How often in a row the kernel has answered only for its own address.
+  var misses = 0
+}
+
+extension Node {
+  mutating func watchLease(of index: Int, at now: Instant) {
+    guard let due = routers[index].nextLeaseProbe, due <= now, case .backup(let backup) = routers[index].core.state,
+      let heard = backup.activeRouter?.heard
+    else { return }
+    var watch = routers[index].leaseWatch.flatMap { $0.heard == heard ? $0 : nil } ?? LeaseWatch(heard: heard)
+    watch.next = nil
+    defer { routers[index].leaseWatch = watch }
+    let end = routers[index].core.configuration.leaseEnd(at: backup.activeAdverInterval)
+    guard now - heard < end.upperBound, let holder = suspects(of: index, since: now).first,
+      let own = ownAddress(of: holder)
+    else { return }
+    // The answers for all virtual routers must stay below the limit for frames.
+    let pause = Duration.milliseconds(max(10, routers.count * 2))
+    if let asked = watch.asked {
+      let alive = max(holder.answered ?? heard, heard + end.lowerBound)
+      // A dead host is replaced when the RFC requires it.
+      guard asked - alive < pause * 5 else { return }
+      watch.misses = alive > asked && routers[index].answered ?? heard < asked ? watch.misses + 1 : 0
+    } else {
+      hellos.sendSoon(asQuestions: true, at: now)
+    }
+    guard watch.misses < 4 else {
+      routers[index].asked = now
+      return pass(.leaseEnded(delay: pause * 3 * betterBackups(in: index, at: now)), to: index, at: now)
+    }
+    (watch.asked, watch.next) = (now, now + pause)
+    output.append(.probe([own] + questions(for: index)))
+  }
+
+  private func betterBackups(in index: Int, at now: Instant) -> Int {
+    members.count { member in
+      guard member.isHeard(at: now), case .backup(let theirs)? = member.standings[routers[index].vrid]?.report.role
+      else {
+        return false
+      }
+      return (theirs, member.address) > (routers[index].core.priority, member.ownAddress)
+    }
   }
 }
 

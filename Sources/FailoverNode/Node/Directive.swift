@@ -17,14 +17,8 @@ public enum Directive: Sendable, Hashable {
   /// Announces the hardware address for these addresses. Skipped for addresses that the kernel rejected.
   case announce(VRID, [Announcement])
 
-  /// A planned move will follow soon: prepare to keep existing connections.
-  case prepareHandover
-  /// Serve existing connections to these addresses, which a successor holds now.
-  case keepConnections([IPAddress])
-  case stopKeepingConnections([IPAddress])
-  /// Forward existing connections to the predecessor.
-  case forwardConnections([IPAddress], to: IPAddress)
-  case stopForwardingConnections([IPAddress])
+  /// Pass this to ``Connections``, before the changes of addresses that follow.
+  case connections(Connections.Event)
 
   /// Which VRRP packets the kernel lets through.
   case filter(ReceptionFilter)

@@ -163,7 +163,7 @@ extension Node {
         send(advertisement, to: recipients, isAfterRelease: hasReleased, of: index, at: now)
       case .installAddresses(let addresses):
         install(addresses, of: index, at: now)
-        stopKeeping(index)
+        routers[index].handoverEnd = nil
       case .renewAddresses where routers[index].isActive: renewal = now
       case .renewAddresses: leaveToLease(index)
       case .removeAddresses(let addresses):
@@ -174,7 +174,7 @@ extension Node {
         keepConnections(to: addresses, of: index, at: now)
         remove(addresses, of: index)
       case .forwardConnections(let addresses, let predecessor):
-        forwardConnections(to: addresses, predecessor: predecessor, of: index, at: now)
+        forwardConnections(to: addresses, predecessor: predecessor, of: index)
       case .announceAddresses(let addresses): announce(addresses, of: index)
       case .announceForPeer(let addresses, let peer): announce(addresses, for: peer, of: index)
       case .request: hellos.sendNow(asQuestions: true, at: now)
@@ -183,7 +183,6 @@ extension Node {
       }
     }
     if hasReleased { hellos.areAfterRelease = true }
-    prepareHandover(index)
   }
 
   private mutating func send(

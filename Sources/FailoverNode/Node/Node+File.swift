@@ -99,7 +99,7 @@ extension Node {
   mutating func forgetRemoved() {
     // This runs after each event, and usually there is nothing to delete.
     guard let last = routers.indices.last, routers[last].isRemoved else { return }
-    let left = routers.filter { !$0.isRemoved || $0.core.state != .initialize || $0.keeping != nil }
+    let left = routers.filter { !$0.isRemoved || $0.core.state != .initialize || $0.handoverEnd != nil }
     guard left.count < routers.count else { return }
     setRouters(left)
     updateOwnAddresses()

@@ -30,7 +30,8 @@
 //     Node+Addresses            installs missing virtual addresses, and removes those that this node should not hold
 //     Node+Routes               routes that move with the addresses
 //     Node+Claims               other hosts that claim an address of this node
-//     Node+Connections          connections that outlive a planned move
+//   Connections/
+//     Node+Connections          informs `Connections`, a value beside the node, which keeps or resets clients' connections
 //   Messages/
 //     MessageFormatter          the protocol's values as text
 //     LogRateLimiter, RateLimit   limits for messages and for packets
@@ -97,6 +98,9 @@ public struct Node: Sendable {
   /// Hellos whose signature was missing or wrong.
   package internal(set) var unsignedHellos = 0
   var tap = Tap()
+  /// What ``Connections`` was last told, and whether that may have changed.
+  var connectionSettings: ConnectionSettings?
+  var areConnectionSettingsOld = true
 
   /// Discarded packets that belong to no virtual router of this node.
   package internal(set) var strays: [DiscardReason: Int] = [:]
@@ -173,6 +177,7 @@ public struct Node: Sendable {
     }
     forgetRemoved()
     sendDueHellos(at: now)
+    updateConnectionSettings()
     if let limit = upgradeLimit, isCalm(at: now) || limit <= now {
       upgradeLimit = nil
       output.append(.upgrade)
@@ -216,7 +221,7 @@ public struct Node: Sendable {
 
   /// Whether nothing is left to do after ``Event/stop``.
   public var hasStopped: Bool {
-    !conditions.isStarted && routers.allSatisfy { $0.core.state == .initialize && $0.keeping == nil }
+    !conditions.isStarted && routers.allSatisfy { $0.core.state == .initialize && $0.handoverEnd == nil }
   }
 }
 
@@ -241,10 +246,12 @@ extension Node {
   private func isCalm(at now: Instant) -> Bool {
     routers.indices.allSatisfy { index in
       let router = routers[index]
-      if router.isRemoved || router.keeping != nil || router.forwarding != nil { return false }
+      if router.isRemoved || router.handoverEnd != nil { return false }
       switch router.core.state {
       case .initialize: return true
-      case .active(let active): return !active.isLeaving
+      case .active(let active):
+        let isPlanned = router.statistics.lastTransition?.reason.predecessor != nil
+        return !active.isLeaving && !(isPlanned && now - active.began < Connections.overlap)
       case .backup(let backup):
         guard backup.expectation == .silence, let holder = router.core.activeRouter else { return false }
         return now - holder.heard < backup.activeAdverInterval.duration * 3 / 2
@@ -300,6 +307,7 @@ extension Node {
   ///
   /// - Parameter isStart: whether a node that held the addresses until a moment ago may continue as the holder.
   mutating func settle(_ index: Int, isStart: Bool = false, at now: Instant) {
+    areConnectionSettingsOld = true
     perform(routers[index].settle(conditions, isStart: isStart, at: now), of: index, at: now)
   }
 
@@ -310,6 +318,7 @@ extension Node {
     // Only those that are due: there may be hundreds, and each has its own timers.
     for index in routers.indices {
       guard let next = routers[index].nextDeadline, next <= now else { continue }
+      watchLease(of: index, at: now)
       if routers[index].mustAsk(at: now) { pass(.stalled, to: index, at: now) }
       if let due = routers[index].core.nextDeadline, due <= now {
         checkBlindness(of: index)
@@ -334,7 +343,7 @@ extension Node {
     retryInstallation(of: index, at: now)
     endRetreat(of: index, at: now)
     stopWaitingForOwnAddress(of: index, at: now)
-    endHandovers(of: index, at: now)
+    if let end = routers[index].handoverEnd, end <= now { routers[index].handoverEnd = nil }
     endSplitBrain(of: index, at: now)
     endBlindness(of: index, at: now)
     endUnusedChoice(of: index, at: now)

@@ -48,10 +48,8 @@ package struct Router: Sendable {
   package internal(set) var losses = AddressLosses() { didSet { updateChore() } }
   /// When a holder stops waiting for the host's own address.
   var ownAddressDeadline: Instant? { didSet { updateChore() } }
-  /// Set while this node serves existing connections after a planned move to another node.
-  var keeping: Handover? { didSet { updateChore() } }
-  /// Set while this node forwards existing connections to the previous holder.
-  var forwarding: Handover? { didSet { updateChore() } }
+  /// After a planned move to another node, vipd does not end before this time, so that handshakes can finish.
+  var handoverEnd: Instant? { didSet { updateChore() } }
 
   // MARK: Other nodes
 
@@ -77,6 +75,9 @@ package struct Router: Sendable {
   var lastSequence: SignatureSequence?
   /// When this node asks next, if it is a Backup that receives no advertisements.
   private(set) var nextProbe: Instant?
+  var leaseWatch: LeaseWatch? { didSet { updateNextProbe() } }
+  /// When this node asks next whether a silent holder's lease has ended.
+  private(set) var nextLeaseProbe: Instant?
   /// Checksum forms that the previous vipd knew.
   var inheritedForms: [IPAddress: ChecksumForm] = [:]
   package internal(set) var splitBrain = SplitBrain() { didSet { updateChore() } }
@@ -116,8 +117,12 @@ package struct Router: Sendable {
   /// Backups ask at the same times.
   mutating func updateNextProbe() {
     defer { updateNextDeadline() }
-    nextProbe = nil
+    (nextProbe, nextLeaseProbe) = (nil, nil)
     guard case .backup(let backup) = core.state, backup.expectation == .silence else { return }
+    if let heard = backup.activeRouter?.heard, core.configuration.isLeased {
+      let begin = heard + core.configuration.leaseEnd(at: backup.activeAdverInterval).lowerBound
+      nextLeaseProbe = leaseWatch?.heard == heard ? leaseWatch?.next : begin
+    }
     let interval = backup.activeAdverInterval.duration
     let end = backup.activeDownTimer - core.skewTime(backup.activeAdverInterval)
     let last = end - interval
@@ -137,13 +142,12 @@ package struct Router: Sendable {
   }
 
   private mutating func updateNextDeadline() {
-    nextDeadline = earliest(core.nextDeadline, nextChore, nextProbe)
+    nextDeadline = earliest(core.nextDeadline, nextChore, nextProbe, nextLeaseProbe)
   }
 
   private mutating func updateChore() {
     nextChore = earliest(
-      installFailure?.retry, losses.retreat?.end, ownAddressDeadline, keeping?.end, forwarding?.end,
-      splitBrain.present?.end,
+      installFailure?.retry, losses.retreat?.end, ownAddressDeadline, handoverEnd, splitBrain.present?.end,
       repetitions.first, routes.nextReview, blindness?.end, choiceEnd)
     updateNextDeadline()
   }

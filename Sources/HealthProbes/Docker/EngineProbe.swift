@@ -13,10 +13,14 @@ import TextOutput
 struct DockerProbe: Probe {
   private let engine: Engine
   private var question: OpenQuestion<CheckResult>
+  private var events: EngineEvents
+
+  var changes: ChangeWatch? { events.watch }
 
   init(_ check: ClusterConfiguration.DockerCheck, timeout: Duration) {
     let engine = Engine(socket: check.socket)
     self.engine = engine
+    events = EngineEvents(socket: check.socket, service: check.service)
     // A stopped dockerd queues every request, and 4095 of them fill the queue.
     question = OpenQuestion(timeout: timeout) {
       Run {
@@ -40,7 +44,9 @@ struct DockerProbe: Probe {
   }
 
   mutating func check() async -> CheckResult {
-    await question.answer() ?? CheckResult(.timeout, engine.silence(for: question.age))
+    let result = await question.answer() ?? CheckResult(.timeout, engine.silence(for: question.age))
+    events.renew(isHealthy: result.verdict == .success)
+    return result
   }
 
   mutating func stop() async { question.cancel() }
@@ -102,16 +108,13 @@ package struct Engine: Sendable {
   }
 
   /// Containers that Docker has told to stop. A good proxy still serves for a few seconds then, which is the time to move the addresses.
-  /// Only Docker's events show it.
+  /// Only Docker's events show it. They also show the end of a container sooner than its list does.
   func stoppingContainers(of service: String) async throws(ConnectionFailure) -> Set<String> {
-    // {"event":["kill","start"],"label":["com.docker.swarm.service.name=proxy"]}
-    let filters =
-      "%7b%22event%22%3a%5b%22kill%22%2c%22start%22%5d%2c"
-      + "%22label%22%3a%5b%22com.docker.swarm.service.name%3d\(service)%22%5d%7d"
     var now = timespec()
     clock_gettime(CLOCK_REALTIME, &now)
     let until = "\(now.tv_sec).\(String(1_000_000_000 + now.tv_nsec).dropFirst())"
-    let target = "/events?since=\(now.tv_sec - Self.longestGrace)&until=\(until)&filters=\(filters)"
+    let target =
+      "/events?since=\(now.tv_sec - Self.longestGrace)&until=\(until)&filters=\(EngineEvents.filters(for: service))"
     let events = try await get(target).split(separator: UInt8(ascii: "\n")).compactMap {
       try? JSON.decode(JSONTree.self, from: $0)
     }
@@ -122,7 +125,7 @@ package struct Engine: Sendable {
       let actor = event["Actor"]
       if event["Action"].text == "start" {
         stopping.remove(actor["ID"].text)
-      } else if ends.contains(actor["Attributes"]["signal"].text) {
+      } else if event["Action"].text == "die" || ends.contains(actor["Attributes"]["signal"].text) {
         stopping.insert(actor["ID"].text)
       }
     }

@@ -13,10 +13,14 @@ struct SwarmProbe: Probe {
   private var question: OpenQuestion<SwarmSnapshot>
   private var health: SwarmHealth
   private let progress = SwarmProgress()
+  private var events: EngineEvents
+
+  var changes: ChangeWatch? { events.watch }
 
   init(_ check: ClusterConfiguration.SwarmCheck, timeout: Duration, wasHealthy: Bool = false) {
     let engine = Engine(socket: check.socket)
     self.engine = engine
+    events = EngineEvents(socket: check.socket, service: nil)
     health = SwarmHealth(gracePeriod: check.gracePeriod)
     health.wasHealthy = wasHealthy
     // dockerd continues to process a request after its client has disconnected.
@@ -25,6 +29,7 @@ struct SwarmProbe: Probe {
 
   mutating func check() async -> CheckResult {
     let snapshot = await question.answer()
+    events.renew(isHealthy: snapshot?.meaning == .healthy)
     return health.judge(snapshot ?? SwarmSnapshot(meaning: .unknown, words: silence(for: question.age)), at: .now())
   }
 

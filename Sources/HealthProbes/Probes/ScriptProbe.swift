@@ -13,6 +13,7 @@ struct ScriptProbe: Probe {
   private let descriptors: any DescriptorWaiting
   /// The current run, or a killed one that may not have ended.
   private var run: ScriptRun?
+  let changes: ChangeWatch?
 
   init(_ check: ClusterConfiguration.ScriptCheck, of tracker: ClusterConfiguration.Tracker, _ host: TrackerHost) {
     let command =
@@ -23,6 +24,7 @@ struct ScriptProbe: Probe {
     script = Hook(command, environment: ["VIPD_TRACKER": tracker.name.rawValue])
     timeout = tracker.timeout
     descriptors = host.descriptors
+    changes = ClusterConfiguration.ScriptCheck.port(in: check.words).flatMap(ChangeWatch.listeners)
   }
 
   mutating func check() async -> CheckResult {

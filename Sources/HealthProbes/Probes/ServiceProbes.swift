@@ -9,6 +9,7 @@ struct HTTPProbe: Probe {
   private let check: ClusterConfiguration.HTTPCheck
   private let timeout: Duration
   private let request: HTTPRequest
+  let changes: ChangeWatch?
 
   init(_ check: ClusterConfiguration.HTTPCheck, timeout: Duration) {
     self.check = check
@@ -21,6 +22,7 @@ struct HTTPProbe: Probe {
     request.method = check.method
     request.text = check.body ?? ""
     self.request = request
+    changes = check.socket.map(ChangeWatch.file) ?? .listeners(on: check.service.port)
   }
 
   func check() async -> CheckResult {
@@ -47,6 +49,11 @@ struct HTTPProbe: Probe {
 struct TCPProbe: Probe {
   let service: ClusterConfiguration.Service
   let timeout: Duration
+  let changes: ChangeWatch?
+
+  init(service: ClusterConfiguration.Service, timeout: Duration) {
+    (self.service, self.timeout, changes) = (service, timeout, .listeners(on: service.port))
+  }
 
   func check() async -> CheckResult {
     do throws(ConnectionFailure) {

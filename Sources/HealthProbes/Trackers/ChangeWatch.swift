@@ -1,18 +1,36 @@
-// Notifications about files and links, so that trackers find a change before the interval is over.
+// Notifications about files, links, and ports, so that trackers find a change before the interval is over.
 
 import CLinux
 import Glibc
 import HostTools
 import NetworkTypes
+import Synchronization
 
 /// Nil instead of a watch means that the host has none left, or that there is nothing to watch.
 final class ChangeWatch: Sendable {
   private let descriptor: CInt
   /// The only file that matters in a directory. Nil if every notification matters.
   private let name: [UInt8]?
+  private let isAtEnd = Atomic(false)
+
+  /// Whether a server has closed the connection.
+  var hasEnded: Bool { isAtEnd.load(ordering: .relaxed) }
 
   /// The links of this host (rtnetlink).
   static func links() -> ChangeWatch? { ChangeWatch(clinux_watch_links(), name: nil) }
+
+  /// A process on this host that stops listening on a TCP port, or ends.
+  static func listeners(on port: UInt16) -> ChangeWatch? { ChangeWatch(clinux_watch_listeners(port), name: nil) }
+
+  /// Each part of a response from a Unix socket, and its end.
+  static func response(to request: String, at path: String) -> ChangeWatch? {
+    let kind = CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue)
+    guard let watch = ChangeWatch(socket(AF_UNIX, kind, 0), name: nil),
+      RawSocketAddress(path: path)?.withPointer({ connect(watch.descriptor, $0, $1) }) == 0,
+      send(watch.descriptor, request, request.utf8.count, CInt(MSG_NOSIGNAL)) > 0
+    else { return nil }
+    return watch
+  }
 
   /// Writes to a file that is not replaced (inotify).
   static func writes(to path: String) -> ChangeWatch? {
@@ -59,7 +77,11 @@ final class ChangeWatch: Sendable {
   private func hasChanged() -> Bool {
     var hasChanged = false
     var bytes = [UInt8](repeating: 0, count: 8192)
-    while case let count = read(descriptor, &bytes, bytes.count), count > 0 {
+    while case let count = read(descriptor, &bytes, bytes.count), count >= 0 {
+      guard count > 0 else {
+        isAtEnd.store(true, ordering: .relaxed)
+        return true
+      }
       hasChanged = hasChanged || name.map { Self.isNamed($0, in: bytes[..<count]) } ?? true
     }
     return hasChanged

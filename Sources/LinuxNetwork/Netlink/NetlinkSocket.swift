@@ -1,4 +1,4 @@
-// Sends requests to the kernel's rtnetlink in batches, and reads acknowledgements, dumps, and notifications. libnl opens the
+// Sends requests to the kernel over netlink in batches, and reads acknowledgements, dumps, and notifications. libnl opens the
 // socket, and builds and parses messages. Its receive loop is not used: it stops at the first failed request of a batch, and
 // hides ENOBUFS, after which vipd must read everything again.
 
@@ -25,7 +25,7 @@ final class NetlinkSocket {
 
   var descriptor: CInt { nl_socket_get_fd(socket) }
 
-  static let subject = "rtnetlink"
+  static let subject = "netlink"
 
   /// The multicast groups for changes to links, and to addresses of both families.
   static let linksAndAddresses = [clibnl_group_link, clibnl_group_ipv4_address, clibnl_group_ipv6_address]
@@ -33,12 +33,12 @@ final class NetlinkSocket {
   /// - Parameters:
   ///   - groups: the multicast groups whose notifications to receive.
   ///   - queueBytes: the size of the kernel's receive queue. If it is full, messages are dropped, and the next read reports it.
-  init(groups: [CInt] = [], queueBytes: CInt) throws(HostNetworkFailure) {
+  init(_ service: CInt = NETLINK_ROUTE, groups: [CInt] = [], queueBytes: CInt) throws(HostNetworkFailure) {
     guard let allocated = nl_socket_alloc() else {
       throw HostNetworkFailure(.openNetlinkSocket, on: Self.subject, code: ENOMEM)
     }
     socket = allocated
-    guard nl_connect(allocated, NETLINK_ROUTE) == 0, nl_socket_set_nonblocking(allocated) == 0 else {
+    guard nl_connect(allocated, service) == 0, nl_socket_set_nonblocking(allocated) == 0 else {
       throw HostNetworkFailure(.openNetlinkSocket, on: Self.subject, code: errno)
     }
     for group in groups where nl_socket_add_membership(allocated, group) != 0 {
@@ -196,17 +196,21 @@ extension NetlinkSocket {
   /// If the list changes during a dump, entries may be missing, and the kernel reports the interruption. The dump is then
   /// repeated up to 8 times, and the last result is used. That is enough for a caller that also receives notifications: there is
   /// one for the change that interrupted the dump.
-  func dump<Entry>(_ request: [UInt8], parse: (Message) -> Entry?) throws(HostNetworkFailure) -> [Entry] {
+  func dump<Entry>(_ request: [UInt8], for attempt: Attempt = .readInterfaces, parse: (Message) -> Entry?)
+    throws(HostNetworkFailure) -> [Entry]
+  {
     var entries: [Entry] = []
     for _ in 0...8 {
       entries = []
-      if try dumpOnce(request, { message in parse(message).map { entries.append($0) } }) { break }
+      if try dumpOnce(request, attempt, { message in parse(message).map { entries.append($0) } }) { break }
     }
     return entries
   }
 
   /// Returns whether the list is complete.
-  private func dumpOnce(_ request: [UInt8], _ body: (Message) -> Void) throws(HostNetworkFailure) -> Bool {
+  private func dumpOnce(_ request: [UInt8], _ attempt: Attempt, _ body: (Message) -> Void) throws(HostNetworkFailure)
+    -> Bool
+  {
     discardPending()
     var isComplete = true
     var batch: [UInt8] = []
@@ -230,7 +234,7 @@ extension NetlinkSocket {
       }
     }
     if let outcome, outcome.code != 0 {
-      throw HostNetworkFailure(.readInterfaces, on: Self.subject, code: outcome.code, explanation: outcome.explanation)
+      throw HostNetworkFailure(attempt, on: Self.subject, code: outcome.code, explanation: outcome.explanation)
     }
     return isComplete
   }

@@ -10,6 +10,8 @@ struct ReportedAddress {
   var held: HeldAddress
   /// Whether duplicate address detection prevents the use of the address: it is still running, or it has failed.
   var awaitsDetection: Bool
+  /// Whether it is there only for its old connections.
+  var isKept: Bool
 }
 
 extension NetworkInterface {
@@ -81,7 +83,7 @@ extension ReportedAddress {
         // For IPv6 the same bit means a temporary address.
         isSecondary: address.family == .ipv4 && flags & UInt32(IFA_F_SECONDARY) != 0,
         isLeased: lifetimes.map { $0.ifa_valid != .max } ?? false),
-      awaitsDetection: isStuck)
+      awaitsDetection: isStuck, isKept: mark == RouteRequest.keptMark)
   }
 }
 

@@ -9,6 +9,8 @@ enum RouteRequest {
   /// IFA_PROTO of the addresses that vipd installs: VRRP's protocol number, which no other program uses here (the kernel uses 1
   /// to 3, keepalived 18). Kernels before 5.18 ignore it and never report an address as vipd's.
   static let ourMark: UInt8 = 112
+  /// IFA_PROTO of an address that is on the loopback interface only for its old connections.
+  static let keptMark: UInt8 = 113
 
   /// Adds an address. If the interface already has it, marks it as vipd's and renews its lifetime.
   ///
@@ -17,18 +19,18 @@ enum RouteRequest {
   /// connections, which would break when the address moves. (An IPv4 address is "secondary" if the interface already has one in
   /// the same network, with the same effect.)
   /// - Parameter lifetime: the kernel removes the address after this time; nil for no limit.
-  static func add(_ placement: AddressPlacement, lifetime: Duration?) -> [UInt8] {
+  static func add(_ placement: AddressPlacement, lifetime: Duration?, mark: UInt8 = ourMark) -> [UInt8] {
     withAddress(placement) { address in
       // Rounded down, because a lease that is too short is safe and one that is too long is not. At least 1, because 0 is not a
       // valid lifetime. The highest number has no end.
       let seconds = lifetime.map { UInt32(clamping: max(1, $0.components.seconds)) } ?? .max
       let isIPv6 = placement.address.family == .ipv6
-      if isIPv6 { rtnl_addr_set_flags(address, UInt32(IFA_F_NODAD)) }
+      if isIPv6 { rtnl_addr_set_flags(address, UInt32(IFA_F_NODAD | (mark == keptMark ? IFA_F_NOPREFIXROUTE : 0))) }
       rtnl_addr_set_valid_lifetime(address, seconds)
       rtnl_addr_set_preferred_lifetime(address, isIPv6 ? 0 : seconds)
       var message: OpaquePointer?
       require(rtnl_addr_build_add_request(address, NLM_F_CREATE | NLM_F_REPLACE, &message))
-      require(nla_put_u8(message, markAttribute, ourMark))
+      require(nla_put_u8(message, markAttribute, mark))
       return message
     }
   }
@@ -124,7 +126,7 @@ extension RouteRequest {
     require(nla_put_u32(message, CInt(RTA_OIF.rawValue), index == 0 ? UInt32(Int32.max) : index))
   }
 
-  private static func message<Header: BitwiseCopyable>(
+  static func message<Header: BitwiseCopyable>(
     _ type: Int, _ flags: CInt, _ header: Header, _ addAttributes: (OpaquePointer) -> Void
   ) -> [UInt8] {
     guard let message = nlmsg_alloc_simple(CInt(type), flags) else { outOfMemory() }

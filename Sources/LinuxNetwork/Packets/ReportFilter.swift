@@ -6,17 +6,20 @@ import Glibc
 
 /// Lets a UDP socket receive only datagrams that start with one of these numbers. If the kernel refuses, it receives all.
 package func filterDatagrams(of socket: CInt, startingWith marks: [UInt32]) {
-  _ = FilterProgram(marks: marks).attach(to: socket)
+  // After the UDP header. RFC 768
+  _ = FilterProgram(marks: marks, at: [8]).attach(to: socket)
 }
 
 extension FilterProgram {
-  init(marks: [UInt32]) {
+  /// Passes packets that have one of these numbers at one of these offsets.
+  init(marks: [UInt32], at offsets: [UInt32]) {
     self.init(instructions: [])
-    // After the UDP header. RFC 768
-    append(BPF_LD | BPF_W | BPF_ABS, 8)
-    for mark in marks {
-      append(BPF_JMP | BPF_JEQ | BPF_K, mark, ifFalse: 1)
-      append(.pass)
+    for offset in offsets {
+      append(BPF_LD | BPF_W | BPF_ABS, offset)
+      for mark in marks {
+        append(BPF_JMP | BPF_JEQ | BPF_K, mark, ifFalse: 1)
+        append(.pass)
+      }
     }
     append(.drop)
   }

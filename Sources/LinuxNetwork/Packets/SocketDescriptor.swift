@@ -47,7 +47,7 @@ class SocketDescriptor {
 /// Receives packets of one Ethernet protocol from all interfaces, but nothing before there is a filter that passes any.
 final class PacketSocket: SocketDescriptor {
   let family: IPFamily
-  private let etherType: UInt16
+  let etherType: UInt16
   private var isBound = false
   private var buffer = [UInt8](repeating: 0, count: 8192)
 

@@ -48,11 +48,8 @@ final class VRRPSocket: SocketDescriptor {
       }
       self.interfaceIndex = interfaceIndex
     }
-    var info = clinux_packet_info()
-    info.family = sa_family_t(family == .ipv4 ? AF_INET : AF_INET6)
+    var info = clinux_packet_info(from: source, to: destination)
     info.interface_index = UInt32(clamping: interfaceIndex)
-    withUnsafeMutableBytes(of: &info.source) { $0.copyBytes(from: source.bytes) }
-    withUnsafeMutableBytes(of: &info.destination) { $0.copyBytes(from: destination.bytes) }
     while true {
       if clinux_send_packet(number, payload, payload.count, &info) >= 0 { return 0 }
       if errno != EINTR { return errno }
@@ -146,5 +143,14 @@ extension VRRPSocket {
     return ReceivedDatagram(
       payload: Array(payload), source: source, destination: destination, hopLimit: hopLimit,
       interfaceIndex: Int(info.interface_index))
+  }
+}
+
+extension clinux_packet_info {
+  init(from sender: IPAddress, to receiver: IPAddress) {
+    self.init()
+    family = sa_family_t(sender.family == .ipv4 ? AF_INET : AF_INET6)
+    withUnsafeMutableBytes(of: &source) { $0.copyBytes(from: sender.bytes) }
+    withUnsafeMutableBytes(of: &destination) { $0.copyBytes(from: receiver.bytes) }
   }
 }

@@ -98,12 +98,7 @@ extension ClusterConfiguration.TrackerKind {
     case .tcp(let service): [.service(port: service.port)]
     case .docker(let check): [.engine(socket: check.socket), .container]
     case .swarm(let check): [.engine(socket: check.socket)]
-    case .script(let check):
-      switch check.command {
-      case .program(let path, let arguments): Self.stubs(forCommand: [path] + arguments)
-      case .shell(let text):
-        Self.stubs(forCommand: text.split(whereSeparator: \.isWhitespace).map { $0.filter { !"\"'".contains($0) } })
-      }
+    case .script(let check): Self.stubs(forCommand: check.words)
     case .unit, .file, .interface: []
     }
   }
@@ -114,7 +109,8 @@ extension ClusterConfiguration.TrackerKind {
     switch words.first?.split(separator: "/").last {
     case "pgrep", "pidof", "killall": return arguments.last { !$0.hasPrefix("-") }.map { [.process(name: $0)] } ?? []
     case "systemctl", "test", "true", "false", "[": return []
-    default: return [.service(port: Stubs.servicePort(in: Array(arguments)) ?? ClusterConfiguration.standardPort)]
+    default:
+      return [.service(port: ClusterConfiguration.ScriptCheck.port(in: words) ?? ClusterConfiguration.standardPort)]
     }
   }
 }

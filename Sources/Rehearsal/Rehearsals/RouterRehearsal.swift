@@ -91,6 +91,7 @@ struct RouterRehearsal {
     _ fault: RehearsalFault, on node: String, isRepair: Bool, run: Int, _ prediction: Prediction
   ) async throws {
     let before = holder
+    let request = try await SlowRequest(from: cluster.testbed.client, to: report.addresses[0], port: report.port)
     let moment = Instant.now()
     if isRepair {
       try await cluster.repair(fault, on: node)
@@ -110,7 +111,7 @@ struct RouterRehearsal {
       before: [before].compactMap(\.self), after: holders, movedAfter: movedAfter, outage: outage,
       twoHolders: report.addresses.map { cluster.watch.timeWithTwoHolders(of: $0, from: moment, to: .now()) }.max()
         ?? .zero,
-      prediction: prediction,
+      connection: request?.finish(), prediction: prediction,
       complaints: RehearsalReport.Row.complaints(
         after: holders, movedAfter: movedAfter, outage: outage, moves: moves.count, beforeWas: before, prediction))
     report.rows.append(row)

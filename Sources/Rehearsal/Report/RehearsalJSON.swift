@@ -31,7 +31,7 @@ extension RehearsalReport.Row {
       "expected": prediction.holder, "moved_after_seconds": movedAfter?.inSeconds, "outage_seconds": outage.inSeconds,
       "two_holders_seconds": twoHolders.inSeconds,
       "predicted_outage_seconds": prediction.outage.map { [$0.lowerBound.inSeconds, $0.upperBound.inSeconds] },
-      "because": prediction.reason, "complaints": complaints,
+      "open_connection": connection?.rawValue, "because": prediction.reason, "complaints": complaints,
     ]
   }
 }

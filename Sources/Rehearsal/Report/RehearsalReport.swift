@@ -58,6 +58,8 @@ public struct RehearsalReport: Sendable, Hashable {
     public var outage: Duration
     /// How long two nodes held the address at the same time.
     public var twoHolders: Duration
+    /// What became of a connection that was open at that moment; nil if none could be opened.
+    package var connection: SlowRequest.Outcome?
     var prediction: Prediction
     /// Differences from the prediction.
     public var complaints: [String]

@@ -40,6 +40,10 @@ extension RehearsalReport.Router {
         .init("\(first.happening) on \(first.node)"))
       let predicted = first.prediction.outage.map { "predicted: \($0.inWords); " } ?? ""
       table.addNote(predicted + first.prediction.reason, .dim)
+      if let worst = [SlowRequest.Outcome.hung, .ended, .continued].first(where: rows.compactMap(\.connection).contains)
+      {
+        table.addNote(worst.text, worst == .hung ? .warning : .dim)
+      }
       for row in rows {
         // During a hand-over both nodes have the address for a few milliseconds.
         let splitBrain = row.twoHolders > .milliseconds(50) ? ["two holders for \(row.twoHolders.inWords)"] : []
@@ -70,5 +74,15 @@ extension RehearsalReport.Router {
     guard let least = sorted.first, let most = sorted.last else { return "–" }
     let median = sorted[sorted.count / 2].inWords
     return sorted.count == 1 ? median : "\(median) (\((least...most).inWords))"
+  }
+}
+
+extension SlowRequest.Outcome {
+  fileprivate var text: String {
+    switch self {
+    case .continued: "an open connection continued"
+    case .ended: "an open connection ended, and its client was told"
+    case .hung: "an open connection was lost, and its client was not told"
+    }
   }
 }

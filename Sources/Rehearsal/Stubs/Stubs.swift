@@ -1,6 +1,6 @@
 // Stubs for programs of a real host: hidden modes of `vipctl`, which a rehearsal starts on its nodes.
 
-import FoundationEssentials
+import ClusterConfiguration
 import Glibc
 import HostTools
 import TextOutput
@@ -30,25 +30,13 @@ public enum Stubs {
       case "process":
         while true { pause() }
       case let path? where path.hasPrefix("/"):
-        return check(port: servicePort(in: Array(arguments.dropFirst())) ?? 80)
+        return check(port: ClusterConfiguration.ScriptCheck.port(in: arguments) ?? 80)
       default:
         return complain("stub: unknown stub \(arguments.first ?? "")")
       }
     } catch {
       return complain("stub: \(error)")
     }
-  }
-
-  /// The port in a check's arguments: `--port 443`, `--port=443`, `-p 443`, or a URL's.
-  public static func servicePort(in arguments: [String]) -> UInt16? {
-    for (argument, next) in zip(arguments, arguments.dropFirst() + [""]) {
-      if argument == "--port" || argument == "-p", let port = UInt16(next) { return port }
-      if argument.hasPrefix("--port="), let port = UInt16(argument.dropFirst("--port=".count)) { return port }
-      if let url = URL(string: argument), let scheme = url.scheme, let standard = ["http": 80, "https": 443][scheme] {
-        return UInt16(exactly: url.port ?? standard)
-      }
-    }
-    return nil
   }
 
   private static func complain(_ text: String, status: Int32 = 2) -> Int32 {

@@ -51,6 +51,7 @@ extension NodeDriver {
     if let problem { return upgradeFailed(because: problem.error) }
     await setup.endControl?()
     guard isUpgrading else { return }
+    await worker.suspendConnections()
     handle(.refresh)
     await worker.finish()
     if isUpgrading { loop.stop() }

@@ -35,6 +35,11 @@ enum PrometheusMetrics {
       page.gauge(
         "configuration_last_reload_successful", "Whether the last reload succeeded.", configuration.rejected == nil)
     }
+    if let connections = status.connections {
+      page.gauge("connections", "Clients' connections that this node serves.", connections.open)
+      page.gauge("old_connections", "Connections to addresses that this node no longer holds.", connections.old)
+      page.counter("connections_reset_total", "Lost connections whose clients this node has told.", connections.resets)
+    }
     if let delay = status.timerDelay {
       page.histogram("timer_delay_seconds", "How late the VRRP thread's timers fired.", of: delay)
       page.gauge("timer_delay_max_seconds", "Longest delay of a timer since vipd started.", delay.maximum)

@@ -18,6 +18,7 @@ actor AddressWorker {
   typealias Report = @Sendable (Node.Event, Int) -> Void
 
   private let host: any HostNetwork
+  private let connections: ConnectionWorker?
   private let logger: Logger
   private let loop: VRRPLoop
   private let queue = Mutex(Queue())
@@ -36,8 +37,6 @@ actor AddressWorker {
 
   /// Container hosts change their links in bursts: the first change is read immediately, and the rest of a burst together.
   private static let burst = Duration.milliseconds(20)
-  /// How long one round of changes may wait for the packet filter, which only helps existing connections.
-  private static let packetFilterTimeout = Duration.milliseconds(200)
 
   private struct Queue {
     var directives: [Directive] = []
@@ -48,11 +47,12 @@ actor AddressWorker {
     var changes = 0
   }
 
-  init(host: any HostNetwork, logger: Logger) throws {
+  init(host: any HostNetwork, connections: ConnectionWorker?, logger: Logger) throws {
+    self.connections = connections
     self.host = host
     self.logger = logger
     loop = try VRRPLoop()
-    startThread(named: "addresses") { [loop] in loop.run() }
+    startThread(named: "addresses", priority: realTimePriority) { [loop] in loop.run() }
   }
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
@@ -107,10 +107,16 @@ extension AddressWorker {
     if nextLook != nil { look() }
   }
 
+  /// Lets old connections continue until the next vipd has started.
+  func suspendConnections() {
+    work()
+    connections?.tell([.suspended], waits: true)
+  }
+
   /// Ends the thread when all requested changes are done.
   nonisolated func end(_ completion: @escaping @Sendable () -> Void) {
     loop.execute {
-      self.assumeIsolated { $0.work() }
+      self.assumeIsolated { $0.suspendConnections() }
       self.loop.close()
       completion()
     }
@@ -130,21 +136,42 @@ extension AddressWorker {
         return (queue.directives, queue.changes)
       }
       guard !directives.isEmpty else { return }
+      prepareConnections(for: directives)
       let begin = Instant.now()
       var round = Round()
       for directive in directives {
         noteLease(directive, at: begin)
         if !round.take(directive) {
           perform(&round)
-          perform(directive, timeout: Self.packetFilterTimeout - (Instant.now() - begin))
+          perform(directive)
         }
       }
       perform(&round)
       if self.changes != changes {
         self.changes = changes
+        connections?.tell([.installed], waits: false)
         lookSoon()
       }
     }
+  }
+
+  /// The rules for connections must be in place before an address moves. The replacement of a dead holder does not wait for them.
+  private func prepareConnections(for directives: [Directive]) {
+    var events: [Connections.Event] = []
+    var waits = false
+    for directive in directives {
+      switch directive {
+      case .connections(let event):
+        events.append(event)
+        if case .willInherit = event { waits = true }
+      case .install(let change, _): events.append(.willInstall(change.places.map(\.address.address)))
+      case .remove(let change):
+        events.append(.willRemove(change.places.map(\.address.address)))
+        waits = true
+      default: break
+      }
+    }
+    if !events.isEmpty { connections?.tell(events, waits: waits) }
   }
 
   /// Reports a renewal that comes too late: the kernel has removed the addresses, and no other program.
@@ -192,7 +219,7 @@ extension AddressWorker {
     round = Round()
   }
 
-  private func perform(_ directive: Directive, timeout: Duration) {
+  private func perform(_ directive: Directive) {
     switch directive {
     case .remove(let change):
       isRefused.remove(change.vrid)
@@ -204,21 +231,9 @@ extension AddressWorker {
     case .route(let change):
       let failures = host.changeRoutes(removing: change.remove, installing: change.install, lease: change.lease)
       report(.routed(change.vrid, failures: failures.map(\.description)), changes)
-    case .prepareHandover: host.prepareHandover()
-    case .keepConnections(let addresses):
-      attempt { () throws(HostNetworkFailure) in
-        try host.keepConnections(to: addresses, within: max(timeout, .zero))
-      }
-    case .stopKeepingConnections(let addresses):
-      host.stopKeepingConnections(to: addresses, within: max(timeout, .zero))
-    case .forwardConnections(let addresses, let predecessor):
-      attempt { () throws(HostNetworkFailure) in
-        try host.forwardConnections(to: addresses, predecessor: predecessor, within: max(timeout, .zero))
-      }
-    case .stopForwardingConnections(let addresses): host.stopForwardingConnections(to: addresses)
     case .sendFrames(let frames, _): host.send(frames)
     case .countTraffic: report(.traffic(host.receivedPackets()), changes)
-    case .install, .renew, .announce: break  // Performed in rounds.
+    case .install, .renew, .announce, .connections: break  // Performed in rounds.
     case .filter, .watch, .probe, .tap, .upgrade, .remember, .drainEnded, .transition, .repeatPrograms, .stopUnits,
       .log,
       .publish:
@@ -289,35 +304,20 @@ extension AddressWorker {
   }
 }
 
-/// Runs `body` on a new thread with the scheduling of the calling thread. Threads and processes that it starts get
-/// normal scheduling.
-private func startThread(named name: String, _ body: @escaping @Sendable () -> Void) {
-  final class Box {
-    let body: @Sendable () -> Void
-    init(_ body: @escaping @Sendable () -> Void) { self.body = body }
-  }
+/// Runs `body` on a new thread, which is a real-time one with this priority if the calling thread is one. Threads and processes that
+/// it starts get normal scheduling.
+func startThread(named name: String, priority: CInt, _ body: @escaping @Sendable () -> Void) {
   let isUrgent = is_real_time()
-  let body = { @Sendable in
+  let thread = HostThread(named: name) {
     // The VRRP thread handles signals.
     var all = sigset_t()
     sigfillset(&all)
     pthread_sigmask(SIG_BLOCK, &all, nil)
     // After an upgrade, new threads do not inherit real-time scheduling. LimitRTPRIO allows this thread to request it.
-    if isUrgent, !is_real_time() { _ = become_real_time(realTimePriority) }
-    keep_real_time_to_this_thread()
-    _ = name.withCString { prctl_int(PR_SET_NAME, UInt(bitPattern: $0)) }
+    if isUrgent { HostThread.becomeRealTime(priority: priority) }
     body()
   }
-  var thread = pthread_t()
-  let code = pthread_create(
-    &thread, nil,
-    { context in
-      guard let context else { return nil }
-      Unmanaged<Box>.fromOpaque(context).takeRetainedValue().body()
-      return nil
-    }, Unmanaged.passRetained(Box(body)).toOpaque())
-  precondition(code == 0, "pthread_create: \(String(cString: strerror(code)))")
-  pthread_detach(thread)
+  precondition(thread != nil, "pthread_create: \(String(cString: strerror(errno)))")
 }
 
 /// The priority in SCHED_RR: above all normal threads, and below the kernel's real-time threads.

@@ -69,17 +69,4 @@ protocol HostNetwork: AnyObject, Sendable {
   ) -> [GroupMembership: HostNetworkFailure]
   /// Whether the kernel calls itself a router in its own neighbor advertisements on this interface.
   func isIPv6Router(interface: String) -> Bool
-
-  /// Prepares for a planned move. Called often.
-  func prepareHandover()
-  /// Keeps existing connections to addresses that a successor has taken over and that are about to be removed here. This host
-  /// accepts the packets that the successor forwards, and does not answer ARP for the addresses.
-  func keepConnections(to addresses: [IPAddress], within timeout: Duration) throws(HostNetworkFailure)
-  func stopKeepingConnections(to addresses: [IPAddress], within timeout: Duration)
-  /// Forwards packets of connections that did not begin here to the previous holder, a host on the same network. Call
-  /// this before the addresses are installed.
-  func forwardConnections(
-    to addresses: [IPAddress], predecessor: IPAddress, within timeout: Duration
-  ) throws(HostNetworkFailure)
-  func stopForwardingConnections(to addresses: [IPAddress])
 }

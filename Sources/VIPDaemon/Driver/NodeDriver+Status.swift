@@ -63,6 +63,7 @@ private struct Snapshot: Sendable {
     status.strays?.unexamined = Int(clamping: unexamined)
     status.upgrades = setup.succession?.count ?? 0
     status.clock = clock
+    status.connections = setup.connections?.status
     return status
   }
 

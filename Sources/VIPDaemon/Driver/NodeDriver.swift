@@ -28,6 +28,8 @@ actor NodeDriver {
     /// Nil if nothing is saved for a restart.
     var memory: (any NodeMemory)?
     var history = TransitionHistory()
+    /// Nil if addresses move without their connections.
+    var connections: ConnectionWorker?
     /// Nil if there is no watchdog.
     var watchdog: Watchdog?
     /// Ends the control server before an upgrade. Nil if vipd cannot be upgraded in place.
@@ -89,7 +91,7 @@ actor NodeDriver {
     self.setup = setup
     self.loop = loop
     self.host = host
-    worker = try AddressWorker(host: host, logger: setup.logger)
+    worker = try AddressWorker(host: host, connections: setup.connections, logger: setup.logger)
     configuration = setup.configuration.cluster
     digest = setup.configuration.digest
     history = setup.history
@@ -269,8 +271,8 @@ extension NodeDriver {
   /// Warns about timers that are late by more than an interval: this node may soon lose its addresses.
   private func record(delay: Duration, at now: Instant) {
     timerDelay.record(delay)
-    // No interval is shorter than 10 ms.
-    guard delay > .milliseconds(10), let shortest = node.shortestInterval, delay > shortest else { return }
+    // Backups wait through shorter delays, which are common without real-time scheduling.
+    guard delay > .milliseconds(300), let shortest = node.shortestInterval, delay > shortest else { return }
     logOccasionally("the VRRP thread ran more than an interval late: too little CPU time", at: now)
   }
 
@@ -291,10 +293,7 @@ extension NodeDriver {
     case .send(let transmission) where !transmission.isAfterRelease:
       if let failure = host.send(transmission) { handle(failure, at: now) }
     case .sendFrames(let frames, isAfterRelease: false): host.send(frames)
-    case .send, .sendFrames, .install, .renew, .remove, .route, .announce, .join, .prepareHandover, .countTraffic,
-      .keepConnections,
-      .stopKeepingConnections,
-      .forwardConnections, .stopForwardingConnections:
+    case .send, .sendFrames, .install, .renew, .remove, .route, .announce, .join, .countTraffic, .connections:
       waiting.append(directive)
     case .filter(let filter): attempt(at: now) { () throws(HostNetworkFailure) in try host.setReceptionFilter(filter) }
     case .watch(let addresses):

@@ -91,6 +91,11 @@ extension VRRPLoop {
     local.handlers[descriptor] = handler
   }
 
+  func unwatch(_ descriptor: CInt) {
+    epoll_ctl(epoll.number, EPOLL_CTL_DEL, descriptor, nil)
+    local.handlers[descriptor] = nil
+  }
+
   /// Calls `handler` when the deadline has come; see ``setDeadline(_:)``.
   func onDeadline(_ handler: @escaping () -> Void) { local.deadlineHandler = handler }
 
@@ -115,8 +120,8 @@ extension VRRPLoop {
     if descriptor == wakeUp.number {
       var count: UInt64 = 0
       _ = read(wakeUp.number, &count, 8)
-    } else {
-      local.handlers[descriptor]?()
+    } else if let handler = local.handlers[descriptor] {
+      handler()
     }
   }
 

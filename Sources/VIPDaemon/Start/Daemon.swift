@@ -151,10 +151,11 @@ package struct Daemon {
       NodeDriver.Setup(
         source: source, configuration: loaded, node: node, version: vipdVersion, logger: logger, connect: connect,
         controlSocket: control.path, memory: stateFile,
-        history: history, watchdog: ServiceManager.watchdog,
+        history: history, connections: try ConnectionWorker(cluster: "\(loaded.cluster.name)", logger: logger),
+        watchdog: ServiceManager.watchdog,
         endControl: { [server] in await server.stop(leavingFile: true) }, succession: inherited?.values),
       loop: loop, host: host)
-    // The thread that changes addresses keeps real-time scheduling too. All others get normal scheduling.
+    // The threads for addresses and connections keep real-time scheduling too. All others get normal scheduling.
     RealTime.keepToThisThread()
     LogOutput.shared.startThread()
     Descriptors.reserve()

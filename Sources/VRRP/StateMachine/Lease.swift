@@ -12,10 +12,18 @@ extension VirtualRouterConfiguration {
   ///
   /// At least two seconds: on a busy host, a renewal may wait for more than half a second until other programs have changed the
   /// network.
-  public var lease: Duration? {
-    guard isLeased else { return nil }
-    let seconds = (shortestActiveDownInterval - Self.kernelTardiness).components.seconds
-    return .seconds(max(2, seconds))
+  public var lease: Duration? { isLeased ? lease(at: interval) : nil }
+
+  private func lease(at interval: AdvertisementInterval) -> Duration {
+    .seconds(max(2, (shortestActiveDownInterval(at: interval) - Self.kernelTardiness).components.seconds))
+  }
+
+  /// When the kernel of a holder with this interval removes the addresses, counted from its last advertisement.
+  package func leaseEnd(at interval: AdvertisementInterval) -> ClosedRange<Duration> {
+    let lease = lease(at: interval)
+    // The lease is not renewed with each advertisement, and timers vary.
+    let margin = interval.duration <= lease / 4 ? lease / 4 : .zero
+    return lease - margin...lease + Self.kernelTardiness + .milliseconds(200)
   }
 
   /// How long the kernel may keep an address after its lifetime: up to a second, if another address changed shortly before
@@ -27,7 +35,9 @@ extension VirtualRouterConfiguration {
   var longestLease: Duration? { lease.map { $0 + Self.kernelTardiness + interval.duration } }
 
   /// The shortest time that any peer waits for this node's next advertisement: with priority 255. RFC 9568 §6.1
-  var shortestActiveDownInterval: Duration {
+  var shortestActiveDownInterval: Duration { shortestActiveDownInterval(at: interval) }
+
+  private func shortestActiveDownInterval(at interval: AdvertisementInterval) -> Duration {
     interval.duration * 3 + (version == .v2 ? .seconds(1) : interval.duration) / 256
   }
 
@@ -58,11 +68,19 @@ extension VirtualRouter {
   mutating func awaitLeaseEnd(_ backup: BackupState, at now: Instant) -> [Action] {
     guard backup.expectation == .silence, let longestLease = configuration.longestLease else { return [] }
     var waiting = backup
-    // Until then, this node asks again. Skew_Time orders the Backups, as always.
-    let pause = max(backup.activeAdverInterval.duration / 2, .milliseconds(40))
+    // Until then, this node asks again, several times in case answers are lost. Skew_Time orders the Backups, as always.
+    let pause = max(backup.activeAdverInterval.duration / 2, .milliseconds(120))
     let end = min(now + pause, (activeRouter?.heard ?? backup.began) + longestLease)
     waiting.activeDownTimer = max(backup.activeDownTimer, end + skewTime(backup.activeAdverInterval))
     state = .backup(waiting)
+    return []
+  }
+
+  /// The lease has ended. Every moment from now on is an outage, so this node does not wait for Active_Down_Timer.
+  mutating func endWait(after delay: Duration, _ backup: BackupState, at now: Instant) -> [Action] {
+    var next = backup
+    next.activeDownTimer = min(backup.activeDownTimer, now + delay)
+    state = .backup(next)
     return []
   }
 
@@ -72,12 +90,18 @@ extension VirtualRouter {
     return now - active.advertised >= configuration.shortestActiveDownInterval
   }
 
-  /// If another node may have taken over while this holder did not run, it releases the addresses before it does anything else, and
-  /// becomes a Backup. The advertisements of the others then show whether there is another holder.
-  mutating func fence(at now: Instant) -> [Action] {
-    // After a shorter time, no peer can have taken over. If the kernel has already removed the addresses, the next renewal, which
-    // is due, installs them again.
-    guard case .active(let active) = state, mayHaveSuccessor(at: now) else { return [] }
+  /// If another node has taken over while this holder did not run, or probably has, it releases the addresses before it does anything
+  /// else, and becomes a Backup. The advertisements of the others then show whether there is another holder.
+  ///
+  /// While the lease lasts, the others wait if this host's kernel answers. If it did not, the successor's packets are waiting, and the
+  /// driver reads them before this node advertises again.
+  mutating func fence(before event: Event, at now: Instant) -> [Action] {
+    guard case .active(let active) = state else { return [] }
+    let isOverdue = mayHaveSuccessor(at: now)
+    let mustRelease =
+      event.showsHolder
+      ? isOverdue || hasOutlivedLease(at: now) : isOverdue && (!configuration.isLeased || hasOutlivedLease(at: now))
+    guard mustRelease else { return [] }
     return releaseWithoutNotice(active, because: .absence(now - active.advertised), at: now)
   }
 
@@ -104,5 +128,16 @@ extension VirtualRouter {
     guard configuration.isLeased else { return [] }
     active.renewed = now
     return [.renewAddresses(configuration.addresses)]
+  }
+}
+
+extension VirtualRouter.Event {
+  /// Whether another node says that it is Active.
+  fileprivate var showsHolder: Bool {
+    switch self {
+    case .advertisement(let received): received.advertisement.priority != .releasing
+    case .member(let report): if case .active(.contending) = report.role { true } else { false }
+    default: false
+    }
   }
 }

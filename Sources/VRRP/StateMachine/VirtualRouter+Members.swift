@@ -86,7 +86,7 @@ extension VirtualRouter {
     switch report.role {
     case .backup(let theirs):
       var active = active
-      active.pendingRelease?.backupSeen = now
+      active.backupSeen = now
       state = .active(active)
       // This node serves until the other one is Active.
       if report.isRequest {

@@ -11,8 +11,6 @@ public struct PendingRelease: Sendable, Hashable {
   public var until: Instant
   /// When the release ends at the latest.
   var limit: Instant
-  /// When a member last said that it is a Backup. It will take over soon.
-  var backupSeen: Instant?
 
   /// How often a holder that stops asks the members for their roles.
   public static let questionInterval = Duration.milliseconds(300)
@@ -47,6 +45,8 @@ extension VirtualRouter {
     var next = active
     next.pendingRelease = PendingRelease(
       blocker: blocker, until: now + releaseTimeout, limit: now + Self.longestRelease)
+    // At short intervals, a busy Backup may not answer before Skew_Time is over. Its last hello counts for that time.
+    if let seen = active.backupSeen, now - seen < .seconds(2) { next.backupSeen = now }
     return callForSuccessor(next, at: now)
   }
 
@@ -66,7 +66,7 @@ extension VirtualRouter {
   mutating func callForSuccessor(_ active: ActiveState, at now: Instant) -> [Action] {
     var next = active
     next.awaitsSuccessor = true
-    // This node still serves while it waits: the lease must not expire, and ``fence(at:)`` must not take the wait for a stall.
+    // This node still serves while it waits: the lease must not expire, and ``fence(before:at:)`` must not take the wait for a stall.
     next.advertised = now
     let renewal = renew(&next, at: now)
     state = .active(next)
@@ -89,7 +89,7 @@ extension VirtualRouter {
     guard now >= pendingRelease.until else { return [] }
     let blocker = pendingRelease.blocker
     if mayContinue(after: blocker) {
-      guard let seen = pendingRelease.backupSeen, now - seen < PendingRelease.backupMemory else {
+      guard let seen = active.backupSeen, now - seen < PendingRelease.backupMemory else {
         return leaveToLease(for: blocker)
       }
       if now < pendingRelease.limit { return prolong(pendingRelease, active, at: now) }

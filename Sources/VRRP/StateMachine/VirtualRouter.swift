@@ -31,6 +31,8 @@ public struct VirtualRouter: Sendable, Hashable {
     case member(MemberReport)
     /// The addresses are still on another host, whose kernel answers for them although its vipd does not.
     case answered
+    /// That kernel no longer has them. This node takes over after the delay, which leaves time for better Backups.
+    case leaseEnded(delay: Duration)
     /// Only runs the check that every event begins with: a holder that was absent too long releases the addresses.
     case awake
     /// The driver will stop handling events for a moment: advertise and renew the lease now, and again an interval later.
@@ -54,7 +56,7 @@ public struct VirtualRouter: Sendable, Hashable {
     /// Restart the lease of the addresses in the kernel.
     case renewAddresses([VirtualAddress])
     case removeAddresses([VirtualAddress])
-    /// Remove the addresses, which a successor holds now. Existing connections may continue for a moment.
+    /// Remove the addresses, which a successor holds now. Existing connections may continue.
     case removeKeepingConnections([VirtualAddress])
     /// Forward packets of existing connections to the router at this address, which still serves them, if the host can do that.
     /// Always before the addresses are installed.
@@ -121,7 +123,7 @@ public struct VirtualRouter: Sendable, Hashable {
 
   /// Handles one event that happened at `now`. Returns what the caller must do, in order.
   public mutating func handle(_ event: Event, at now: Instant) -> [Action] {
-    fence(at: now) + react(to: event, at: now)
+    fence(before: event, at: now) + react(to: event, at: now)
   }
 
   private mutating func react(to event: Event, at now: Instant) -> [Action] {
@@ -133,7 +135,7 @@ public struct VirtualRouter: Sendable, Hashable {
     case (.initialize, .reconfigured(let new)): return adopt(new)
     case (.initialize, .shutdown), (.initialize, .deadline), (.initialize, .stalled), (.initialize, .advertisement),
       (.initialize, .member), (.initialize, .addressConflict), (.initialize, .refresh), (.initialize, .answered),
-      (.initialize, .awake),
+      (.initialize, .awake), (.initialize, .leaseEnded),
       (.backup, .awake), (.active, .awake):
       return []
 
@@ -143,6 +145,7 @@ public struct VirtualRouter: Sendable, Hashable {
     case (.backup(let backup), .member(let report)): return backupHears(report, backup, at: now)
     case (.backup(let backup), .stalled): return listenAgain(backup, at: now)
     case (.backup(let backup), .answered): return awaitLeaseEnd(backup, at: now)
+    case (.backup(let backup), .leaseEnded(let delay)): return endWait(after: delay, backup, at: now)
     case (.backup(let backup), .priorityChanged(let priority)): return adopt(priority, backup)
     case (.backup(let backup), .resign): return adopt(.least, backup)
     case (.backup(let backup), .reconfigured(let new)): return reconfigure(to: new, backup, at: now)
@@ -159,7 +162,7 @@ public struct VirtualRouter: Sendable, Hashable {
     case (.active(let active), .refresh): return refreshNow(active, at: now)
 
     case (.backup, .startup), (.backup, .resume), (.backup, .addressConflict), (.backup, .refresh),
-      (.active, .resume), (.active, .answered), (.active, .stalled):
+      (.active, .resume), (.active, .answered), (.active, .leaseEnded), (.active, .stalled):
       return []
     }
   }

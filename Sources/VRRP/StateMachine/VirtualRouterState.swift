@@ -38,6 +38,8 @@ public struct ActiveState: Sendable, Hashable {
   public var lastAnswer: Instant?
   /// A member of lower priority that is Active too; nil if there was none.
   public var rivalry: Rivalry?
+  /// When a member last said that it is a Backup. It will take over after a release.
+  var backupSeen: Instant?
   /// When this node last advertised.
   public var advertised: Instant
   /// When the lease was last renewed; nil if it must be renewed with the next advertisement.

@@ -79,7 +79,7 @@ public struct AdvertisementInterval: Sendable, Hashable, Comparable, CustomStrin
 
   public static let oneSecond = AdvertisementInterval(unchecked: 100)
   /// vipd's default. The RFC's is one second.
-  public static let standard = AdvertisementInterval(unchecked: 30)
+  public static let standard = AdvertisementInterval(unchecked: 8)
 
   public var duration: Duration { .milliseconds(10 * centiseconds) }
 

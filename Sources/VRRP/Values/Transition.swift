@@ -43,7 +43,7 @@ public struct Transition: Sendable, Hashable {
 
 extension Transition.Reason {
   /// The old Active Router if it still serves; nil if it does not, or if there was none.
-  var predecessor: ActiveRouter? {
+  package var predecessor: ActiveRouter? {
     switch self {
     case .released(let router), .preemption(let router), .moved(let router): router
     case .startup, .addressOwner, .noAdvertisement, .silence, .superseded, .unheard, .blocker, .absence, .resumption:

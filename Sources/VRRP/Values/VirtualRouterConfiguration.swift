@@ -34,6 +34,8 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
   public var backsOff: Bool
   /// Whether a node with a failed tracker does not participate, even if no other node can hold the addresses.
   public var releasesWhenUnhealthy: Bool
+  /// Whether clients' connections are kept in a planned move, and reset after a failure.
+  public var keepsConnections: Bool
   /// Installed and removed with the addresses.
   public var routes: [Route]
   /// The time limit of each program or unit that follows the addresses; nil if there are none on any node.
@@ -47,7 +49,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
     preemption: Preemption = .immediate, families: [FamilyConfiguration], trackers: [TrackerWeight] = [],
     minimumHopLimit: UInt8 = 255, transport: Transport = .unicast, checksum: ChecksumPreference = .auto,
     password: SimplePassword? = nil, isLeased: Bool = true, backsOff: Bool = true, releasesWhenUnhealthy: Bool = false,
-    routes: [Route] = [], followTimeout: Duration? = nil, signing: Signing? = nil
+    keepsConnections: Bool = true, routes: [Route] = [], followTimeout: Duration? = nil, signing: Signing? = nil
   ) {
     self.name = name
     self.vrid = vrid
@@ -64,6 +66,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
     self.password = password
     self.isLeased = isLeased
     self.backsOff = backsOff
+    self.keepsConnections = keepsConnections
     self.routes = routes
     self.signing = signing
     self.followTimeout = followTimeout

@@ -12,7 +12,10 @@ struct DrainCommand: AsyncParsableCommand {
       This node serves until another one takes over. If none does, this node keeps the addresses until one does, and \
       this command fails. A drain outlives a restart of vipd. Without --for, it ends when the host boots.
 
-      Exit codes: 0 other nodes hold the addresses; 1 no other node took over, or the command failed.
+      Open connections continue here. `vipctl drain --wait && reboot` breaks none of them, unless the file has `connections: ignore`.
+
+      Exit codes: 0 other nodes hold the addresses; 1 no other node took over, connections were left or lost with --wait, or \
+      the command failed.
       """)
 
   @Option(name: .customLong("for"), help: "Resume automatically after this time, such as 90s, 30m or 2h.")
@@ -21,11 +24,68 @@ struct DrainCommand: AsyncParsableCommand {
   @Flag(help: "Release the addresses even if no other node takes over, and never hold them.")
   var force = false
 
+  @Option(
+    defaultAsFlag: TimeSpan(duration: .seconds(300)),
+    help: ArgumentHelp("Wait until the last open connection has ended, but at most this time.", valueName: "limit"))
+  var wait: TimeSpan?
+
   @OptionGroup var daemon: DaemonOptions
 
   func run() async throws {
-    for line in try await daemon.client.status().successors { Terminal.tell(line) }
+    let before = try await daemon.client.status()
+    for line in before.successors { Terminal.tell(line) }
     Terminal.write(printable(try await daemon.client.drain(for: duration?.duration, force: force)) + "\n")
+    if let wait { try await waitForConnections(atMost: wait.duration, after: before) }
+  }
+
+  private func waitForConnections(atMost limit: Duration, after before: NodeStatus) async throws {
+    let end = ContinuousClock.now + limit
+    var told: (count: Int, time: ContinuousClock.Instant)?
+    while let connections = try await oldConnections(after: before) {
+      guard .now < end else {
+        var table = TextTable("CLIENT", "TO", "PROTOCOL", "OPEN FOR")
+        for each in connections.oldest {
+          table.addRow(.init(each.client), .init(each.server), .init(each.transport), .init(each.age.ageInWords))
+        }
+        Terminal.write(table.rendered(width: 1000, style: TextStyle(isColored: false)))
+        throw failure(
+          "\(counted(connections.old, "connection")) left after \(limit.inWords); \(before.node) stays drained"
+            + " (run this again to wait longer, or stop the service to end them)")
+      }
+      if connections.old > 0, told.map({ .now - $0.time >= .seconds($0.count == connections.old ? 30 : 2) }) ?? true {
+        Terminal.tell(printable(connections.remainder))
+        told = (connections.old, .now)
+      }
+      try await Task.sleep(for: .milliseconds(200))
+    }
+    for address in before.connections?.ignored ?? [] {
+      Terminal.tell("\(address): its connections were not kept (`connections: ignore`)")
+    }
+    Terminal.write("no connections are left on \(printable(before.node))\n")
+  }
+
+  /// Nil if all have ended in order.
+  private func oldConnections(after before: NodeStatus) async throws -> ConnectionsStatus? {
+    let status = try await daemon.client.status()
+    guard let connections = status.connections else {
+      throw failure("vipd \(status.version): does not keep connections (vipctl upgrade)")
+    }
+    if let held = status.virtualRouters.first(where: { $0.state == .active }) {
+      throw failure("\(held.name): this node holds it again (`vipctl status` says why)")
+    }
+    if connections.isKeeping || connections.open > 0 { return connections }
+    if let problem = connections.problem { throw failure("\(problem); \(ConnectionsStatus.consequence)") }
+    let lost = connections.abandoned - (before.connections?.abandoned ?? 0)
+    guard lost <= 0 else {
+      throw failure(
+        "\(counted(lost, "connection")) lost: the holder does not forward packets (run `vipctl doctor` there)")
+    }
+    return nil
+  }
+
+  private func failure(_ text: String) -> ExitCode {
+    Terminal.report(printable(text))
+    return .failure
   }
 }
 
@@ -39,9 +99,13 @@ struct ResumeCommand: AsyncParsableCommand {
 }
 
 /// `90s`, `30m`, `2h`, `1d`: a whole number and its unit.
-struct TimeSpan: ExpressibleByArgument {
+struct TimeSpan: CustomStringConvertible {
   var duration: Duration
 
+  var description: String { duration.written }
+}
+
+extension TimeSpan: ExpressibleByArgument {
   init?(argument: String) {
     let units: [Character: Int] = ["s": 1, "m": 60, "h": 3600, "d": 86400]
     guard let unit = argument.last.flatMap({ units[$0] }), let count = Int(argument.dropLast()), count > 0,

@@ -18,7 +18,7 @@ struct DoctorPage {
     let counts = Finding.Severity.allCases.reversed().compactMap { severity -> String? in
       let count = findings.count { $0.severity == severity }
       guard count > 0 else { return nil }
-      return "\(count) \(severity.rawValue)\(count == 1 ? "" : "s")"
+      return counted(count, severity.rawValue)
     }
     let verdict = counts.isEmpty ? "no problems found" : counts.joined(separator: ", ")
     return style(printable("\(file): \(verdict)\(suffix)"), tone(findings.worst)) + "\n"

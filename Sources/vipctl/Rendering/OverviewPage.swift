@@ -18,7 +18,7 @@ struct OverviewPage {
   }
 
   /// Ends with a newline.
-  var text: String { [heading, addresses, latestNews].filter { !$0.isEmpty }.joined(separator: "\n") }
+  var text: String { [heading, addresses, oldConnections, latestNews].filter { !$0.isEmpty }.joined(separator: "\n") }
 
   private var heading: String {
     let summary = status.clusterSummary
@@ -33,6 +33,18 @@ struct OverviewPage {
       }
     }
     return text
+  }
+
+  private var oldConnections: String {
+    guard let connections = status.connections else { return "" }
+    var lines = connections.oldElsewhere.sorted(by: <).map { "\($0) still serves \(counted($1, "old connection"))" }
+    if let oldest = connections.oldest.first {
+      lines.append(
+        "\(status.node) still serves \(counted(connections.old, "old connection")): \(oldest.client) for \(oldest.age.ageInWords)"
+          + (connections.old > 1 ? ", …" : ""))
+    }
+    if let problem = connections.problem { lines.append("\(problem); \(ConnectionsStatus.consequence)") }
+    return lines.flatMap { printable($0).wrapped(to: width) }.map { $0 + "\n" }.joined()
   }
 
   private var latestNews: String {

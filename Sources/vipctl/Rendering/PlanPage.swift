@@ -19,7 +19,7 @@ struct PlanPage {
     let chains = plan.virtualRouters.map(\.chains.count).reduce(0, +)
     let counts = "\(faults) faults" + (chains > 0 ? " and \(chains) successive failures" : "") + " simulated"
     let count = plan.warningCount
-    let warnings = count == 0 ? "no warnings" : "\(count) warning\(count == 1 ? "" : "s")"
+    let warnings = count == 0 ? "no warnings" : counted(count, "warning")
     return style("\(fileName): \(counts), \(warnings)", count == 0 ? .good : .warning) + "\n"
   }
 

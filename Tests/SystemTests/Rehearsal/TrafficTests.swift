@@ -1,5 +1,6 @@
 // How the measuring client evaluates its answers.
 
+import ClusterConfiguration
 import NetworkTypes
 import TestbedTools
 import Testing
@@ -101,7 +102,7 @@ struct TrafficTallyTests {
       (["https://[::1]/"], 443), (["http://localhost"], 80), (["--port", "x"], nil), ([], nil),
     ] as [([String], UInt16?)])
   func ports(_ arguments: [String], _ port: UInt16?) {
-    #expect(Stubs.servicePort(in: arguments) == port)
+    #expect(ClusterConfiguration.ScriptCheck.port(in: arguments) == port)
   }
 }
 

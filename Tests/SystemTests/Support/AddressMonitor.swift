@@ -29,7 +29,7 @@ struct AddressMonitor {
 
   /// The times in lines such as `[2026-03-01T12:00:00.250000] 2: eth0 inet 10.0.10.39/24 …`.
   private func times(where counts: (Substring) -> Bool) throws -> [Double] {
-    // After a planned move, the address is on the loopback interface for a second, for open connections.
+    // After a planned move, the address is on the loopback interface for open connections.
     let lines = process.log.split(separator: "\n").filter { $0.contains(" \(address)/") && !$0.contains(": lo ") }
     return try lines.filter(counts).map { line in
       let clock = line.split(separator: "T").dropFirst().first?.prefix { $0 != "]" } ?? ""

@@ -1,0 +1,59 @@
+// Connections that no node serves any longer. Their clients would wait for hours, so the next holder of the address tells them.
+
+import NetworkTypes
+import VRRPWire
+
+struct LostConnections: Sendable {
+  /// For each address, until a node holds it.
+  private var waiting: [IPAddress: (connections: Set<ClientConnection>, since: Instant)] = [:]
+  /// The earliest first.
+  private var rounds: [(due: Instant, flags: Tickle.Flags, connections: ArraySlice<ClientConnection>)] = []
+  /// The number of connections that this node has reset.
+  private(set) var resets = 0
+
+  /// Linux answers one tickle in 500 ms for each connection. The last round is for lost packets and slow neighbors.
+  private static let schedule: [(Duration, Tickle.Flags)] = [
+    (.zero, .ack), (.milliseconds(600), .synAck), (.seconds(3), .synAck),
+  ]
+  /// Lists and leases are renewed between two batches.
+  private static let batch = 2048
+
+  var nextDeadline: Instant? { rounds.first?.due }
+
+  mutating func add(_ connections: [ClientConnection], at now: Instant) {
+    guard !connections.isEmpty else { return }
+    let room = Connections.capacity - waiting.values.reduce(0) { $0 + $1.connections.count }
+    for (address, new) in Dictionary(grouping: connections.filter { $0.transport == .tcp }.prefix(room), by: \.address)
+    {
+      waiting[address] = (Set(new).union(waiting[address]?.connections ?? []), now)
+    }
+  }
+
+  /// Forgets the connections that were lost before this time, if another node holds their address and so has told their clients.
+  mutating func forget(before time: Instant, isHeldElsewhere: (IPAddress) -> Bool) {
+    waiting = waiting.filter { $0.value.since > time || !isHeldElsewhere($0.key) }
+  }
+
+  /// The packets to send now.
+  ///
+  /// - Parameter isAlive: whether any node serves a connection after all. Its client may also have used the same port again.
+  mutating func tickles(
+    isHeld: (IPAddress) -> Bool, isAlive: (ClientConnection) -> Bool, at now: Instant
+  ) -> [Tickle] {
+    // One list's worth at a time, which limits the rate.
+    for (address, lost) in waiting where isHeld(address) && backlog < Connections.capacity {
+      waiting[address] = nil
+      let connections = Array(lost.connections).filter { !isAlive($0) }
+      resets += connections.count
+      rounds += Self.schedule.map { (now + $0, $1, connections[...]) }
+      rounds.sort { $0.due < $1.due }
+    }
+    guard let round = rounds.first, round.due <= now else { return [] }
+    rounds[0].connections = round.connections.dropFirst(Self.batch)
+    if rounds[0].connections.isEmpty { rounds.removeFirst() }
+    return round.connections.prefix(Self.batch).filter { isHeld($0.address) && !isAlive($0) }
+      .map { Tickle($0, round.flags) }
+  }
+
+  private var backlog: Int { rounds.reduce(0) { $0 + $1.connections.count } / Self.schedule.count }
+}

@@ -1,0 +1,185 @@
+// The kernel's part in keeping and resetting connections. It makes no decisions. Its calls may wait for other programs that change
+// the packet filter, so it needs a thread of its own.
+//
+// A kept address is on the loopback interface, so that old sockets can send from it, but its local route is deleted. So this host does
+// not answer ARP for it, and its own programs connect to the holder. Only packets that `RuleScript` marks are delivered here.
+
+import CLinux
+import Glibc
+import NetworkTypes
+
+public final class ConnectionHost {
+  private let tracking: ConnectionTracking
+  private let route: NetlinkSocket
+  private let lists: PacketSocket
+  private var senders: [IPFamily: SocketDescriptor] = [:]
+  /// Nil without libnftables.
+  private let session: OpaquePointer?
+  private let tableName: String
+  /// A table that ends with its process cannot be shared. Process IDs do not differ between containers.
+  private let ownTableName = "vipd-resets-" + String(UInt32.random(in: .min ... .max), radix: 16)
+  /// The families that have that table.
+  private var prepared: Set<IPFamily> = []
+  /// Tables that the kernel has not accepted yet.
+  private var untried: [RuleScript] = []
+  /// The content of each table. If it is unknown, the table may exist and have anything.
+  private var written: [IPFamily: ConnectionRules] = [:]
+  /// The addresses that may be on the loopback interface, and their carriers.
+  private var kept: [IPAddress: ConnectionRules.Carrier?] = [:]
+  /// Those that were there at the start, until the first rules.
+  private var resumed: Set<IPAddress> = []
+
+  public init(cluster: String, etherType: UInt16) throws(HostNetworkFailure) {
+    // First, because libnftables ends the process if it cannot open such a socket.
+    tracking = try ConnectionTracking()
+    route = try NetlinkSocket(queueBytes: 1 << 20)
+    lists = try PacketSocket(.ipv4, SOCK_RAW, etherType: etherType, queueBytes: 4 << 20, subject: "connections")
+    _ = setIntegerOption(lists.number, SOL_SOCKET, SO_SNDBUFFORCE, 4 << 20)
+    session = clinux_packet_rules_open()
+    tableName = "vipd-" + cluster
+  }
+
+  /// Reports connections to these addresses, and receives the frames that start with these marks.
+  public func watch(_ addresses: Set<IPAddress>, marks: [UInt32]) {
+    // An earlier vipd may have left its routing rule.
+    for address in addresses.subtracting(tracking.addresses) where kept[address] == nil { kept[address] = .some(nil) }
+    tracking.addresses = addresses
+    try? lists.attach(FilterProgram(marks: marks, at: [14]))
+  }
+
+  /// Turns on connection tracking, and tries everything that a move will need.
+  public func prepare() throws(HostNetworkFailure) {
+    let families = Set(tracking.addresses.map(\.family))
+    for family in families where senders[family] == nil {
+      let socket = try SocketDescriptor(
+        family == .ipv4 ? AF_INET : AF_INET6, SOCK_RAW, CInt(IPPROTO_RAW), for: .openRawSocket, subject: "connections")
+      _ = setIntegerOption(socket.number, SOL_SOCKET, SO_MARK, CInt(RuleScript.mark))
+      _ = setIntegerOption(socket.number, SOL_SOCKET, SO_SNDBUFFORCE, 8 << 20)
+      senders[family] = socket
+    }
+    for family in families.symmetricDifference(prepared) {
+      let (own, trial) = (
+        RuleScript(family: family, name: ownTableName), RuleScript(family: family, name: ownTableName + "-trial")
+      )
+      try run(families.contains(family) ? own.resets : own.removal)
+      prepared.formSymmetricDifference([family])
+      if families.contains(family) { untried.append(trial) }
+    }
+    while let trial = untried.last {
+      try run(trial.definition + trial.removal)
+      if let address = tracking.addresses.first(where: { $0.family == trial.family }) {
+        try require(KeptAddress(address, on: nil).trial)
+      }
+      untried.removeLast()
+    }
+  }
+}
+
+// MARK: - Connections and lists
+
+extension ConnectionHost {
+  /// Readable when a connection has changed.
+  public var changeDescriptor: CInt { tracking.descriptor }
+
+  /// - Returns: The number of reports, and whether none were lost.
+  public func readChanges(_ body: (ClientConnection, _ isOpen: Bool) -> Void) -> (count: Int, isComplete: Bool) {
+    tracking.readChanges(body)
+  }
+
+  public func openConnections() throws(HostNetworkFailure) -> Set<ClientConnection> { try tracking.openConnections() }
+
+  public func forget(_ connections: [ClientConnection]) { tracking.forget(connections) }
+
+  /// Readable when a member's frame has arrived.
+  public var frameDescriptor: CInt { lists.number }
+
+  public func nextFrame() -> [UInt8]? { lists.receive().map { Array($0.packet) } }
+
+  /// Errors do not matter: the member notices the gap.
+  public func sendFrame(_ frame: [UInt8], interfaceIndex: Int) {
+    _ = withPacketAddress(lists.etherType, interfaceIndex) { sendto(lists.number, frame, frame.count, 0, $0, $1) }
+  }
+
+  /// Sends a whole IP packet to a connection's client.
+  ///
+  /// - Throws: Only if this host's firewall has dropped it.
+  public func send(_ packet: [UInt8], for connection: ClientConnection) throws(HostNetworkFailure) {
+    guard let socket = senders[connection.address.family] else { return }
+    var info = clinux_packet_info(from: connection.address, to: connection.client)
+    if clinux_send_packet(socket.number, packet, packet.count, &info) < 0, errno == EPERM {
+      throw HostNetworkFailure(.forwardConnections, on: "firewall", code: EPERM)
+    }
+  }
+}
+
+// MARK: - Rules
+
+extension ConnectionHost {
+  /// The addresses that an earlier vipd has kept, and whose lease has not ended.
+  public func resumeKeeping() -> [IPAddress] {
+    let all = (try? route.dump(RouteRequest.listAddresses) { ReportedAddress($0) }) ?? []
+    resumed = Set(all.filter(\.isKept).map(\.held.address.address))
+    return Array(resumed)
+  }
+
+  /// Puts these rules in force, or renews their lease.
+  public func apply(_ rules: ConnectionRules) throws(HostNetworkFailure) {
+    for (address, carrier) in kept where rules.kept[address] == nil {
+      _ = route.exchange(KeptAddress(address, on: carrier).removal)
+      kept[address] = nil
+    }
+    for family in prepared.union(written.keys) { try write(rules, RuleScript(family: family, name: tableName)) }
+    for (address, carrier) in rules.kept {
+      let isNew = kept.updateValue(carrier, forKey: address) != carrier && !resumed.contains(address)
+      try keep(KeptAddress(address, on: carrier), isNew: isNew, lease: rules.lease)
+    }
+    resumed = []
+  }
+
+  private func write(_ rules: ConnectionRules, _ script: RuleScript) throws(HostNetworkFailure) {
+    let old = written[script.family]
+    let wasNeeded = old.map(script.isNeeded) ?? false
+    // Whether the table has exactly what this process has written.
+    let isKnown = old?.isComplete == true
+    if script.isNeeded(for: rules) {
+      let mayUpdate = wasNeeded && isKnown || !rules.isComplete
+      // An update fails if another program has flushed the packet filter.
+      if !mayUpdate || (try? run((wasNeeded ? "" : script.definition) + script.update(from: old, to: rules))) == nil {
+        try run(script.deletion + script.definition + script.update(from: nil, to: rules))
+      }
+    } else if wasNeeded || !isKnown && rules.isComplete {
+      try run(script.deletion)
+    }
+    written[script.family] = rules
+  }
+
+  private func keep(_ address: KeptAddress, isNew: Bool, lease: Duration) throws(HostNetworkFailure) {
+    try require(address.installation(lease: lease))
+    // These fail while the carrier is down.
+    _ = route.exchange(address.pathToHolder(isNew: isNew, lease: lease))
+    // The kernel adds the local route of an IPv6 address in the background.
+    var attempts = isNew ? 50 : 0
+    while route.exchange([address.localRouteRemoval])[0].code == ESRCH, attempts > 0 {
+      attempts -= 1
+      usleep(1000)
+    }
+  }
+
+  private func require(_ requests: [[UInt8]]) throws(HostNetworkFailure) {
+    guard let refusal = route.exchange(requests).first(where: { ![0, EEXIST].contains($0.code) }) else { return }
+    throw HostNetworkFailure(.keepConnections, on: "routing", code: refusal.code, explanation: refusal.explanation)
+  }
+
+  /// Performs a script completely or not at all.
+  private func run(_ script: String) throws(HostNetworkFailure) {
+    var failure = HostNetworkFailure(.keepConnections, on: "libnftables.so.1", code: ENOENT)
+    guard let session else { throw failure }
+    guard let message = clinux_packet_rules_change(session, script) else { return }
+    // "internal:0:0-0: Error: Could not process rule: Operation not permitted", and then the rule.
+    failure.subject = "nftables"
+    failure.cause = String(String(cString: message).prefix { $0 != "\n" }.split(separator: "Error: ").last ?? "")
+    failure.remedy =
+      "needs CAP_NET_ADMIN and the modules nft_ct, nft_dup_ipv4, nft_fib_ipv4, nft_reject_ipv4, or those for ipv6"
+    throw failure
+  }
+}

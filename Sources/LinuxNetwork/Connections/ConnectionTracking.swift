@@ -1,0 +1,162 @@
+// Reads the connections to virtual addresses from the kernel's connection tracking. Unlike the list of sockets, it also has those
+// that NAT passes to a container, and it reports changes.
+
+import CLibnl
+import CLinux
+import Glibc
+import HostTools
+import NetworkTypes
+
+final class ConnectionTracking {
+  private let requests: NetlinkSocket
+  private let reports: NetlinkSocket
+
+  var addresses: Set<IPAddress> = [] {
+    didSet {
+      // The last four bytes of the source and the destination, for IPv4 and for IPv6. With too many addresses, everything passes.
+      let ends = addresses.map { $0.bytes.suffix(4).reduce(0) { $0 << 8 | UInt32($1) } }
+      if FilterProgram(marks: ends, at: [32, 40, 44, 64]).attach(to: reports.descriptor) != 0 {
+        _ = setIntegerOption(reports.descriptor, SOL_SOCKET, SO_DETACH_FILTER, 0)
+      }
+    }
+  }
+
+  init() throws(HostNetworkFailure) {
+    requests = try NetlinkSocket(NETLINK_NETFILTER, queueBytes: 1 << 20)
+    // Not the group for new entries: a connection counts from its first answer.
+    reports = try NetlinkSocket(
+      NETLINK_NETFILTER, groups: [clibnl_group_conntrack_update, clibnl_group_conntrack_destroy], queueBytes: 8 << 20)
+  }
+
+  var descriptor: CInt { reports.descriptor }
+
+  func readChanges(_ body: (ClientConnection, _ isOpen: Bool) -> Void) -> (count: Int, isComplete: Bool) {
+    var isComplete = true
+    let limit = 32_768
+    for count in 0..<limit {
+      switch reports.read({ if let entry = Entry($0, to: addresses) { body(entry.connection, entry.isOpen) } }) {
+      case .messages: continue
+      case .overrun: isComplete = false
+      case .drained, .failed: return (count, isComplete)
+      }
+    }
+    return (limit, isComplete)
+  }
+
+  func openConnections() throws(HostNetworkFailure) -> Set<ClientConnection> {
+    // A client that keeps sending would keep its conversation with a service that has stopped.
+    lazy var udpPorts = Self.udpPorts
+    let request = RouteRequest.message(Self.type(IPCTNL_MSG_CT_GET), NLM_F_DUMP, nfgenmsg()) { _ in }
+    return Set(
+      try requests.dump(request, for: .readConnections) { message in
+        guard let entry = Entry(message, to: addresses), entry.isOpen,
+          entry.connection.transport == .tcp || entry.isTranslated || udpPorts.contains(entry.connection.port)
+        else { return nil }
+        return entry.connection
+      })
+  }
+
+  func forget(_ connections: [ClientConnection]) { _ = requests.exchange(connections.map(Self.deletion)) }
+
+  private static var udpPorts: Set<UInt16> {
+    // "  12: 00000000:01BB 00000000:0000 07 …"
+    let lines = ["udp", "udp6"].flatMap { SmallFile.text("/proc/net/\($0)")?.split(separator: "\n") ?? [] }
+    return Set(
+      lines.compactMap { $0.split(separator: ":").dropFirst(2).first.flatMap { UInt16($0.prefix(4), radix: 16) } })
+  }
+
+  fileprivate static func type(_ kind: cntl_msg_types) -> Int { Int(NFNL_SUBSYS_CTNETLINK) << 8 | Int(kind.rawValue) }
+
+  private static func deletion(of connection: ClientConnection) -> [UInt8] {
+    let isIPv4 = connection.address.family == .ipv4
+    let header = nfgenmsg(nfgen_family: UInt8(isIPv4 ? AF_INET : AF_INET6), version: 0, res_id: 0)
+    return RouteRequest.message(type(IPCTNL_MSG_CT_DELETE), 0, header) { message in
+      func nest(_ type: UInt32, _ content: () -> Void) {
+        let start = nla_nest_start(message, CInt(type))
+        content()
+        nla_nest_end(message, start)
+      }
+      func put(_ type: UInt32, _ bytes: [UInt8]) { nla_put(message, CInt(type), CInt(bytes.count), bytes) }
+      nest(CTA_TUPLE_ORIG.rawValue) {
+        nest(CTA_TUPLE_IP.rawValue) {
+          put((isIPv4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC).rawValue, connection.client.bytes)
+          put((isIPv4 ? CTA_IP_V4_DST : CTA_IP_V6_DST).rawValue, connection.address.bytes)
+        }
+        nest(CTA_TUPLE_PROTO.rawValue) {
+          put(CTA_PROTO_NUM.rawValue, [connection.transport.rawValue])
+          put(CTA_PROTO_SRC_PORT.rawValue, bigEndianBytes(of: connection.clientPort))
+          put(CTA_PROTO_DST_PORT.rawValue, bigEndianBytes(of: connection.port))
+        }
+      }
+    }
+  }
+}
+
+private struct Entry {
+  let connection: ClientConnection
+  let isOpen: Bool
+  /// Whether NAT passes it to another address, such as a container's.
+  let isTranslated: Bool
+
+  /// DNS and NTP have single questions, not conversations.
+  private static let statelessPorts: [UInt16] = [53, 123]
+
+  /// Nil unless this host may serve the connection at one of these addresses.
+  init?(_ message: NetlinkSocket.Message, to addresses: Set<IPAddress>) {
+    func attribute(_ type: ctattr_type) -> Attribute? {
+      nlmsg_find_attr(message, CInt(MemoryLayout<nfgenmsg>.size), CInt(type.rawValue)).map(Attribute.init)
+    }
+    let status = attribute(CTA_STATUS)?.number(UInt32.self) ?? 0
+    isTranslated = status & IPS_DST_NAT.rawValue != 0
+    // With source NAT alone, it has left this host.
+    guard isTranslated || status & IPS_SRC_NAT.rawValue == 0, let first = attribute(CTA_TUPLE_ORIG)?.connection else {
+      return nil
+    }
+    // The first packet that the kernel has seen may have been the server's.
+    guard let connection = addresses.contains(first.address) ? first : attribute(CTA_TUPLE_REPLY)?.connection,
+      addresses.contains(connection.address),
+      connection.transport == .tcp || !Self.statelessPorts.contains(connection.port)
+    else { return nil }
+    self.connection = connection
+    let state = attribute(CTA_PROTOINFO)?[CTA_PROTOINFO_TCP.rawValue]?[CTA_PROTOINFO_TCP_STATE.rawValue]?.number(
+      UInt8.self)
+    let open = TCP_CONNTRACK_ESTABLISHED.rawValue...TCP_CONNTRACK_LAST_ACK.rawValue
+    isOpen =
+      Int(message.pointee.nlmsg_type) != ConnectionTracking.type(IPCTNL_MSG_CT_DELETE)
+      && status & IPS_SEEN_REPLY.rawValue != 0 && state.map { open.contains(UInt32($0)) } ?? true
+  }
+}
+
+private struct Attribute {
+  let pointer: UnsafeMutablePointer<nlattr>
+
+  /// One that is nested in this one.
+  subscript(type: UInt32) -> Attribute? {
+    nla_find(nla_data(pointer).assumingMemoryBound(to: nlattr.self), nla_len(pointer), CInt(type)).map(Attribute.init)
+  }
+
+  /// Nil if it has another size.
+  func number<Number: FixedWidthInteger & BitwiseCopyable>(_ type: Number.Type) -> Number? {
+    nla_len(pointer) == MemoryLayout<Number>.size ? Number(bigEndian: nla_data(pointer).loadUnaligned(as: type)) : nil
+  }
+
+  /// A tuple, with its source as the client.
+  var connection: ClientConnection? {
+    guard let hosts = self[CTA_TUPLE_IP.rawValue], let ports = self[CTA_TUPLE_PROTO.rawValue],
+      let transport = ports[CTA_PROTO_NUM.rawValue]?.number(UInt8.self).flatMap(ClientConnection.Transport.init),
+      let source = hosts.address(CTA_IP_V4_SRC, CTA_IP_V6_SRC),
+      let target = hosts.address(CTA_IP_V4_DST, CTA_IP_V6_DST),
+      let sourcePort = ports[CTA_PROTO_SRC_PORT.rawValue]?.number(UInt16.self),
+      let targetPort = ports[CTA_PROTO_DST_PORT.rawValue]?.number(UInt16.self)
+    else { return nil }
+    return ClientConnection(transport, from: (source, sourcePort), to: (target, targetPort))
+  }
+
+  private func address(_ ipv4: ctattr_ip, _ ipv6: ctattr_ip) -> IPAddress? {
+    if let number = self[ipv4.rawValue]?.number(UInt32.self) { return .v4(IPv4Address(rawValue: number)) }
+    // An IPv4-mapped address is not valid in a packet, and other nodes would read it as IPv4.
+    return self[ipv6.rawValue]?.number(UInt128.self).flatMap {
+      $0 >> 32 == 0xffff ? nil : .v6(IPv6Address(rawValue: $0))
+    }
+  }
+}

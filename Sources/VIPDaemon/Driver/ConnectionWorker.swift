@@ -1,0 +1,169 @@
+// Connects `Connections`, which makes the decisions, with the kernel, on a thread of its own. If that thread fails or hangs,
+// addresses move without their connections.
+
+import ControlAPI
+import Dispatch
+import FailoverNode
+import HostTools
+import LinuxNetwork
+import Logging
+import NetworkTypes
+import Synchronization
+import VRRPWire
+
+actor ConnectionWorker {
+  /// Nil if its sockets could not be opened.
+  private let host: ConnectionHost?
+  private let logger: Logger
+  private let loop: VRRPLoop
+  private let shared = Mutex(Shared())
+  private var connections = Connections(seed: .random(in: 1 ... .max), at: .now())
+  private var watched: (addresses: Set<IPAddress>, marks: [UInt32])?
+  /// Nil while the thread waits for the kernel's next report.
+  private var nextReading: Instant? = .now()
+  private var hasLostChanges = false
+  private var failure: HostNetworkFailure?
+  private var nextCheck = Instant.now()
+
+  private struct Shared {
+    var status = ConnectionsStatus()
+    /// The number of calls that the thread has not finished.
+    var backlog = 0
+  }
+
+  /// How long a planned move waits for the rules.
+  private static let timeout = DispatchTimeInterval.milliseconds(500)
+  private static let checkInterval = Duration.seconds(5)
+
+  init(cluster: String, logger: Logger) throws {
+    self.logger = logger
+    loop = try VRRPLoop()
+    let opened = Result { try ConnectionHost(cluster: cluster, etherType: ListKey.etherType) }
+    if case .failure(let error) = opened {
+      logger.warning("\(error); \(ConnectionsStatus.consequence)")
+      shared.withLock { $0.status.problem = "\(error)" }
+    }
+    host = try? opened.get()
+    // Below the VRRP thread, which it must not delay.
+    startThread(named: "connections", priority: 1) { [loop] in loop.run() }
+  }
+
+  nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
+
+  nonisolated var status: ConnectionsStatus { shared.withLock { $0.status } }
+
+  /// Passes events on, from any thread.
+  ///
+  /// - Parameter waits: whether to block until the kernel has the rules for them, or until the timeout.
+  nonisolated func tell(_ events: [Connections.Event], waits: Bool) {
+    let backlog = shared.withLock { shared in
+      shared.backlog += 1
+      return shared.backlog
+    }
+    let isDone = DispatchSemaphore(value: 0)
+    loop.execute {
+      self.assumeIsolated { $0.step(events) }
+      self.shared.withLock { $0.backlog -= 1 }
+      isDone.signal()
+    }
+    // A thread that hangs must not delay one move after another.
+    if waits, backlog <= 16 { _ = isDone.wait(timeout: .now() + Self.timeout) }
+  }
+}
+
+extension ConnectionWorker {
+  /// What has arrived comes before the events: a move needs the latest lists.
+  private func step(_ events: [Connections.Event] = []) {
+    guard let host else { return }
+    let now = Instant.now()
+    for _ in 0..<4096 {
+      guard let frame = host.nextFrame() else { break }
+      connections.handle(.frame(frame), at: now)
+    }
+    readChanges(host, at: now)
+    for event in events { connections.handle(event, at: now) }
+    if watched == nil { start(host, at: now) }
+    if !events.isEmpty { watch(host, at: now) }
+    if nextCheck <= now { check(host, at: now) }
+    if connections.needsDump(at: now) { dump(host, at: now) }
+    perform(connections.work(at: now), host, at: now)
+    loop.setDeadline(earliest(connections.nextDeadline, nextReading))
+  }
+
+  /// The first report after a pause wakes this thread. Those that follow are read together.
+  private func readChanges(_ host: ConnectionHost, at now: Instant) {
+    let (count, isComplete) = host.readChanges { connections.handle(.tracked($0, isOpen: $1), at: now) }
+    if !isComplete { hasLostChanges = true }
+    if count > 0 {
+      if nextReading == nil { loop.unwatch(host.changeDescriptor) }
+      nextReading = now + Connections.tick
+    } else if let due = nextReading, due <= now {
+      nextReading = nil
+      try? loop.watch(host.changeDescriptor) { self.assumeIsolated { $0.step() } }
+    }
+  }
+
+  private func start(_ host: ConnectionHost, at now: Instant) {
+    connections.handle(.resumed(host.resumeKeeping()), at: now)
+    loop.onDeadline { self.assumeIsolated { $0.step() } }
+    // If this fails, frames are read at the deadlines.
+    try? loop.watch(host.frameDescriptor) { self.assumeIsolated { $0.step() } }
+  }
+
+  private func watch(_ host: ConnectionHost, at now: Instant) {
+    let wanted = (connections.addresses, connections.marks)
+    guard watched.map({ $0 != wanted }) ?? true else { return }
+    watched = wanted
+    host.watch(wanted.0, marks: wanted.1)
+    nextCheck = now
+  }
+
+  private func check(_ host: ConnectionHost, at now: Instant) {
+    nextCheck = now + Self.checkInterval
+    let hadFailed = failure.take() != nil
+    attempt { () throws(HostNetworkFailure) in
+      try host.prepare()
+      if let probe = connections.firewallProbe { try host.send(probe.packet, for: probe.connection) }
+    }
+    if failure == nil, hadFailed || hasLostChanges { dump(host, at: now) }
+    if failure == nil, hadFailed { connections.handle(.checked(works: true), at: now) }
+  }
+
+  private func dump(_ host: ConnectionHost, at now: Instant) {
+    var open: Set<ClientConnection>?
+    if !connections.addresses.isEmpty { attempt { () throws(HostNetworkFailure) in open = try host.openConnections() } }
+    connections.handle(.dumped(open), at: now)
+    hasLostChanges = false
+  }
+
+  private func perform(_ work: Connections.Work, _ host: ConnectionHost, at now: Instant) {
+    for frame in work.frames { host.sendFrame(frame.bytes, interfaceIndex: frame.interfaceIndex) }
+    if let rules = work.rules {
+      attempt { () throws(HostNetworkFailure) in try host.apply(rules) }
+      publish(ConnectionsStatus(connections.summary, failure: failure, at: now))
+    }
+    host.forget(work.forgotten)
+    // After the rules, which would forward the answers of this host's programs.
+    for tickle in work.tickles { try? host.send(tickle.packet, for: tickle.connection) }
+  }
+
+  /// After a failure, connections are not kept until the next check succeeds.
+  private func attempt(_ change: () throws(HostNetworkFailure) -> Void) {
+    do throws(HostNetworkFailure) {
+      try change()
+    } catch {
+      guard failure == nil else { return }
+      (failure, nextCheck) = (error, .now() + Self.checkInterval)
+      connections.handle(.checked(works: false), at: .now())
+    }
+  }
+
+  private func publish(_ new: ConnectionsStatus) {
+    let old = status
+    shared.withLock { $0.status = new }
+    if new.problem != old.problem, let problem = new.problem {
+      logger.warning("\(problem); \(ConnectionsStatus.consequence)")
+    }
+    for line in new.news(since: old) { logger.notice("\(line)") }
+  }
+}

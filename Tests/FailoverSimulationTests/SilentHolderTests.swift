@@ -1,0 +1,50 @@
+// A holder whose vipd does not run, while its kernel does.
+
+import SimulatedScenarios
+import Testing
+
+struct SilentHolderTests {
+  @Test(
+    "After the lease of a killed vipd, the best Backup takes over within 100 ms",
+    arguments: [10, 80, 300, 1000, 1300, 5000])
+  func killed(interval: Int) throws {
+    for phase in 0..<12 {
+      let events = """
+        at \(30_000 + phase * 137)ms: kill n1
+          expect n2 active for r within 16s
+          expect r unheld for at most 100ms
+          expect r held twice for at most 0s
+        """
+      #expect(try complaints(interval, events) == [], "phase \(phase)")
+    }
+  }
+
+  @Test(
+    "A vipd that stands still for less than its lease keeps the address", arguments: [30, 80, 300], [200, 1000, 1400])
+  func frozen(interval: Int, pause: Int) throws {
+    let events = """
+      at 30s: freeze n1
+        expect r unheld for at most 0s
+      at \(30_000 + pause)ms: thaw n1
+        expect r unheld for at most 0s
+        expect r held twice for at most 0s
+      """
+    #expect(try complaints(interval, events) == [])
+  }
+
+  private func complaints(_ interval: Int, _ events: String) throws -> [String] {
+    try Scenario(
+      text: """
+        node n1 10.0.10.31
+        node n2 10.0.10.32
+        node n3 10.0.10.33
+        router r vrid 12 addresses 10.0.10.39/24 members n1:200,n2:100,n3:99 interval \(interval)ms
+        client laptop
+        at 0s: start n1 n2 n3
+        \(events)
+        end 50s
+
+        """
+    ).run(detail: .nothing).complaints
+  }
+}

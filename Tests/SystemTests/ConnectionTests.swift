@@ -1,0 +1,198 @@
+// Open connections while addresses move: they continue after a planned move, and their clients are told after a failure.
+
+import ControlAPI
+import Rehearsal
+import TestbedTools
+import Testing
+
+@Suite("Open connections", .runsClusters, .printsDaemonLogs)
+struct ConnectionTests {
+  private static let addresses = [Cluster.address, "fd10::39"]
+  private static let file = ClusterFile(interval: "300ms", addresses: ["10.0.10.39/24", "fd10::39/64"])
+
+  @Test("Each connection stays whole while the address goes around three nodes", arguments: [false, true])
+  func circle(isBehindNAT: Bool) async throws {
+    try await Self.withCluster(isBehindNAT: isBehindNAT) { cluster in
+      var all: [Conversation] = []
+      func check(holder: String) async throws {
+        try await cluster.holder(is: holder)
+        for address in Self.addresses.prefix(isBehindNAT ? 1 : 2) {
+          let containers = address == Cluster.address && !isBehindNAT ? ["c1", "c2"] : []
+          let new =
+            try (["client", "n1", "n2"] + containers).flatMap { try cluster[$0].converse(with: address) }
+            + cluster["client"].converse(with: address, isUDP: true)
+          try #require(new.filter { $0.server.last != holder.last }.isEmpty)
+          all += new
+        }
+        // Longer than unknown segments are forwarded.
+        try await Task.sleep(for: .seconds(3))
+        try cluster["client"].require("ip", ["neighbor", "flush", "dev", "eth0"])
+        try #require(all.first { !$0.isWhole } == nil, "while \(holder) holds the address")
+      }
+      try await check(holder: "n1")
+      try cluster.command("drain", on: "n1")
+      try await check(holder: "n2")
+      try cluster.command("move", "n3", on: "n2")
+      try cluster.command("upgrade", on: "n3")
+      try await cluster.stop("n2")
+      try cluster.start("n2")
+      try await check(holder: "n3")
+      for node in ["n1", "n3"] { try cluster.command("resume", on: node) }
+      try await check(holder: "n1")
+    }
+  }
+
+  @Test("drain --wait lists what is left at its limit, and returns when nothing is; then no rule remains")
+  func waiting() async throws {
+    try await Self.withCluster { cluster in
+      var open = try Self.addresses.flatMap { try cluster["client"].converse(with: $0) }
+      let late = try cluster["n1"].run(Programs.beside("vipctl"), ["drain", "--wait", "2s"])
+      #expect(late.status == .exited(1) && late.output.contains("2 connections left: 10.0.10.250:"), "\(late)")
+      #expect(late.output.contains("[fd10::39]:7  "), "\(late)")
+      for node in ["n1", "n3"] {
+        let page = try cluster[node].run(Programs.beside("vipctl"), ["status"]).output
+        #expect(page.contains("n1 still serves 2 old connections"), "\(page)")
+      }
+      let drain = try cluster["n1"].spawn(Programs.beside("vipctl"), ["drain", "--wait"])
+      try await cluster.wait(until: "it waits") { drain.log.contains("2 connections left") }
+      open.removeAll()
+      #expect(try await drain.wait().isSuccess)
+      for node in ["n1", "n2", "n3"] { try await cluster.waitForNoRules(on: node) }
+    }
+  }
+
+  @Test("A rolling reboot breaks no transfer, and refuses no request")
+  func rollingReboot() async throws {
+    try await Cluster.with(Self.file) { cluster in
+      for node in cluster.testbed.nodes { try node.startEchoService() }
+      try await cluster.holder(is: "n1")
+      let requests = try await cluster.client()
+      let transfers = try Transfers(from: cluster["client"], to: Cluster.address, count: 30, lasting: .seconds(5))
+      for node in cluster.testbed.nodes {
+        try cluster.command("drain", "--wait", "1m", on: node.name)
+        try cluster.testbed.killHost(node)
+        try cluster.testbed.bootHost(node)
+        try await node.startHTTPService()
+        try node.startEchoService()
+        try cluster.start(node.name)
+        try await cluster.holder(is: "n1")
+      }
+      let result = transfers.stop()
+      #expect(result.broken == 0 && result.finished >= 30)
+      #expect(requests.stop().failures == [:])
+    }
+  }
+
+  @Test("After the holder's death each idle client is told, also behind a NAT router and despite a strict firewall")
+  func death() async throws {
+    try await Self.withCluster { cluster in
+      try cluster.filter("input", "tcp flags & syn == 0 ct state new,invalid drop", on: "n2")
+      let open =
+        try Self.addresses.flatMap { try cluster["client"].converse(with: $0, count: 200) }
+        + cluster["c3"].converse(with: Cluster.address, count: 20)
+      try await cluster.waitForList(of: open.count)
+      try cluster.testbed.killHost(cluster["n1"])
+      #expect(try IdleClients(open).ends(within: .seconds(30)).count == open.count)
+    }
+  }
+
+  @Test("No connection hangs after a holder has stood still, or after a keeper's vipd was killed")
+  func failures() async throws {
+    try await Self.withCluster { cluster in
+      var open = try cluster["client"].converse(with: Cluster.address, count: 10)
+      try await cluster.waitForList(of: 10)
+      try await cluster["n1"].freeze()
+      try cluster.testbed.partition(cluster["n1"])
+      #expect(try IdleClients(open).ends(within: .seconds(30)).count == 10)
+      open = try cluster["client"].converse(with: Cluster.address, count: 10)
+      try cluster["n1"].thaw()
+      try await cluster.wait(until: "n1 runs again") { try cluster.router(on: "n1").state != .initialize }
+      try cluster.testbed.heal(cluster["n1"])
+      try await cluster.holder(is: "n1")
+      try await cluster.wait(until: "n2 keeps them") {
+        try cluster.status("n1").connections?.oldElsewhere == ["n2": 10]
+      }
+      #expect(open.first { !$0.isWhole } == nil)
+
+      try cluster.daemon("n2").kill()
+      #expect(try IdleClients(open).ends(within: .seconds(30)).count == 10)
+      try await cluster.wait(until: "the lease has ended") {
+        try !cluster["n2"].run("sh", ["-c", "ip address; nft list ruleset"]).output.contains(Cluster.address)
+      }
+      try cluster.start("n2")
+      try await cluster.waitForNoRules(on: "n2")
+    }
+  }
+
+  @Test("If a firewall prevents forwarding, vipd and doctor say so, and the address still moves")
+  func firewall() async throws {
+    try await Self.withCluster { cluster in
+      try await cluster.stop("n2")
+      try cluster.filter("output", "ct state untracked meta l4proto tcp drop", on: "n2")
+      let daemon = try cluster.start("n2")
+      let words = "firewall: cannot send packets of old connections"
+      try await cluster.wait(until: "vipd warns") { daemon.log.contains(words) }
+      let doctor = try cluster["n2"].run(
+        Programs.beside("vipctl"), ["doctor", "--config", "/run/rehearsal/vipd.yaml", "--listen", "0", "--json"])
+      #expect(doctor.output.contains(words))
+      let open = try cluster["client"].converse(with: Cluster.address)
+      let drain = try cluster["n1"].run(Programs.beside("vipctl"), ["drain", "--wait", "1m"])
+      #expect(drain.status == .exited(1) && drain.output.contains("1 connection lost"), "\(drain)")
+      #expect(try cluster["client"].converse(with: Cluster.address)[0].server == "n2" && !open[0].isWhole)
+    }
+  }
+
+  /// Three nodes, each with a container behind NAT as Docker makes it: c1, c2, and c3.
+  ///
+  /// - Parameter isBehindNAT: whether the containers have the service.
+  private static func withCluster(isBehindNAT: Bool = false, _ body: (Cluster) async throws -> Void) async throws {
+    var layout = TestbedLayout.lan()
+    for number in 1...3 {
+      layout.nodes[number - 1].interfaces.append(.init("docker0", network: "\(number)", addresses: ["172.17.0.1/16"]))
+      layout.nodes.append(.init("c\(number)", [.init(network: "\(number)", addresses: ["172.17.0.2/16"])]))
+    }
+    let publication = isBehindNAT ? "fib daddr type local meta l4proto { tcp, udp } th dport 7 dnat to 172.17.0.2;" : ""
+    let rules = """
+      table ip docker {
+        chain a { type nat hook prerouting priority -100; \(publication) }
+        chain b { type nat hook output priority -100; \(publication) }
+        chain c { type nat hook postrouting priority 100; ip saddr 172.17.0.0/16 oifname "eth0" masquerade; }
+      }
+
+      """
+    try await Cluster.with(text: file.text(for: .lan()), on: layout, services: false, daemons: false) { cluster in
+      for (node, container) in (1...3).map({ (cluster["n\($0)"], cluster["c\($0)"]) }) {
+        try node.require(
+          "sh", ["-c", "sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.rp_filter=1; nft -f -"], input: rules)
+        try container.require("ip", ["route", "add", "default", "via", "172.17.0.1"])
+        try (isBehindNAT ? container : node).startEchoService()
+        try cluster.start(node.name)
+      }
+      try await cluster.holder(is: "n1")
+      try await body(cluster)
+    }
+  }
+}
+
+extension Cluster {
+  fileprivate func command(_ words: String..., on node: String) throws {
+    try self[node].require(Programs.beside("vipctl"), words)
+  }
+
+  fileprivate func filter(_ hook: String, _ rule: String, on node: String) throws {
+    try self[node].require(
+      "nft", ["table inet firewall { chain a { type filter hook \(hook) priority 0; \(rule); }; }"])
+  }
+
+  /// A node sends its list before it updates its status.
+  fileprivate func waitForList(of count: Int) async throws {
+    try await wait(until: "n1 lists \(count) connections") { try status("n1").connections?.open == count }
+  }
+
+  fileprivate func waitForNoRules(on node: String) async throws {
+    let script = "nft list tables; ip address show lo; for v in 4 6; do ip -$v rule; ip -$v route show table 9112; done"
+    try await wait(until: "\(node) has removed its rules") {
+      try !self[node].run("sh", ["-c", script]).output.contains(/vipd-system-test|10\.39|::39/)
+    }
+  }
+}
