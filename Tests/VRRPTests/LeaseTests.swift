@@ -54,7 +54,7 @@ struct LeaseTests {
     #expect(takeover(lastAnswer: at(.zero)) == inTime, "Active_Down_Interval")
     #expect(takeover(isLeased: false, lastAnswer: at(.seconds(9))) == inTime)
     #expect(
-      takeover(lastAnswer: inTime) == inTime + .milliseconds(45) + skewTime, "half an interval and Skew_Time later")
+      takeover(lastAnswer: inTime) == inTime + .milliseconds(115) + skewTime, "120 ms and Skew_Time after the answer")
     #expect(
       takeover(lastAnswer: at(.seconds(9))) == at(.milliseconds(4100)) + skewTime,
       "100 ms, a lease of 2 s, and the kernel's delay"

@@ -69,16 +69,18 @@ extension Node {
 
   /// vipd ends, and the kernel serves for another lease.
   mutating func leaveToLease(_ index: Int) {
-    renewLease(of: index)
+    // A member that starts now waits as long as its own interval requires, which may be shorter.
+    let interval = routers[index].configuration.interval.duration
+    renewLease(of: index, for: members.contains { $0.helloInterval < interval } ? .seconds(2) : nil)
     routers[index].installed = []
     // Its hellos must not say any longer that it has released them.
     routers[index].said = nil
     leaveRoutesToLease(index)
   }
 
-  private mutating func renewLease(of index: Int) {
+  private mutating func renewLease(of index: Int, for lease: Duration? = nil) {
     let change = AddressChange(vrid: routers[index].vrid, places: routers[index].installed.map(\.place))
-    output.append(.renew(change, lease: routers[index].core.configuration.lease))
+    output.append(.renew(change, lease: lease ?? routers[index].core.configuration.lease))
   }
 
   /// Removes the addresses that this node installed, except those that another virtual router uses by now.
