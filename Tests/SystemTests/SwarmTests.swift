@@ -87,12 +87,10 @@ struct SwarmTests {
     #expect(result.output.hasPrefix("web on n"), "\(result)")
   }
 
-  /// The leader has died with its dockerd. Until there is a new one, healthy managers do not respond.
+  /// The leader has died with its dockerd, unless an earlier fault has replaced it. Until there is a new one, healthy managers do not
+  /// respond. That may be over before a check times out.
   private func expectAnElectionToMoveNothing(_ cluster: Cluster) async throws {
     let before = try cluster.router(on: "n2").transitions
-    try await cluster.wait(until: "n2 notices that there is no leader") {
-      try cluster.tracker("swarm", on: "n2").detail.hasPrefix("unknown")
-    }
     try await cluster.wait(within: DockerEngine.patience, until: "the Swarm has another leader") {
       try cluster.tracker("swarm", on: "n2").detail.contains("2 of 3 managers reachable")
     }

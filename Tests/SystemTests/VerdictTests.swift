@@ -10,7 +10,7 @@ struct VerdictTests {
   private static let file = """
     cluster: shop
     nodes: [{name: web1, address: 10.0.10.31}, {name: web2, address: 10.0.10.32}, {name: web3, address: 10.0.10.33}]
-    trackers: {proxy: {tcp: 80, interval: 200ms}}
+    trackers: {proxy: {tcp: 80, interval: 200ms, timeout: 10s}}
     virtual_routers:
       - {name: ingress, vrid: 12, addresses: [10.0.10.39/24], track: [proxy], interval: 300ms}
       - {name: mail, vrid: 13, addresses: [10.0.10.40/24], interval: 300ms}
@@ -40,7 +40,7 @@ struct VerdictTests {
       page = try vipctl("status", on: node, cluster).output.words
       return texts.allSatisfy { page.contains($0.words) } && !others.contains { page.contains($0.words) }
     }
-    let probe = try vipctl("probe", on: node, cluster)
+    let probe = try vipctl("probe", "--timeout", "60", on: node, cluster)
     #expect(probe.status == .exited(code), "\(situation): \(probe.output)")
     if let browser {
       try await eventually("\(situation): the page says \(texts[0])") {

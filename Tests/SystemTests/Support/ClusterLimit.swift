@@ -54,8 +54,7 @@ private final class OwnThreadExecutor: TaskExecutor {
 private actor Slots {
   static let shared = Slots()
 
-  private var free = 8
-  /// Most long tests run Docker on several hosts, which needs a lot of processor time.
+  private var free = 16
   private var freeForLong = 4
   private var waiting: [(isLong: Bool, test: CheckedContinuation<Void, Never>)] = []
 
@@ -67,10 +66,13 @@ private actor Slots {
   }
 
   func release(isLong: Bool) {
-    free += 1
+    free += cost(isLong: isLong)
     if isLong { freeForLong += 1 }
     startNext()
   }
+
+  /// Most long tests run Docker on several hosts, which needs a lot of CPU time.
+  private func cost(isLong: Bool) -> Int { isLong ? 3 : 2 }
 
   /// The index of the test that starts next. Long ones start first, so that none runs alone for minutes at the end.
   private var next: Int? {
@@ -78,9 +80,9 @@ private actor Slots {
   }
 
   private func startNext() {
-    while free > 0, let next {
+    while let next, free >= cost(isLong: waiting[next].isLong) {
       let (isLong, test) = waiting.remove(at: next)
-      free -= 1
+      free -= cost(isLong: isLong)
       if isLong { freeForLong -= 1 }
       test.resume()
     }
