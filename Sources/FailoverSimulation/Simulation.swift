@@ -293,6 +293,10 @@ extension Simulation {
     if directives.contains(where: \.isJoin) { handle(.notJoined([:]), on: node) }
     if directives.contains(.countTraffic) { handle(.traffic(traffic(of: node)), on: node) }
     if hasChanged { handle(.interfaces(hosts[node].interfaces), on: node) }
+    // Programs and units take no time.
+    for case .transition(_, let configuration) in directives where configuration.majority != nil {
+      handle(.followers(configuration.vrid, .none), on: node)
+    }
     guard hosts[node].isStopping, hosts[node].vipd?.hasStopped ?? true else { return }
     let startsAgain = hosts[node].startsAgain
     hosts[node].loseProcess()

@@ -24,6 +24,7 @@ struct Vipctl: AsyncParsableCommand {
         subcommands: [
           StatusCommand.self, TrackersCommand.self, HistoryCommand.self, WatchCommand.self, ProbeCommand.self,
           MoveCommand.self, DrainCommand.self, ResumeCommand.self, ReloadCommand.self, UpgradeCommand.self,
+          ForgetCommand.self,
         ]),
       CommandGroup(name: "Network and host", subcommands: [DoctorCommand.self, CaptureCommand.self]),
       // These do not need a running vipd.

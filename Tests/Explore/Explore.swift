@@ -1,5 +1,7 @@
 // `explore FIRST-LAST`: simulates every seed of a range with all checkers, and prints the progress and the failures.
 // ExplorationTests does the same for a fixed set of seeds. `explore FILE` runs one scenario, and prints the transcript.
+// For `when_cut_off: release`: `explore majority FIRST-LAST` with whole nodes, `explore votes FIRST-LAST` with the vote alone, and
+// `explore orders DEPTH` for every order of events.
 
 import CLinux
 import FailoverSimulation
@@ -10,10 +12,13 @@ import SimulatedScenarios
   static func main() {
     let words = CommandLine.arguments.dropFirst()
     if let path = words.first, path.hasSuffix(".txt") { runFile(path) }
+    if words.count == 2, let kind = words.first, let range = words.last.flatMap(range(of:)) { runMajority(kind, range) }
     guard let range = range(of: words.first ?? "1-20000"), words.count <= 1 else {
-      fail("usage: explore [FIRST-LAST | FILE.txt], for example: explore 1-20000")
+      fail("usage: explore [[majority | votes] FIRST-LAST | orders DEPTH | FILE.txt], for example: explore 1-20000")
     }
-    let failures = explore(range)
+    let failures = explore(range) {
+      ScenarioGenerator.scenario(seed: $0).run(detail: .nothing).examination.violations.first?.rule
+    }
     for failure in failures.prefix(reportLimit) { print(report(failure)) }
     let rest = failures.dropFirst(reportLimit)
     if !rest.isEmpty { print("… and \(rest.count) more: \(rest.map { "\($0.seed)" }.joined(separator: ", "))") }
@@ -25,6 +30,22 @@ import SimulatedScenarios
 
   /// Only this many failures are printed in full.
   private static let reportLimit = 5
+}
+
+/// Returns if it does not know the kind.
+private func runMajority(_ kind: String, _ range: ClosedRange<UInt64>) {
+  if kind == "orders" {
+    let orders = AllOrders(depth: Int(range.upperBound))
+    print(orders.violation ?? "\(orders.count) orders, none with two holders")
+    exit(orders.violation == nil ? 0 : 1)
+  }
+  guard kind == "votes" || kind == "majority" else { return }
+  let failures = explore(range) {
+    kind == "votes" ? DrawnVote.violation(seed: $0) : MajorityCluster.drawn(seed: $0).violation
+  }
+  if kind == "majority", let first = failures.first { print(MajorityCluster.drawn(seed: first.seed).transcript) }
+  print("\(range.count) seeds, \(failures.count) violated an invariant")
+  exit(failures.isEmpty ? 0 : 1)
 }
 
 private func runFile(_ path: String) -> Never {
@@ -56,21 +77,21 @@ private struct Failure: Sendable {
 }
 
 /// Uses a process for each core, not a thread: without threads, `run` can build with reference counts that are not atomic.
-private func explore(_ range: ClosedRange<UInt64>) -> [Failure] {
+private func explore(_ range: ClosedRange<UInt64>, _ violation: (UInt64) -> String?) -> [Failure] {
   var ends: [CInt] = [0, 0]
   guard pipe(&ends) == 0, let results = fdopen(ends[0], "r") else { fail("pipe: \(String(cString: strerror(errno)))") }
   let cores = max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))
   for core in 0..<cores where clinux_fork() == 0 {
     close(ends[0])
     for seed in stride(from: range.lowerBound + UInt64(core), through: range.upperBound, by: cores) {
-      write("\(seed) \(failure(seed)?.rule ?? "")\n", to: ends[1])
+      write("\(seed) \(violation(seed) ?? "")\n", to: ends[1])
     }
     exit(0)
   }
   close(ends[1])
   var failures: [Failure] = []
   var finished = 0
-  while let words = readLine(from: results)?.split(separator: " ") {
+  while let words = readLine(from: results)?.split(separator: " ", maxSplits: 1) {
     finished += 1
     if words.count == 2, let seed = UInt64(words[0]) {
       failures.append(Failure(seed: seed, rule: String(words[1])))
@@ -82,11 +103,6 @@ private func explore(_ range: ClosedRange<UInt64>) -> [Failure] {
   show("")
   guard finished == range.count else { fail("only \(finished) of \(range.count) seeds ran: a simulation crashed") }
   return failures.sorted { $0.seed < $1.seed }
-}
-
-private func failure(_ seed: UInt64) -> Failure? {
-  ScenarioGenerator.scenario(seed: seed).run(detail: .nothing).examination.violations.first
-    .map { Failure(seed: seed, rule: $0.rule) }
 }
 
 private func report(_ failure: Failure) -> String {

@@ -52,6 +52,15 @@ struct PlanTests {
     #expect(row.splitBrain.upperBound < .milliseconds(1010))
   }
 
+  @Test func hasOneHolderInAPartitionWithAMajority() throws {
+    let plan = try plan(cluster(extra: "when_cut_off: release"))
+    let partition = try row(plan, .cutOff, "n1")
+    #expect(partition.after.map(\.rawValue) == ["n2"] && partition.reason == "n1 has no majority, and n2 gets one")
+    #expect(try #require(partition.noHolder).upperBound < .seconds(5))
+    #expect(try !row(plan, .cutOff, "n2").isMove)
+    #expect(plan.virtualRouters[0].rows.allSatisfy { $0.splitBrain.upperBound == .zero } && plan.warningCount == 0)
+  }
+
   /// The mistake in the published configuration. `check` warns about the same trackers.
   @Test func marksWeightsThatNeverMove() throws {
     let text = cluster(

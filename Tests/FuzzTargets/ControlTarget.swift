@@ -114,6 +114,7 @@ private struct FittestDaemon: ControlSource {
   }
 
   func reload() async -> Result<String, ControlFailure> { .success("reloaded") }
+  func forget(_ request: ForgetRequest) async -> Result<String, ControlFailure> { .success("forgotten") }
   func move(_ request: MoveRequest) async -> Result<String, ControlFailure> { .success("moved") }
   func drain(_ request: DrainRequest) async -> Result<String, ControlFailure> { .success("drained") }
   func resume() async -> Result<String, ControlFailure> { .success("resumed") }

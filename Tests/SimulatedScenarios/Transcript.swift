@@ -141,6 +141,7 @@ package struct Transcript: Sendable {
     case .superseded(let router): "\(name(router)) has the better claim, \(router.priority.fieldValue)"
     case .blocker(let blocker): words(blocker)
     case .absence(let duration): "was away for \(duration.shortText)"
+    case .noMajority: "no majority"
     case .resumption: "resumes"
     }
   }
@@ -166,6 +167,7 @@ package struct Transcript: Sendable {
     case .addressesRemoved(let words): words
     case .trackerDown(let tracker): "\(tracker) is down"
     case .unhealthy(let tracker): "\(tracker) is down, and unfit nodes hold nothing"
+    case .witness: "only votes"
     case .trackerUnchecked(let tracker): "\(tracker) was not checked yet"
     }
   }

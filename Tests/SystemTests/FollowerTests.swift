@@ -211,10 +211,10 @@ struct FollowerTests {
 extension TestbedNode {
   /// - Returns: Its output.
   @discardableResult
-  fileprivate func shell(_ line: String) throws -> String { try run("sh", ["-c", line]).output }
+  func shell(_ line: String) throws -> String { try run("sh", ["-c", line]).output }
 
   /// Writes a script below /run.
-  fileprivate func install(_ text: String, as path: String) throws {
+  func install(_ text: String, as path: String) throws {
     try shell("chmod 755 \(write(text + "\n", toRun: path))")
   }
 }

@@ -75,6 +75,14 @@ private final class EchoService: Sendable {
   }
 
   func run() {
+    // With a table of its own, the service's descriptors do not count against the clients' limit.
+    if unshare(CLONE_FILES) == 0 {
+      let own = [listener, datagrams, readiness.epoll].map(\.number)
+      for number in SmallFile.names(in: "/proc/thread-self/fd").compactMap({ Int32($0) })
+      where number > 2 && !own.contains(number) {
+        close(number)
+      }
+    }
     var clients: [Int32: Descriptor] = [:]
     while !isStopped.load(ordering: .relaxed) {
       for socket in readiness.wait() {
@@ -108,7 +116,7 @@ private final class EchoService: Sendable {
 }
 
 private struct Readiness: Sendable {
-  private let epoll: Descriptor
+  let epoll: Descriptor
 
   init() throws { epoll = try Descriptor(epoll_create1(Int32(EPOLL_CLOEXEC)), for: "epoll") }
 

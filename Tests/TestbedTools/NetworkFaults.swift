@@ -1,24 +1,9 @@
-// Network faults that only tests and benchmarks need: partitions, one-way links, lost advertisements, removed interfaces.
+// Network faults that only tests and benchmarks need: one-way links, lost advertisements, removed interfaces.
 // If no interface is named, all of the node's interfaces are meant.
 
 import Rehearsal
 
 extension Testbed {
-  /// Cuts the node off from all others while its carrier stays.
-  public func partition(_ node: TestbedNode, interface: String? = nil) throws(TestbedError) {
-    try setForwarding(of: node, interface, false)
-  }
-
-  public func heal(_ node: TestbedNode, interface: String? = nil) throws(TestbedError) {
-    try setForwarding(of: node, interface, true)
-  }
-
-  private func setForwarding(of node: TestbedNode, _ interface: String?, _ isOn: Bool) throws(TestbedError) {
-    for port in try node.ports(interface) {
-      try wire.require("bridge", ["link", "set", "dev", port, "state", isOn ? "3" : "0"])
-    }
-  }
-
   /// Drops all packets from one node to another. The other direction works.
   public func block(from sender: TestbedNode, to receiver: TestbedNode) throws(TestbedError) {
     try change("add", Self.directions(from: sender, to: receiver))

@@ -53,6 +53,7 @@ final class FakeDaemon: ControlSource {
     }
   }
 
+  func forget(_ request: ForgetRequest) async -> Result<String, ControlFailure> { .success("forgotten") }
   func move(_ request: MoveRequest) async -> Result<String, ControlFailure> {
     .success(([request.node] + request.wanted).joined(separator: " "))
   }

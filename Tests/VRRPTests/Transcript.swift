@@ -190,6 +190,7 @@ private func text(_ reason: Transition.Reason) -> String {
   case .blocker(.drained): "drained"
   case .blocker(.interfaceDown(let name)): "\(name) is down"
   case .absence(let duration): "absence for \(text(duration))"
+  case .noMajority: "no majority"
   case .resumption: "resumption"
   case .blocker(let blocker): "\(blocker)"
   }

@@ -34,6 +34,20 @@ struct HelloTests {
     #expect(!sealed.isSigned(with: Self.secret.derived(for: ip("10.0.0.31"))))
   }
 
+  @Test("A ballot is read as it was written, and only if it is complete")
+  func ballot() throws {
+    var hello = Hello(from: ip("10.0.0.31"), to: ip("10.0.0.32"), time: 0)
+    for promisee in [nil, ip("fd00::32")] {
+      let ballot = Ballot(
+        stamp: .init(run: .max, microseconds: 2), echo: .init(run: 3, microseconds: .max), flags: [.ask, .removed],
+        priority: .standard, promisedTo: promisee, term: .milliseconds(4250), list: 5)
+      hello.ballot = RouterBallot(ballot, for: VRID(rawValue: 12)!)
+      let frame = hello.frames(signedWith: Self.secret, from: Self.source, to: .broadcast)[0]
+      #expect(SealedHello(frame)?.hello == hello)
+      #expect(frame.indices.allSatisfy { SealedHello(Array(frame[..<$0])) == nil })
+    }
+  }
+
   @Test("A change of any byte breaks the signature, and a truncated frame is not a hello")
   func damage() throws {
     let frame = hello().frames(signedWith: Self.secret, from: Self.source, to: .broadcast)[0]

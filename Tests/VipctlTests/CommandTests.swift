@@ -256,6 +256,7 @@ private final class FakeSource: ControlSource {
       : .success("nothing changed")
   }
 
+  func forget(_ request: ForgetRequest) async -> Result<String, ControlFailure> { .success("forgotten") }
   func move(_ request: MoveRequest) async -> Result<String, ControlFailure> { .success("moved") }
 
   func drain(_ request: DrainRequest) async -> Result<String, ControlFailure> {

@@ -24,13 +24,17 @@ extension CheckReport {
     [
       "name": cluster.name,
       "nodes": cluster.nodes.map { node -> JSONObject in
-        ["name": node.name.rawValue, "addresses": node.addresses, "priority": node.priority.rawValue]
+        [
+          "name": node.name.rawValue, "addresses": node.addresses, "priority": node.priority.rawValue,
+          "witness": node.isWitness,
+        ]
       },
       "virtual_routers": cluster.virtualRouters.map { router -> JSONObject in
         [
           "name": router.name.rawValue, "vrid": router.advertisedVRID.rawValue,
           "interval_ms": router.interval.centiseconds * 10,
           "addresses": router.addresses.map(\.address.description),
+          "when_cut_off": router.needsMajority ? "release" : "keep",
           "failover_cases": cluster.failoverCases(of: router).map { object(for: $0, router.trackers) },
         ]
       },

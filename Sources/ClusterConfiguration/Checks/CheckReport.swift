@@ -27,9 +27,8 @@ public struct CheckReport: Sendable {
   }
 
   private func verdict(_ style: TextStyle) -> String {
-    func count(_ number: Int, _ what: String) -> String { "\(number) \(what)\(number == 1 ? "" : "s")" }
     let counts = [
-      errorCount > 0 ? count(errorCount, "error") : nil, warningCount > 0 ? count(warningCount, "warning") : nil,
+      errorCount > 0 ? counted(errorCount, "error") : nil, warningCount > 0 ? counted(warningCount, "warning") : nil,
     ].compactMap(\.self).joined(separator: ", ")
     if outcome.configuration == nil { return style("\(outcome.fileName): rejected, \(counts)", .bad) }
     if warningCount > 0 { return style("\(outcome.fileName): good, \(counts)", .warning) }
@@ -49,7 +48,7 @@ struct ClusterSummary {
     for node in cluster.nodes {
       table.addRow(
         .init("  \(node.name)"), .init(node.addresses.map(\.description).joined(separator: ", ")),
-        .init("priority \(node.priority)"))
+        .init(node.isWitness ? "witness" : "priority \(node.priority)"))
     }
     return style("cluster \(cluster.name)", .bold) + "\n" + table.rendered(width: 1000, style: style).dropLast()
   }
@@ -64,6 +63,12 @@ struct ClusterSummary {
     if let first = ranking.first {
       let others = ranking.dropFirst().map { ", then \($0)" }.joined()
       lines.append("  held by \(first)\(others)")
+    }
+    if let term = router.term {
+      lines += [
+        "  held only while \(cluster.nodes.count / 2 + 1) of \(cluster.nodes.count) nodes agree; a dead holder is replaced after about \(term.inWords)",
+        "  connections are not kept when the addresses move",
+      ]
     }
     if router.trackers.isEmpty {
       lines.append("  no trackers: the addresses move only if the host dies, its link fails, or vipd stops")

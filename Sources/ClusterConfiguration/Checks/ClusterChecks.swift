@@ -14,6 +14,7 @@ struct ClusterChecks {
     guard hasReasonableSize() else { return }
     checkNodes()
     checkPriorities()
+    checkWitnesses()
     checkTrackers()
     checkVirtualAddresses()
     checkUnique(cluster.virtualRouters.map(\.name), "virtual router", at: nodes("virtual_routers").map { $0["name"] })
@@ -27,6 +28,7 @@ struct ClusterChecks {
       checkFamilies(of: router, node)
       checkNetworks(of: router, node)
       checkVersion(of: router, node)
+      checkMajority(of: router, node)
       checkPriorities(of: router, node)
       if router.minimumHopLimit < 255 {
         problems.warn(
@@ -38,7 +40,7 @@ struct ClusterChecks {
     checkControl()
   }
 
-  private func nodes(_ key: String) -> [YAMLNode] { root[key]?.elements ?? [] }
+  func nodes(_ key: String) -> [YAMLNode] { root[key]?.elements ?? [] }
 
   /// A larger file is a mistake or an attack, and the checks would take long.
   private mutating func hasReasonableSize() -> Bool {
@@ -89,7 +91,7 @@ struct ClusterChecks {
       }
       return
     }
-    for (node, place) in zip(cluster.nodes, nodes("nodes")) where place["priority"] == nil {
+    for (node, place) in zip(cluster.nodes, nodes("nodes")) where place["priority"] == nil && !node.isWitness {
       problems.error(
         "missing priority of '\(node.name)': '\(cluster.nodes[first].name)' has one", at: place["name"],
         hint: "set a priority for every node or for none")
@@ -277,7 +279,7 @@ struct ClusterChecks {
   }
 
   private mutating func checkPriorities(of router: ClusterConfiguration.VirtualRouter, _ node: YAMLNode) {
-    let members = cluster.participants(in: router)
+    let members = cluster.participants(in: router).filter { !$0.isWitness }
     // IPv6 advertisements come from link-local addresses, which the file does not have: only the priority shows which node sent
     // one. With equal priorities, two nodes could each win one family.
     if router.transport == .multicast, router.families.count == 2,

@@ -8,13 +8,19 @@ extension ClusterConfiguration {
   public func virtualRouters(for name: NodeName) -> [VirtualRouterConfiguration] {
     guard let me = node(named: name) else { return [] }
     return virtualRouters.compactMap { router in
-      guard let membership = router.members.first(where: { $0.node == name }) else { return nil }
+      var router = router
+      let membership = router.members.first { $0.node == name }
+      let majority = router.term.map {
+        MajorityRule(voters: voters(on: router), isWitness: membership == nil, term: $0)
+      }
+      guard membership != nil || majority != nil else { return nil }
+      if membership == nil { (router.trackers, router.routes, router.notify, router.units) = ([], [], [], []) }
       return VirtualRouterConfiguration(
         name: router.name.rawValue,
         vrid: router.vrid,
         advertisedVRID: router.advertisedVRID,
         version: router.version,
-        priority: membership.priority,
+        priority: membership?.priority ?? .least,
         interval: router.interval,
         preemption: router.preemption,
         families: router.families.compactMap { familyConfiguration(of: router, family: $0, for: me) },
@@ -26,11 +32,18 @@ extension ClusterConfiguration {
         isLeased: router.isLeased,
         backsOff: router.backsOff,
         releasesWhenUnhealthy: router.releasesWhenUnhealthy,
-        keepsConnections: router.keepsConnections,
+        keepsConnections: router.keepsConnections && majority == nil,
         routes: router.routes.map(router.withSource),
         followTimeout: router.notify.isEmpty && router.units.isEmpty ? nil : router.timeout,
-        signing: signing?.signing(interval: router.interval)
+        signing: signing?.signing(interval: router.interval),
+        majority: majority
       )
+    }
+  }
+
+  private func voters(on router: VirtualRouter) -> [Voter] {
+    nodes.compactMap { node in
+      address(of: node, in: router, router.families[0]).map { Voter(node: node.name.rawValue, address: $0) }
     }
   }
 
@@ -39,13 +52,12 @@ extension ClusterConfiguration {
     of router: VirtualRouter, family: IPFamily, for me: Node
   ) -> FamilyConfiguration? {
     guard let localAddress = address(of: me, in: router, family) else { return nil }
-    let peers = router.members.compactMap { member -> Peer? in
-      guard member.node != me.name, let peer = node(named: member.node),
-        let address = address(of: peer, in: router, family)
-      else { return nil }
+    let peers = participants(in: router).compactMap { peer -> Peer? in
+      guard peer.name != me.name, let address = address(of: peer, in: router, family) else { return nil }
+      let priority = router.members.first { $0.node == peer.name }?.priority
       return Peer(
-        node: member.node.rawValue, address: address,
-        healthyPriority: router.on(member.node).effectivePriority(of: member.priority, failed: []))
+        node: peer.name.rawValue, address: address,
+        healthyPriority: priority.flatMap { router.on(peer.name).effectivePriority(of: $0, failed: []) })
     }
     return FamilyConfiguration(
       localAddress: localAddress,
@@ -74,9 +86,10 @@ extension ClusterConfiguration {
     } ?? candidates.first { $0.families.contains(source.family) } ?? candidates.first
   }
 
-  /// The nodes that participate. Before the file's defaults are added, an empty list means all.
-  func participants(in router: VirtualRouter) -> [Node] {
-    router.members.isEmpty ? nodes : router.members.compactMap { node(named: $0.node) }
+  /// The nodes that participate, or vote. Before the file's defaults are added, an empty list means all.
+  package func participants(in router: VirtualRouter) -> [Node] {
+    if router.needsMajority { return nodes }
+    return router.members.isEmpty ? nodes.filter { !$0.isWitness } : router.members.compactMap { node(named: $0.node) }
   }
 
   /// Whether the advertisements of two virtual routers never meet, so that they may have the same VRID.

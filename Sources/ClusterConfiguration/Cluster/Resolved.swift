@@ -15,7 +15,7 @@ extension ClusterConfiguration {
       let read = virtualRouters[index]
       let members =
         read.members.isEmpty
-        ? nodes.map { Member(node: $0.name, priority: $0.priority) }
+        ? nodes.filter { !$0.isWitness }.map { Member(node: $0.name, priority: $0.priority) }
         : PriorityRules.members(read.members.compactMap { node(named: $0.node) })
       let automatic = PriorityRules.automaticWeight(for: members.map(\.priority))
       cluster.virtualRouters[index].members = members

@@ -39,6 +39,8 @@ extension ClusterConfiguration {
     public var backsOff = true
     /// Whether no node holds the addresses while every node is unhealthy. Otherwise, the best one does.
     public var releasesWhenUnhealthy = false
+    /// Whether a node holds the addresses only while a majority of all nodes agrees.
+    public var needsMajority = false
     public var routes: [Route] = []
     /// Programs that bring something to this node's role.
     public var notify: [Program] = []
@@ -59,6 +61,13 @@ extension ClusterConfiguration {
     public var interval: AdvertisementInterval {
       get { chosenInterval ?? (version == .v2 ? .oneSecond : .standard) }
       set { chosenInterval = newValue }
+    }
+
+    /// How long a vote binds a node; nil if no majority is needed. Each unit and each program may take `timeout` to stop.
+    public var term: Duration? {
+      let programs = [Role.backup, .fault, .stop].map { role in notify.count { $0.roles.contains(role) } }
+      let steps = units.count + (programs.max() ?? 0)
+      return needsMajority ? MajorityRule.term(stopTime: steps == 0 ? nil : timeout * steps) : nil
     }
 
     /// With only the trackers that this node has.

@@ -13,7 +13,9 @@ extension ClusterConfiguration {
     }
     lines.append("virtual_routers:")
     for var router in virtualRouters {
-      if router.members == nodes.map({ Member(node: $0.name, priority: $0.priority) }) { router.members = [] }
+      if router.members == nodes.filter({ !$0.isWitness }).map({ Member(node: $0.name, priority: $0.priority) }) {
+        router.members = []
+      }
       lines += VirtualRouter.keys.lines(for: router).enumerated().map { ($0 == 0 ? "  - " : "    ") + $1 }
     }
     if let signing { lines += ["signing:"] + SigningEntry.keys.lines(for: signing).map { "  \($0)" } }
@@ -36,7 +38,7 @@ extension ClusterConfiguration.VirtualRouter {
   /// Identifies the addresses with their programs and units in another process that reads the same file.
   public var followerDigest: String {
     var part = Self(name: name, vrid: advertisedVRID, addresses: addresses, members: [])
-    (part.notify, part.units, part.timeout) = (notify, units, timeout)
+    (part.notify, part.units, part.timeout, part.needsMajority) = (notify, units, timeout, needsMajority)
     return ClusterFile.digest(of: Array(Self.keys.lines(for: part).joined(separator: "\n").utf8))
   }
 }

@@ -23,8 +23,13 @@ extension ClusterConfiguration {
         }
         cluster.nodes = try node.readElements(Node.keys.read)
         guard !cluster.nodes.isEmpty else { throw node.error("'nodes' is empty") }
+        for index in cluster.nodes.indices where cluster.nodes[index].isWitness {
+          cluster.nodes[index].priority = .least
+        }
         guard node.elements.allSatisfy({ $0["priority"] == nil }) else { return }
-        for index in cluster.nodes.indices { cluster.nodes[index].priority = PriorityRules.implicitPriority(at: index) }
+        for (rank, index) in cluster.nodes.indices.filter({ !cluster.nodes[$0].isWitness }).enumerated() {
+          cluster.nodes[index].priority = PriorityRules.implicitPriority(at: rank)
+        }
       },
       Key(
         "trackers", example: "{docker: {process: dockerd}}", "Health checks: a mapping of names to what they check."
@@ -70,8 +75,11 @@ extension ClusterConfiguration.Node {
       ) { node, target in
         target.priority = valid(Priority(rawValue: UInt8(try Format.integer(1...255).read(node))))
       } write: { target, _ in
-        "\(target.priority)"
+        target.isWitness ? nil : "\(target.priority)"
       },
+      Key(
+        "witness", \.isWitness, .boolean, example: "false",
+        "`true`: the node never holds an address, and only votes on virtual routers with `when_cut_off: release`."),
     ])
 }
 

@@ -100,6 +100,11 @@ extension ClusterView {
     }
     summary.next = next.node
     summary.reason = next.role.problem ?? mismatch(of: next, with: holder)
+    if let votes = own.first?.majority?.votes,
+      votes.count(where: { $0.node != holder && $0.state != .silent }) * 2 <= votes.count
+    {
+      summary.reason = summary.reason ?? "it has no majority if \(holder) fails"
+    }
     summary.isReady = summary.reason == nil
     return summary
   }
@@ -164,6 +169,14 @@ extension ClusterView {
       if isCutOff { return [] }
       if status.uptime < .seconds(2) {
         return [problem(.noHolder, .warning, "vipd on \(status.node) has just started, and knows no holder yet")]
+      }
+      if let majority = status.virtualRouters.first(where: { $0.name == summary.virtualRouter })?.majority,
+        let obstacle = majority.obstacle,
+        nodes.contains(where: { member($0.node, in: summary.virtualRouter)?.role.state == .backup || isSilent($0.node) }
+        )
+      {
+        let side = majority.votes.contains { $0.state == .silent } ? " that \(status.node) reaches" : ""
+        return [problem(.noHolder, .critical, "no node\(side) holds it: \(obstacle)")]
       }
       return [problem(.noHolder, .critical, "no node holds it" + desertion(in: summary.virtualRouter))]
     }

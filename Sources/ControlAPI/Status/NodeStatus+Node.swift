@@ -79,11 +79,12 @@ private struct StatusReport {
       interval: configuration.interval.duration, protocolVersion: Int(configuration.version.rawValue),
       announcementsSent: traffic.announcements, addressesLost: router.losses.total,
       conflicts: router.splitBrain.count, problem: problem(of: router), isCutOff: router.blocker?.isCutOff,
-      oneWayLinks: links.map { OneWayLinkStatus($0) })
+      oneWayLinks: links.map { OneWayLinkStatus($0) }, majority: router.majority.map { MajorityStatus($0, at: now) })
   }
 
   /// Why this node is not fit to hold the addresses; nil if it is. A failed tracker matters only to the virtual routers that use it.
   private func problem(of router: Router) -> String? {
+    if router.isWitness { return "it only votes" }
     if case .drained? = router.blocker { return "it is drained" }
     let failed = router.configuration.trackers.map(\.tracker).filter { name in
       trackers.contains { $0.name == name && !$0.up }
@@ -119,7 +120,8 @@ private struct StatusReport {
     let condition = node.condition(of: address, router)
     return VirtualAddressStatus(
       address: address.address.description, installed: condition.isInstalled,
-      interface: router.placement?.carrying[address]?.name ?? address.interface, problem: condition.problem)
+      interface: router.placement?.carrying[address]?.name ?? address.interface,
+      problem: router.isWitness ? nil : condition.problem)
   }
 
   var peers: [PeerStatus] {

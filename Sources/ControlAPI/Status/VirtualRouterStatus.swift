@@ -67,10 +67,12 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var isCutOff: Bool?
   /// One-way links that this node has detected.
   public var oneWayLinks: [OneWayLinkStatus]?
+  /// Nil unless the holder needs a majority.
+  public var majority: MajorityStatus?
 
   enum CodingKeys: String, CodingKey {
     case name, family, vrid, interface, state, priority, reason, addresses, transitions, discarded, adjustments,
-      conflicts, problem
+      conflicts, problem, majority
     case isCutOff = "cut_off"
     case oneWayLinks = "one_way_links"
     case since = "since_seconds"

@@ -27,13 +27,13 @@ public struct DoctorContext: Sendable {
 
   /// The virtual routers that have this node as a member.
   var routers: [ClusterConfiguration.VirtualRouter] {
-    configuration.virtualRouters.filter { router in router.members.contains { $0.node == node.name } }
+    configuration.virtualRouters.filter { router in configuration.participants(in: router).contains(node) }
   }
 
   /// The other nodes of its virtual routers, in the file's order.
   public var peers: [ClusterConfiguration.Node] {
     configuration.nodes.filter { other in
-      other.name != node.name && routers.contains { $0.members.contains { $0.node == other.name } }
+      other.name != node.name && routers.contains { configuration.participants(in: $0).contains(other) }
     }
   }
 

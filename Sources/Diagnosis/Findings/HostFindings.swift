@@ -44,6 +44,19 @@ enum HostFindings {
       fix: ["systemctl disable --now keepalived"])
   }
 
+  /// KVM's clock stops while the virtual machine is paused, and the lease with it.
+  static func stoppingClock(of context: DoctorContext) -> Finding? {
+    let path = "/sys/devices/system/clocksource/clocksource0/current_clocksource"
+    guard context.routers.contains(where: \.needsMajority), !context.node.isWitness,
+      SmallFile.text(path) == "kvm-clock\n"
+    else { return nil }
+    return Finding(
+      .clock, .note, "kvm-clock", seen: "this clock may stop while the virtual machine is paused",
+      why:
+        "after a pause or a snapshot with memory, two hosts may have the address for 3.3 s (or `vipctl drain` first)",
+      fix: ["echo tsc >\(path)"])
+  }
+
   /// Scripts that vipd will not be able to start.
   static func scripts(of context: DoctorContext) -> [Finding] {
     guard context.status == nil else { return [] }

@@ -20,11 +20,17 @@ extension Node {
     guard !places.isEmpty else { return }
     routers[index].installed.removeAll { old in places.contains { $0.address == old.address } }
     routers[index].installed += places
+    guard let (change, lease) = leased(places, of: index, at: now) else { return }
     hasChangedAddresses = true
-    output.append(
-      .install(
-        AddressChange(vrid: routers[index].vrid, places: places.map(\.place)),
-        lease: routers[index].core.configuration.lease))
+    output.append(.install(change, lease: lease))
+  }
+
+  /// Nil if the last majority is too old. The renewal after the next one installs the addresses.
+  private func leased(_ addresses: [PlacedAddress], of index: Int, at now: Instant) -> (AddressChange, Duration?)? {
+    let change = AddressChange(
+      vrid: routers[index].vrid, places: addresses.map(\.place), leaseEnd: routers[index].majority?.leaseEnd)
+    guard voting.contains(index) else { return (change, routers[index].core.configuration.lease) }
+    return change.leaseEnd.flatMap { MajorityRule.lease(until: $0, at: now) }.map { (change, $0) }
   }
 
   /// Handles the result of an installation. If the kernel rejected an address, another node should hold the
@@ -62,25 +68,25 @@ extension Node {
     for index in routers.indices where routers[index].isActive {
       if routers[index].core.mayHaveSuccessor(at: now), routers[index].core.hasOutlivedLease(at: now) { continue }
       routers[index].core.renewed(at: requested)
-      renewLease(of: index)
+      if !voting.contains(index) { renewLease(of: index, at: now) }
     }
     renewMoved()
   }
 
   /// vipd ends, and the kernel serves for another lease.
-  mutating func leaveToLease(_ index: Int) {
+  mutating func leaveToLease(_ index: Int, at now: Instant) {
     // A member that starts now waits as long as its own interval requires, which may be shorter.
     let interval = routers[index].configuration.interval.duration
-    renewLease(of: index, for: members.contains { $0.helloInterval < interval } ? .seconds(2) : nil)
+    renewLease(of: index, for: members.contains { $0.helloInterval < interval } ? .seconds(2) : nil, at: now)
     routers[index].installed = []
     // Its hellos must not say any longer that it has released them.
     routers[index].said = nil
     leaveRoutesToLease(index)
   }
 
-  private mutating func renewLease(of index: Int, for lease: Duration? = nil) {
-    let change = AddressChange(vrid: routers[index].vrid, places: routers[index].installed.map(\.place))
-    output.append(.renew(change, lease: lease ?? routers[index].core.configuration.lease))
+  mutating func renewLease(of index: Int, for shorter: Duration? = nil, at now: Instant) {
+    guard let (change, lease) = leased(routers[index].installed, of: index, at: now) else { return }
+    output.append(.renew(change, lease: shorter ?? lease))
   }
 
   /// Removes the addresses that this node installed, except those that another virtual router uses by now.
@@ -180,6 +186,8 @@ extension Node {
     let name = routers[index].core.configuration.name
     let names = missing.map(\.address.description).joined(separator: ", ")
     let wasLate = routers[index].renewedLate.map { now - $0 < .seconds(5) } ?? false
+    // Without a majority, a vipd that was started again has not renewed the lease.
+    if voting.contains(index), routers[index].majority?.leaseEnd == nil { return }
     if wasLate || routers[index].core.hasOutlivedLease(at: now) {
       output.append(
         log(.warning, "\(name): the lease of \(names) expired while vipd was delayed; installing it again"))

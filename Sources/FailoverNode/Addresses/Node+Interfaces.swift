@@ -14,6 +14,7 @@ extension Node {
     updateMembers(at: now)
     for index in routers.indices { routers[index].hostBlocker = hostBlocker(of: index) }
     adoptAddresses(of: predecessor, at: now)
+    updateMajorities(at: now)
     recallChoices(at: now)
     for index in routers.indices { routers[index].hostBlocker = hostBlocker(of: index) }
     conditions.isStarted = true

@@ -21,7 +21,7 @@ extension Node {
     // Hellos do not have link-local addresses.
     guard !address.isLinkLocal,
       let router = newFile.first(where: { $0.addresses.contains { $0.address.address == address } }),
-      !isActive(router.vrid), isUnknownToHolder(address, of: router.vrid)
+      router.majority == nil, !isActive(router.vrid), isUnknownToHolder(address, of: router.vrid)
     else { return false }
     moved.append(MovedAddress(place: installed.place, vrid: router.vrid, lease: router.lease))
     return true

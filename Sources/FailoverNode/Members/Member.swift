@@ -149,6 +149,8 @@ public struct MemberMemory: Codable, Sendable, Hashable {
   public var chosen: Set<VRID>?
   /// Whether vipd was stopped in order, and did not fail. Only kept for `chosen`.
   public var wasStopped: Bool?
+  /// For virtual routers with `when_cut_off: release`.
+  public var voters: [VRID: VoterLists]?
 
   /// - Parameter key: random.
   public init(key: Secret) { self.key = key }

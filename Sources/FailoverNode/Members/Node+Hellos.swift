@@ -83,7 +83,7 @@ extension Node {
   }
 
   /// The interfaces on which a member may receive hellos. Hosts that the file does not name are known only on VRRP's own network.
-  private func networks(towards member: Member) -> [Int] {
+  func networks(towards member: Member) -> [Int] {
     let own = member.interfaceIndex.map { [$0] } ?? []
     return member.isNamed ? own + carriers.filter { $0 != member.interfaceIndex } : own
   }
@@ -117,8 +117,7 @@ extension Node {
       routers: reports(to: member, at: now))
   }
 
-  private func frames(_ hello: Hello, to member: Member, on network: Int, signedWith secret: Secret?) -> [EthernetFrame]
-  {
+  func frames(_ hello: Hello, to member: Member, on network: Int, signedWith secret: Secret?) -> [EthernetFrame] {
     guard let interface = interfaces.first(where: { $0.index == network }), interface.isUp,
       let hardwareSource = interface.hardwareAddress
     else { return [] }
@@ -196,7 +195,7 @@ extension Router {
     return request.holder.address == address(of: member)
   }
 
-  fileprivate func consents(to member: Member, at now: Instant) -> Bool {
+  func consents(to member: Member, at now: Instant) -> Bool {
     guard let consent, now - consent.time < .seconds(1) else { return false }
     return consent.successor == address(of: member)
   }

@@ -133,6 +133,7 @@ extension Node {
       }
       return
     }
+    if let ballot = hello.ballot { return receive(ballot, from: members[index], at: now) }
     let echo = hello.echo == 0 ? nil : helloClock.instant(of: hello.echo, at: now)
     guard let date = members[index].clock.date(hello.time, echo: echo, at: now) else {
       // It does not show when it was sent.

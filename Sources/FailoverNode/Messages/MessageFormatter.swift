@@ -44,6 +44,7 @@ public struct MessageFormatter {
     case .blocker(let blocker): text(for: blocker)
     case .absence(let absence):
       "vipd did not run for \(absence.inWords) (frozen, paused, or short of CPU time), so another node may have taken over"
+    case .noMajority: "no majority of the nodes has renewed the lease (when_cut_off: release)"
     case .resumption: "vipd restarted before another node could take over"
     }
   }
@@ -54,6 +55,7 @@ public struct MessageFormatter {
     case .drained(isForced: true): "drained by an admin: it holds no address (until `vipctl resume`)"
     case .drained(isForced: false):
       "drained by an admin: it holds the addresses only if no other node can (until `vipctl resume`)"
+    case .witness: "this node only votes"
     case .reconfigured: "the cluster file changed"
     case .removed: "this virtual router, or this node in it, was removed from the cluster file"
     case .interfaceMissing(let name): "there is no interface \(name)"
@@ -122,6 +124,9 @@ public struct MessageFormatter {
 
   private func backupStanding(_ router: Router, _ backup: BackupState) -> String {
     let ours = "this node has \(arithmetic(of: router.health))"
+    if backup.candidacy != nil, let majority = router.majority {
+      return "waits for a majority: \(majority.obstacle(at: now))"
+    }
     guard let active = router.core.activeRouter else {
       return "no advertisement yet; becomes Active in \((backup.activeDownTimer - now).inWords) unless one arrives"
     }
@@ -141,6 +146,7 @@ public struct MessageFormatter {
       return "but \(holder) does not receive this node's hellos"
     }
     if !router.core.isNamedByAll { return "but some nodes' cluster files do not name this node yet" }
+    if !router.core.isElectable { return "but cannot get a majority now" }
     if configuration.preemption == .rfc { return soon }
     if configuration.preemption == .never { return "but preempt is false" }
     if let end = router.damping.end, end > now {

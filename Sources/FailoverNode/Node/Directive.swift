@@ -77,9 +77,12 @@ public struct EthernetFrame: Sendable, Hashable {
 public struct AddressChange: Sendable, Hashable {
   public var vrid: VRID
   public var places: [AddressPlacement]
+  /// If set, the kernel's lease must be over by then, however late the change is performed.
+  public var leaseEnd: Instant?
 
-  public init(vrid: VRID, places: [AddressPlacement]) {
+  public init(vrid: VRID, places: [AddressPlacement], leaseEnd: Instant? = nil) {
     self.vrid = vrid
+    self.leaseEnd = leaseEnd
     self.places = places
   }
 }

@@ -35,6 +35,8 @@ extension Node {
     case drain(Drain?)
     /// An admin wants these virtual routers on the node with this name.
     case move(Set<VRID>, to: String)
+    /// An admin declares that the node with this name is gone, and will not confirm a list of voters.
+    case forget(String)
     /// An upgrade was requested. ``Directive/upgrade`` starts it.
     case upgrade
     /// The driver will not run for a moment: advertise and renew the addresses now.

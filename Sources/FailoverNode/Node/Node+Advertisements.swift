@@ -165,7 +165,7 @@ extension Node {
         install(addresses, of: index, at: now)
         routers[index].handoverEnd = nil
       case .renewAddresses where routers[index].isActive: renewal = now
-      case .renewAddresses: leaveToLease(index)
+      case .renewAddresses: leaveToLease(index, at: now)
       case .removeAddresses(let addresses):
         hasReleased = true
         remove(addresses, of: index)

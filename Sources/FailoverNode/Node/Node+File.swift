@@ -9,6 +9,10 @@ extension Node {
   /// them from every node that reads the file.
   public func rejection(of configurations: [VirtualRouterConfiguration], at now: Instant) -> String? {
     for configuration in configurations {
+      if let address = addressWithTwoVotes(in: configuration, file: configurations) {
+        return "\(address) would change its virtual router, and two nodes could hold it"
+          + " (remove it from the file on all nodes first)"
+      }
       guard let router = router(configuration.vrid), router.blocker == nil else { continue }
       do throws(Blocker) {
         _ = try Placement(of: configuration, on: interfaces)
@@ -18,6 +22,16 @@ extension Node {
       }
     }
     return nil
+  }
+
+  /// Each virtual router has its own vote, so nodes with the old and the new file could both get a majority for an address.
+  private func addressWithTwoVotes(in new: VirtualRouterConfiguration, file: [VirtualRouterConfiguration]) -> IPAddress?
+  {
+    guard new.majority != nil else { return nil }
+    var others = configurations
+    if let index = new.predecessor(in: others, file: file) { others.remove(at: index) }
+    let taken = Set(others.flatMap(\.addresses).map(\.address.address))
+    return new.addresses.map(\.address.address).first { !$0.isLinkLocal && taken.contains($0) }
   }
 
   mutating func applyFile(
@@ -75,11 +89,13 @@ extension Node {
       next.append(routers[index])
     }
     let kept = Set(configurations.map(\.vrid))
-    for var router in routers where router.core.state != .initialize && !kept.contains(router.vrid) {
+    for var router in routers
+    where (router.core.state != .initialize || router.majority != nil) && !kept.contains(router.vrid) {
       router.isRemoved = true
       next.append(router)
     }
     setRouters(next)
+    updateMajorities(at: now)
     setFilter()
     // Forgets removed trackers, so that they are checked again if a later file has them.
     let tracked = Set(routers.flatMap { $0.core.configuration.trackers.map(\.tracker) })
@@ -99,7 +115,7 @@ extension Node {
   mutating func forgetRemoved() {
     // This runs after each event, and usually there is nothing to delete.
     guard let last = routers.indices.last, routers[last].isRemoved else { return }
-    let left = routers.filter { !$0.isRemoved || $0.core.state != .initialize || $0.handoverEnd != nil }
+    let left = routers.filter { !$0.isRemoved || !$0.isIdle }
     guard left.count < routers.count else { return }
     setRouters(left)
     updateOwnAddresses()

@@ -13,6 +13,8 @@ extension Node {
     let router = routers[index]
     guard !router.hasLeft else { return [] }
     let configuration = router.core.configuration
+    let lists = router.majority?.listProblem(at: now).map { ["\(configuration.name): \($0)"] } ?? []
+    guard !router.isWitness else { return lists }
     // A drain is a problem of the whole node.
     var blocker = router.blocker.map { [messages(about: index, at: now).text(for: $0)] } ?? []
     if case .drained? = router.blocker { blocker = [] }
@@ -26,7 +28,7 @@ extension Node {
     return
       (blocker + (failure ?? []) + sending.map { "cannot send advertisements: \($0)" } + addresses
       + router.routes.failures)
-      .map { "\(configuration.name): \($0)" }
+      .map { "\(configuration.name): \($0)" } + lists
   }
 
   /// Problems that other hosts cause. Any host on the network can forge them, so they do not make this node unhealthy.
@@ -45,7 +47,7 @@ extension Node {
   /// one is healthy, or does not say, as another VRRP implementation.
   package func drainObstacle(at now: Instant) -> String? {
     let obstacles = routers.indices.filter { routers[$0].isActive }.compactMap { index -> String? in
-      let peers = members.filter { $0.isNamed && routers[index].address(of: $0) != nil }
+      let peers = members.filter { routers[index].mayHold($0) }
       let unhealthy = peers.compactMap { member -> String? in
         guard member.isHeard(at: now), let report = member.standings[routers[index].vrid]?.report,
           case .backup(let priority) = report.role, priority < report.healthyPriority

@@ -21,6 +21,7 @@
 //     Sender                    the senders of advertisements, and configuration mismatches
 //     FlapDamping               a node that keeps failing
 //     Node+Followers            programs and units that follow the addresses
+//     Node+Majority             the vote of `when_cut_off: release`
 //     SplitBrain                another Active Router beside this node
 //   Addresses/
 //     Node+Interfaces           links and addresses as the kernel reports them
@@ -47,6 +48,8 @@ public struct Node: Sendable {
   package internal(set) var routers: [Router] = []
   /// For each VRID its index in `routers`; 255 if there is none.
   private var positions: [UInt8] = []
+  /// The indices of those that need a majority.
+  private(set) var voting: [Int] = []
   var conditions = Conditions()
   /// The link-local addresses that move between nodes: not to be used as this node's own.
   private(set) var virtualLinkLocals: Set<IPAddress> = []
@@ -129,6 +132,7 @@ public struct Node: Sendable {
 
   /// Handles an event that happened at `now`, and returns directives in order.
   public mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
+    endExpiredLeases(at: now)
     switch event {
     case .datagram(let datagram):
       noteTraffic(on: datagram.interfaceIndex, at: now)
@@ -155,6 +159,7 @@ public struct Node: Sendable {
       for index in routers.indices { endChoice(of: index, at: now) }
       settleAll(at: now)
     case .move(let vrids, let node): move(vrids, to: node, at: now)
+    case .forget(let node): forget(node, at: now)
     case .upgrade: upgradeLimit = now + Self.longestUpgradeDelay
     case .refresh:
       for index in routers.indices { pass(.refresh, to: index, at: now) }
@@ -175,6 +180,7 @@ public struct Node: Sendable {
     case .notSent(let vrid, let family, let reason, let isTotal): notSent(vrid, family, reason, isTotal, at: now)
     case .notJoined(let failures): notJoined(failures, at: now)
     }
+    sendDueBallots(at: now)
     forgetRemoved()
     sendDueHellos(at: now)
     updateConnectionSettings()
@@ -196,6 +202,7 @@ public struct Node: Sendable {
       guard let deadline = routers[index].nextDeadline else { continue }
       first = first.map { min($0, deadline) } ?? deadline
     }
+    for index in voting { first = earliest(first, routers[index].nextVote) }
     return first
   }
 
@@ -221,7 +228,7 @@ public struct Node: Sendable {
 
   /// Whether nothing is left to do after ``Event/stop``.
   public var hasStopped: Bool {
-    !conditions.isStarted && routers.allSatisfy { $0.core.state == .initialize && $0.handoverEnd == nil }
+    !conditions.isStarted && routers.allSatisfy(\.isIdle)
   }
 }
 
@@ -283,6 +290,7 @@ extension Node {
 
   mutating func setRouters(_ new: [Router]) {
     routers = new
+    voting = new.indices.filter { new[$0].core.configuration.majority != nil }
     positions = Array(repeating: .max, count: 256)
     // Groups take turns within the interval. Hundreds of advertisements together would delay everything else by 10 ms.
     let size = 16

@@ -12,8 +12,17 @@ public struct FollowerProgress: Sendable, Hashable {
   public var areUnfinished = false
   /// Whether there are units that must stop before a planned move.
   public var mustStop = false
+  /// Whether none of them works for the Active role any longer; nil if that is not known yet.
+  public var haveStopped: Bool?
 
   public init() {}
+
+  /// Of a node on which nothing follows the addresses.
+  public static var none: FollowerProgress {
+    var progress = FollowerProgress()
+    progress.haveStopped = true
+    return progress
+  }
 }
 
 extension Node {
@@ -34,6 +43,7 @@ extension Node {
 
   /// Call this after each transition.
   mutating func reviewRepetitions(of index: Int, at now: Instant) {
+    if routers[index].isActive { routers[index].followers.haveStopped = nil }
     routers[index].competingAdvertisements = 0
     routers[index].repetitions = []
     let vrid = routers[index].vrid

@@ -112,7 +112,7 @@ extension Node {
       return "a node with priority 254 or 255 would take it back (use lower ones in the cluster file)"
     }
     if node == name { return router.isFit ? nil : "\(name) is not healthy" }
-    guard let member = members.first(where: { $0.isNamed && $0.node == node }), router.address(of: member) != nil else {
+    guard let member = members.first(where: { $0.isNamed && $0.node == node }), router.mayHold(member) else {
       return "\(node) is not one of its nodes"
     }
     guard member.isHeard(at: now), let report = member.standings[vrid]?.report else {

@@ -14,9 +14,14 @@ extension Router {
   /// Why VRRP can be neither sent nor received, although the node participates: it uses hellos alone.
   package var vrrpFailure: Blocker? { displacement == nil ? placement?.vrrpFailure : nil }
 
+  package var isWitness: Bool { core.configuration.majority?.isWitness == true }
+
   private var blockers: [Blocker] {
-    [isRemoved ? .removed : nil, hostBlocker, health.blocker, drain.map { .drained(isForced: $0.isForced) }]
-      .compactMap(\.self)
+    [
+      isRemoved ? .removed : isWitness ? .witness : nil, hostBlocker, health.blocker,
+      drain.map { .drained(isForced: $0.isForced) },
+    ]
+    .compactMap(\.self)
   }
 
   /// Whether this node is as healthy as it can be.
@@ -66,5 +71,14 @@ extension Router {
     let priority = isBlind ? .least : core.isChosen && isFit ? max(health.priority, .chosen) : health.priority
     guard core.priority != priority else { return [] }
     return core.handle(.priorityChanged(priority), at: now)
+  }
+}
+
+extension Router {
+  /// Whether the file lets a member hold the addresses. A witness has no priority.
+  func mayHold(_ member: Member) -> Bool {
+    guard address(of: member) != nil else { return false }
+    return majority == nil
+      || configuration.families[0].peers.contains { $0.node == member.node && $0.healthyPriority != nil }
   }
 }

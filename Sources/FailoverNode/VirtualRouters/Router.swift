@@ -53,6 +53,8 @@ package struct Router: Sendable {
 
   // MARK: Other nodes
 
+  /// Nil unless the holder needs a majority.
+  package internal(set) var majority: Majority?
   /// Other nodes that advertise this virtual router.
   package internal(set) var senders: [Sender] = []
   /// The checksum form to use for the group: the last one received there.
@@ -109,6 +111,8 @@ package struct Router: Sendable {
   package var configuration: VirtualRouterConfiguration { core.configuration }
   /// Whether it was removed from the file and has released its addresses. It may still serve connections.
   package var hasLeft: Bool { isRemoved && core.state == .initialize }
+  /// Whether it neither participates nor has a move to finish.
+  var isIdle: Bool { core.state == .initialize && handoverEnd == nil && majority?.hasReleased != false }
   package var isActive: Bool { if case .active = core.state { true } else { false } }
   /// Whether it waits for another node to take over.
   var isLeaving: Bool { if case .active(let active) = core.state { active.isLeaving } else { false } }

@@ -20,6 +20,9 @@ struct PlanReason {
     }
     if after.count > 1 { return "each side has a holder until it heals" }
     let change = failed.isEmpty ? "" : "\(node): \(change(failed, on: node)); "
+    if faults == [.cutOff], !isRepair, successor != holder {
+      return "\(node) has no majority, and \(successor) gets one"
+    }
     if successor != holder { return change + takeover(by: successor) }
     if isRepair { return "\(successor) keeps the addresses" }
     if node != holder { return "\(node) does not hold them" }
@@ -33,7 +36,8 @@ struct PlanReason {
     case .preemption: "\(successor) (\(priority(successor))) takes over"
     case .addressOwner: "\(successor) owns the addresses"
     case .noAdvertisement: "\(successor) receives no advertisements"
-    case .startup, .moved, .superseded, .unheard, .blocker, .absence, .resumption, nil: "\(successor) takes over"
+    case .startup, .moved, .superseded, .unheard, .blocker, .absence, .resumption, .noMajority, nil:
+      "\(successor) takes over"
     }
   }
 

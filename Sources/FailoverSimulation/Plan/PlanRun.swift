@@ -34,11 +34,21 @@ struct PlanRun: Sendable {
       }
     }
     if let holder {
+      if router.needsMajority { elect(holder.rawValue, in: cluster) }
       schedule(.start(holder.rawValue))
       settle()
     }
     for node in cluster.nodes where node.name != holder?.rawValue { schedule(.start(node.name)) }
     settle()
+  }
+
+  /// A node that is alone gets no majority, so the others start too, and are drained until it has one.
+  private mutating func elect(_ holder: String, in cluster: SimulatedCluster) {
+    let others = cluster.nodes.map(\.name).filter { $0 != holder }
+    for node in cluster.nodes { schedule(.start(node.name)) }
+    for other in others { schedule(.drain(other, isForced: true)) }
+    settle()
+    for other in others { schedule(.resume(other)) }
   }
 
   var now: Instant { simulation.now }
@@ -57,6 +67,7 @@ struct PlanRun: Sendable {
     if case .after(let time) = router.preemption { delay = time }
     // After its link is back, a Backup waits 3 s for the advertisement of a holder whose addresses are on another link.
     if router.addresses.contains(where: { $0.interface != nil }) { delay = max(delay, .seconds(3)) }
+    if let term = router.term { delay += term + .seconds(2) }
     run(until: now + router.interval.duration * 7 + delay + LinkQuality().worstLatency * 4)
   }
 
@@ -70,7 +81,7 @@ struct PlanRun: Sendable {
     var run = self
     if let holder = holders.first { run.runToAdvertisement(of: holder, limit: now + router.interval.duration * 2) }
     let margin = Duration.microseconds(1)
-    let step = (router.interval.duration - margin * 2) / 11
+    let step = (router.period - margin * 2) / 11
     let begin = run.now + margin
     return (0..<12).map { number in
       run.run(until: begin + step * number)
@@ -111,4 +122,9 @@ struct PlanRun: Sendable {
   func firstHeld(by nodes: [String], since begin: Instant) -> Instant? {
     periods.first { $0.begin >= begin && !$0.holders.filter(nodes.contains).isEmpty }?.begin
   }
+}
+
+extension ClusterConfiguration.VirtualRouter {
+  /// The time after which a holder repeats what it sends. It asks for a majority twice a second.
+  var period: Duration { needsMajority ? max(interval.duration, .milliseconds(500)) : interval.duration }
 }

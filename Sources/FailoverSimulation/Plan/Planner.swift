@@ -5,18 +5,22 @@ import VRRP
 
 struct Planner {
   private let router: ClusterConfiguration.VirtualRouter
+  private let participants: [NodeName]
   /// The virtual router without faults.
   private let simulated: SimulatedRouter
   private var holder: NodeName? { simulated.holder }
 
   init(_ router: ClusterConfiguration.VirtualRouter, in configuration: ClusterConfiguration) {
     self.router = router
+    participants = configuration.participants(in: router).map(\.name)
     simulated = SimulatedRouter(router, in: configuration)
   }
 
   func plan(nodes: Set<NodeName>?) -> FailoverPlan.VirtualRouter {
-    let rows = router.members.map(\.node).filter { nodes?.contains($0) ?? true }.flatMap { node in
-      FailoverPlan.Fault.all(of: router.on(node)).map { fault in
+    let rows = participants.filter { nodes?.contains($0) ?? true }.flatMap { node in
+      var own = router.on(node)
+      if !router.members.contains(where: { $0.node == node }) { own.trackers = [] }
+      return FailoverPlan.Fault.all(of: own).map { fault in
         let prediction = simulated.prediction(of: fault, on: node)
         return FailoverPlan.Row(
           fault: fault, node: node, prediction: prediction, warning: warning(fault, on: node, prediction.after))

@@ -71,14 +71,14 @@ public struct SimulatedRouter: Sendable {
   private func simulate(
     _ faults: [FailoverPlan.Fault], on node: NodeName, isRepair: Bool
   ) -> [(begin: Instant, run: PlanRun)] {
-    let others = router.members.map(\.node).filter { $0 != node }
+    let others = configuration.participants(in: router).map(\.name).filter { $0 != node }
     return starts.reduce(into: []) { results, start in
       var run = start
       let begin = run.now
       for fault in faults { run.schedule(fault.event(on: node, others: others, isRepair: isRepair)) }
       if let first = results.first {
         // The first run shows how long it takes; the others need not be simulated for much longer.
-        run.run(until: begin + max(first.run.lastChange - first.begin, .zero) + router.interval.duration * 5)
+        run.run(until: begin + max(first.run.lastChange - first.begin, .zero) + router.period * 5)
       } else {
         run.settle()
       }

@@ -44,6 +44,7 @@ extension SimulatedRouter {
       case .daemonStopped: [.stopped]
       case .hostKilled: [.hostDies]
       case .linkCut: [.linkCut]
+      case .partition: [.cutOff]
       }
     return Prediction(apply(faults, on: node, isRepair: isRepair), of: fault, isRepair: isRepair, interval: interval)
   }

@@ -61,6 +61,7 @@ actor RehearsalCluster {
       stopping[name]?.terminate()
     case .linkCut:
       try testbed.cutLink(of: node)
+    case .partition: try testbed.partition(node)
     case .hostKilled:
       try testbed.killHost(node)
       daemons[name] = nil
@@ -86,6 +87,7 @@ actor RehearsalCluster {
       try await stopping.removeValue(forKey: name)?.wait()
       try startDaemon(on: node)
     case .linkCut: try testbed.restoreLink(of: node)
+    case .partition: try testbed.heal(node)
     case .hostKilled:
       try testbed.bootHost(node)
       try watch.begin(node)

@@ -10,6 +10,8 @@ public enum RehearsalFault: Sendable, Hashable {
   case daemonStopped
   case hostKilled
   case linkCut
+  /// The link keeps its carrier, but nothing passes. Only with `when_cut_off: release`.
+  case partition
 
   /// What a rehearsal runs on each node for the trackers to check.
   public enum Stub: Sendable, Hashable {
@@ -35,6 +37,7 @@ public enum RehearsalFault: Sendable, Hashable {
     case .daemonStopped: (.stop, "vipd", "stopped", "started")
     case .hostKilled: (.host, "host", "killed", "booted")
     case .linkCut: (.link, "link", "cut", "restored")
+    case .partition: (.partition, "network", "partitioned", "healed")
     }
   }
 
@@ -59,6 +62,7 @@ public enum RehearsalFault: Sendable, Hashable {
     case stop
     case host
     case link
+    case partition
   }
 }
 
@@ -71,7 +75,7 @@ extension ClusterConfiguration {
     let killed = Dictionary(grouping: stubs, by: \.stub).map { stub, uses in
       RehearsalFault.stubKilled(stub, trackers: uses.map(\.tracker))
     }.sorted { $0.happening < $1.happening }
-    let all = killed + [.daemonStopped, .hostKilled, .linkCut]
+    let all = killed + [.daemonStopped, .hostKilled, .linkCut] + (router.needsMajority ? [.partition] : [])
     return RehearsalFault.Keyword.allCases.flatMap { keyword in all.filter { $0.keyword == keyword } }
   }
 

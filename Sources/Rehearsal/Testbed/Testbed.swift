@@ -104,6 +104,21 @@ extension Testbed {
     try onWire(node.ports(interface).map { "link set \($0) up" })
   }
 
+  /// Cuts the node off from all others while its carrier stays.
+  public func partition(_ node: TestbedNode, interface: String? = nil) throws(TestbedError) {
+    try setForwarding(of: node, interface, false)
+  }
+
+  public func heal(_ node: TestbedNode, interface: String? = nil) throws(TestbedError) {
+    try setForwarding(of: node, interface, true)
+  }
+
+  private func setForwarding(of node: TestbedNode, _ interface: String?, _ isOn: Bool) throws(TestbedError) {
+    for port in try node.ports(interface) {
+      try wire.require("bridge", ["link", "set", "dev", port, "state", isOn ? "3" : "0"])
+    }
+  }
+
   /// Cuts the power: first the link, then all processes. Otherwise the kernel could still answer for the host.
   public func killHost(_ node: TestbedNode) throws(TestbedError) {
     try cutLink(of: node)

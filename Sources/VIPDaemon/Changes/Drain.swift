@@ -60,6 +60,15 @@ extension NodeDriver {
     while node.isLeaving, Instant.now() - begin < takeoverTimeout(of: held) {
       try? await Task.sleep(for: Self.pollInterval)
     }
+    // With a majority, the successor takes over only after this node has released the addresses.
+    for router in held {
+      while let term = router.majority?.term,
+        Instant.now() - begin < takeoverTimeout(of: held) + (node.isActive(router.vrid) ? .zero : term),
+        !node.hasSuccessor(in: router.vrid, since: begin)
+      {
+        try? await Task.sleep(for: Self.pollInterval)
+      }
+    }
     await worker.finish()
     let kept = held.filter { node.isActive($0.vrid) }.map(\.name)
     guard kept.isEmpty else {

@@ -83,6 +83,7 @@ extension NodeDriver {
     }
     let intervals = moving.map { $0.interval.duration * ($0.preemption == .rfc ? 4 : 1) }
     return min((intervals.max() ?? .zero) + .milliseconds(500), .seconds(10)) + (units.map(\.timeout).max() ?? .zero)
+      + (moving.compactMap(\.majority?.term).max() ?? .zero)
   }
 
   private func failure(of moving: [VirtualRouterConfiguration], _ successor: String) -> ControlFailure {

@@ -140,6 +140,8 @@ final class ControlConnection: ChannelInboundHandler {
     case .success(.upgrade): perform("upgrade") { await $0.upgrade() }
     case .success(.move):
       parse(head, MoveRequest.init) { request in perform("move") { await $0.move(request) } }
+    case .success(.forget):
+      parse(head, ForgetRequest.init) { request in perform("forget \(request.node)") { await $0.forget(request) } }
     case .success(.drain):
       parse(head, DrainRequest.init) { request in perform("drain") { await $0.drain(request) } }
     }

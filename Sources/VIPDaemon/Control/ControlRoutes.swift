@@ -14,6 +14,7 @@ enum ControlRoute: String, CaseIterable, Sendable {
   case history = "/v1/history"
   case reload = "/v1/reload"
   case move = "/v1/move"
+  case forget = "/v1/forget"
   case drain = "/v1/drain"
   case resume = "/v1/resume"
   case upgrade = "/v1/upgrade"
@@ -22,7 +23,7 @@ enum ControlRoute: String, CaseIterable, Sendable {
   var isCommand: Bool {
     switch self {
     case .index, .health, .metrics, .status, .events, .history: false
-    case .reload, .move, .drain, .resume, .upgrade: true
+    case .reload, .move, .forget, .drain, .resume, .upgrade: true
     }
   }
 
@@ -38,6 +39,7 @@ enum ControlRoute: String, CaseIterable, Sendable {
     case .history: "the last 1,000 transitions, as JSON"
     case .reload: "read the cluster file again (Unix socket only)"
     case .move: "move addresses to a node; ?to=NODE&only=ADDRESS (Unix socket only)"
+    case .forget: "stop waiting for a voter that is gone; ?node=NAME (Unix socket only)"
     case .drain: "move the addresses to other nodes; ?for=SECONDS&force=true (Unix socket only)"
     case .resume: "end a drain or a move (Unix socket only)"
     case .upgrade: "switch to the installed version (Unix socket only)"

@@ -23,6 +23,9 @@ package protocol ControlSource: Sendable {
   /// Moves addresses to a node, which keeps them until it fails.
   func move(_ request: MoveRequest) async -> Result<String, ControlFailure>
 
+  /// Stops waiting for a voter that is gone.
+  func forget(_ request: ForgetRequest) async -> Result<String, ControlFailure>
+
   /// Ends a drain, or a move to this node.
   func resume() async -> Result<String, ControlFailure>
 

@@ -195,6 +195,8 @@ extension AddressWorker {
     /// - Returns: False if the round must be performed first.
     mutating func take(_ directive: Directive) -> Bool {
       switch directive {
+      case .renew(let change, _) where change.leaseEnd != nil, .install(let change, _) where change.leaseEnd != nil:
+        return false
       case .renew(let change, let lease): renewals[lease, default: []] += change.places
       case .install(let change, let lease): installations[lease, default: []].append(change)
       case .announce(let vrid, let all): announcements.append((vrid, all))
@@ -205,9 +207,7 @@ extension AddressWorker {
   }
 
   private func perform(_ round: inout Round) {
-    for (lease, places) in round.renewals {
-      for result in host.renew(places, lease: lease) { _ = isFailure(result) }
-    }
+    for (lease, places) in round.renewals { renew(places, lease) }
     for (lease, changes) in round.installations { install(changes, lease) }
     for (vrid, announcements) in round.announcements where !isRefused.contains(vrid) {
       for announcement in announcements {
@@ -233,12 +233,33 @@ extension AddressWorker {
       report(.routed(change.vrid, failures: failures.map(\.description)), changes)
     case .sendFrames(let frames, _): host.send(frames)
     case .countTraffic: report(.traffic(host.receivedPackets()), changes)
-    case .install, .renew, .announce, .connections: break  // Performed in rounds.
+    case .install(let change, _): withinMajority(change) { install([change], $0) }
+    case .renew(let change, _): withinMajority(change) { renew(change.places, $0) }
+    case .announce, .connections: break  // Performed in rounds.
     case .filter, .watch, .probe, .tap, .upgrade, .remember, .drainEnded, .transition, .repeatPrograms, .stopUnits,
       .log,
       .publish:
       break  // Performed by the driver.
     }
+  }
+
+  /// Starts a lease that is over before the promises behind it. The kernel counts from an unknown moment during the call. If that may
+  /// have been too late, the lease is shortened, or the addresses are removed.
+  private func withinMajority(_ change: AddressChange, _ start: (Duration) -> Void) {
+    guard let end = change.leaseEnd else { return }
+    var started: Duration?
+    while let lease = MajorityRule.lease(until: end, at: .now()) {
+      if lease == started { return }
+      if lease < .seconds(2) { report(.renewedLate(change.vrid), changes) }
+      if started == nil { start(lease) } else { renew(change.places, lease) }
+      started = lease
+    }
+    report(.renewedLate(change.vrid), changes)
+    if started != nil { perform(.remove(change)) }
+  }
+
+  private func renew(_ places: [AddressPlacement], _ lease: Duration?) {
+    for result in host.renew(places, lease: lease) { _ = isFailure(result) }
   }
 
   private func install(_ changes: [AddressChange], _ lease: Duration?) {

@@ -146,6 +146,7 @@ extension NodeDriver {
       handle(.tracker(tracker, isUp: isUp, weight: setup.succession?.weights[tracker]))
     }
     handle(.start(interfaces, predecessor: setup.succession?.predecessor ?? Predecessor()))
+    updateFollowers(because: "vipd has started without the addresses") { $0.needsMajority }
     let how = setup.succession == nil ? "started" : "continues"
     logger.notice("vipd \(setup.version) \(how) as \(setup.node)")
     publish(.daemon, "vipd \(setup.version) \(how) as \(setup.node) of \(configuration.name)")
@@ -293,7 +294,10 @@ extension NodeDriver {
     case .send(let transmission) where !transmission.isAfterRelease:
       if let failure = host.send(transmission) { handle(failure, at: now) }
     case .sendFrames(let frames, isAfterRelease: false): host.send(frames)
-    case .send, .sendFrames, .install, .renew, .remove, .route, .announce, .join, .countTraffic, .connections:
+    case .renew(let change, _):
+      waiting.append(directive)
+      if change.leaseEnd != nil { limitFollowers(of: change.vrid) }
+    case .send, .sendFrames, .install, .remove, .route, .announce, .join, .countTraffic, .connections:
       waiting.append(directive)
     case .filter(let filter): attempt(at: now) { () throws(HostNetworkFailure) in try host.setReceptionFilter(filter) }
     case .watch(let addresses):

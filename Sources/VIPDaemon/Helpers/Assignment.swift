@@ -50,7 +50,11 @@ struct Assignment: Sendable {
       if isRoot, let problem = ownershipProblem(of: command[0]) { return "notify \(problem)" }
       return await TrackerHost().run(hook(command), timeout: router.timeout).map { "notify \(command[0]): \($0)" }
     case .start(let unit): return await systemctl("start", unit).map { "\(unit) does not start: \($0)" }
-    case .stop(let unit): return await systemctl("stop", unit).map { "\(unit) does not stop: \($0)" }
+    case .stop(let unit):
+      guard let failure = await systemctl("stop", unit) else { return nil }
+      // The next holder waits no longer.
+      if router.needsMajority, !Task.isCancelled { _ = await run(#"systemctl kill --signal KILL -- "$1""#, unit) }
+      return "\(unit) does not stop: \(failure)"
     }
   }
 

@@ -24,6 +24,8 @@ package struct Helper {
   private var heard = Instant.now()
   /// The followers that were stopped because vipd did not run.
   private var abandoned: Set<String> = []
+  /// For followers that need a majority: when their Active role ends.
+  private var limits: [String: Instant] = [:]
 
   /// - Returns: The process's exit status.
   package static func main(_ kind: HelperKind, source: ClusterSource) -> Int32 {
@@ -50,11 +52,12 @@ package struct Helper {
   mutating func run() {
     var next = Instant.now()
     while true {
-      switch channel.receive(until: next) {
+      switch channel.receive(until: earliest(next, limits.values.min()) ?? next) {
       case .message(let message):
         heard = .now()
         start(message)
       case .heartbeat: resume()
+      case .timeout where .now() < next: abandonExpired()
       case .timeout:
         // After a stall of this process, heartbeats may be waiting.
         if .now() - next < .milliseconds(500) { abandonExpired() }
@@ -82,6 +85,9 @@ extension Helper {
     do throws(ControlFailure) {
       switch message.content {
       case nil: followers.removeValue(forKey: id)?.follower.cancel()
+      case .limit(let follower, let end):
+        limits[follower] = end
+        if !isExpired(follower), abandoned.contains(follower) { resume(follower) }
       case .tracker(let digest, let wasUp):
         let tracker = try definitions.tracker(digest)
         tasks[id] = Task { await TrackerHost().run(tracker, wasUp: wasUp) { report(.tracker($0)) } }
@@ -91,7 +97,9 @@ extension Helper {
         let assignment = Assignment(
           order: order, router: router, cluster: definitions.cluster, isRoot: kind == .root, report: report)
         followers[id] = (known?.follower ?? Follower(), assignment)
-        followers[id]?.follower.follow(assignment)
+        // The order may have waited while this process did not run.
+        if router.needsMajority, order.role == .active, isExpired(id) { abandoned.insert(id) }
+        followers[id]?.follower.follow(abandoned.contains(id) ? assignment.abandoned : assignment)
       case .swarm:
         guard kind == .docker else { throw ControlFailure("it does not ask Docker") }
         tasks[id] = Task { await SwarmMembership.watch { report(.swarm($0)) } }
@@ -117,23 +125,30 @@ extension Helper {
 extension Helper {
   /// Stops what follows addresses whose lease has ended.
   private mutating func abandonExpired() {
-    for (id, entry) in followers where entry.assignment.order.role == .active {
-      guard let lease = entry.assignment.order.lease, .now() - heard > lease + .milliseconds(500),
-        abandoned.insert(id).inserted
-      else { continue }
-      entry.follower.follow(entry.assignment.abandoned)
+    limits = limits.filter { .now() < $0.value }
+    for (id, entry) in followers where entry.assignment.order.role == .active && isExpired(id) {
+      if abandoned.insert(id).inserted { entry.follower.follow(entry.assignment.abandoned) }
     }
+  }
+
+  private func isExpired(_ id: String) -> Bool {
+    guard let assignment = followers[id]?.assignment, let lease = assignment.order.lease else { return false }
+    if assignment.router.needsMajority { return limits[id].map { $0 <= .now() } ?? true }
+    return .now() - heard > lease + .milliseconds(500)
   }
 
   /// vipd runs. If it has lost the addresses meanwhile, the new role arrives before the next heartbeat.
   private mutating func resume() {
     defer { heard = .now() }
     guard .now() - heard < .seconds(1) else { return }
-    for var entry in abandoned.compactMap({ followers[$0] }) {
-      entry.assignment.order.isDone = false
-      entry.follower.follow(entry.assignment)
-    }
-    abandoned = []
+    for id in abandoned where !isExpired(id) { resume(id) }
+  }
+
+  private mutating func resume(_ id: String) {
+    abandoned.remove(id)
+    guard var entry = followers[id] else { return }
+    entry.assignment.order.isDone = false
+    entry.follower.follow(entry.assignment)
   }
 
   /// vipd has ended. If it is started again within the lease, its new helper continues, and nothing stops.

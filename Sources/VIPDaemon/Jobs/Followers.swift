@@ -31,6 +31,7 @@ struct Followers: Sendable {
 
   var isRunning: Bool { progress.values.contains(.running) }
   var isDone: Bool { progress.values.allSatisfy { $0 == .done } }
+  var haveStopped: Bool { order.role != .active && isDone }
   /// Whether a planned move must wait. A unit that fails to stop does not keep the addresses here.
   var mustStop: Bool { hasUnits && order.role == .active && (!order.isLeaving || progress[.root] == .running) }
   /// Names what is done, for the next version of vipd.
@@ -67,14 +68,16 @@ extension NodeDriver {
   }
 
   /// Handles what has changed without a transition: the file has other programs, or a virtual router has not started.
-  func updateFollowers(because reason: String) {
+  func updateFollowers(because reason: String, of isMeant: (ClusterConfiguration.VirtualRouter) -> Bool = { _ in true })
+  {
     let states = node.states
     for (name, old) in followers where states[old.vrid] == .active && node.configuration(of: old.vrid)?.name != name {
       // It was renamed.
       endFollowers(of: name)
     }
     for entry in configuration.virtualRouters where entry.hasFollowers || followers[entry.name.rawValue] != nil {
-      guard followers[entry.name.rawValue]?.order.digest != entry.followerDigest, let state = states[entry.vrid],
+      guard isMeant(entry), followers[entry.name.rawValue]?.order.digest != entry.followerDigest,
+        let state = states[entry.vrid],
         let router = node.configuration(of: entry.vrid)
       else { continue }
       follow(router, from: state, to: state, reason: reason)
@@ -90,7 +93,9 @@ extension NodeDriver {
     let entry = configuration.virtualRouters.first { $0.name.rawValue == router.name }
     let helpers = entry?.helpers(on: name) ?? old.map { Array($0.progress.keys) } ?? []
     endFollowers(of: router.name, except: helpers)
-    guard !helpers.isEmpty, let digest = entry?.followerDigest ?? old?.order.digest else { return }
+    guard !helpers.isEmpty, let digest = entry?.followerDigest ?? old?.order.digest else {
+      return handle(.followers(router.vrid, .none))
+    }
     let order = FollowOrder(
       virtualRouter: router.name, digest: digest, node: name.rawValue,
       role: .init(to, isStopping: isStopping || entry == nil), from: from,
@@ -99,9 +104,18 @@ extension NodeDriver {
     var new = Followers(vrid: router.vrid, order: order, hasUnits: entry?.units.isEmpty == false, progress: [:])
     new.order.isDone = old == nil && !isReloading && setup.succession?.followed?.contains(new.mark) == true
     followers[router.name] = new
+    limitFollowers(of: router.vrid)
     for kind in helpers { send(router.name, to: kind) }
     reportProgress(of: router.name)
     if nextFollowerReview == nil { nextFollowerReview = .now() }
+  }
+
+  /// Call this after each majority.
+  func limitFollowers(of vrid: VRID) {
+    guard let name = node.configuration(of: vrid)?.name, let end = node.majorityEnd(of: vrid) else { return }
+    for (kind, _) in followers[name]?.progress ?? [:] {
+      helper(kind).start("limit \(name)", .limit(of: "follow \(name)", end)) { _ in }
+    }
   }
 
   private func send(_ name: String, to kind: HelperKind) {
@@ -116,8 +130,11 @@ extension NodeDriver {
 
   private func endFollowers(of name: String, except kept: [HelperKind] = []) {
     guard let old = followers.removeValue(forKey: name) else { return }
-    for kind in old.progress.keys where !kept.contains(kind) { helper(kind).end("follow \(name)") }
-    if kept.isEmpty { handle(.followers(old.vrid, FollowerProgress())) }
+    for kind in old.progress.keys where !kept.contains(kind) {
+      for job in ["follow", "limit"] { helper(kind).end("\(job) \(name)") }
+    }
+    guard kept.isEmpty else { return }
+    handle(.followers(old.vrid, old.haveStopped ? .none : FollowerProgress()))
   }
 }
 
@@ -145,6 +162,7 @@ extension NodeDriver {
     var progress = FollowerProgress()
     progress.areUnfinished = followers.order.role == .active && (!followers.isDone || followers.wasInterrupted)
     progress.mustStop = followers.mustStop
+    progress.haveStopped = followers.haveStopped
     handle(.followers(followers.vrid, progress))
   }
 
@@ -228,7 +246,7 @@ extension Transition.Reason {
       .superseded(let router),
       .unheard(let router):
       router
-    case .startup, .addressOwner, .noAdvertisement, .blocker, .absence, .resumption: nil
+    case .startup, .addressOwner, .noAdvertisement, .blocker, .absence, .resumption, .noMajority: nil
     }
   }
 }

@@ -36,6 +36,8 @@ final class HelperLink: Sendable {
     var report: @Sendable (Job.Result) -> Void
     /// Whether the present helper has reported a result.
     var isAnswered = false
+
+    var isLimit: Bool { if case .limit? = message.content { true } else { false } }
   }
 
   init(_ kind: HelperKind, logger: Logger, connect: @escaping Connect) {
@@ -125,7 +127,8 @@ extension HelperLink {
   private func use(_ channel: Channel?) {
     state.withLock { state in
       state.channel = channel
-      for (id, entry) in state.jobs {
+      // A follower's limit must be known before its role.
+      for (id, entry) in state.jobs.sorted(by: { $0.value.isLimit && !$1.value.isLimit }) {
         state.jobs[id]?.isAnswered = false
         channel?.send(entry.message)
       }

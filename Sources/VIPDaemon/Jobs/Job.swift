@@ -5,6 +5,7 @@
 
 import ClusterConfiguration
 import HealthProbes
+import NetworkTypes
 import VRRP
 
 /// The processes beside vipd. Each has other rights, and runs only while it has a job.
@@ -28,6 +29,8 @@ enum Job: Codable, Sendable {
   /// - Parameter wasUp: the state that an earlier helper has reported. `rise` and `fall` continue from there.
   case tracker(digest: String, wasUp: Bool?)
   case follow(FollowOrder)
+  /// Unless this job is replaced, end the Active role of the job with that ID at this time: the majority's promises expire.
+  case limit(of: String, Instant)
   /// Report the Swarm's managers every few seconds.
   case swarm
 

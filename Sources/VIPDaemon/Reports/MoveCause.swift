@@ -31,6 +31,7 @@ extension NodeDriver {
     case .noAdvertisement: return "no other node held it"
     case .addressOwner: return "\(name) owns it"
     case .resumption: return AddressMove.restart
+    case .noMajority: return "\(name) lost the majority"
     case .startup: return nil
     }
   }

@@ -54,6 +54,8 @@ final class StateFile: NodeMemory {
       var state = state
       state.boot = BootIdentifier.current
       completion(file.replace(with: Array(((try? JSON.line(state)) ?? "").utf8)))
+      // Lists of voters must survive a power failure.
+      if state.members?.voters != nil { fsync(file.descriptor) }
     }
   }
 

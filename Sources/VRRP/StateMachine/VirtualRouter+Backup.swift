@@ -12,7 +12,7 @@ extension VirtualRouter {
       case .released(let predecessor): .released(predecessor)
       case .preemption(let predecessor): preemption(of: predecessor)
       }
-    return becomeActive(because: reason, at: now)  // FSM-4
+    return takeOver(because: reason, backup, at: now)  // FSM-4
   }
 
   /// A host that is short of CPU time may be this late, at any interval.
@@ -94,6 +94,7 @@ extension VirtualRouter {
       }
     }
     next.activeRouter = sender
+    if sender.priority != .releasing, next.request == nil { next.candidacy = nil }
     state = .backup(next)
     return []
   }
@@ -137,7 +138,7 @@ extension VirtualRouter {
     _ sighting: Sighting, _ theirs: Priority, _ backup: inout BackupState, at now: Instant
   ) -> Bool {
     if priority == .addressOwner { return true }  // RFC 9568 §6.1, Preempt_Mode
-    guard isNamedByAll else { return false }
+    guard isNamedByAll, isElectable else { return false }
     if isChosen { return true }
     // A holder that has met no other node advertises 1 in good health, and says so in its hellos. The first one arrives soon.
     let seemsUnhealthy = isUnhealthy(sighting.router, sighting.family, theirs)

@@ -38,7 +38,7 @@ extension VirtualRouter {
     if report.isConsent, let request = backup.request, request.holder.address == report.address,
       let sent = request.sent, report.time >= sent
     {
-      return becomeActive(because: preemption(of: request.holder), at: now)
+      return takeOver(because: preemption(of: request.holder), backup, at: now)
     }
     guard case .active(let priority) = report.role else { return stopFollowing(report, backup) }
     let router = ActiveRouter(address: report.address, priority: priority, heard: report.advertised)
@@ -113,7 +113,7 @@ extension VirtualRouter {
     theirs > priority || theirs == priority && report.winsTies ?? isGreater(report.address)
   }
 
-  private mutating func yield(
+  mutating func yield(
     to successor: ActiveRouter, _ interval: AdvertisementInterval, _ active: ActiveState
   ) -> [Action] {
     let transition =

@@ -110,7 +110,10 @@ extension VirtualRouter {
   /// The kernel serves until the lease ends, because no other node can take over. If all vipd are restarted together, this one continues
   /// then.
   private mutating func leaveToLease(for blocker: Blocker) -> [Action] {
-    [.renewAddresses(configuration.addresses)] + become(.initialize, because: .blocker(blocker))
+    // Only a majority renews a lease that needs one.
+    let addresses = configuration.addresses
+    return [configuration.majority == nil ? .renewAddresses(addresses) : .removeAddresses(addresses)]
+      + become(.initialize, because: .blocker(blocker))
   }
 
   private func mayContinue(after blocker: Blocker) -> Bool {
@@ -137,7 +140,7 @@ extension Blocker {
     case .stopped, .drained, .unhealthy, .removed: true
     case .reconfigured, .interfaceMissing, .interfaceDown, .interfaceReplaced, .addressNotHeld, .addressNotOn,
       .addressOnLoopback, .peersElsewhere, .linkLocalMissing, .groupJoinFailed, .networkMissing, .networkFailed,
-      .addressesRefused, .addressesRemoved, .trackerDown, .trackerUnchecked:
+      .addressesRefused, .addressesRemoved, .trackerDown, .trackerUnchecked, .witness:
       false
     }
   }

@@ -43,6 +43,8 @@ public struct VirtualRouter: Sendable, Hashable {
     case resign
     /// The cluster file changed, but not this node's interface, its own address, the version, or the transport.
     case reconfigured(VirtualRouterConfiguration)
+    /// Only with `when_cut_off: release`.
+    case vote(Verdict)
   }
 
   /// What the caller must do, in the returned order, which matters:
@@ -91,6 +93,9 @@ public struct VirtualRouter: Sendable, Hashable {
   /// Whether the files of all members name this node. Otherwise it preempts no other one: some would not follow it.
   public var isNamedByAll = true
 
+  /// Whether this node can get the majority that it may need. Otherwise it preempts no other one.
+  public var isElectable = true
+
   /// Whether an admin wants the addresses on this node. It preempts any holder of lower priority.
   public var isChosen = false
 
@@ -128,6 +133,8 @@ public struct VirtualRouter: Sendable, Hashable {
 
   private mutating func react(to event: Event, at now: Instant) -> [Action] {
     switch (state, event) {
+    case (_, .vote(let verdict)): return accept(verdict, at: now)
+
     case (.initialize, .startup): return start(at: now)
     case (.initialize, .resume): return becomeActive(because: .resumption, at: now)
     case (.initialize, .priorityChanged(let priority)): return adopt(priority)

@@ -20,6 +20,8 @@ public struct BackupState: Sendable, Hashable {
   public var awaitsFile = false
   /// Set while the Active Router has a lower priority, and its vipd can be asked.
   public var request: Request?
+  /// Set while this node waits for a majority: why it would be Active otherwise.
+  public var candidacy: Transition.Reason?
 
   public enum Expectation: Sendable, Hashable {
     case silence

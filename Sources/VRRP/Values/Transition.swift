@@ -38,6 +38,8 @@ public struct Transition: Sendable, Hashable {
     case absence(Duration)
     /// This node was Active until vipd restarted, a moment ago. No other node can have taken over.
     case resumption
+    /// No majority has renewed this holder's lease.
+    case noMajority
   }
 }
 
@@ -46,7 +48,8 @@ extension Transition.Reason {
   package var predecessor: ActiveRouter? {
     switch self {
     case .released(let router), .preemption(let router), .moved(let router): router
-    case .startup, .addressOwner, .noAdvertisement, .silence, .superseded, .unheard, .blocker, .absence, .resumption:
+    case .startup, .addressOwner, .noAdvertisement, .silence, .superseded, .unheard, .blocker, .absence, .resumption,
+      .noMajority:
       nil
     }
   }
@@ -109,6 +112,8 @@ public enum Blocker: Sendable, Hashable {
   case unhealthy(String)
   /// A tracker of weight 0 was not checked yet.
   case trackerUnchecked(String)
+  /// This node only votes.
+  case witness
 }
 
 extension Blocker {
@@ -118,7 +123,7 @@ extension Blocker {
     case .interfaceMissing, .interfaceDown, .addressNotHeld, .addressNotOn: true
     case .stopped, .drained, .reconfigured, .removed, .interfaceReplaced, .addressOnLoopback, .peersElsewhere,
       .linkLocalMissing, .groupJoinFailed, .networkMissing, .networkFailed, .addressesRefused, .addressesRemoved,
-      .trackerDown, .unhealthy, .trackerUnchecked:
+      .trackerDown, .unhealthy, .trackerUnchecked, .witness:
       false
     }
   }
@@ -129,7 +134,7 @@ extension Blocker {
     case .drained(isForced: false), .addressesRemoved, .networkFailed: true
     case .drained(isForced: true), .stopped, .reconfigured, .removed, .interfaceMissing, .interfaceDown,
       .interfaceReplaced, .addressNotHeld, .addressNotOn, .addressOnLoopback, .peersElsewhere, .linkLocalMissing,
-      .groupJoinFailed, .networkMissing, .addressesRefused, .trackerDown, .unhealthy, .trackerUnchecked:
+      .groupJoinFailed, .networkMissing, .addressesRefused, .trackerDown, .unhealthy, .trackerUnchecked, .witness:
       false
     }
   }

@@ -36,7 +36,7 @@ extension VirtualRouterConfiguration {
   /// Whether the virtual router can switch from `old` to this configuration without a restart: the protocol settings and the
   /// node's own addresses are the same.
   public func canReconfigureInPlace(from old: VirtualRouterConfiguration) -> Bool {
-    version == old.version && transport == old.transport
+    version == old.version && transport == old.transport && (majority == nil) == (old.majority == nil)
       && (priority == .addressOwner) == (old.priority == .addressOwner)
       && families.map(\.localAddress) == old.families.map(\.localAddress)
       && families.map(\.primaryAddress) == old.families.map(\.primaryAddress)

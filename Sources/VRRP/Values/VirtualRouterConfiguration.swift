@@ -42,6 +42,8 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
   public var followTimeout: Duration?
   /// The same for all virtual routers of a node, except for the window.
   public var signing: Signing?
+  /// Nil if each side of a partition has a holder.
+  public var majority: MajorityRule?
 
   public init(
     name: String, vrid: VRID, advertisedVRID: VRID? = nil, version: VRRPVersion = .v3, priority: Priority,
@@ -49,7 +51,8 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
     preemption: Preemption = .immediate, families: [FamilyConfiguration], trackers: [TrackerWeight] = [],
     minimumHopLimit: UInt8 = 255, transport: Transport = .unicast, checksum: ChecksumPreference = .auto,
     password: SimplePassword? = nil, isLeased: Bool = true, backsOff: Bool = true, releasesWhenUnhealthy: Bool = false,
-    keepsConnections: Bool = true, routes: [Route] = [], followTimeout: Duration? = nil, signing: Signing? = nil
+    keepsConnections: Bool = true, routes: [Route] = [], followTimeout: Duration? = nil, signing: Signing? = nil,
+    majority: MajorityRule? = nil
   ) {
     self.name = name
     self.vrid = vrid
@@ -69,6 +72,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
     self.keepsConnections = keepsConnections
     self.routes = routes
     self.signing = signing
+    self.majority = majority
     self.followTimeout = followTimeout
     self.releasesWhenUnhealthy = releasesWhenUnhealthy
   }

@@ -39,6 +39,8 @@ struct ControlClient: Sendable {
     return try await withLongTimeout.command("move?to=\(node)" + addresses.map { "&only=\($0)" }.joined())
   }
 
+  func forget(_ node: String) async throws(ClientFailure) -> String { try await command("forget?node=\(node)") }
+
   func resume() async throws(ClientFailure) -> String { try await command("resume") }
 
   /// - Returns: a message with the new version.

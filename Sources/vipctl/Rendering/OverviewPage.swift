@@ -18,7 +18,9 @@ struct OverviewPage {
   }
 
   /// Ends with a newline.
-  var text: String { [heading, addresses, oldConnections, latestNews].filter { !$0.isEmpty }.joined(separator: "\n") }
+  var text: String {
+    [heading, addresses, votes, oldConnections, latestNews].filter { !$0.isEmpty }.joined(separator: "\n")
+  }
 
   private var heading: String {
     let summary = status.clusterSummary
@@ -33,6 +35,12 @@ struct OverviewPage {
       }
     }
     return text
+  }
+
+  private var votes: String {
+    status.virtualRouters.compactMap { router in router.majority.map { "votes on \(router.name): \($0.inWords)" } }
+      .uniqued
+      .flatMap { printable($0).wrapped(to: width) }.map { $0 + "\n" }.joined()
   }
 
   private var oldConnections: String {

@@ -25,6 +25,8 @@ public struct Hello: Sendable, Hashable {
   public var linkLocal: IPAddress?
   public var networks: [Network]
   public var routers: [Router]
+  /// A hello with a ballot says nothing else.
+  public var ballot: RouterBallot?
 
   public init(
     from sender: IPAddress, to receiver: IPAddress, time: UInt64, echo: UInt64 = 0, secret: Secret? = nil,
@@ -167,7 +169,7 @@ extension Hello {
     bytes.append(bigEndian: echo)
     bytes += secret?.bytes ?? Secret.none
     bytes.append(bigEndian: centiseconds(interval))
-    bytes += [isQuestion ? 1 : 0, UInt8(networks.count), 0]
+    bytes += [(isQuestion ? 1 : 0) | (ballot == nil ? 0 : 2), UInt8(networks.count), 0]
     let routerCount = bytes.count - 1
     for network in networks {
       bytes.append(bigEndian: network.digest.rawValue)
@@ -177,6 +179,7 @@ extension Hello {
       routers.removeFirst().write(to: &bytes)
       bytes[routerCount] += 1
     }
+    ballot?.write(to: &bytes)
     return bytes
   }
 }
@@ -256,6 +259,10 @@ extension Hello {
     for _ in 0..<routerCount {
       guard let router = Router(&rest) else { return nil }
       routers.append(router)
+    }
+    if flags & 2 != 0 {
+      guard let ballot = RouterBallot(&rest) else { return nil }
+      self.ballot = ballot
     }
     guard rest.isEmpty else { return nil }
   }

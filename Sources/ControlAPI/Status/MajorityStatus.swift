@@ -1,0 +1,34 @@
+// The vote on a virtual router with `when_cut_off: release`, as this node sees it.
+
+import FailoverNode
+import NetworkTypes
+import VRRP
+
+public struct MajorityStatus: Codable, Sendable, Hashable {
+  public var votes: [NodeVote]
+  /// Why no node that this one reaches can hold the addresses, if none does.
+  public var obstacle: String?
+
+  public struct NodeVote: Codable, Sendable, Hashable {
+    public var node: String
+    public var state: Vote.State
+    /// The node to which it has promised the addresses; nil (null in JSON) if there is none, or it is not known.
+    @ExplicitNull public var `for`: String?
+  }
+
+  init(_ majority: Majority, at now: Instant) {
+    votes = majority.votes(at: now).map { NodeVote(node: $0.voter.node, state: $0.state, for: $0.promisedTo) }
+    obstacle = majority.hasHolder(at: now) ? nil : majority.obstacle(at: now)
+  }
+
+  /// `db1 for db1, db2 for db1, pi does not answer`
+  public var inWords: String {
+    votes.map { vote in
+      switch vote.state {
+      case .silent: "\(vote.node) does not answer"
+      case .starting: "\(vote.node) has just started"
+      case .voting: "\(vote.node) for \(vote.for ?? "no node")"
+      }
+    }.joined(separator: ", ")
+  }
+}

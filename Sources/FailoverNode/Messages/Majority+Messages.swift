@@ -1,0 +1,37 @@
+// Explains a vote to an admin.
+
+import NetworkTypes
+import VRRP
+
+extension Majority {
+  /// Why no node on this side of the network has a majority.
+  package func obstacle(at now: Instant) -> String {
+    let votes = votes(at: now)
+    if !lists.isConfirmed, let problem = listProblem(at: now) { return problem }
+    for list in lists.lists.reversed() {
+      let silent = votes.filter { vote in vote.state == .silent && list.contains { $0.address == vote.voter.address } }
+      guard silent.count * 2 >= list.count else { continue }
+      let file = list == lists.lists.last ? "" : " in an earlier cluster file"
+      return
+        "\(list.count / 2 + 1) of the \(list.count) nodes\(file) must agree, but there is no answer from \(silent.names)"
+    }
+    let starting = votes.filter { $0.state == .starting }
+    if !starting.isEmpty {
+      return "vipd has just started on \(starting.names), and waits until earlier votes have expired"
+    }
+    let promisee = votes.lazy.compactMap(\.promisedTo).first
+    return promisee.map { "the votes for \($0) have not expired yet" } ?? "no node asks for votes"
+  }
+
+  /// Nil unless this node waits for others to confirm its list of voters.
+  func listProblem(at now: Instant) -> String? {
+    let awaited = votes(at: now).filter(\.isAwaited)
+    guard !awaited.isEmpty else { return nil }
+    let fix = awaited.first { $0.state == .silent }.map { "; if it is gone for good, `vipctl forget \($0.voter.node)`" }
+    return "\(awaited.names) must confirm the list of nodes (run vipd there with the same cluster file\(fix ?? ""))"
+  }
+}
+
+extension [Vote] {
+  fileprivate var names: String { map(\.voter.node).joined(separator: ", ") }
+}

@@ -1,0 +1,37 @@
+// Who has voted for whom, as far as one node knows. For the status.
+
+import NetworkTypes
+
+public struct Vote: Sendable, Hashable {
+  public var voter: Voter
+  public var state: State
+  /// The name of the node to which it has promised the addresses, or that node's address if its name is not known.
+  public var promisedTo: String?
+  /// Whether it has not confirmed this node's list of voters yet.
+  public var isAwaited: Bool
+
+  public enum State: String, Codable, Sendable, Hashable {
+    case silent
+    /// An earlier vipd's promise may still last.
+    case starting
+    case voting
+  }
+}
+
+extension Majority {
+  /// This node, and those that it talks to.
+  public var voters: [Voter] { seats.map(\.voter) }
+
+  public func votes(at now: Instant) -> [Vote] {
+    seats.indices.filter { lists.contains(seats[$0].voter.address) }.map { index in
+      let (isOwn, ballot) = (seats[index].voter.address == own, seats[index].latest?.ballot)
+      var vote = Vote(voter: seats[index].voter, state: .silent, isAwaited: isAwaited(seats[index]))
+      guard isOwn || answers(index, at: now) else { return vote }
+      vote.state = (isOwn ? isStarting(at: now) : ballot?.flags.contains(.starting) == true) ? .starting : .voting
+      vote.promisedTo = (isOwn ? promisee(at: now) : ballot?.promisedTo).map { address in
+        voters.first { $0.address == address }?.node ?? "\(address)"
+      }
+      return vote
+    }
+  }
+}

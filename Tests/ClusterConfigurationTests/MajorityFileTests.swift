@@ -1,0 +1,41 @@
+// `when_cut_off: release` and `witness` in the cluster file.
+
+import ClusterConfiguration
+import Testing
+import VRRP
+
+struct MajorityFileTests {
+  private func file(_ key: String = "preempt: true", witness: String = "{name: w, address: 10.0.0.3, witness: true}, ")
+    -> String
+  {
+    clusterFile(
+      nodes: "nodes: [\(witness){name: a, address: 10.0.0.1}, {name: b, address: 10.0.0.2}]",
+      more: "    when_cut_off: release\n    \(key)\n  - {name: other, vrid: 13, addresses: [10.0.0.10/24]}")
+  }
+
+  @Test("A witness votes, and has no part in anything else")
+  func witness() throws {
+    let cluster = try configuration(file())
+    let own = cluster.virtualRouters(for: node("w"))
+    #expect(own.map(\.majority?.isWitness) == [true] && own[0].trackers.isEmpty)
+    let others = cluster.virtualRouters(for: node("a"))
+    #expect(others.map { $0.families[0].peers.map(\.node) } == [["w", "b"], ["b"]])
+    #expect(others.map(\.keepsConnections) == [false, true] && others[0].priority.rawValue == 250)
+    let text = CheckReport(ClusterFile.parse(text: file(), fileName: "f")).text()
+    #expect(
+      text.contains("2 of 3 nodes agree") && text.contains("connections are not kept") && text.hasSuffix("f: good\n"))
+  }
+
+  @Test("Two nodes without a witness are rejected")
+  func pair() {
+    #expect(diagnostics(of: file(witness: "")).joined().contains("error: 'when_cut_off: release' needs three nodes"))
+  }
+
+  @Test(arguments: [
+    ("lease: off", "needs the lease"), ("interval: 2s", "at most 1s"), ("connections: keep", "cannot keep connections"),
+    ("nodes: [a, w]", "'w' is a witness"), ("units: [db.service]", "warning: a failover takes 41"),
+  ])
+  func mistakes(_ key: String, _ message: String) {
+    #expect(diagnostics(of: file(key)).joined().contains(message))
+  }
+}

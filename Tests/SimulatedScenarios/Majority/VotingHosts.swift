@@ -1,0 +1,105 @@
+// Hosts that run only `Majority`, each with a clock of its own, and a kernel that is always as late as the design allows. Any host may
+// want the addresses at any time, which includes everything that VRRP can decide. That is a hundred times faster than whole nodes.
+
+import NetworkTypes
+import VRRP
+
+/// Times are true microseconds.
+struct VotingHosts {
+  struct Host {
+    /// Its clock shows this number of seconds in 12 true ones.
+    var rate = 12
+    var file: [Int]
+    var disk: VoterLists?
+    var vipd: Majority?
+    var wants = false
+    /// When its kernel no longer has the addresses.
+    var addressEnd = 0
+    /// How long the kernel takes for a change.
+    var delay = 0
+  }
+
+  struct Frame {
+    var ballot: Ballot
+    var sender: Int
+    var receiver: Int
+  }
+
+  var hosts: [Host]
+  var now = 0
+  /// The caller takes them from here.
+  var sent: [Frame] = []
+  private(set) var violation: String?
+  private var starts: UInt64 = 0
+
+  init(count: Int, file: [Int]) { hosts = Array(repeating: Host(file: file), count: count) }
+
+  var holders: [Int] { hosts.indices.filter { hosts[$0].addressEnd > now } }
+
+  mutating func start(_ host: Int) {
+    starts += 1
+    guard let rule = rule(of: host) else { return hosts[host].vipd = nil }
+    hosts[host].vipd = Majority(
+      rule, own: Self.address(host), saved: hosts[host].disk, hasAddresses: hosts[host].addressEnd > now, run: starts,
+      at: clock(host))
+    run(host)
+  }
+
+  mutating func reload(_ host: Int, file: [Int]) {
+    hosts[host].file = file
+    let (rule, time) = (rule(of: host), clock(host))
+    hosts[host].vipd?.apply(rule, at: time)
+    run(host)
+  }
+
+  mutating func receive(_ frame: Frame) {
+    let (host, time) = (frame.receiver, clock(frame.receiver))
+    stand(host, at: time)
+    let before = hosts[host].vipd?.leaseEnd
+    if let answer = hosts[host].vipd?.receive(frame.ballot, from: Self.address(frame.sender), at: time) {
+      sent.append(Frame(ballot: answer, sender: host, receiver: frame.sender))
+    }
+    if let end = hosts[host].vipd?.leaseEnd, end != before { install(on: host, until: end) }
+    run(host)
+  }
+
+  mutating func run(_ host: Int) {
+    let time = clock(host)
+    stand(host, at: time)
+    guard let questions = hosts[host].vipd?.questions(at: time) else { return }
+    for case (let ballot, .v4(let voter)) in questions {
+      sent.append(Frame(ballot: ballot, sender: host, receiver: Int(voter.rawValue) - 1))
+    }
+    hosts[host].disk = hosts[host].vipd?.lists
+  }
+
+  private mutating func stand(_ host: Int, at time: Instant) {
+    if case .holder(let end)? = hosts[host].vipd?.stance {
+      if hosts[host].wants, time < end { return }
+      hosts[host].addressEnd = min(hosts[host].addressEnd, now + hosts[host].delay)
+    }
+    let (priority, isVacant) = (
+      Priority(rawValue: hosts[host].wants ? UInt8(250 - host) : 0), hosts[host].addressEnd <= now
+    )
+    hosts[host].vipd?.stand(with: priority, isVacant: isVacant)
+  }
+
+  private mutating func install(on host: Int, until end: Instant) {
+    let delay = hosts[host].delay
+    guard let lease = MajorityRule.lease(until: end, at: clock(host, after: delay)) else { return }
+    // The kernel is a second late, and the machine pauses for 0.3 s.
+    hosts[host].addressEnd = now + delay + (Int(lease.components.seconds) + 1) * 12_000_000 / hosts[host].rate + 300_000
+    if violation == nil, holders.count > 1 { violation = "hosts \(holders) have the addresses at \(now) µs" }
+  }
+
+  private func clock(_ host: Int, after delay: Int = 0) -> Instant {
+    Instant(sinceBoot: Duration(attoseconds: Int128((now + delay) * hosts[host].rate / 12) * 1_000_000_000_000))
+  }
+
+  private func rule(of host: Int) -> MajorityRule? {
+    let file = hosts[host].file
+    return file.contains(host) ? MajorityRule(voters: file.map { Voter(node: "", address: Self.address($0)) }) : nil
+  }
+
+  private static func address(_ host: Int) -> IPAddress { .v4(IPv4Address(rawValue: UInt32(host + 1))) }
+}

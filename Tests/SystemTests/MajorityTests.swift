@@ -1,0 +1,161 @@
+// `when_cut_off: release` with real daemons: the kernels never have the address together, and a database never has two primaries.
+
+import ControlAPI
+import Glibc
+import HostTools
+import NetworkTypes
+import Rehearsal
+import TestbedTools
+import Testing
+
+@Suite("One holder in any partition", .runsClusters, .printsDaemonLogs)
+struct MajorityTests {
+  /// n3 is a witness. With `preempt: rfc`, n1 takes the address back however often it has failed.
+  private static func file(_ nodes: [Int] = [1, 2, 3], _ more: String = "") -> String {
+    """
+    cluster: db
+    nodes: [\(nodes.map { "{name: n\($0), address: 10.0.10.3\($0), witness: \($0 == 3)}" }.joined(separator: ", "))]
+    virtual_routers:
+      - {name: ingress, vrid: 12, addresses: [10.0.10.39/24], interval: 200ms, preempt: rfc, when_cut_off: release, \(more)}
+
+    """
+  }
+
+  @Test("Partitions in every shape, and a clock that is set")
+  func partitions() async throws {
+    try await withOneHolder(Self.file()) { cluster in
+      let (testbed, n1, n2, n3) = (cluster.testbed, cluster["n1"], cluster["n2"], cluster["n3"])
+      try await read(["db: OK", "votes on ingress: n1 for n1, n2 for n1, n3 for n1"], on: "n3", cluster)
+      try n2.write("3600", toRun: "rehearsal/offset")
+      try testbed.separate(n1, n2)
+      try await read(["n1 does not answer", "n3 for n1"], on: "n2", cluster)
+      // n1 is heard, but hears nothing.
+      try n1.write("-3600", toRun: "rehearsal/offset")
+      try testbed.block(from: n3, to: n1)
+      try await kernels(["n2"], cluster)
+      try await read(["2 of the 3 nodes must agree, but there is no answer from n2, n3"], on: "n1", cluster)
+      // Each node is alone.
+      try testbed.partition(n3)
+      try await kernels([], cluster)
+      try testbed.reunite(n1, n2)
+      try await kernels(["n1"], cluster)
+      try await read(["n2 is next, but it has no majority if n1 fails"], on: "n1", cluster)
+      try testbed.reunite(n1, n3)
+      try testbed.heal(n3)
+      // n1 hears, but is not heard.
+      for other in [n2, n3] { try testbed.block(from: n1, to: other) }
+      try await kernels(["n2"], cluster)
+      for other in [n2, n3] { try testbed.unblock(from: n1, to: other) }
+      try await cluster.holder(is: "n1")
+      #expect(try n1.run(Programs.beside("vipctl"), ["drain"]).status.isSuccess)
+      try await kernels(["n2"], cluster)
+    }
+  }
+
+  /// The primary accepts writes until it is demoted, which takes a second. Each line has the times of the first and the last one.
+  private static let database = """
+    #!/bin/sh
+    cd /run/db
+    if [ "$VIPD_ROLE" = active ]; then
+      [ -e primary ] || date +%s.%N >primary
+    elif [ -e primary ]; then
+      sleep 1 && echo "$(cat primary) $(date +%s.%N)" >>writes && rm primary
+    fi
+    """
+
+  @Test("A database is demoted before the next one is promoted, if vipd is cut off, frozen, killed, or stopped")
+  func primaries() async throws {
+    try await withOneHolder(Self.file([1, 2, 3], "notify: [/run/database], timeout: 4s")) { cluster in
+      func primary(_ name: String) async throws {
+        try await cluster.wait(until: "\(name) is the primary") {
+          access(cluster[name].runDirectory + "/db/primary", F_OK) == 0
+        }
+      }
+      let faults: [(() throws -> Void, () throws -> Void)] = [
+        ({ try cluster.testbed.partition(cluster["n1"]) }, { try cluster.testbed.heal(cluster["n1"]) }),
+        ({ try cluster.daemon("n1").suspend() }, { try cluster.daemon("n1").resume() }),
+        ({ try cluster.daemon("n1").kill() }, { try cluster.start("n1") }),
+      ]
+      try await primary("n1")
+      for (fault, repair) in faults {
+        try fault()
+        try await primary("n2")
+        try repair()
+        try await primary("n1")
+      }
+      try await cluster.stop("n1")
+      try await primary("n2")
+      try await cluster.stop("n2")
+      let lines = try ["n1", "n2"].flatMap { try cluster[$0].shell("cat /run/db/writes").split(separator: "\n") }
+      let times = lines.sorted().flatMap { $0.split(separator: " ") }
+      #expect(lines.count >= 8 && times == times.sorted(), "\(lines)")
+    }
+  }
+
+  @Test("A dead node is replaced by another one, and forgotten")
+  func replacement() async throws {
+    try await withOneHolder(Self.file(), hosts: 4) { cluster in
+      try cluster.testbed.killHost(cluster["n2"])
+      try cluster.write(text: Self.file([1, 3, 4]))
+      for name in ["n1", "n3"] { #expect(try cluster[name].ask("/v1/reload", method: "POST").status == 200) }
+      try cluster.start("n4")
+      // The older list is on disk.
+      try await cluster.stop("n3")
+      try cluster.start("n3")
+      for name in ["n1", "n3"] {
+        try await read(
+          ["\(name): ingress: n2 must confirm the list of nodes", "`vipctl forget n2`", "n2 does not answer"], on: name,
+          cluster)
+        #expect(try !cluster[name].run(Programs.beside("vipctl"), ["forget", "n4"]).status.isSuccess)
+        #expect(try cluster[name].ask("/v1/forget?node=n2", method: "POST").status == 200)
+      }
+      try await read(["db: OK", "n4, ready"], on: "n4", cluster)
+      try cluster.testbed.killHost(cluster["n1"])
+      try await kernels(["n4"], cluster)
+    }
+  }
+
+  @Test("The rehearsal plays a partition")
+  func rehearsal() async throws {
+    try await Testbed.with(.lan(nodes: 1)) { outer in
+      try outer.client.write(Self.file(), toRun: "db.yaml")
+      let command = try outer.client.spawn(
+        Programs.beside("vipctl"), ["rehearse", "/run/db.yaml", "--only", "partition", "--svg", "/run/out.svg"])
+      try await command.wait(within: .seconds(120))
+      #expect(
+        command.log.contains("partitioned on n1: held by n2") && command.log.contains("healed on n1: held by n1"),
+        "\(command.log)")
+    }
+  }
+
+  private func withOneHolder(_ text: String, hosts: Int = 3, _ body: (Cluster) async throws -> Void) async throws {
+    try await Cluster.with(text: text, on: .lan(nodes: hosts), services: false, daemons: false) { cluster in
+      let (watch, begin) = (try HolderWatch(cluster.testbed), Instant.now())
+      let settings = try "LD_PRELOAD=\(Programs.beside("libShiftedClock.so")) VIPD_CLOCK_OFFSET=/run/rehearsal/offset"
+      for node in cluster.testbed.nodes.prefix(3) {
+        try node.install(Self.database, as: "database")
+        try node.shell("mkdir --mode 777 /run/db")
+        try cluster.start(
+          node.name, executable: try node.script("exec env \(settings) \(Programs.beside("vipd")) \"$@\""))
+      }
+      try await cluster.holder(is: "n1")
+      try await body(cluster)
+      #expect(watch.timeWithTwoHolders(of: Cluster.address, from: begin, to: .now()) == .zero)
+    }
+  }
+
+  private func kernels(_ names: [String], _ cluster: Cluster) async throws {
+    try await cluster.wait(until: "\(names) have the address") {
+      cluster.testbed.holders(of: Cluster.address).map(\.name) == names
+    }
+  }
+
+  private func read(_ texts: [String], on node: String, _ cluster: Cluster) async throws {
+    var page = ""
+    try await cluster.wait(until: "\(node) says \(texts), not \(page)") {
+      page = try cluster[node].run(Programs.beside("vipctl"), ["status"]).output.split(whereSeparator: \.isWhitespace)
+        .joined(separator: " ")
+      return texts.allSatisfy { page.contains($0) }
+    }
+  }
+}
