@@ -80,27 +80,19 @@ struct FailoverSeries {
 
   mutating func measure(runs: Int, progress: Progress) async throws {
     guard fault.isKnown(to: contender) else { return progress.advance(by: runs) }
-    var cluster: BenchmarkCluster?
-    defer { cluster?.testbed.close() }
     for run in 1...runs {
       progress.say("\(contender.rawValue): \(fault.words) at \(interval) ms, run \(run) of \(runs)")
       do {
-        let current: BenchmarkCluster
-        if let cluster {
-          current = cluster
-        } else {
-          current = try await BenchmarkCluster(contender, .init(interval: interval, check: fault.check))
-          cluster = current
-        }
+        // A new one for each run: vipd keeps the address away from a node that fails repeatedly.
+        let cluster = try await BenchmarkCluster(contender, .init(interval: interval, check: fault.check))
+        defer { cluster.testbed.close() }
+        // Until the Backups have run their checks.
+        try await Task.sleep(for: .seconds(1))
         var outage = Duration.zero
-        try await ExclusiveMeasurement.run { outage = try await measure(on: current) }
+        try await ExclusiveMeasurement.run { outage = try await measure(on: cluster) }
         result.outages.append(outage.inMilliseconds)
-        try await undo(on: current)
       } catch let error as TestbedError {
-        // The report lists the failure. The next run starts with a new cluster.
         result.failures.append("\(error)")
-        cluster?.testbed.close()
-        cluster = nil
       }
       progress.advance(by: 1)
     }
@@ -129,24 +121,5 @@ struct FailoverSeries {
     case .linkCut: try cluster.testbed.cutLink(of: node)
     case .tracker, .script: cluster.services[node.name]?.kill()
     }
-  }
-
-  private func undo(on cluster: BenchmarkCluster) async throws {
-    let node = cluster.testbed["n1"]
-    switch fault {
-    case .hostDeath:
-      try cluster.testbed.bootHost(node)
-      try await cluster.startService(on: node)
-      try cluster.startDaemon(on: node)
-    case .stop:
-      try await cluster.daemons[node.name]?.wait()
-      try cluster.startDaemon(on: node)
-    case .linkCut:
-      try cluster.testbed.restoreLink(of: node)
-    case .tracker, .script:
-      try await cluster.services[node.name]?.wait()
-      try await cluster.startService(on: node)
-    }
-    try await cluster.settle()
   }
 }

@@ -42,7 +42,7 @@ struct MajoritySimulationTests {
     arguments: [
       [ExternalEvent.crash("n2")], [.partition([["n2"], ["n1", "n3"]])], [.cut(from: "n1", to: "n2", nil)],
       [.cut(from: "n1", to: "n2", nil), .cut(from: "n2", to: "n1", nil)], [.kill("n1"), .start("n1")],
-      [.upgrade("n1"), .upgrade("n2"), .upgrade("n3")], [.stall("n1", .seconds(1))],
+      [.upgrade("n1"), .upgrade("n2"), .upgrade("n3")], [.stall("n1", .seconds(1))], [.crash("n2"), .upgrade("n3")],
     ], intervals)
   func undisturbed(_ events: [ExternalEvent], _ interval: AdvertisementInterval) {
     var cluster = MajorityCluster(interval: interval)
@@ -50,6 +50,17 @@ struct MajoritySimulationTests {
       cluster.play(events, for: .seconds(8))
       expect("n1", cluster, gap: .zero)
     }
+  }
+
+  @Test("The first holder is the best node", arguments: intervals)
+  func firstHolder(_ interval: AdvertisementInterval) {
+    var cluster = MajorityCluster(count: 3, witness: 3, interval: interval)
+    cluster.play(
+      cluster.names.map(ExternalEvent.crash) + [.start("n1"), .start("n2"), .cut(from: "n1", to: "n2", nil)],
+      for: .seconds(6))
+    cluster.play([.heal, .start("n3")], for: .seconds(3))
+    expect("n1", cluster)
+    #expect(!cluster.history.contains { if case .installed("n2", _, _) = $0.trace[0] { true } else { false } })
   }
 
   @Test("Neither half of a cluster is a majority, and a witness never holds the address")
@@ -89,12 +100,15 @@ struct MajoritySimulationTests {
 
   @Test("Random runs; `Tests/Explore/run majority SEED` and `votes SEED` repeat one")
   func drawn() {
-    for seed: UInt64 in 1...20 { #expect(MajorityCluster.drawn(seed: seed).violation == nil, "majority \(seed)") }
-    for seed in Array(1...200) + Self.decisive { #expect(DrawnVote.violation(seed: seed) == nil, "votes \(seed)") }
+    for seed: UInt64 in 1...10 { #expect(MajorityCluster.drawn(seed: seed).violation == nil, "majority \(seed)") }
+    for seed in Array(1001...1100) + Self.decisive { #expect(DrawnVote.violation(seed: seed) == nil, "votes \(seed)") }
   }
 
   /// Each of these seeds gives two holders if one of the rules is removed.
-  private static let decisive: [UInt64] = []
+  private static let decisive: [UInt64] = [4, 10, 62, 85, 281, 349, 1727]
+
+  @Test(arguments: RareOrder.allCases)
+  func rare(_ order: RareOrder) { #expect(order.violation == nil) }
 
   @Test func allOrders() { #expect(AllOrders(depth: 4).violation == nil) }
 

@@ -40,6 +40,9 @@ struct MajorityTests {
       try testbed.reunite(n1, n2)
       try await kernels(["n1"], cluster)
       try await read(["n2 is next, but it has no majority if n1 fails"], on: "n1", cluster)
+      let drain = try n2.run(Programs.beside("vipctl"), ["drain", "--timeout", "60", "--wait"])
+      #expect(!drain.status.isSuccess && drain.output.contains("no majority without n2"), "\(drain)")
+      #expect(try n2.ask("/v1/resume", method: "POST").status == 200)
       try testbed.reunite(n1, n3)
       try testbed.heal(n3)
       // n1 hears, but is not heard.
@@ -47,7 +50,7 @@ struct MajorityTests {
       try await kernels(["n2"], cluster)
       for other in [n2, n3] { try testbed.unblock(from: n1, to: other) }
       try await cluster.holder(is: "n1")
-      #expect(try n1.run(Programs.beside("vipctl"), ["drain"]).status.isSuccess)
+      #expect(try n1.ask("/v1/drain", method: "POST").status == 200)
       try await kernels(["n2"], cluster)
     }
   }
@@ -56,6 +59,7 @@ struct MajorityTests {
   private static let database = """
     #!/bin/sh
     cd /run/db
+    echo $VIPD_ROLE >>roles
     if [ "$VIPD_ROLE" = active ]; then
       [ -e primary ] || date +%s.%N >primary
     elif [ -e primary ]; then
@@ -77,6 +81,7 @@ struct MajorityTests {
         ({ try cluster.daemon("n1").kill() }, { try cluster.start("n1") }),
       ]
       try await primary("n1")
+      #expect(try !cluster["n1"].shell("cat /run/db/roles").contains("stop"))
       for (fault, repair) in faults {
         try fault()
         try await primary("n2")

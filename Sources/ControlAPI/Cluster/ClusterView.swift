@@ -100,9 +100,7 @@ extension ClusterView {
     }
     summary.next = next.node
     summary.reason = next.role.problem ?? mismatch(of: next, with: holder)
-    if let votes = own.first?.majority?.votes,
-      votes.count(where: { $0.node != holder && $0.state != .silent }) * 2 <= votes.count
-    {
+    if own.first?.majority?.needs(holder) == true {
       summary.reason = summary.reason ?? "it has no majority if \(holder) fails"
     }
     summary.isReady = summary.reason == nil

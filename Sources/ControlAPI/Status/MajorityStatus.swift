@@ -21,6 +21,11 @@ public struct MajorityStatus: Codable, Sendable, Hashable {
     obstacle = majority.hasHolder(at: now) ? nil : majority.obstacle(at: now)
   }
 
+  /// Whether the other nodes that answer are not a majority without this one.
+  public func needs(_ node: String) -> Bool {
+    votes.count { $0.node != node && $0.state != .silent } * 2 <= votes.count
+  }
+
   /// `db1 for db1, db2 for db1, pi does not answer`
   public var inWords: String {
     votes.map { vote in

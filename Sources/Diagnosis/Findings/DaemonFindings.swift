@@ -40,7 +40,8 @@ struct DaemonFindings: Sendable {
         case .unreadyStandby: ("if the holder fails now, clients may get no answer", ["vipctl status --details"])
         case .silentNode, .stoppedNode:
           (
-            "it cannot take over if the holder fails",
+            context.routers.contains(where: \.needsMajority)
+              ? "if another node fails too, there may be no majority" : "it cannot take over if the holder fails",
             [SwarmFacts.isInService ? "docker service ps vipd" : "systemctl start vipd"]
           )
         case .drainedNode: ("it takes over only if no other node can", ["vipctl resume"])

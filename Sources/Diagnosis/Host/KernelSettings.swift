@@ -9,6 +9,7 @@ struct KernelSettings {
   let context: DoctorContext
 
   var findings: [Finding] {
+    guard !context.node.isWitness else { return [] }
     let interfaces = context.carryingInterfaces.flatMap { [reversePathFilter($0), promoteSecondaries($0)] }
     return ([nonlocalBind] + interfaces).compactMap(\.self)
   }

@@ -208,7 +208,7 @@ extension Node {
   private mutating func reinstall(_ addresses: [VirtualAddress], of index: Int, at now: Instant) {
     install(addresses, of: index, at: now)
     announce(addresses, of: index)
-    reviewRoutes(of: index)
+    reviewRoutes(of: index, at: now)
     output.append(.repeatPrograms(routers[index].vrid, reason: "an address was installed again"))
   }
 

@@ -24,7 +24,7 @@ extension Node {
     watchClaims(at: now)
     for index in routers.indices { settle(index, isStart: true, at: now) }
     removeUnusedAdoptions()
-    adoptRoutes()
+    adoptRoutes(at: now)
   }
 
   /// Updates every virtual router after a report from the kernel.

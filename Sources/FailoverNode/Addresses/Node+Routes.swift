@@ -26,16 +26,22 @@ public struct RouteChange: Sendable, Hashable {
 
 extension Node {
   /// Installs the wanted routes, and removes the others.
-  mutating func reviewRoutes(of index: Int) {
+  mutating func reviewRoutes(of index: Int, at now: Instant) {
     let wanted = routers[index].isActive ? routers[index].core.configuration.routes : []
     let unwanted = routers[index].routes.installed.filter { !wanted.contains($0) }
-    guard !wanted.isEmpty || !unwanted.isEmpty else { return }
+    guard !wanted.isEmpty || !unwanted.isEmpty else { return routers[index].routes.nextReview = nil }
+    var lease = routers[index].core.configuration.lease
+    if !wanted.isEmpty, let majority = routers[index].majority {
+      // The kernel ends the lease of a route on time, so it may be a second longer than that of an address.
+      lease = majority.leaseEnd.flatMap { MajorityRule.lease(until: $0 + .seconds(1), at: now) }
+      if lease == nil { return routers[index].routes.nextReview = now + .milliseconds(100) }
+    }
     routers[index].routes.installed = wanted
     routers[index].routes.nextReview = nil
     output.append(
       .route(
         RouteChange(
-          vrid: routers[index].vrid, remove: unwanted, install: wanted, lease: routers[index].core.configuration.lease))
+          vrid: routers[index].vrid, remove: unwanted, install: wanted, lease: lease))
     )
   }
 
@@ -47,10 +53,10 @@ extension Node {
   }
 
   /// Call this at the start: a vipd that was killed may have left routes behind.
-  mutating func adoptRoutes() {
+  mutating func adoptRoutes(at now: Instant) {
     for index in routers.indices {
       routers[index].routes.installed = routers[index].core.configuration.routes
-      reviewRoutes(of: index)
+      reviewRoutes(of: index, at: now)
     }
   }
 

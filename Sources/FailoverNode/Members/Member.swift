@@ -15,6 +15,8 @@ package struct Member: Sendable {
   package private(set) var isNamed: Bool
   /// When the file stopped naming it; nil if it still does, or never did.
   private(set) var removed: Instant?
+  /// Whether it was removed, and its hellos show that it has left all virtual routers.
+  var hasLeft = false
   /// When a host that the file does not name first said something.
   var appeared: Instant?
   /// The interface of VRRP's own network; nil if it is missing or has no link.

@@ -145,6 +145,7 @@ extension Node {
     guard members[index].heard.map({ date >= $0 }) ?? true else { return }
     members[index].heard = date
     members[index].key = key
+    members[index].hasLeft = members[index].removed != nil && hello.routers.isEmpty
     members[index].clock.note(latest: hello.time)
     if let echo { members[index].received = max(echo, members[index].received ?? echo) }
     members[index].linkLocal = hello.linkLocal

@@ -46,7 +46,7 @@ extension Node {
     return members.flatMap { member -> [OneWayLink] in
       guard member.isHeard(at: now) else { return [] }
       guard member.isNamed, let standing = member.standings[vrid] else {
-        return member.isNamed ? [] : [OneWayLink(from: member.node, to: name, cause: .file(of: name))]
+        return member.isNamed || member.hasLeft ? [] : [OneWayLink(from: member.node, to: name, cause: .file(of: name))]
       }
       if !standing.report.namesReceiver {
         return [OneWayLink(from: name, to: member.node, cause: .file(of: member.node))]

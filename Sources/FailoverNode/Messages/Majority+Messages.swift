@@ -19,15 +19,17 @@ extension Majority {
     if !starting.isEmpty {
       return "vipd has just started on \(starting.names), and waits until earlier votes have expired"
     }
-    let promisee = votes.lazy.compactMap(\.promisedTo).first
-    return promisee.map { "the votes for \($0) have not expired yet" } ?? "no node asks for votes"
+    let promisee = votes.lazy.filter { $0.voter.address != own }.compactMap(\.promisedTo).first
+    return promisee.map { "other nodes have voted for \($0), which may still hold it" } ?? "no node asks for votes"
   }
 
   /// Nil unless this node waits for others to confirm its list of voters.
   func listProblem(at now: Instant) -> String? {
     let awaited = votes(at: now).filter(\.isAwaited)
     guard !awaited.isEmpty else { return nil }
-    let fix = awaited.first { $0.state == .silent }.map { "; if it is gone for good, `vipctl forget \($0.voter.node)`" }
+    let fix = awaited.first { $0.state == .silent && !lists.isInFile($0.voter.address) }.map {
+      "; if it is gone for good, `vipctl forget \($0.voter.node)`"
+    }
     return "\(awaited.names) must confirm the list of nodes (run vipd there with the same cluster file\(fix ?? ""))"
   }
 }

@@ -254,7 +254,7 @@ extension Node {
     routers[index].statistics.since = now
     routers[index].statistics.transitions += 1
     routers[index].statistics.lastTransition = transition
-    reviewRoutes(of: index)
+    reviewRoutes(of: index, at: now)
     reviewRepetitions(of: index, at: now)
     hellos.sendSoon(at: now)
     let isBlind = transition.to == .active && routers[index].core.isBlind

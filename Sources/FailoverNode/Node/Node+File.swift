@@ -46,7 +46,7 @@ extension Node {
     reconfigure(to: resolveFile(configurations), at: now)
     relocate(at: now)
     if !hasChangedAddresses { repairAddresses(at: now) }
-    for index in routers.indices { reviewRoutes(of: index) }
+    for index in routers.indices { reviewRoutes(of: index, at: now) }
     watchClaims(at: now)
     hellos.sendSoon(at: now)
   }

@@ -13,7 +13,7 @@ extension Node {
     let router = routers[index]
     guard !router.hasLeft else { return [] }
     let configuration = router.core.configuration
-    let lists = router.majority?.listProblem(at: now).map { ["\(configuration.name): \($0)"] } ?? []
+    let lists = votingProblems(of: index, at: now).map { "\(configuration.name): \($0)" }
     guard !router.isWitness else { return lists }
     // A drain is a problem of the whole node.
     var blocker = router.blocker.map { [messages(about: index, at: now).text(for: $0)] } ?? []

@@ -356,7 +356,7 @@ extension Node {
     endBlindness(of: index, at: now)
     endUnusedChoice(of: index, at: now)
     repeatPrograms(of: index, at: now)
-    if let due = routers[index].routes.nextReview, due <= now { reviewRoutes(of: index) }
+    if let due = routers[index].routes.nextReview, due <= now { reviewRoutes(of: index, at: now) }
   }
 }
 

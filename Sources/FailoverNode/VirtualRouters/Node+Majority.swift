@@ -20,9 +20,13 @@ extension Node {
         routers[index].majority?.apply(router.isRemoved ? nil : rule, at: now)
         if router.isRemoved { routers[index].handoverEnd = now + Self.lastQuestion }
       } else {
+        // Lists with addresses of another family name no member any longer.
+        let saved = memory.voters?[router.vrid].flatMap {
+          $0.lists.last?.first?.address.family == own.family ? $0 : nil
+        }
         routers[index].isResuming = router.isResuming && !router.installed.isEmpty
         routers[index].majority = Majority(
-          rule, own: own, saved: memory.voters?[router.vrid], hasAddresses: routers[index].isResuming,
+          rule, own: own, saved: saved, hasAddresses: routers[index].isResuming,
           run: helloClock.time(at: now), at: now)
       }
     }
@@ -111,9 +115,23 @@ extension Node {
   }
 }
 
-// MARK: - `vipctl forget`
+// MARK: - Voters that are missing
 
 extension Node {
+  func votingProblems(of index: Int, at now: Instant) -> [String] {
+    guard let majority = routers[index].majority else { return [] }
+    let abstaining = members.filter { member in
+      guard member.isNamed, member.isHeard(at: now), let voter = routers[index].voter(member),
+        let received = member.received
+      else { return false }
+      return received - majority.lastBallot(of: voter) > .seconds(3)
+    }
+    return [majority.listProblem(at: now)].compactMap(\.self)
+      + abstaining.map {
+        "\($0.node) runs, but does not vote, so a partition may give two holders (does it have the same cluster file?)"
+      }
+  }
+
   mutating func forget(_ node: String, at now: Instant) {
     for index in voting {
       for vote in routers[index].majority?.votes(at: now) ?? [] where vote.voter.node == node && vote.state == .silent {
@@ -131,7 +149,10 @@ extension Node {
     if awaited.isEmpty {
       return "\(name) does not wait for such a node (remove it from the cluster file, and `vipctl reload` first)"
     }
-    return awaited.contains { $0.state == .silent }
+    // An older list may have its name with another address.
+    let running = members.first { $0.isNamed && $0.node == node && $0.isHeard(at: now) }
+    let current = running.map { member in voting.compactMap { routers[$0].voter(member) } } ?? []
+    return awaited.contains { $0.state == .silent && !current.contains($0.voter.address) }
       ? nil : "it answers (give it the same cluster file, and `vipctl reload` there)"
   }
 }

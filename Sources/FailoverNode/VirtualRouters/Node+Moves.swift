@@ -106,6 +106,7 @@ extension Node {
   package func moveObstacle(_ vrid: VRID, to node: String, at now: Instant) -> String? {
     guard let index = index(of: vrid) else { return "there is no such virtual router" }
     let router = routers[index]
+    if router.isWitness { return "\(name) only votes (run this on a node that can hold the addresses)" }
     if router.core.state == .initialize { return "\(name) does not participate" }
     let priorities = router.configuration.families.flatMap(\.peers).compactMap(\.healthyPriority)
     if max(priorities.max() ?? .least, router.configuration.priority) >= .chosen {

@@ -15,7 +15,9 @@ final class ConnectionTracking {
     didSet {
       // The last four bytes of the source and the destination, for IPv4 and for IPv6. With too many addresses, everything passes.
       let ends = addresses.map { $0.bytes.suffix(4).reduce(0) { $0 << 8 | UInt32($1) } }
-      if FilterProgram(marks: ends, at: [32, 40, 44, 64]).attach(to: reports.descriptor) != 0 {
+      let program =
+        FilterProgram.withoutPassingStates.instructions + FilterProgram(marks: ends, at: [32, 40, 44, 64]).instructions
+      if FilterProgram(instructions: program).attach(to: reports.descriptor) != 0 {
         _ = setIntegerOption(reports.descriptor, SOL_SOCKET, SO_DETACH_FILTER, 0)
       }
     }
@@ -89,6 +91,36 @@ final class ConnectionTracking {
         }
       }
     }
+  }
+}
+
+extension FilterProgram {
+  /// Drops reports of TCP states in which a connection neither begins nor ends, which are more than half of all. Others continue after it.
+  fileprivate static var withoutPassingStates: FilterProgram {
+    var program = FilterProgram(instructions: [])
+    program.append(BPF_LD | BPF_H | BPF_ABS, 4)
+    program.append(
+      BPF_JMP | BPF_JEQ | BPF_K, UInt32(UInt16(ConnectionTracking.type(IPCTNL_MSG_CT_NEW)).bigEndian), ifTrue: 1)
+    var exits = [program.appendJump()]
+    // The kernel finds the attribute of type X from offset A, and returns its offset, or 0.
+    program.append(BPF_LD | BPF_IMM, 20)
+    for (depth, type) in [CTA_PROTOINFO.rawValue, CTA_PROTOINFO_TCP.rawValue, CTA_PROTOINFO_TCP_STATE.rawValue]
+      .enumerated()
+    {
+      program.append(BPF_LDX | BPF_IMM, type)
+      program.append(
+        BPF_LD | BPF_B | BPF_ABS, UInt32(bitPattern: SKF_AD_OFF + (depth == 0 ? SKF_AD_NLATTR : SKF_AD_NLATTR_NEST)))
+      program.append(BPF_JMP | BPF_JEQ | BPF_K, 0, ifFalse: 1)
+      exits.append(program.appendJump())
+    }
+    program.append(BPF_MISC | BPF_TAX, 0)
+    program.append(BPF_LD | BPF_B | BPF_IND, 4)
+    for state in [TCP_CONNTRACK_SYN_RECV, TCP_CONNTRACK_FIN_WAIT, TCP_CONNTRACK_CLOSE_WAIT, TCP_CONNTRACK_LAST_ACK] {
+      program.append(BPF_JMP | BPF_JEQ | BPF_K, state.rawValue, ifFalse: 1)
+      program.append(.drop)
+    }
+    program.land(exits)
+    return program
   }
 }
 

@@ -259,10 +259,14 @@ extension NodeDriver {
     let now = Instant.now()
     feedWatchdog(at: now)
     if let due = nextDeadline, due <= now { record(delay: now - due, at: now) }
-    // Waiting packets come before expired timers. Otherwise peers would look dead after a stall of this process.
-    receive()
-    receiveFrames()
-    handle(.deadline)
+    // Waiting packets come before expired timers. Otherwise peers would look dead after a stall of this process. Without one, the
+    // loop has just read them.
+    let isLate = nextDeadline.map { now - $0 > .milliseconds(1) } ?? true
+    if isLate {
+      receive()
+      receiveFrames()
+    }
+    handle(.deadline, at: isLate ? .now() : now)
     reviewFollowers(at: now)
     countRejected(at: now)
     watchClock()

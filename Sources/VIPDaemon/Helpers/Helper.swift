@@ -159,9 +159,21 @@ extension Helper {
       abandonExpired()
       usleep(50_000)
     }
+    // The next helper would start the time limit of a stop again, but the next holder does not wait any longer.
+    while isStoppingForMajority {
+      ServiceManager.notify("WATCHDOG=1")
+      usleep(50_000)
+    }
     for entry in followers.values { entry.follower.cancel() }
     while followers.values.contains(where: \.follower.isBusy) { usleep(2000) }
     _ = ending.wait(timeout: .now() + .seconds(2))
+  }
+
+  private var isStoppingForMajority: Bool {
+    followers.contains { id, entry in
+      entry.assignment.router.needsMajority && entry.follower.isBusy
+        && (entry.assignment.order.role != .active || abandoned.contains(id))
+    }
   }
 
   private var hasWork: Bool {

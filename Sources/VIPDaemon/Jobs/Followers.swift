@@ -103,6 +103,7 @@ extension NodeDriver {
       lease: router.lease, controlSocket: setup.controlSocket)
     var new = Followers(vrid: router.vrid, order: order, hasUnits: entry?.units.isEmpty == false, progress: [:])
     new.order.isDone = old == nil && !isReloading && setup.succession?.followed?.contains(new.mark) == true
+    for kind in helpers { new.progress[kind] = .running }
     followers[router.name] = new
     limitFollowers(of: router.vrid)
     for kind in helpers { send(router.name, to: kind) }

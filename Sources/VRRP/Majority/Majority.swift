@@ -23,6 +23,7 @@ public struct Majority: Sendable {
 
   /// One for each voter, including this node.
   private(set) var seats: [Seat] = []
+  let start: Instant
   private var term: Duration
   /// Of the last ballot that this node made.
   private var stamp: Ballot.Stamp
@@ -34,6 +35,7 @@ public struct Majority: Sendable {
   private var listChange: UInt64 = 0
   /// Until then, an earlier vipd's promise to a node that this one does not know may last.
   private var unknownPromiseEnd: Instant?
+  private var candidacyBegin: Instant?
   private var lastNews: (flags: Ballot.Flags, priority: Priority?) = ([], nil)
 
   /// What this node knows about a voter.
@@ -45,6 +47,8 @@ public struct Majority: Sendable {
     var answered: Instant?
     /// The end of this node's promise to it.
     var promiseEnd: Instant?
+    /// Whether that promise is only assumed, because an earlier vipd may have made it.
+    var isAssumed = true
     /// When this node sent the latest ask to which it said yes.
     var agreed: Instant?
     /// Whether an admin has declared that it is gone.
@@ -64,7 +68,7 @@ public struct Majority: Sendable {
   public init(
     _ rule: MajorityRule, own: IPAddress, saved: VoterLists?, hasAddresses: Bool, run: UInt64, at now: Instant
   ) {
-    self.own = own
+    (self.own, start) = (own, now)
     (lists, term, nextRound) = (saved ?? VoterLists(), rule.term, now)
     stamp = Ballot.Stamp(run: run, microseconds: now.microseconds)
     presence = (now + rule.term, 0)
@@ -97,7 +101,11 @@ public struct Majority: Sendable {
   public mutating func questions(at now: Instant) -> [(ballot: Ballot, voter: IPAddress)] {
     if let end = presence?.end, end <= now { presence = nil }
     let priority = candidacy(at: now)
-    let asks = (isHolder || priority != nil) && mayPromise(to: own, priority, isHolder: isHolder, at: now)
+    // If nodes become electable together, as at their start, the best one needs a moment to say so.
+    if priority == nil, case .candidate = stance { candidacyBegin = now + Self.retry * 3 }
+    let asks =
+      (isHolder || priority != nil && candidacyBegin ?? now <= now)
+      && mayPromise(to: own, priority, isHolder: isHolder, at: now)
     if asks { asksAfter = asksAfter ?? stamp.microseconds } else { stopAsking() }
     let ownSeat = seat(of: own)
     if hasReleased, let ownSeat { seats[ownSeat].promiseEnd = nil }
@@ -128,6 +136,7 @@ public struct Majority: Sendable {
       seats[index].latest = (received, now, stamp.microseconds)
       if now - received.echo.time < Self.longestAnswer { seats[index].answered = now }
       if received.flags.contains(.release) { seats[index].promiseEnd = nil }  // Rule 4
+      endAssumedPromises(after: received, of: index)
       if received.flags.contains(.ask),
         mayPromise(to: voter, received.priority, isHolder: received.flags.contains(.holder), at: now)
       {
@@ -217,7 +226,17 @@ extension Majority {
   }
 
   private mutating func promise(to index: Int, for term: Duration, at now: Instant) {
+    seats[index].isAssumed = false
     seats[index].promiseEnd = max(seats[index].promiseEnd ?? now, now + term)
+  }
+
+  /// Rule 6: if a node has a majority, no other one has. And an earlier vipd's answers are too old by now to give it one.
+  private mutating func endAssumedPromises(after ballot: Ballot, of holder: Int) {
+    guard ballot.flags.contains(.holder), ballot.list != 0, ballot.echo.time - start > .milliseconds(700) else {
+      return
+    }
+    unknownPromiseEnd = nil
+    for index in seats.indices where index != holder && seats[index].isAssumed { seats[index].promiseEnd = nil }
   }
 
   private func isPromised(to index: Int, at now: Instant) -> Bool { now < seats[index].promiseEnd ?? now }
@@ -308,6 +327,7 @@ extension Majority {
 
   private mutating func settleLists(at now: Instant) {
     while !lists.isSettled, !lists.lists.isEmpty, !seats.contains(where: isAwaited) { lists.advance() }
+    if lists.isConfirmed { unknownPromiseEnd = nil }
     guard lists.isSettled, seats.count > lists.lists[0].count else { return }
     seats.removeAll { [lists] in !lists.contains($0.voter.address) && $0.promiseEnd ?? now <= now }
   }

@@ -22,6 +22,11 @@ extension Majority {
   /// This node, and those that it talks to.
   public var voters: [Voter] { seats.map(\.voter) }
 
+  /// When a voter's latest ballot arrived, or when this node started.
+  public func lastBallot(of voter: IPAddress) -> Instant {
+    seats.first { $0.voter.address == voter }?.latest?.time ?? start
+  }
+
   public func votes(at now: Instant) -> [Vote] {
     seats.indices.filter { lists.contains(seats[$0].voter.address) }.map { index in
       let (isOwn, ballot) = (seats[index].voter.address == own, seats[index].latest?.ballot)

@@ -59,9 +59,14 @@ struct DrainCommand: AsyncParsableCommand {
       try await Task.sleep(for: .milliseconds(200))
     }
     for address in before.connections?.ignored ?? [] {
-      Terminal.tell("\(address): its connections were not kept (`connections: ignore`)")
+      Terminal.tell("\(address): its connections were not kept (`connections: ignore`, or `when_cut_off: release`)")
     }
     Terminal.write("no connections are left on \(printable(before.node))\n")
+    for router in try await daemon.client.status().virtualRouters where router.majority?.needs(before.node) == true {
+      throw failure(
+        "\(router.name): there is no majority without \(before.node), so do not stop it (start the missing nodes first)"
+      )
+    }
   }
 
   /// Nil if all have ended in order.

@@ -45,6 +45,8 @@ struct HistoryCommand: AsyncParsableCommand {
     for node in status.nodes ?? [] {
       if let problem = node.clockProblem { Terminal.report(printable("\(node.node): \(problem)")) }
     }
-    if record.transitions.isEmpty { Terminal.report("there has been no transition yet") }
+    if record.transitions.isEmpty, record.moves?.isEmpty != false {
+      Terminal.report("there has been no transition yet")
+    }
   }
 }

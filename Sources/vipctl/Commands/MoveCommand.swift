@@ -8,7 +8,7 @@ struct MoveCommand: AsyncParsableCommand {
     commandName: "move",
     abstract: "Move addresses to a node, which keeps them until it fails.",
     discussion: """
-      Works on any node. The old holder serves until the new one does. The addresses stay there, whatever the other nodes' \
+      Works on any node but a witness. The old holder serves until the new one does. The addresses stay there, whatever the other nodes' \
       priorities, until that node fails, or until `vipctl resume` there.
       """)
 

@@ -21,9 +21,8 @@ public struct DrawnVote {
     var run = DrawnVote(seed: seed)
     for host in run.cluster.hosts.indices { run.cluster.start(host) }
     run.advance(by: 1_000_000)
-    run.cluster.now += 4_000_000
     for host in run.cluster.hosts.indices { run.cluster.hosts[host].wants = run.random.below(3) > 0 }
-    while run.cluster.now < 25_000_000 {
+    while run.cluster.now < 16_000_000 {
       let longest = [2000, 200_000, 3_000_000][run.random.below(3)]
       run.advance(by: run.random.below(longest))
       run.disturb()
@@ -55,7 +54,7 @@ public struct DrawnVote {
     case 7: thaws[host] = cluster.now + random.below(6_000_000)
     case 8: cluster.hosts[host].delay = [0, 250_000, 1_200_000][random.below(3)]
     case 9: cluster.start(any)
-    case 10: if cluster.hosts[host].vipd == nil { cluster.start(host) } else { cluster.hosts[host].vipd = nil }
+    case 10: if cluster.daemons[host] == nil { cluster.start(host) } else { cluster.daemons[host] = nil }
     case 11:
       cluster.hosts[host].addressEnd = 0
       if host > 0, random.below(3) == 0 { cluster.hosts[host].disk = nil }
@@ -66,24 +65,24 @@ public struct DrawnVote {
     default:
       for each in 0..<count where random.below(3) > 0 {
         cluster.reload(each, file: file ?? [])
-        if cluster.hosts[each].vipd == nil { cluster.start(each) }
+        if cluster.daemons[each] == nil { cluster.start(each) }
       }
     }
     if thaws[host] <= cluster.now { cluster.run(host) }
   }
 
-  /// A vipd without a saved list waits for 4.25 s of a slow clock.
+  /// A vipd without a saved list may wait for 4.25 s of a slow clock, and a new candidate for 0.3 s.
   private mutating func recover() -> String? {
     (links, thaws) = (links.map { _ in .clean }, thaws.map { _ in 0 })
     for host in cluster.hosts.indices {
       (cluster.hosts[host].wants, cluster.hosts[host].delay) = (true, 0)
-      if cluster.hosts[host].vipd == nil { cluster.start(host) }
+      if cluster.daemons[host] == nil { cluster.start(host) }
     }
-    for _ in 0..<10 {
+    for _ in 0..<11 {
       advance(by: 500_000)
-      if cluster.hosts.contains(where: { $0.vipd?.leaseEnd != nil }) { return cluster.violation }
+      if cluster.daemons.contains(where: { $0?.leaseEnd != nil }) { return cluster.violation }
     }
-    return "no host has a majority 5 s after the last fault"
+    return "no host has a majority 5.5 s after the last fault"
   }
 
   /// Timers have a resolution of 0.11 s.

@@ -1,5 +1,5 @@
 // Hosts that run only `Majority`, each with a clock of its own, and a kernel that is always as late as the design allows. Any host may
-// want the addresses at any time, which includes everything that VRRP can decide. That is a hundred times faster than whole nodes.
+// want the addresses at any time, which includes everything that VRRP can decide. That is much faster than whole nodes.
 
 import NetworkTypes
 import VRRP
@@ -11,7 +11,6 @@ struct VotingHosts {
     var rate = 12
     var file: [Int]
     var disk: VoterLists?
-    var vipd: Majority?
     var wants = false
     /// When its kernel no longer has the addresses.
     var addressEnd = 0
@@ -26,20 +25,25 @@ struct VotingHosts {
   }
 
   var hosts: [Host]
+  /// Apart from the hosts, because Swift would copy all of it for each look-up.
+  var daemons: [Majority?]
   var now = 0
   /// The caller takes them from here.
   var sent: [Frame] = []
   private(set) var violation: String?
   private var starts: UInt64 = 0
 
-  init(count: Int, file: [Int]) { hosts = Array(repeating: Host(file: file), count: count) }
+  init(count: Int, file: [Int]) {
+    hosts = Array(repeating: Host(file: file), count: count)
+    daemons = Array(repeating: nil, count: count)
+  }
 
   var holders: [Int] { hosts.indices.filter { hosts[$0].addressEnd > now } }
 
   mutating func start(_ host: Int) {
     starts += 1
-    guard let rule = rule(of: host) else { return hosts[host].vipd = nil }
-    hosts[host].vipd = Majority(
+    guard let rule = rule(of: host) else { return daemons[host] = nil }
+    daemons[host] = Majority(
       rule, own: Self.address(host), saved: hosts[host].disk, hasAddresses: hosts[host].addressEnd > now, run: starts,
       at: clock(host))
     run(host)
@@ -48,40 +52,40 @@ struct VotingHosts {
   mutating func reload(_ host: Int, file: [Int]) {
     hosts[host].file = file
     let (rule, time) = (rule(of: host), clock(host))
-    hosts[host].vipd?.apply(rule, at: time)
+    daemons[host]?.apply(rule, at: time)
     run(host)
   }
 
   mutating func receive(_ frame: Frame) {
     let (host, time) = (frame.receiver, clock(frame.receiver))
     stand(host, at: time)
-    let before = hosts[host].vipd?.leaseEnd
-    if let answer = hosts[host].vipd?.receive(frame.ballot, from: Self.address(frame.sender), at: time) {
+    let before = daemons[host]?.leaseEnd
+    if let answer = daemons[host]?.receive(frame.ballot, from: Self.address(frame.sender), at: time) {
       sent.append(Frame(ballot: answer, sender: host, receiver: frame.sender))
     }
-    if let end = hosts[host].vipd?.leaseEnd, end != before { install(on: host, until: end) }
+    if let end = daemons[host]?.leaseEnd, end != before { install(on: host, until: end) }
     run(host)
   }
 
   mutating func run(_ host: Int) {
     let time = clock(host)
     stand(host, at: time)
-    guard let questions = hosts[host].vipd?.questions(at: time) else { return }
+    guard let questions = daemons[host]?.questions(at: time) else { return }
     for case (let ballot, .v4(let voter)) in questions {
       sent.append(Frame(ballot: ballot, sender: host, receiver: Int(voter.rawValue) - 1))
     }
-    hosts[host].disk = hosts[host].vipd?.lists
+    hosts[host].disk = daemons[host]?.lists
   }
 
   private mutating func stand(_ host: Int, at time: Instant) {
-    if case .holder(let end)? = hosts[host].vipd?.stance {
+    if case .holder(let end)? = daemons[host]?.stance {
       if hosts[host].wants, time < end { return }
       hosts[host].addressEnd = min(hosts[host].addressEnd, now + hosts[host].delay)
     }
     let (priority, isVacant) = (
       Priority(rawValue: hosts[host].wants ? UInt8(250 - host) : 0), hosts[host].addressEnd <= now
     )
-    hosts[host].vipd?.stand(with: priority, isVacant: isVacant)
+    daemons[host]?.stand(with: priority, isVacant: isVacant)
   }
 
   private mutating func install(on host: Int, until end: Instant) {

@@ -33,6 +33,7 @@ struct RehearseCommandTests {
       var is_repair: Bool
       var after: [String]
       var expected: String?
+      var open_connection: String?
       var predicted_outage_seconds: [Double]?
       var complaints: [String]
     }
@@ -62,6 +63,9 @@ struct RehearseCommandTests {
       #expect(rows.count == 10)
       for row in rows { #expect(row.after == [row.expected].compactMap { $0 }, "\(row)") }
       #expect(rows.allSatisfy { $0.predicted_outage_seconds?.count == 2 }, "\(rows)")
+      #expect(
+        rows.contains { $0.open_connection == "continued" } && rows.contains { $0.open_connection == "ended" },
+        "\(rows)")
       #expect(rows.first?.what == "proxy: container killed", "\(rows)")
       #expect(command.log.contains("[11/11] ingress: link restored on swarm1"))
       #expect((SmallFile.text("\(outer.client.runDirectory)/out.svg") ?? "").contains("</svg>"))
