@@ -107,14 +107,16 @@ import TextOutput
                   "10.0.0.1"
                 ],
                 "name" : "a",
-                "priority" : 250
+                "priority" : 250,
+                "witness" : false
               },
               {
                 "addresses" : [
                   "10.0.0.2"
                 ],
                 "name" : "b",
-                "priority" : 240
+                "priority" : 240,
+                "witness" : false
               }
             ],
             "virtual_routers" : [
@@ -154,7 +156,8 @@ import TextOutput
                 ],
                 "interval_ms" : 80,
                 "name" : "web",
-                "vrid" : 12
+                "vrid" : 12,
+                "when_cut_off" : "keep"
               }
             ]
           },

@@ -353,7 +353,8 @@ struct EngineTrackerTests {
         swarm(directory, gracePeriod: .milliseconds(500)), interval: .milliseconds(20), timeout: .milliseconds(50))
     ) { log in
       await log.wait(for: "it is healthy") { $0.isUp == true }
-      server.answer { _ in .silence }
+      // The request for the stream of events may still be on its way. It is not a check.
+      server.answer { $0.target.hasPrefix("/events") ? .answer(200, "") : .silence }
       await eventually("a request hangs") { server.silenced == 1 }
       await log.wait(for: "it is down") { $0.isUp == false }
       #expect(server.silenced == 1, "only one request is open")

@@ -101,8 +101,9 @@ public struct Majority: Sendable {
   public mutating func questions(at now: Instant) -> [(ballot: Ballot, voter: IPAddress)] {
     if let end = presence?.end, end <= now { presence = nil }
     let priority = candidacy(at: now)
-    // If nodes become electable together, as at their start, the best one needs a moment to say so.
+    // If nodes become electable together, as at their start, the best one needs a moment to say so. A holder has chosen its successor.
     if priority == nil, case .candidate = stance { candidacyBegin = now + Self.retry * 3 }
+    if candidacyBegin != nil, hasHolder(at: now) { candidacyBegin = nil }
     let asks =
       (isHolder || priority != nil && candidacyBegin ?? now <= now)
       && mayPromise(to: own, priority, isHolder: isHolder, at: now)
