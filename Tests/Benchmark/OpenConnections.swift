@@ -55,9 +55,9 @@ struct ConnectionMeasurement: Sendable, Codable {
   private mutating func kill(_ cluster: BenchmarkCluster) async throws {
     let (testbed, address) = (cluster.testbed, Self.setup.address())
     let clients = try IdleClients(testbed.client.converse(with: address, count: idle))
-    // vipd reads all connections once a minute.
+    // vipd reads all connections every three minutes.
     let used = try await ProcessFamily.processorShares(
-      of: cluster.daemons, during: .seconds(contender == .vipd ? 60 : 5))
+      of: cluster.daemons, during: .seconds(contender == .vipd ? 180 : 5))
     shares = ["n1", "n2"].compactMap { used[$0] }
     // Closing the dead host's sockets would take this machine's time.
     try testbed.partition(testbed["n1"])

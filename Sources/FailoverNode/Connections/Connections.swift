@@ -263,7 +263,8 @@ extension Connections {
 
   private mutating func compare(with open: Set<ClientConnection>?, at now: Instant) {
     let isFirst = nextDump == nil
-    nextDump = now + .seconds(services.values.allSatisfy(\.isHolder) ? 60 : 5)
+    // A busy holder needs a quarter of a second for it.
+    nextDump = now + .seconds(services.values.allSatisfy(\.isHolder) ? 180 : 5)
     guard let open else { return }
     for connection in own.keys.filter({ !open.contains($0) }) { remove(connection) }
     for connection in open where !isListed(connection) { add(connection, isResumed: isFirst, at: now) }
