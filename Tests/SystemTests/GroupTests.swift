@@ -29,6 +29,9 @@ struct GroupTests {
     let file = ClusterFile(interval: dialect.interval, addresses: dialect.addresses, more: dialect.keys)
     try await Cluster.with(file) { cluster in
       try await cluster.holder(is: "n1")
+      try await cluster.wait(until: "n2 knows the holder's name") {
+        try cluster.router(on: "n2").activeRouter?.node == "n1"
+      }
       let client = try await cluster.client(to: dialect.addresses.last.map { String($0.prefix { $0 != "/" }) } ?? "")
       try cluster.testbed.killHost(cluster["n1"])
       try await cluster.holder(is: "n2")

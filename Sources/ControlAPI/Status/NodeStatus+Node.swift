@@ -109,7 +109,7 @@ private struct StatusReport {
         priority: Int(router.core.priority.rawValue))
     case .backup:
       guard let heard = router.core.activeRouter, case .contending(let priority) = heard.priority else { return nil }
-      let node = router.configuration.peer(at: heard.address)?.node
+      let node = self.node.name(of: heard.address, in: router.configuration)
       // A peer that advertises in one family is alive in the other too.
       let address = family.peers.first { $0.node == node }?.address ?? heard.address
       return ActiveRouter(node: node, address: address.description, priority: Int(priority.rawValue))

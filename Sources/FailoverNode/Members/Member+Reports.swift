@@ -2,6 +2,7 @@
 // even after the sender has started again.
 
 import NetworkTypes
+import VRRP
 import VRRPWire
 
 extension Member {
@@ -30,6 +31,11 @@ extension MemberClock {
 extension Node {
   /// The members that the cluster file names.
   package var namedMembers: [Member] { members.filter(\.isNamed) }
+
+  /// The name of a sender of advertisements. Over IPv6 multicast, only its hellos tell it.
+  package func name(of sender: IPAddress, in configuration: VirtualRouterConfiguration) -> String? {
+    configuration.peer(at: sender)?.node ?? members.first { $0.isNamed && $0.linkLocal == sender }?.node
+  }
 
   package func helloTime(at now: Instant) -> UInt64 { helloClock.time(at: now) }
 }

@@ -9,13 +9,13 @@ extension NodeDriver {
   func predecessor(in transition: Transition, _ configuration: VirtualRouterConfiguration) -> String? {
     switch transition.reason {
     case .silence(let router), .released(let router), .preemption(let router), .moved(let router):
-      configuration.node(of: router)
+      name(of: router, configuration)
     default: nil
     }
   }
 
   func cause(of transition: Transition, _ configuration: VirtualRouterConfiguration) -> String? {
-    func node(_ router: VRRP.ActiveRouter) -> String { configuration.node(of: router) }
+    func node(_ router: VRRP.ActiveRouter) -> String { name(of: router, configuration) }
     switch transition.reason {
     case .blocker(let blocker): return cause(of: blocker, configuration)
     case .superseded(let successor):
@@ -59,11 +59,9 @@ extension NodeDriver {
     let failed = reports.filter { $0.isUp == false }
     return failed.isEmpty ? nil : failed.map { "\($0.name) failed on \(name): \($0.detail)" }.joined(separator: "; ")
   }
-}
 
-extension VirtualRouterConfiguration {
-  /// Its name, or its address if the cluster file does not have it.
-  fileprivate func node(of router: VRRP.ActiveRouter) -> String {
-    peer(at: router.address)?.node ?? router.address.description
+  /// Its name, or its address if that is not known.
+  private func name(of router: VRRP.ActiveRouter, _ configuration: VirtualRouterConfiguration) -> String {
+    node.name(of: router.address, in: configuration) ?? router.address.description
   }
 }
