@@ -196,7 +196,9 @@ extension Router {
   }
 
   func consents(to member: Member, at now: Instant) -> Bool {
-    guard let consent, now - consent.time < .seconds(1) else { return false }
+    // Without VRRP's network, only this tells the successor that it must announce the addresses again. Its answer ends the consent.
+    let validity = Duration.seconds(!isActive && vrrpFailure != nil ? 10 : 1)
+    guard let consent, now - consent.time < validity else { return false }
     return consent.successor == address(of: member)
   }
 }
