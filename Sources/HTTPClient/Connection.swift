@@ -75,15 +75,17 @@ extension ServiceEndpoint {
   }
 
   /// Waits until `start` has a result, at most until the timeout. If the task is cancelled, this throws immediately.
+  ///
+  /// - Parameter start: runs on the event loop, so that it never finds a connection in the middle of closing.
   static func result<Value: Sendable>(
-    within timeout: Duration, _ start: (EventLoopPromise<Value>) -> Void
+    within timeout: Duration, _ start: @escaping @Sendable (EventLoopPromise<Value>) throws -> Void
   ) async throws(ConnectionFailure) -> Value {
     let loop = group.next()
     // Only the first result counts.
     let result = loop.makePromise(of: Value.self)
     let timer = loop.scheduleTask(in: TimeAmount(timeout)) { result.fail(ConnectionFailure.timeout) }
     defer { timer.cancel() }
-    start(result)
+    loop.submit { try start(result) }.cascadeFailure(to: result)
     do {
       return try await withTaskCancellationHandler {
         try await result.futureResult.get()
@@ -114,7 +116,7 @@ extension ServiceEndpoint {
 /// A connection that stays open for the next request.
 ///
 /// It also stays open after a request that got no answer in time, to show whether the server closes it. The next request then
-/// replaces it.
+/// replaces it. If the server has closed it, all further requests fail without connecting.
 public final class PersistentConnection: Sendable {
   private struct State {
     var channel: (any Channel)?
@@ -128,9 +130,11 @@ public final class PersistentConnection: Sendable {
   public var isClosed: Bool { state.withLock { $0.channel?.isActive == false } }
 
   /// The connection for a request. Nil if the request needs a new one.
-  func take() -> (any Channel)? {
-    state.withLock { state in
-      guard !state.isBusy, let channel = state.channel, channel.isActive else { return nil }
+  func take() throws(ConnectionFailure) -> (any Channel)? {
+    try state.withLock { state throws(ConnectionFailure) in
+      guard let channel = state.channel else { return nil }
+      guard channel.isActive else { throw .endedEarly }
+      guard !state.isBusy else { return nil }
       state.isBusy = true
       return channel
     }

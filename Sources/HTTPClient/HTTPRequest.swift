@@ -70,7 +70,7 @@ extension HTTPRequest {
     let settings = try tls?.currentSettings()
     return try await ServiceEndpoint.result(within: timeout) { response in
       let pending = PendingRequest(request: self, isKept: kept != nil, response: response, stream: stream)
-      if let open = kept?.take() {
+      if let open = try kept?.take() {
         open.writeAndFlush(pending).cascadeFailure(to: response)
       } else {
         let connection = endpoint.connect(within: timeout) { try prepare($0, pending, settings) }

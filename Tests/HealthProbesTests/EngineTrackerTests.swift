@@ -119,6 +119,25 @@ struct EngineTrackerTests {
     try await server.close()
   }
 
+  @Test("docker: if dockerd ends between the decision to ask it and the request, nothing connects")
+  func endsBeforeRequest() async throws {
+    let directory = try TemporaryDirectory()
+    let server = try await engine(directory) { _ in .untilTheEnd("OK") }
+    let engine = Engine(socket: "\(directory.path)/\(Self.socket)", table: try processes(directory))
+    let connection = try engine.socketGuard.connection()
+    _ = try await engine.get("/_ping", timeout: .seconds(60))
+
+    let request = HTTPRequest(endpoint: .unix(path: engine.socket), target: "/info")
+    await #expect(throws: ConnectionFailure.endedEarly) {
+      try await request.ask(within: .seconds(60), over: connection)
+    }
+    var events = EngineEvents(of: engine, service: nil)
+    events.renew(isHealthy: true)
+    #expect(events.watch == nil)
+    #expect(server.requests.map(\.target) == ["/_ping"])
+    try await server.close()
+  }
+
   @Test("docker: a request that gets no answer ends at its timeout, and the next one does not wait for it")
   func lostRequest() async throws {
     let directory = try TemporaryDirectory()

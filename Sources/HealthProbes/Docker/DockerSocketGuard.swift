@@ -7,8 +7,8 @@ import HTTPClient
 import NetworkTypes
 import Synchronization
 
-/// Decides whether to connect to dockerd. Each dockerd gets one connection, which stays open. When dockerd closes it, dockerd is
-/// stopping.
+/// Decides whether to connect to dockerd. Each dockerd gets one connection for requests and one for its events, which stay open.
+/// When dockerd closes the first, dockerd is stopping.
 final class DockerSocketGuard: Sendable {
   private struct State {
     /// The process that `connection` belongs to.
@@ -16,6 +16,7 @@ final class DockerSocketGuard: Sendable {
     var connection = PersistentConnection()
     /// When `connection` was found closed.
     var closed: Instant?
+    var hasEventStream = false
   }
 
   /// If dockerd still runs after this time, it closed the connection for another reason.
@@ -54,6 +55,11 @@ final class DockerSocketGuard: Sendable {
       state = State(daemon: daemon)
       return state.connection
     }
+  }
+
+  /// Whether the caller may connect for the stream of events now.
+  func claimEventStream() -> Bool {
+    !isActivated || state.withLock { !$0.connection.isClosed && !exchange(&$0.hasEventStream, with: true) }
   }
 
   /// Whether systemd may listen on the socket. In a container with its own PID namespace, /proc shows neither systemd nor

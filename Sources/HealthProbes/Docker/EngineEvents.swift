@@ -4,12 +4,12 @@ import HostTools
 import NetworkTypes
 
 struct EngineEvents: Sendable {
-  private let socket: String
+  private let engine: Engine
   private let service: String?
   private(set) var watch: ChangeWatch?
   private var nextAttempt = Instant.now()
 
-  init(socket: String, service: String?) { (self.socket, self.service) = (socket, service) }
+  init(of engine: Engine, service: String?) { (self.engine, self.service) = (engine, service) }
 
   /// `{"event":["kill","start","die"],"label":["com.docker.swarm.service.name=proxy"]}`
   static func filters(for service: String) -> String {
@@ -17,16 +17,16 @@ struct EngineEvents: Sendable {
       + "%22label%22%3a%5b%22com.docker.swarm.service.name%3d\(service)%22%5d%7d"
   }
 
-  /// Call this after each check. It connects only to a dockerd that has just answered: see ``DockerSocketGuard``.
+  /// Call this after each check. A healthy result can be older than the end of dockerd, so ``DockerSocketGuard`` decides.
   mutating func renew(isHealthy: Bool) {
     if watch?.hasEnded == true {
       // dockerd may be stopping, or a proxy for its socket may not allow this request.
       (watch, nextAttempt) = (nil, .now() + .seconds(120))
     }
     guard isHealthy else { return nextAttempt = .now() }
-    guard watch == nil, nextAttempt <= .now() else { return }
+    guard watch == nil, nextAttempt <= .now(), engine.socketGuard.claimEventStream() else { return }
     // No service has the name "-".
     let request = "GET /events?filters=\(Self.filters(for: service ?? "-")) HTTP/1.0\r\nHost: docker\r\n\r\n"
-    watch = .response(to: request, at: socket)
+    watch = .response(to: request, at: engine.socket)
   }
 }

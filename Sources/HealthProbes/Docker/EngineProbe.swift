@@ -20,7 +20,7 @@ struct DockerProbe: Probe {
   init(_ check: ClusterConfiguration.DockerCheck, timeout: Duration) {
     let engine = Engine(socket: check.socket)
     self.engine = engine
-    events = EngineEvents(socket: check.socket, service: check.service)
+    events = EngineEvents(of: engine, service: check.service)
     // A stopped dockerd queues every request, and 4095 of them fill the queue.
     question = OpenQuestion(timeout: timeout) {
       Run {
@@ -58,7 +58,7 @@ package struct Engine: Sendable {
   static let longestRequest = Duration.seconds(300)
 
   let socket: String
-  private let socketGuard: DockerSocketGuard
+  let socketGuard: DockerSocketGuard
   private let table: ProcessTable
 
   package init(socket: String = ClusterConfiguration.DockerCheck.standardSocket) {

@@ -20,7 +20,7 @@ struct SwarmProbe: Probe {
   init(_ check: ClusterConfiguration.SwarmCheck, timeout: Duration, wasHealthy: Bool = false) {
     let engine = Engine(socket: check.socket)
     self.engine = engine
-    events = EngineEvents(socket: check.socket, service: nil)
+    events = EngineEvents(of: engine, service: nil)
     health = SwarmHealth(gracePeriod: check.gracePeriod)
     health.wasHealthy = wasHealthy
     // dockerd continues to process a request after its client has disconnected.
