@@ -96,6 +96,34 @@ struct ConnectionsTests {
     #expect(cluster.rules[1].elsewhere == [connection(1): host(0)])
   }
 
+  @Test func aNewFileTurnsItOnForAnAddressThatIsHeld() {
+    var cluster = ListCluster(open: 1...1)
+    cluster.tell(0, .settings(settings(0, .never)))
+    cluster.run(for: .seconds(1))
+    cluster.tell(0, .settings(settings(0)))
+    #expect(cluster.nodes[0]?.needsDump(at: cluster.now) == true)
+    cluster.tell(0, .dumped([connection(1)]))
+    cluster.move(to: 1)
+    cluster.run(for: .seconds(10))
+    #expect(cluster.rules[1].elsewhere == [connection(1): host(0)])
+  }
+
+  @Test func aShortRequestCostsNoFrame() {
+    var cluster = ListCluster(open: 1...1)
+    let frames = cluster.sent.count
+    cluster.tell(0, .tracked(connection(2), isOpen: true), .tracked(connection(2), isOpen: false))
+    #expect(cluster.sent.count == frames)
+  }
+
+  @Test func datagramsLeaveRoomForTCP() {
+    var node = Connections(seed: 1, at: Instant(sinceBoot: .zero))
+    let flood = (0..<Connections.capacity).map { Connections.Event.tracked(connection($0, .udp), isOpen: true) }
+    for event in [.settings(settings(0)), .willInstall([virtual])] + flood + [.tracked(connection(1), isOpen: true)] {
+      node.handle(event, at: node.start)
+    }
+    #expect(node.own[connection(1)] != nil)
+  }
+
   @Test func forgedAndRepeatedFramesChangeNoList() {
     var cluster = ListCluster(open: 1...50)
     let old = cluster.sent

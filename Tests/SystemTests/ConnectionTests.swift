@@ -16,7 +16,7 @@ struct ConnectionTests {
       var all: [Conversation] = []
       func check(holder: String) async throws {
         try await cluster.holder(is: holder)
-        for address in Self.addresses.prefix(isBehindNAT ? 1 : 2) {
+        for address in Self.addresses {
           let containers = address == Cluster.address && !isBehindNAT ? ["c1", "c2"] : []
           let new =
             try (["client", "n1", "n2"] + containers).flatMap { try cluster[$0].converse(with: address) }
@@ -39,6 +39,35 @@ struct ConnectionTests {
       try await check(holder: "n3")
       for node in ["n1", "n3"] { try cluster.command("resume", on: node) }
       try await check(holder: "n1")
+    }
+  }
+
+  @Test("A reload turns it on, the next one moves the address, and a start without it removes the rules")
+  func reloads() async throws {
+    var ignoring = Self.file
+    ignoring.routers[0].more = ["connections: ignore"]
+    var reordered = Self.file
+    reordered.priorities = [150, 200, 100]
+    try await Self.withCluster(ignoring) { cluster in
+      func reload(_ file: ClusterFile) throws {
+        try cluster.write(text: file.text(for: .lan()))
+        for node in ["n1", "n2", "n3"] { try cluster.command("reload", on: node) }
+      }
+      let open = try cluster["client"].converse(with: Cluster.address)
+      try reload(Self.file)
+      try await cluster.waitForList(of: 1)
+      try reload(reordered)
+      try await cluster.holder(is: "n2")
+      // Longer than unknown segments are forwarded.
+      try await Task.sleep(for: .seconds(3))
+      #expect(open[0].isWhole)
+
+      try cluster.daemon("n1").kill()
+      try await cluster.daemon("n1").wait()
+      ignoring.priorities = reordered.priorities
+      try cluster.write(text: ignoring.text(for: .lan()))
+      try cluster.start("n1")
+      try await cluster.waitForNoRules(on: "n1")
     }
   }
 
@@ -83,9 +112,11 @@ struct ConnectionTests {
     }
   }
 
-  @Test("After the holder's death each idle client is told, also behind a NAT router and despite a strict firewall")
-  func death() async throws {
-    try await Self.withCluster { cluster in
+  @Test(
+    "After the holder's death each idle client is told, also behind a NAT router and despite a strict firewall",
+    arguments: [false, true])
+  func death(isBehindNAT: Bool) async throws {
+    try await Self.withCluster(isBehindNAT: isBehindNAT) { cluster in
       try cluster.filter("input", "tcp flags & syn == 0 ct state new,invalid drop", on: "n2")
       let open =
         try Self.addresses.flatMap { try cluster["client"].converse(with: $0, count: 200) }
@@ -142,29 +173,60 @@ struct ConnectionTests {
     }
   }
 
+  @Test("If the thread for connections hangs, or libnftables is missing, vipd says so, and the address still moves")
+  func fallback() async throws {
+    try await Self.withCluster { cluster in
+      let open = try IdleClients(cluster["client"].converse(with: Cluster.address))
+      try await cluster.waitForList(of: 1)
+      try cluster.daemon("n1").whileHanging("connections") {
+        let drain = try cluster["n1"].run(Programs.beside("vipctl"), ["drain", "--wait", "1m"])
+        #expect(drain.status == .exited(1) && drain.output.contains("their thread hangs"), "\(drain)")
+        #expect(open.ends(within: .seconds(30)).count == 1)
+        #expect(try cluster["client"].converse(with: Cluster.address)[0].server == "n2")
+      }
+
+      try await cluster.stop("n3")
+      try cluster["n3"].shell("mount --bind /dev/null $(readlink -f /usr/lib/*/libnftables.so.1)")
+      let daemon = try cluster.start("n3")
+      try await cluster.wait(until: "vipd warns") { daemon.log.contains("libnftables.so.1: cannot") }
+      try await cluster.holder(is: "n2")
+      try await cluster.stop("n2")
+      try await cluster.holder(is: "n3")
+    }
+  }
+
   /// Three nodes, each with a container behind NAT as Docker makes it: c1, c2, and c3.
   ///
   /// - Parameter isBehindNAT: whether the containers have the service.
-  private static func withCluster(isBehindNAT: Bool = false, _ body: (Cluster) async throws -> Void) async throws {
+  private static func withCluster(
+    _ file: ClusterFile = file, isBehindNAT: Bool = false, _ body: (Cluster) async throws -> Void
+  ) async throws {
     var layout = TestbedLayout.lan()
     for number in 1...3 {
-      layout.nodes[number - 1].interfaces.append(.init("docker0", network: "\(number)", addresses: ["172.17.0.1/16"]))
-      layout.nodes.append(.init("c\(number)", [.init(network: "\(number)", addresses: ["172.17.0.2/16"])]))
+      layout.nodes[number - 1].interfaces.append(
+        .init("docker0", network: "\(number)", addresses: ["172.17.0.1/16", "fd17::1/64"]))
+      layout.nodes.append(
+        .init("c\(number)", [.init(network: "\(number)", addresses: ["172.17.0.2/16", "fd17::2/64"])]))
     }
-    let publication = isBehindNAT ? "fib daddr type local meta l4proto { tcp, udp } th dport 7 dnat to 172.17.0.2;" : ""
-    let rules = """
-      table ip docker {
-        chain a { type nat hook prerouting priority -100; \(publication) }
-        chain b { type nat hook output priority -100; \(publication) }
-        chain c { type nat hook postrouting priority 100; ip saddr 172.17.0.0/16 oifname "eth0" masquerade; }
-      }
+    let rules = [("ip", "172.17.0.2"), ("ip6", "fd17::2")].map { family, container in
+      let publication =
+        isBehindNAT ? "fib daddr type local meta l4proto { tcp, udp } th dport 7 dnat to \(container);" : ""
+      return """
+        table \(family) docker {
+          chain a { type nat hook prerouting priority -100; \(publication) }
+          chain b { type nat hook output priority -100; \(publication) }
+          chain c { type nat hook postrouting priority 100; \(family) saddr \(container) oifname "eth0" masquerade; }
+        }
 
-      """
+        """
+    }.joined()
+    let settings = "net.ipv4.ip_forward=1 net.ipv4.conf.all.rp_filter=1 net.ipv6.conf.all.forwarding=1"
     try await Cluster.with(text: file.text(for: .lan()), on: layout, services: false, daemons: false) { cluster in
       for (node, container) in (1...3).map({ (cluster["n\($0)"], cluster["c\($0)"]) }) {
-        try node.require(
-          "sh", ["-c", "sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.rp_filter=1; nft -f -"], input: rules)
-        try container.require("ip", ["route", "add", "default", "via", "172.17.0.1"])
+        try node.require("sh", ["-c", "sysctl -qw \(settings); nft -f -"], input: rules)
+        for gateway in ["172.17.0.1", "fd17::1"] {
+          try container.require("ip", ["route", "add", "default", "via", gateway])
+        }
         try (isBehindNAT ? container : node).startEchoService()
         try cluster.start(node.name)
       }

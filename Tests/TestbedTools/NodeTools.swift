@@ -1,6 +1,7 @@
 // Operations on nodes, processes, and clients of a test bed that only tests and benchmarks need.
 
 import CLinux
+import CTestTools
 import Glibc
 import HostTools
 import NetworkTypes
@@ -41,6 +42,19 @@ extension TestbedNode {
       else { return false }
       return RawSocketAddress("127.0.0.1", port: port)?.withPointer { connect(socket.number, $0, $1) } == 0
     }
+  }
+}
+
+extension NodeProcess {
+  /// Runs `body` while the thread with this name hangs, and the other threads continue.
+  public func whileHanging(_ name: String, _ body: () throws -> Void) throws {
+    let tasks = "/proc/\(processIdentifier)/task"
+    let found = SmallFile.names(in: tasks).first { SmallFile.text("\(tasks)/\($0)/comm") == name + "\n" }
+    guard let thread = found.flatMap({ CInt($0) }), vipd_suspend_thread(thread) == 0 else {
+      throw TestbedError("thread \(name)", errno: found == nil ? ESRCH : errno)
+    }
+    defer { vipd_resume_thread(thread) }
+    try body()
   }
 }
 

@@ -76,6 +76,9 @@ extension Connections {
   /// The addresses whose connections the kernel must report.
   public var addresses: Set<IPAddress> { Set(settings.addresses.keys.filter(isTracked)) }
 
+  /// The other addresses of the cluster file.
+  public var ignored: Set<IPAddress> { Set(settings.addresses.keys.filter { !isTracked($0) }) }
+
   /// How the members' messages start.
   public var marks: [UInt32] { members.values.flatMap(\.acceptedKeys).map(\.mark).sorted() }
 
@@ -114,6 +117,6 @@ extension Connections {
         ? nil : own.lazy.filter { services[$0.key.address]?.isHolder == false }.sorted { $0.value < $1.value },
       oldOfMembers: counts.filter { $0.value > 0 }, abandoned: abandoned, resets: lost.resets,
       unreachable: addresses.filter { works && interface(of: $0)?.isUp == true && carrier(of: $0) == nil }.sorted(),
-      ignored: settings.addresses.keys.filter { !isTracked($0) }.sorted())
+      ignored: ignored.sorted())
   }
 }

@@ -43,7 +43,8 @@ public struct Connections: Sendable {
     public var forgotten: [ClientConnection] = []
   }
 
-  /// The most connections in one node's list. Others are not kept, and not reset.
+  /// The most connections in one node's list. Others are not kept, and not reset. Forged datagrams can begin UDP conversations, so
+  /// these get only the first half.
   public static let capacity = 65_536
   /// How long an old holder serves in any case: enough for an intercontinental handshake and a short request.
   static let overlap = Duration.seconds(1)
@@ -77,6 +78,8 @@ public struct Connections: Sendable {
   /// The number of old connections that this node has given up.
   private(set) var abandoned = 0
 
+  /// The addresses that the kernel has, including those that are not tracked: a new file may change that.
+  private var held: Set<IPAddress> = []
   private var handovers: Set<IPAddress> = []
   private var changes: [ListMessage.Entry] = []
   private var forgotten: [ClientConnection] = []
@@ -100,7 +103,9 @@ public struct Connections: Sendable {
     case .willInherit(let address, let node, let nextHop):
       if isTracked(address) { predecessors[address] = (node, nextHop, now + Self.overlap * 2) }
     case .willHandOver(let addresses): handovers.formUnion(addresses)
-    case .willInstall(let addresses): for address in addresses where isTracked(address) { hold(address, at: now) }
+    case .willInstall(let addresses):
+      held.formUnion(addresses)
+      for address in addresses where isTracked(address) { hold(address, at: now) }
     case .willRemove(let addresses): for address in addresses { release(address, at: now) }
     case .installed: for address in services.keys { services[address]?.wasKeeper = nil }
     case .resumed(let addresses):
@@ -154,6 +159,10 @@ extension Connections {
     settings = new
     // A file may have taken this node out of a virtual router.
     for address in services.keys where new.addresses[address] == nil { settings.addresses[address] = old[address] }
+    for address in held where isTracked(address) && services[address] == nil {
+      services[address] = Service(isHolder: true, since: now, useful: now)
+      nextDump = nextDump.map { min($0, now) }
+    }
     for partner in new.partners where members[partner.node] == nil {
       streamNumber &+= 1 << 32
       members[partner.node] = ListExchange(number: streamNumber, at: now)
@@ -175,6 +184,7 @@ extension Connections {
 
   /// Also after a stall or a lost link: this node may hold the address again in a moment.
   private mutating func release(_ address: IPAddress, at now: Instant) {
+    held.remove(address)
     let isPlanned = handovers.remove(address) != nil
     guard services[address]?.isHolder == true else { return }
     predecessors[address] = nil
@@ -199,7 +209,6 @@ extension Connections {
 
   private mutating func review(isSuspended: Bool, at now: Instant) {
     for node in Array(members.keys) { lost.add(members[node]?.expire(at: now) ?? [], at: now) }
-    let held = services.filter(\.value.isHolder).keys
     for node in Array(members.keys) { members[node]?.noteResets(of: held) }
     if services.keys.contains(where: { interface(of: $0)?.isUp == false }) { interruption = now }
     members = members.filter { $0.value.link != nil || $0.value.end != nil }
@@ -247,7 +256,8 @@ extension Connections {
 extension Connections {
   /// The kernel also tracks connections of this host's programs to another holder.
   private mutating func add(_ connection: ClientConnection, isResumed: Bool = false, at now: Instant) {
-    guard let service = services[connection.address], own[connection] == nil, own.count < Self.capacity else { return }
+    let limit = connection.transport == .tcp ? Self.capacity : Self.capacity / 2
+    guard let service = services[connection.address], own[connection] == nil, own.count < limit else { return }
     // A handshake that began before the move may end seconds later.
     guard service.isHolder || isResumed || !isNearby(connection) && now - service.since < Self.overlap * 5,
       !isListed(connection) || !isNearby(connection)
@@ -258,13 +268,19 @@ extension Connections {
   }
 
   private mutating func remove(_ connection: ClientConnection) {
-    if own.removeValue(forKey: connection) != nil { changes.append(.ended(connection)) }
+    guard own.removeValue(forKey: connection) != nil else { return }
+    // Members need not learn of a short request.
+    if let begin = changes.suffix(16).lastIndex(of: .began(connection)) {
+      changes.remove(at: begin)
+    } else {
+      changes.append(.ended(connection))
+    }
   }
 
   private mutating func compare(with open: Set<ClientConnection>?, at now: Instant) {
     let isFirst = nextDump == nil
-    // A busy holder needs a quarter of a second for it.
-    nextDump = now + .seconds(services.values.allSatisfy(\.isHolder) ? 180 : 5)
+    // A busy holder needs a quarter of a second for it. On a drained node, an admin waits for the last connection.
+    nextDump = now + .seconds(services.values.allSatisfy(\.isHolder) ? 180 : held.isEmpty ? 5 : 60)
     guard let open else { return }
     for connection in own.keys.filter({ !open.contains($0) }) { remove(connection) }
     for connection in open where !isListed(connection) { add(connection, isResumed: isFirst, at: now) }

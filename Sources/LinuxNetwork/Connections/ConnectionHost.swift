@@ -115,6 +115,14 @@ extension ConnectionHost {
 // MARK: - Rules
 
 extension ConnectionHost {
+  /// Removes what an earlier vipd has left for addresses that are no longer tracked. Errors do not matter: it has no effect.
+  public func removeLeftovers(of ignored: Set<IPAddress>, keeping tracked: Set<IPAddress>) {
+    for address in ignored { _ = route.exchange(KeptAddress(address, on: nil).removal) }
+    for family in IPFamily.allCases where !tracked.contains(where: { $0.family == family }) {
+      try? run(RuleScript(family: family, name: tableName).deletion)
+    }
+  }
+
   /// The addresses that an earlier vipd has kept, and whose lease has not ended.
   public func resumeKeeping() -> [IPAddress] {
     let all = (try? route.dump(RouteRequest.listAddresses) { ReportedAddress($0) }) ?? []

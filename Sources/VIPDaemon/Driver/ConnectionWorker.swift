@@ -27,6 +27,8 @@ actor ConnectionWorker {
 
   private struct Shared {
     var status = ConnectionsStatus()
+    /// When the thread has made it; nil if it has made none.
+    var published: Instant?
     /// The number of calls that the thread has not finished.
     var backlog = 0
   }
@@ -50,7 +52,13 @@ actor ConnectionWorker {
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
 
-  nonisolated var status: ConnectionsStatus { shared.withLock { $0.status } }
+  nonisolated var status: ConnectionsStatus {
+    var (status, published) = shared.withLock { ($0.status, $0.published) }
+    if let published, Instant.now() - published > Self.checkInterval {
+      status.problem = "connections: their thread hangs (restart vipd)"
+    }
+    return status
+  }
 
   /// Passes events on, from any thread.
   ///
@@ -96,7 +104,8 @@ extension ConnectionWorker {
     if !isComplete { hasLostChanges = true }
     if count > 0 {
       if nextReading == nil { loop.unwatch(host.changeDescriptor) }
-      nextReading = now + Connections.tick
+      // Counted from the end of the reading, so that clients cannot keep this real-time thread busy.
+      nextReading = .now() + Connections.tick
     } else if let due = nextReading, due <= now {
       nextReading = nil
       try? loop.watch(host.changeDescriptor) { self.assumeIsolated { $0.step() } }
@@ -104,6 +113,7 @@ extension ConnectionWorker {
   }
 
   private func start(_ host: ConnectionHost, at now: Instant) {
+    host.removeLeftovers(of: connections.ignored, keeping: connections.addresses)
     connections.handle(.resumed(host.resumeKeeping()), at: now)
     loop.onDeadline { self.assumeIsolated { $0.step() } }
     // If this fails, frames are read at the deadlines.
@@ -159,8 +169,10 @@ extension ConnectionWorker {
   }
 
   private func publish(_ new: ConnectionsStatus) {
-    let old = status
-    shared.withLock { $0.status = new }
+    let old = shared.withLock { shared in
+      shared.published = .now()
+      return exchange(&shared.status, with: new)
+    }
     if new.problem != old.problem, let problem = new.problem {
       logger.warning("\(problem); \(ConnectionsStatus.consequence)")
     }
