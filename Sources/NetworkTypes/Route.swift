@@ -15,6 +15,11 @@ public struct Route: Sendable, Hashable {
   public static let mainTable = 254
 
   public init(to destination: InterfaceAddress) { self.destination = destination }
+
+  /// Whether the kernel removes it at the end of these addresses' lease. Only IPv6 routes have a lease of their own.
+  public func ends(with addresses: [IPAddress]) -> Bool {
+    destination.family == .ipv6 || source.map(addresses.contains) == true
+  }
 }
 
 extension Route: CustomStringConvertible {

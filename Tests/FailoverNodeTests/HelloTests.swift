@@ -164,6 +164,15 @@ struct HelloTests {
     #expect(node.states == [.active])
   }
 
+  @Test("Without `when_cut_off: release`, a holder sends each member one hello a second, and no ballot")
+  func noBallots() throws {
+    var pair = Pair()
+    try pair.meet()
+    _ = pair.node.handle(.deadline, at: at(.seconds(10)))
+    let hellos = pair.hellos(pair.node.handle(.deadline, at: at(.seconds(20))))
+    #expect(hellos.count == 10 && hellos.allSatisfy { $0.ballot == nil })
+  }
+
   @Test("A Backup that did not run in time to ask for a holder asks before it takes over")
   func stalled() {
     var node = TestNode.started([configuration(every: 10, isLeased: true)])

@@ -55,24 +55,34 @@ struct MajorityTests {
     }
   }
 
-  /// The primary accepts writes until it is demoted, which takes a second. Each line has the times of the first and the last one.
+  /// The database accepts writes while it is the primary. A demotion takes so long that a promise must last longer than usual.
   private static let database = """
     #!/bin/sh
     cd /run/db
     echo $VIPD_ROLE >>roles
     if [ "$VIPD_ROLE" = active ]; then
-      [ -e primary ] || date +%s.%N >primary
+      touch primary
     elif [ -e primary ]; then
-      sleep 1 && echo "$(cat primary) $(date +%s.%N)" >>writes && rm primary
+      sleep 2 && flock . rm primary
     fi
     """
 
-  @Test("A database is demoted before the next one is promoted, if vipd is cut off, frozen, killed, or stopped")
+  /// A client on the database's own host, which no partition stops. Each write that is accepted is recorded with its time.
+  private static func writer(on node: String) -> String {
+    "cd /run/db; while sleep 0.1; do flock . sh -c '[ -e primary ] && echo $(date +%s.%N) \(node) >>writes'; done"
+  }
+
+  @Test("No two databases accept writes, if vipd is cut off, frozen, killed, or stopped")
   func primaries() async throws {
-    try await withOneHolder(Self.file([1, 2, 3], "notify: [/run/database], timeout: 4s")) { cluster in
+    let followers = "notify: [/run/database], timeout: 5s, routes: [{to: 192.0.2.0/24, via: 10.0.10.1}]"
+    try await withOneHolder(Self.file([1, 2, 3], followers)) { cluster in
+      for name in ["n1", "n2"] { try cluster[name].spawn("sh", ["-c", Self.writer(on: name)]) }
       func primary(_ name: String) async throws {
         try await cluster.wait(until: "\(name) is the primary") {
           access(cluster[name].runDirectory + "/db/primary", F_OK) == 0
+        }
+        try await cluster.wait(until: "only \(name) has the route") {
+          try ["n1", "n2"].filter { try cluster[$0].shell("ip route").contains("192.0.2.0/24") } == [name]
         }
       }
       let faults: [(() throws -> Void, () throws -> Void)] = [
@@ -92,8 +102,9 @@ struct MajorityTests {
       try await primary("n2")
       try await cluster.stop("n2")
       let lines = try ["n1", "n2"].flatMap { try cluster[$0].shell("cat /run/db/writes").split(separator: "\n") }
-      let times = lines.sorted().flatMap { $0.split(separator: " ") }
-      #expect(lines.count >= 8 && times == times.sorted(), "\(lines)")
+      let writers = lines.sorted().map { $0.suffix(2) }
+      // If both had accepted writes at the same time, they would alternate more often than the seven moves.
+      #expect(zip(writers, writers.dropFirst()).count { $0 != $1 } == 7, "\(lines.sorted())")
     }
   }
 

@@ -48,6 +48,13 @@ extension ClusterChecks {
     }) {
       problems.error("\(mode) does not work with an address owner", at: owner.1["priority"], hint: "use 254 or less")
     }
+    let addresses = router.addresses.map(\.address.address)
+    for (route, place) in zip(router.routes, node["routes"]?.elements ?? [])
+    where !router.withSource(route).ends(with: addresses) {
+      problems.warn(
+        "this route stays on a host whose vipd is killed or frozen, while the next holder has it too", at: place,
+        hint: "set its 'source' to a virtual address")
+    }
     if term > .seconds(5), node["timeout"] == nil {
       problems.warn(
         "a failover takes \(term.inWords), because each unit and program may take \(router.timeout.written) to stop",

@@ -136,7 +136,7 @@ extension ClusterConfiguration.VirtualRouter {
 
   /// If the gateway is in the network of a virtual IPv4 address, that is the default source. The kernel then removes the route when the
   /// lease ends. IPv6 routes have a lease of their own.
-  fileprivate func withSource(_ route: Route) -> Route {
+  func withSource(_ route: Route) -> Route {
     guard route.source == nil, let gateway = route.gateway else { return route }
     var route = route
     route.source = networks(.ipv4).first { $0.network(contains: gateway) }?.address

@@ -100,7 +100,7 @@ extension ClusterView {
     }
     summary.next = next.node
     summary.reason = next.role.problem ?? mismatch(of: next, with: holder)
-    if own.first?.majority?.needs(holder) == true {
+    if own.first?.majority?.needed.contains(holder) == true {
       summary.reason = summary.reason ?? "it has no majority if \(holder) fails"
     }
     summary.isReady = summary.reason == nil

@@ -8,6 +8,8 @@ public struct MajorityStatus: Codable, Sendable, Hashable {
   public var votes: [NodeVote]
   /// Why no node that this one reaches can hold the addresses, if none does.
   public var obstacle: String?
+  /// The nodes without which the others that answer are not a majority.
+  public var needed: [String]
 
   public struct NodeVote: Codable, Sendable, Hashable {
     public var node: String
@@ -17,13 +19,10 @@ public struct MajorityStatus: Codable, Sendable, Hashable {
   }
 
   init(_ majority: Majority, at now: Instant) {
-    votes = majority.votes(at: now).map { NodeVote(node: $0.voter.node, state: $0.state, for: $0.promisedTo) }
+    let all = majority.votes(at: now)
+    votes = all.map { NodeVote(node: $0.voter.node, state: $0.state, for: $0.promisedTo) }
+    needed = all.filter(\.isNeeded).map(\.voter.node)
     obstacle = majority.hasHolder(at: now) ? nil : majority.obstacle(at: now)
-  }
-
-  /// Whether the other nodes that answer are not a majority without this one.
-  public func needs(_ node: String) -> Bool {
-    votes.count { $0.node != node && $0.state != .silent } * 2 <= votes.count
   }
 
   /// `db1 for db1, db2 for db1, pi does not answer`

@@ -63,8 +63,6 @@ extension Node {
   /// Leaves the routes that end with the lease to the kernel.
   mutating func leaveRoutesToLease(_ index: Int) {
     let addresses = routers[index].core.configuration.addresses.map(\.address.address)
-    routers[index].routes.installed.removeAll {
-      $0.destination.family == .ipv6 || $0.source.map(addresses.contains) == true
-    }
+    routers[index].routes.installed.removeAll { $0.ends(with: addresses) }
   }
 }

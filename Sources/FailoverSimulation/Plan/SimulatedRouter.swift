@@ -106,7 +106,8 @@ public struct SimulatedRouter: Sendable {
       noHolder: after.isEmpty
         ? nil : runs.map { begin, run in run.time(since: begin) { $0.allSatisfy(unreachable.contains) } }.range,
       splitBrain: runs.map { begin, run in
-        isPartition ? splitBrainAfterHealing(run) : run.time(since: begin) { $0.count > 1 }
+        let during = isPartition && !router.needsMajority ? .zero : run.time(since: begin) { $0.count > 1 }
+        return isPartition ? during + splitBrainAfterHealing(run) : during
       }.range ?? .zero ... .zero,
       detection: detection,
       reason: PlanReason(cases: cases, holder: before, takeovers: runs[0].run.takeovers)

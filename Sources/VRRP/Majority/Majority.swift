@@ -75,7 +75,7 @@ public struct Majority: Sendable {
     if hasAddresses {
       stance = .holder(until: now + MajorityRule.resumption)
     } else if !lists.isConfirmed {
-      unknownPromiseEnd = now + MajorityRule.term(stopTime: nil)
+      unknownPromiseEnd = now + rule.term
     }
     apply(rule, at: now)
     listChange = stamp.microseconds

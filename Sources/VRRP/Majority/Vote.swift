@@ -9,6 +9,8 @@ public struct Vote: Sendable, Hashable {
   public var promisedTo: String?
   /// Whether it has not confirmed this node's list of voters yet.
   public var isAwaited: Bool
+  /// Whether the others that answer are not a majority without it.
+  public var isNeeded: Bool
 
   public enum State: String, Codable, Sendable, Hashable {
     case silent
@@ -28,9 +30,11 @@ extension Majority {
   }
 
   public func votes(at now: Instant) -> [Vote] {
-    seats.indices.filter { lists.contains(seats[$0].voter.address) }.map { index in
+    let answering = [own] + seats.indices.filter { answers($0, at: now) }.map { seats[$0].voter.address }
+    return seats.indices.filter { lists.contains(seats[$0].voter.address) }.map { index in
+      let isNeeded = !lists.isMajority { $0 != seats[index].voter.address && answering.contains($0) }
       let (isOwn, ballot) = (seats[index].voter.address == own, seats[index].latest?.ballot)
-      var vote = Vote(voter: seats[index].voter, state: .silent, isAwaited: isAwaited(seats[index]))
+      var vote = Vote(voter: seats[index].voter, state: .silent, isAwaited: isAwaited(seats[index]), isNeeded: isNeeded)
       guard isOwn || answers(index, at: now) else { return vote }
       vote.state = (isOwn ? isStarting(at: now) : ballot?.flags.contains(.starting) == true) ? .starting : .voting
       vote.promisedTo = (isOwn ? promisee(at: now) : ballot?.promisedTo).map { address in

@@ -62,7 +62,8 @@ struct DrainCommand: AsyncParsableCommand {
       Terminal.tell("\(address): its connections were not kept (`connections: ignore`, or `when_cut_off: release`)")
     }
     Terminal.write("no connections are left on \(printable(before.node))\n")
-    for router in try await daemon.client.status().virtualRouters where router.majority?.needs(before.node) == true {
+    for router in try await daemon.client.status().virtualRouters
+    where router.majority?.needed.contains(before.node) == true {
       throw failure(
         "\(router.name): there is no majority without \(before.node), so do not stop it (start the missing nodes first)"
       )
@@ -78,8 +79,10 @@ struct DrainCommand: AsyncParsableCommand {
     if let held = status.virtualRouters.first(where: { $0.state == .active }) {
       throw failure("\(held.name): this node holds it again (`vipctl status` says why)")
     }
-    if connections.isKeeping || connections.open > 0 { return connections }
+    if connections.isKeeping { return connections }
     if let problem = connections.problem { throw failure("\(problem); \(ConnectionsStatus.consequence)") }
+    // The status is from before the move.
+    if connections.open > 0 { return connections }
     let lost = connections.abandoned - (before.connections?.abandoned ?? 0)
     guard lost <= 0 else {
       throw failure(

@@ -1,5 +1,5 @@
 // A random run of `VotingHosts`: partitions, one-way links, lost, repeated, and late frames, frozen and killed daemons, reboots, lost
-// disks, clocks at their limits, and cluster files that change on one host after another.
+// disks, clocks at their limits, programs that stop slowly, and cluster files that change on one host after another.
 
 import FailoverSimulation
 
@@ -36,6 +36,7 @@ public struct DrawnVote {
     let changes = random.below(4) == 0
     cluster = VotingHosts(count: changes ? 5 : count, file: Array(0..<count))
     file = changes ? Array(0..<count) : nil
+    if seed.isMultiple(of: 3) { cluster.stopTime = 2 }
     for host in cluster.hosts.indices { cluster.hosts[host].rate = 11 + 2 * random.below(2) }
   }
 
@@ -56,7 +57,7 @@ public struct DrawnVote {
     case 9: cluster.start(any)
     case 10: if cluster.daemons[host] == nil { cluster.start(host) } else { cluster.daemons[host] = nil }
     case 11:
-      cluster.hosts[host].addressEnd = 0
+      (cluster.hosts[host].addressEnd, cluster.hosts[host].followersEnd) = (0, 0)
       if host > 0, random.below(3) == 0 { cluster.hosts[host].disk = nil }
       cluster.start(host)
     // One host is in all files, and keeps its disk. Otherwise two files could be two clusters that know nothing of each other.
@@ -71,18 +72,18 @@ public struct DrawnVote {
     if thaws[host] <= cluster.now { cluster.run(host) }
   }
 
-  /// A vipd without a saved list may wait for 4.25 s of a slow clock, and a new candidate for 0.3 s.
+  /// A vipd without a saved list may wait for one term of a slow clock, and a new candidate for 0.3 s.
   private mutating func recover() -> String? {
     (links, thaws) = (links.map { _ in .clean }, thaws.map { _ in 0 })
     for host in cluster.hosts.indices {
       (cluster.hosts[host].wants, cluster.hosts[host].delay) = (true, 0)
       if cluster.daemons[host] == nil { cluster.start(host) }
     }
-    for _ in 0..<11 {
+    for _ in 0..<(cluster.stopTime == nil ? 11 : 19) {
       advance(by: 500_000)
       if cluster.daemons.contains(where: { $0?.leaseEnd != nil }) { return cluster.violation }
     }
-    return "no host has a majority 5.5 s after the last fault"
+    return "no host has a majority one term after the last fault"
   }
 
   /// Timers have a resolution of 0.11 s.

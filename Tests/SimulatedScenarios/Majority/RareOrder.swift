@@ -9,9 +9,12 @@ public enum RareOrder: CaseIterable, Sendable {
   case yesAfterRelease
   /// Rule 7: the holder reads a new list, and is frozen before it has a majority of it.
   case leaseOfOldList
+  /// Rule 6: a voter loses its disk, and its new file lacks the holder, whose programs stop slowly.
+  case promiseToUnknownHost
 
   public var violation: String? {
     var cluster = VotingHosts(count: 5, file: [0, 1, 2])
+    if self == .promiseToUnknownHost { cluster.stopTime = 10 }
     for host in [3, 4] { cluster.hosts[host].file = [0, 1, 2, 3, 4] }
     for host in 0..<5 { cluster.start(host) }
     cluster.pass(tenths: 50)
@@ -20,6 +23,7 @@ public enum RareOrder: CaseIterable, Sendable {
     case .lateYes: cluster.playLateYes()
     case .yesAfterRelease: cluster.playYesAfterRelease()
     case .leaseOfOldList: cluster.playLeaseOfOldList()
+    case .promiseToUnknownHost: cluster.playPromiseToUnknownHost()
     }
     return cluster.violation ?? (cluster.holders == [0] ? nil : "host 0 has not taken over")
   }
@@ -53,6 +57,14 @@ extension VotingHosts {
     pass(tenths: 3) { !$0.ballot.flags.contains(.ask) }
     daemons[1] = nil
     pass(tenths: 60)
+  }
+
+  fileprivate mutating func playPromiseToUnknownHost() {
+    pass(tenths: 200) { $0.sender + $0.receiver != 1 }
+    (hosts[2].disk, hosts[2].file, hosts[3].file) = (nil, [0, 2, 3], [0, 2, 3])
+    for host in [2, 3] { start(host) }
+    hosts[0].wants = true
+    pass(tenths: 200, if: \.avoidsHost1)
   }
 
   /// Host 1 sends its questions.

@@ -14,6 +14,8 @@ struct VotingHosts {
     var wants = false
     /// When its kernel no longer has the addresses.
     var addressEnd = 0
+    /// When the programs and units that follow them have stopped.
+    var followersEnd = 0
     /// How long the kernel takes for a change.
     var delay = 0
   }
@@ -27,6 +29,8 @@ struct VotingHosts {
   var hosts: [Host]
   /// Apart from the hosts, because Swift would copy all of it for each look-up.
   var daemons: [Majority?]
+  /// The seconds that programs and units take to stop; nil if there are none.
+  var stopTime: Int?
   var now = 0
   /// The caller takes them from here.
   var sent: [Frame] = []
@@ -38,7 +42,9 @@ struct VotingHosts {
     daemons = Array(repeating: nil, count: count)
   }
 
-  var holders: [Int] { hosts.indices.filter { hosts[$0].addressEnd > now } }
+  var holders: [Int] { hosts.indices.filter { !isVacant($0) } }
+
+  private func isVacant(_ host: Int) -> Bool { max(hosts[host].addressEnd, hosts[host].followersEnd) <= now }
 
   mutating func start(_ host: Int) {
     starts += 1
@@ -81,10 +87,9 @@ struct VotingHosts {
     if case .holder(let end)? = daemons[host]?.stance {
       if hosts[host].wants, time < end { return }
       hosts[host].addressEnd = min(hosts[host].addressEnd, now + hosts[host].delay)
+      hosts[host].followersEnd = min(hosts[host].followersEnd, now + microseconds(stopTime ?? 0, on: host))
     }
-    let (priority, isVacant) = (
-      Priority(rawValue: hosts[host].wants ? UInt8(250 - host) : 0), hosts[host].addressEnd <= now
-    )
+    let (priority, isVacant) = (Priority(rawValue: hosts[host].wants ? UInt8(250 - host) : 0), isVacant(host))
     daemons[host]?.stand(with: priority, isVacant: isVacant)
   }
 
@@ -92,9 +97,13 @@ struct VotingHosts {
     let delay = hosts[host].delay
     guard let lease = MajorityRule.lease(until: end, at: clock(host, after: delay)) else { return }
     // The kernel is a second late, and the machine pauses for 0.3 s.
-    hosts[host].addressEnd = now + delay + (Int(lease.components.seconds) + 1) * 12_000_000 / hosts[host].rate + 300_000
+    hosts[host].addressEnd = now + delay + microseconds(Int(lease.components.seconds) + 1, on: host) + 300_000
+    // A vipd that starts at the last moment lets them run for another second.
+    if let stopTime { hosts[host].followersEnd = hosts[host].addressEnd + microseconds(1 + stopTime, on: host) }
     if violation == nil, holders.count > 1 { violation = "hosts \(holders) have the addresses at \(now) µs" }
   }
+
+  private func microseconds(_ seconds: Int, on host: Int) -> Int { seconds * 12_000_000 / hosts[host].rate }
 
   private func clock(_ host: Int, after delay: Int = 0) -> Instant {
     Instant(sinceBoot: Duration(attoseconds: Int128((now + delay) * hosts[host].rate / 12) * 1_000_000_000_000))
@@ -102,7 +111,10 @@ struct VotingHosts {
 
   private func rule(of host: Int) -> MajorityRule? {
     let file = hosts[host].file
-    return file.contains(host) ? MajorityRule(voters: file.map { Voter(node: "", address: Self.address($0)) }) : nil
+    guard file.contains(host) else { return nil }
+    return MajorityRule(
+      voters: file.map { Voter(node: "", address: Self.address($0)) },
+      term: MajorityRule.term(stopTime: stopTime.map { .seconds($0) }))
   }
 
   private static func address(_ host: Int) -> IPAddress { .v4(IPv4Address(rawValue: UInt32(host + 1))) }
