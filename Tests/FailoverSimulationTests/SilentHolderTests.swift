@@ -32,6 +32,21 @@ struct SilentHolderTests {
     #expect(try complaints(interval, events) == [])
   }
 
+  @Test(
+    "At the default interval, a killed vipd that is started again within 1.4 s keeps the address",
+    arguments: [200, 1400])
+  func restarted(pause: Int) throws {
+    for kill in stride(from: 30_000, to: 30_600, by: 50) {
+      let events = """
+        at \(kill)ms: kill n1
+          expect n1 keeps r
+        at \(kill + pause)ms: start n1
+          expect n1 keeps r
+        """
+      #expect(try complaints(80, events) == [], "killed at \(kill) ms")
+    }
+  }
+
   private func complaints(_ interval: Int, _ events: String) throws -> [String] {
     try Scenario(
       text: """

@@ -2,15 +2,15 @@
 
 import NetworkTypes
 
-struct RateLimit: Sendable {
+package struct RateLimit: Sendable {
   private let perSecond: Int
   private var window = Instant(sinceBoot: .zero)
   private var count = 0
 
-  init(perSecond: Int) { self.perSecond = perSecond }
+  package init(perSecond: Int) { self.perSecond = perSecond }
 
   /// Whether one more may be handled now.
-  mutating func takesOne(at now: Instant) -> Bool {
+  package mutating func takesOne(at now: Instant) -> Bool {
     if now >= window + .seconds(1) {
       window = now
       count = 0

@@ -9,17 +9,19 @@ import HostTools
 import NetworkTypes
 
 extension NodeDriver: ControlSource {
-  package nonisolated(nonsending) func status() async -> NodeStatus { await report(isBrief: false).status }
+  package nonisolated(nonsending) func status() async -> NodeStatus { await wholeStatus() }
 
-  package nonisolated(nonsending) func briefStatus() async -> BriefStatus { await report(isBrief: true) }
+  /// Not on the control server's thread, which has other clients.
+  @concurrent private nonisolated func wholeStatus() async -> NodeStatus { await snapshot(isBrief: false).status }
 
-  private nonisolated func report(isBrief: Bool) async -> BriefStatus {
-    let snapshot = await snapshot(isBrief)
+  /// On the caller's thread: waking another one takes longer than this.
+  package nonisolated(nonsending) func briefStatus() async -> BriefStatus {
+    let snapshot = await snapshot(isBrief: true)
     return BriefStatus(
       snapshot.status, time: snapshot.node.helloTime(at: snapshot.now), members: snapshot.node.namedMembers)
   }
 
-  private func snapshot(_ isBrief: Bool) -> Snapshot {
+  private func snapshot(isBrief: Bool) -> Snapshot {
     let now = Instant.now()
     if !isBrief { countRejected(atMost: 512, at: now) }
     return Snapshot(

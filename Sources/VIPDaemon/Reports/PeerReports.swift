@@ -343,22 +343,22 @@ private final class ReportReceiver: ChannelInboundHandler {
   typealias InboundIn = AddressedEnvelope<ByteBuffer>
 
   private let reports: PeerReports
-  private var count = 0
-  private static let mostPerSecond = 500
+  private var limit = RateLimit(perSecond: 500)
+  private var isPaused = false
 
   init(_ reports: PeerReports) { self.reports = reports }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     let envelope = unwrapInboundIn(data)
-    if count == 0 {
+    if !limit.takesOne(at: .now()), !isPaused {
       let channel = context.channel
+      isPaused = true
+      _ = channel.setOption(.autoRead, value: false)
       context.eventLoop.assumeIsolated().scheduleTask(in: .seconds(1)) {
-        if self.count > Self.mostPerSecond { _ = channel.setOption(.autoRead, value: true) }
-        self.count = 0
+        self.isPaused = false
+        _ = channel.setOption(.autoRead, value: true)
       }
     }
-    count += 1
-    if count > Self.mostPerSecond { _ = context.channel.setOption(.autoRead, value: false) }
     reports.assumeIsolated { $0.receive(envelope.data, from: envelope.remoteAddress.ipAddress) }
   }
 
