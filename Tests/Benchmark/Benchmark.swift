@@ -23,6 +23,8 @@ import Rehearsal
   var faultCases = 0
   @Option(help: "For how many seconds each cause of a split brain lasts; 0 leaves that out.") var splitBrain = 10
   @Option(help: "For how many seconds false transitions are counted; 0 leaves that out.") var stability = 60
+  @Option(help: "For how many seconds they are counted at the default interval, with every kind of load.")
+  var endurance = 0
   @Option(help: "For how many seconds idle processor time is counted; 0 leaves that out.") var idle = 20
   @Option(help: "With how many virtual routers at 100 ms the daemons are measured; 0 leaves that out.") var routers =
     250
@@ -34,7 +36,7 @@ import Rehearsal
   @Option(help: "Also write the JSON to this file.") var output: String?
 
   func validate() throws {
-    guard runs >= 0, faultCases >= 0, splitBrain >= 0, stability >= 0, idle >= 0, connections >= 0,
+    guard runs >= 0, faultCases >= 0, splitBrain >= 0, stability >= 0, endurance >= 0, idle >= 0, connections >= 0,
       (0...250).contains(routers)
     else {
       throw ValidationError("a number must not be negative, and --routers not above 250")
@@ -49,7 +51,8 @@ import Rehearsal
     let program = Program(
       contenders: keepalived ? [.vipd, .keepalived] : [.vipd], intervals: intervals, faults: faults, runs: runs,
       faultCases: faultCases, splitBrain: .seconds(splitBrain),
-      stability: .seconds(stability), idle: .seconds(idle), routers: routers, connections: connections,
+      stability: .seconds(stability), endurance: .seconds(endurance), idle: .seconds(idle), routers: routers,
+      connections: connections,
       standstills: standstills, seed: seed)
     let report: Report
     do {
@@ -70,6 +73,7 @@ struct Program: Sendable {
   var faultCases: Int
   var splitBrain: Duration
   var stability: Duration
+  var endurance: Duration
   var idle: Duration
   var routers: Int
   var connections: Int
@@ -107,9 +111,15 @@ struct Program: Sendable {
         report.stability.append(try await StabilityMeasurement(contender, for: stability, isBusy: isBusy))
       }
     }
+    if endurance > .zero {
+      progress.say("vipd: the default interval under load")
+      report.endurance = try await Endurance.measure(for: endurance)
+    }
     for contender in contenders where idle > .zero {
       progress.say("\(contender.rawValue): footprint")
-      report.footprints += try await Footprint.measure(contender, for: idle)
+      for interval in intervals {
+        report.footprints += try await Footprint.measure(contender, interval: interval, for: idle)
+      }
       if contender == .vipd { report.reportShare = try await ReportCost.measure(for: idle) }
     }
     for contender in contenders where routers > 0 {

@@ -14,6 +14,8 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     /// With more than one, their addresses begin at 10.0.10.101.
     var virtualRouters = 1
     var check = Check.none
+    /// Whether vipd may use real-time scheduling.
+    var isRealTime = true
 
     /// How the daemon checks the service.
     enum Check: Sendable {
@@ -48,7 +50,14 @@ enum Contender: String, Sendable, CaseIterable, Codable {
 
   func daemon(_ setup: Setup, for nodes: [TestbedNode]) -> DaemonUnderTest {
     switch self {
-    case .vipd: .vipd(file: Self.clusterFile(setup))
+    case .vipd where setup.isRealTime: .vipd(file: Self.clusterFile(setup))
+    case .vipd:
+      DaemonUnderTest("vipd") { node in
+        let limits = "prlimit --rtprio=0 --memlock=65536 setpriv --bounding-set -sys_nice,-sys_resource,-ipc_lock"
+        let script = try node.write("#!/bin/sh\nexec \(limits) \(Programs.beside("vipd")) \"$@\"\n", toRun: "limited")
+        try node.require("chmod", ["755", script])
+        return try DaemonUnderTest.vipd(file: Self.clusterFile(setup), executable: script).start(node)
+      }
     case .keepalived:
       .keepalived { node in Self.keepalivedConfiguration(setup, for: node, among: nodes) }
     }

@@ -7,7 +7,9 @@ import Rehearsal
 
 struct Footprint: Sendable, Codable {
   var contender: Contender
-  /// The role in one virtual router with vipd's default interval.
+  /// In milliseconds.
+  var interval: Int
+  /// The role in one virtual router.
   var role: Role
   var processes: Int
   var threads: Int
@@ -24,20 +26,21 @@ struct Footprint: Sendable, Codable {
 
   enum CodingKeys: String, CodingKey {
     case contender, role, processes, threads
+    case interval = "interval_ms"
     case residentKiB = "resident_kib"
     case privateKiB = "private_kib"
     case processorShare = "processor_share"
   }
 
-  static func measure(_ contender: Contender, for duration: Duration) async throws -> [Footprint] {
-    let cluster = try await BenchmarkCluster(contender, .init(interval: Contender.Setup.defaultInterval))
+  static func measure(_ contender: Contender, interval: Int, for duration: Duration) async throws -> [Footprint] {
+    let cluster = try await BenchmarkCluster(contender, .init(interval: interval))
     defer { cluster.testbed.close() }
     let shares = try await ProcessFamily.processorShares(of: cluster.daemons, during: duration)
     return [("n1", Role.active), ("n2", .backup)].compactMap { node, role in
       guard let daemon = cluster.daemons[node] else { return nil }
       let family = ProcessFamily(of: daemon.processIdentifier)
       return Footprint(
-        contender: contender, role: role, processes: family.members.count, threads: family.threads,
+        contender: contender, interval: interval, role: role, processes: family.members.count, threads: family.threads,
         residentKiB: family.sum("Rss:"), privateKiB: family.sum("Private_Clean:") + family.sum("Private_Dirty:"),
         processorShare: shares[node] ?? 0)
     }

@@ -15,6 +15,7 @@ struct Report: Sendable, Codable {
   var faultCases: [FaultCaseRow] = []
   var splitBrains: [SplitBrainMeasurement] = []
   var stability: [StabilityMeasurement] = []
+  var endurance: [Endurance] = []
   var connections: [ConnectionMeasurement] = []
   var standstills: [Standstill] = []
   var footprints: [Footprint] = []
@@ -67,7 +68,8 @@ struct Report: Sendable, Codable {
   }
 
   enum CodingKeys: String, CodingKey {
-    case seed, runs, versions, failovers, faultCases, stability, connections, standstills, footprints, scale, failures
+    case seed, runs, versions, failovers, faultCases, stability, endurance, connections, standstills, footprints, scale,
+      failures
     case splitBrains = "split_brains"
     case reportShare = "report_share"
     case stabilitySeconds = "stability_seconds"
@@ -93,7 +95,8 @@ struct Report: Sendable, Codable {
 extension Report {
   var text: String {
     [
-      failoverTable, faultCaseTable, connectionTables, standstillTable, splitBrainTable, stabilityTable, footprintTable,
+      failoverTable, faultCaseTable, connectionTables, standstillTable, splitBrainTable, stabilityTable, enduranceTable,
+      footprintTable,
       reportLine,
       scaleTable,
       failureLines,
@@ -213,15 +216,28 @@ extension Report {
     return Self.table(titles, rows)
   }
 
+  private var enduranceTable: String? {
+    guard let first = endurance.first else { return nil }
+    return Self.table(
+      ["\(first.seconds) s with busy processors, disk, and network changes", "transitions", "machine stood still"],
+      endurance.map {
+        [
+          "\($0.isRealTime ? "with" : "without") real-time scheduling", "\($0.transitions)",
+          "at most \(Self.number($0.longestStandstill)) ms",
+        ]
+      })
+  }
+
   private var footprintTable: String? {
     guard !footprints.isEmpty else { return nil }
     let titles = [
-      "one virtual router at \(Contender.Setup.defaultInterval) ms", "role", "processes", "threads", "resident",
+      "one virtual router", "interval", "role", "processes", "threads", "resident",
       "private", "processor time",
     ]
     let rows = footprints.map {
       [
-        title($0.contender), $0.role.rawValue, "\($0.processes)", "\($0.threads)", Self.mebibytes($0.residentKiB),
+        title($0.contender), "\($0.interval) ms", $0.role.rawValue, "\($0.processes)", "\($0.threads)",
+        Self.mebibytes($0.residentKiB),
         Self.mebibytes($0.privateKiB), Self.percent($0.processorShare),
       ]
     }

@@ -31,28 +31,31 @@ struct StabilityMeasurement: Sendable, Codable {
     let cluster = try await BenchmarkCluster(contender, .init(interval: 10, virtualRouters: 10))
     defer { cluster.testbed.close() }
     if isBusy { try cluster.testbed.client.startHogs(memory: "500M") }
-    let before = try Self.transitions(cluster, contender)
+    let before = try cluster.transitions(of: contender)
     let watch = try StallDetector(longerThan: .milliseconds(30))
     let shares = try await ProcessFamily.processorShares(of: cluster.daemons, during: duration)
     self.contender = contender
     self.isBusy = isBusy
-    falseTransitions = try Self.transitions(cluster, contender) - before
+    falseTransitions = try cluster.transitions(of: contender) - before
     processorShare = shares.values.max() ?? 0
     let stood = watch.stop()
     standstills = stood.count
     longestStandstill = stood.longest / .milliseconds(1)
   }
+}
 
-  private static func transitions(_ cluster: BenchmarkCluster, _ contender: Contender) throws -> Int {
+extension BenchmarkCluster {
+  /// The number of transitions on all nodes.
+  func transitions(of contender: Contender) throws -> Int {
     switch contender {
     case .vipd:
-      return try cluster.testbed.nodes.reduce(0) { sum, node in
+      return try testbed.nodes.reduce(0) { sum, node in
         let status = try JSON.decode(NodeStatus.self, from: node.ask("/v1/status").body)
         return sum + status.virtualRouters.map(\.transitions).reduce(0, +)
       }
     case .keepalived:
       // Its log has a line for each transition.
-      return cluster.daemons.values.reduce(0) { sum, daemon in
+      return daemons.values.reduce(0) { sum, daemon in
         sum
           + daemon.log.split(separator: "\n").count {
             $0.contains("Entering MASTER STATE") || $0.contains("Entering BACKUP STATE")
