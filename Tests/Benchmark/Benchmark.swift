@@ -23,7 +23,7 @@ import Rehearsal
   var faultCases = 0
   @Option(help: "For how many seconds each cause of a split brain lasts; 0 leaves that out.") var splitBrain = 10
   @Option(help: "For how many seconds false transitions are counted; 0 leaves that out.") var stability = 60
-  @Option(help: "For how many seconds they are counted at the default interval, with every kind of load.")
+  @Option(help: "For how many seconds false moves are counted at the default interval under load; 0 leaves that out.")
   var endurance = 0
   @Option(help: "For how many seconds idle processor time is counted; 0 leaves that out.") var idle = 20
   @Option(help: "With how many virtual routers at 100 ms the daemons are measured; 0 leaves that out.") var routers =

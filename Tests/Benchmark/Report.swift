@@ -219,11 +219,11 @@ extension Report {
   private var enduranceTable: String? {
     guard let first = endurance.first else { return nil }
     return Self.table(
-      ["\(first.seconds) s with busy processors, disk, and network changes", "transitions", "machine stood still"],
+      ["\(first.seconds) s with busy processors, disk, and network changes", "transitions", "longest stall"],
       endurance.map {
         [
           "\($0.isRealTime ? "with" : "without") real-time scheduling", "\($0.transitions)",
-          "at most \(Self.number($0.longestStandstill)) ms",
+          "\(Self.number($0.longestStandstill)) ms",
         ]
       })
   }

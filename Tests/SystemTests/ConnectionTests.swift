@@ -180,7 +180,7 @@ struct ConnectionTests {
       try await cluster.waitForList(of: 1)
       try cluster.daemon("n1").whileHanging("connections") {
         let drain = try cluster["n1"].run(Programs.beside("vipctl"), ["drain", "--wait", "1m"])
-        #expect(drain.status == .exited(1) && drain.output.contains("their thread hangs"), "\(drain)")
+        #expect(drain.status == .exited(1) && drain.output.contains("the thread does not respond"), "\(drain)")
         #expect(open.ends(within: .seconds(30)).count == 1)
         #expect(try cluster["client"].converse(with: Cluster.address)[0].server == "n2")
       }

@@ -76,7 +76,7 @@ extension Connections {
   /// The addresses whose connections the kernel must report.
   public var addresses: Set<IPAddress> { Set(settings.addresses.keys.filter(isTracked)) }
 
-  /// The other addresses of the cluster file.
+  /// The cluster file's addresses whose connections are not tracked.
   public var ignored: Set<IPAddress> { Set(settings.addresses.keys.filter { !isTracked($0) }) }
 
   /// How the members' messages start.

@@ -115,7 +115,7 @@ extension ConnectionHost {
 // MARK: - Rules
 
 extension ConnectionHost {
-  /// Removes what an earlier vipd has left for addresses that are no longer tracked. Errors do not matter: it has no effect.
+  /// Removes what an earlier vipd has left for addresses that are no longer tracked. Errors are ignored: leftovers match no packet.
   public func removeLeftovers(of ignored: Set<IPAddress>, keeping tracked: Set<IPAddress>) {
     for address in ignored { _ = route.exchange(KeptAddress(address, on: nil).removal) }
     for family in IPFamily.allCases where !tracked.contains(where: { $0.family == family }) {

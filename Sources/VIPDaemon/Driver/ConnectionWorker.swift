@@ -27,7 +27,7 @@ actor ConnectionWorker {
 
   private struct Shared {
     var status = ConnectionsStatus()
-    /// When the thread has made it; nil if it has made none.
+    /// When the thread last set `status`; nil before the first time.
     var published: Instant?
     /// The number of calls that the thread has not finished.
     var backlog = 0
@@ -53,9 +53,11 @@ actor ConnectionWorker {
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
 
   nonisolated var status: ConnectionsStatus {
-    var (status, published) = shared.withLock { ($0.status, $0.published) }
+    var (status, published, backlog) = shared.withLock { ($0.status, $0.published, $0.backlog) }
+    // The thread may not know yet that an address has moved.
+    if backlog > 0 { status.isKeeping = true }
     if let published, Instant.now() - published > Self.checkInterval {
-      status.problem = "connections: their thread hangs (restart vipd)"
+      (status.isKeeping, status.problem) = (false, "connections: the thread does not respond (restart vipd)")
     }
     return status
   }

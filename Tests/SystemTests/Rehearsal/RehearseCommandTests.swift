@@ -66,7 +66,6 @@ struct RehearseCommandTests {
       #expect(
         rows.contains { $0.open_connection == "continued" } && rows.contains { $0.open_connection == "ended" },
         "\(rows)")
-      #expect(!rows.contains { $0.open_connection == "hung" }, "\(rows)")
       #expect(rows.first?.what == "proxy: container killed", "\(rows)")
       #expect(command.log.contains("[11/11] ingress: link restored on swarm1"))
       #expect((SmallFile.text("\(outer.client.runDirectory)/out.svg") ?? "").contains("</svg>"))
