@@ -184,6 +184,14 @@ struct ClusterViewTests {
       problems: ["swarm1: it is cut off from the other nodes, which may serve (ask swarm2, 10.0.10.32)"],
       level: .critical),
     Situation(
+      testDescription: "it was unplugged a moment ago, and the last reports name it as the holder",
+      status: changed(status(state: .initialize, holder: nil, since: .seconds(1))) {
+        $0.virtualRouters[0].isCutOff = true
+      },
+      swarm2: report(priority: 150, age: .seconds(2)), swarm3: nil, holders: [],
+      problems: ["swarm1: it is cut off from the other nodes, which may serve (ask swarm2, 10.0.10.32)"],
+      level: .critical),
+    Situation(
       testDescription: "a check fails that this address does not need",
       swarm2: {
         var known = standby
@@ -265,6 +273,18 @@ struct ClusterViewTests {
     }
     #expect(AddressMove.moves(in: [takeover("web2", from: "web1")]).map(\.from) == ["web1"])
     #expect(AddressMove.moves(in: [takeover("web2", from: nil)]).map(\.from) == [nil])
+  }
+
+  @Test("A successor whose transition is no longer known is not an outage")
+  func forgottenSuccessor() {
+    let events = [(0, StateName.active, nil), (60, .backup, nil), (120, .active, "web2")].map {
+      second, state, predecessor in
+      ControlEvent(
+        time: Duration.seconds(1_800_000_000 + second).timestamp(), kind: .transition, message: "",
+        virtualRouter: "ingress", from: state == .active ? .backup : .active, to: state, predecessor: predecessor,
+        node: "web1")
+    }
+    #expect(AddressMove.moves(in: events).map(\.to) == ["web1", "web2", "web1"])
   }
 
   @Test("A short time as holder before a failure does not hide who has failed", arguments: ["web1", "web2"])

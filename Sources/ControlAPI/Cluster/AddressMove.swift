@@ -65,6 +65,8 @@ extension AddressMove {
         // The old holder may have died before it reported that it was Active.
         let hasLeft = moves.last.map { $0.to == nil && $0.from == event.predecessor } ?? false
         if !hasLeft { move.from = event.predecessor ?? holder }
+        // After a restart, this node no longer knows the older transitions of the others.
+        if !hasLeft, let last = moves.indices.last, moves[last].to == nil { moves[last].to = event.predecessor }
         // Not a release from an earlier or a later time as holder.
         let own = events.filter { $0.event.node == move.from }
         let begin = own.lastIndex { $0.event.to == .active && $0.time <= known.time }.map { $0 + 1 } ?? 0

@@ -118,6 +118,8 @@ extension ClusterView {
   private func holders(among members: [Member], _ own: [VirtualRouterStatus]) -> [String] {
     let active = members.filter { $0.role.state == .active }
     guard let newest = active.min(by: { $0.since < $1.since }) else {
+      // The others' last reports may still name this node.
+      if isCutOff { return [] }
       // A holder without reports may run another implementation, or a firewall drops them.
       let heard = own.lazy.compactMap(\.activeRouter).first.map { $0.node ?? $0.address }
       return [heard ?? members.lazy.compactMap(\.role.activeNode).first].compactMap(\.self)
@@ -272,11 +274,11 @@ extension ClusterView {
       text: "\(node): \(silence) (does vipd run there, and does its firewall allow UDP port \(NodeReport.port)?)")
   }
 
-  /// Whether this node has no network, and no other node answers. Then the others may well serve.
+  /// Whether this node has no network, and no other node has answered since. Then the others may well serve.
   private var isCutOff: Bool {
     !status.virtualRouters.isEmpty && nodes.count > 1
-      && nodes.allSatisfy { $0.node == status.node || isSilent($0.node) }
       && status.virtualRouters.allSatisfy { $0.state == .initialize && $0.isCutOff == true }
+      && nodes.allSatisfy { $0.node == status.node || isSilent($0.node) || $0.lastReport ?? .zero > status.steady }
   }
 
   private var cutOffProblem: ClusterProblem {
