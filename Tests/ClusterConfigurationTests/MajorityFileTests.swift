@@ -31,6 +31,14 @@ struct MajorityFileTests {
     #expect(diagnostics(of: file(witness: "")).joined().contains("error: 'when_cut_off: release' needs three nodes"))
   }
 
+  @Test("A witness with a priority is one mistake, and too many witnesses are another")
+  func witnesses() {
+    let found = diagnostics(of: file().replacing("witness: true", with: "witness: true, priority: 200"))
+    #expect(found.count == 1 && found[0].hasSuffix("a witness has no priority"))
+    let alone = file().replacing("10.0.0.2}", with: "10.0.0.2, witness: true}")
+    #expect(diagnostics(of: alone).joined().contains("no other can take over"))
+  }
+
   @Test(arguments: [
     ("lease: off", "needs the lease"), ("interval: 2s", "at most 1s"), ("connections: keep", "cannot keep connections"),
     ("nodes: [a, w]", "'w' is a witness"), ("units: [db.service]", "warning: a failover takes 41"),

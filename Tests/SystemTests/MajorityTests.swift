@@ -55,28 +55,29 @@ struct MajorityTests {
     }
   }
 
-  /// The database accepts writes while it is the primary. A demotion takes so long that a promise must last longer than usual.
+  /// The database accepts writes while it is the primary. Each promotion has a number. A demotion takes 2 s, which is
+  /// more than a promise without programs would cover.
   private static let database = """
     #!/bin/sh
     cd /run/db
     echo $VIPD_ROLE >>roles
     if [ "$VIPD_ROLE" = active ]; then
-      touch primary
+      [ -e primary ] || flock . sh -c "date +%s%N >primary"
     elif [ -e primary ]; then
       sleep 2 && flock . rm primary
     fi
     """
 
-  /// A client on the database's own host, which no partition stops. Each write that is accepted is recorded with its time.
-  private static func writer(on node: String) -> String {
-    "cd /run/db; while sleep 0.1; do flock . sh -c '[ -e primary ] && echo $(date +%s.%N) \(node) >>writes'; done"
-  }
+  /// A client on the database's own host, which no partition stops. Each write that is accepted is recorded with its time and
+  /// the number of the promotion.
+  private static let writer =
+    "cd /run/db; while sleep 0.1; do flock . sh -c '[ -e primary ] && echo $(date +%s.%N) $(cat primary) >>writes'; done"
 
   @Test("No two databases accept writes, if vipd is cut off, frozen, killed, or stopped")
   func primaries() async throws {
     let followers = "notify: [/run/database], timeout: 5s, routes: [{to: 192.0.2.0/24, via: 10.0.10.1}]"
     try await withOneHolder(Self.file([1, 2, 3], followers)) { cluster in
-      for name in ["n1", "n2"] { try cluster[name].spawn("sh", ["-c", Self.writer(on: name)]) }
+      for name in ["n1", "n2"] { try cluster[name].spawn("sh", ["-c", Self.writer]) }
       func primary(_ name: String) async throws {
         try await cluster.wait(until: "\(name) is the primary") {
           access(cluster[name].runDirectory + "/db/primary", F_OK) == 0
@@ -102,9 +103,8 @@ struct MajorityTests {
       try await primary("n2")
       try await cluster.stop("n2")
       let lines = try ["n1", "n2"].flatMap { try cluster[$0].shell("cat /run/db/writes").split(separator: "\n") }
-      let writers = lines.sorted().map { $0.suffix(2) }
-      // If both had accepted writes at the same time, they would alternate more often than the seven moves.
-      #expect(zip(writers, writers.dropFirst()).count { $0 != $1 } == 7, "\(lines.sorted())")
+      let promotions = lines.sorted().map { $0.drop { $0 != " " } }
+      #expect(Set(promotions).count >= 8 && promotions == promotions.sorted(), "\(lines.sorted())")
     }
   }
 
@@ -112,6 +112,9 @@ struct MajorityTests {
   func replacement() async throws {
     try await withOneHolder(Self.file(), hosts: 4) { cluster in
       try cluster.testbed.killHost(cluster["n2"])
+      let drain = try cluster["n3"].run(Programs.beside("vipctl"), ["drain", "--wait"])
+      #expect(!drain.status.isSuccess && drain.output.contains("no majority without n3"), "\(drain)")
+      #expect(try cluster["n3"].ask("/v1/resume", method: "POST").status == 200)
       try cluster.write(text: Self.file([1, 3, 4]))
       for name in ["n1", "n3"] { #expect(try cluster[name].ask("/v1/reload", method: "POST").status == 200) }
       try cluster.start("n4")

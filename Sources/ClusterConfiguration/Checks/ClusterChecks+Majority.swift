@@ -32,6 +32,9 @@ extension ClusterChecks {
         "\(mode) needs three nodes: with fewer, no majority is left if one fails", at: place,
         hint: "add a small host that only votes: {name: witness, address: …, witness: true}")
     }
+    if cluster.nodes.count >= 3, cluster.nodes.count(where: { !$0.isWitness }) == 1 {
+      problems.warn("only one node is not a witness, so no other can take over", at: place)
+    }
     if !router.isLeased {
       problems.error(
         "\(mode) needs the lease, which removes the addresses if vipd hangs", at: node["lease"],

@@ -82,7 +82,7 @@ struct ClusterChecks {
   }
 
   private mutating func checkPriorities() {
-    let places = nodes("nodes").map { $0["priority"] }
+    let places = zip(cluster.nodes, nodes("nodes")).map { $0.isWitness ? nil : $1["priority"] }
     guard let first = places.firstIndex(where: { $0 != nil }) else {
       if cluster.nodes.count > PriorityRules.mostImplicitPriorities {
         problems.error(

@@ -26,7 +26,7 @@ extension ClusterConfiguration {
         for index in cluster.nodes.indices where cluster.nodes[index].isWitness {
           cluster.nodes[index].priority = .least
         }
-        guard node.elements.allSatisfy({ $0["priority"] == nil }) else { return }
+        guard zip(cluster.nodes, node.elements).allSatisfy({ $0.isWitness || $1["priority"] == nil }) else { return }
         for (rank, index) in cluster.nodes.indices.filter({ !cluster.nodes[$0].isWitness }).enumerated() {
           cluster.nodes[index].priority = PriorityRules.implicitPriority(at: rank)
         }

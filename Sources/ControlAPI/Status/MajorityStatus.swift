@@ -11,6 +11,9 @@ public struct MajorityStatus: Codable, Sendable, Hashable {
   /// The nodes without which the others that answer are not a majority.
   public var needed: [String]
 
+  /// How long a node that has failed may still be shown as voting.
+  public static let delay = Majority.answerValidity
+
   public struct NodeVote: Codable, Sendable, Hashable {
     public var node: String
     public var state: Vote.State

@@ -87,7 +87,8 @@ extension NodeDriver {
     }
     let names = held.isEmpty ? "it held no address" : "\(held.map(\.name).joined(separator: ", ")) handed over"
     let end = request.duration.map { "for \($0.inWords)" } ?? "until `vipctl resume`"
-    let rest = request.isForced ? "it takes no address" : "it takes an address only if no other node can"
+    let takesNone = request.isForced || node.routers.allSatisfy(\.isWitness)
+    let rest = takesNone ? "it takes no address" : "it takes an address only if no other node can"
     return .success("\(setup.node) is drained \(end): \(names), and \(rest)\(await saveWarning)")
   }
 

@@ -60,6 +60,8 @@ public struct Majority: Sendable {
   private static let retry = Duration.milliseconds(100)
   /// A later yes would not leave two whole seconds of the lease.
   private static let longestAnswer = Duration.milliseconds(250)
+  /// Two rounds, and the time for an answer.
+  public static let answerValidity = round * 2 + longestAnswer
 
   /// - Parameters:
   ///   - saved: the last ``lists`` of an earlier vipd.
@@ -265,7 +267,7 @@ extension Majority {
 
   /// Whether a voter has answered in one of the last two rounds.
   func answers(_ index: Int, at now: Instant) -> Bool {
-    seats[index].answered.map { now - $0 < Self.round * 2 + Self.longestAnswer } ?? false
+    seats[index].answered.map { now - $0 < Self.answerValidity } ?? false
   }
 
   private func candidacy(at now: Instant) -> Priority? {

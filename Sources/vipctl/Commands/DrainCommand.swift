@@ -58,10 +58,13 @@ struct DrainCommand: AsyncParsableCommand {
       }
       try await Task.sleep(for: .milliseconds(200))
     }
-    for address in before.connections?.ignored ?? [] {
+    let wasHolder = before.virtualRouters.contains { $0.state == .active }
+    for address in before.connections?.ignored ?? [] where wasHolder {
       Terminal.tell("\(address): its connections were not kept (`connections: ignore`, or `when_cut_off: release`)")
     }
     Terminal.write("no connections are left on \(printable(before.node))\n")
+    // The votes still count a node that has failed a moment ago.
+    if before.virtualRouters.contains(where: { $0.majority != nil }) { try await Task.sleep(for: MajorityStatus.delay) }
     for router in try await daemon.client.status().virtualRouters
     where router.majority?.needed.contains(before.node) == true {
       throw failure(
