@@ -268,7 +268,7 @@ extension LinuxHost {
 
   /// The number of packets that each interface has received since it exists.
   public func receivedPackets() -> [Int: UInt64] {
-    let counters = (try? route.dump(RouteRequest.listLinks, parse: { ReceivedPackets($0) })) ?? []
+    let counters = (try? route.dump(RouteRequest.listLinkStatistics, parse: { ReceivedPackets($0) })) ?? []
     return Dictionary(counters.map { ($0.interfaceIndex, $0.count) }, uniquingKeysWith: max)
   }
 

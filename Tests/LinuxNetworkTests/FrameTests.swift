@@ -47,6 +47,15 @@ struct FrameTests {
       })
   }
 
+  @Test("The other end counts a frame that it receives")
+  func counters() async throws {
+    let pair = try TestPair()
+    let before = try #require(pair.right.receivedPackets()[pair.rightLink.index])
+    let addresses = try [pair.rightLink, pair.leftLink].flatMap { try #require($0.hardwareAddress).bytes }
+    try pair.left.sendFrame(addresses + [0x88, 0xb5] + Array(1...46), interfaceIndex: pair.leftLink.index)
+    #expect(try await eventually { pair.right.receivedPackets()[pair.rightLink.index] ?? 0 > before })
+  }
+
   @Test("A frame that is too short for an Ethernet header is rejected")
   func tooShort() throws {
     let pair = try TestPair()

@@ -75,6 +75,9 @@ enum RouteRequest {
     require(nla_put_u32(message, CInt(IFLA_EXT_MASK), UInt32(RTEXT_FILTER_SKIP_STATS)))
   }
 
+  /// All links with their statistics. Newer kernels omit even the basic counters from ``listLinks``.
+  static let listLinkStatistics = message(RTM_GETLINK, NLM_F_DUMP, ifinfomsg()) { _ in }
+
   /// All addresses of both families.
   static let listAddresses = message(RTM_GETADDR, NLM_F_DUMP, ifaddrmsg()) { _ in }
 }

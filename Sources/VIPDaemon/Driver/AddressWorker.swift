@@ -232,7 +232,9 @@ extension AddressWorker {
       let failures = host.changeRoutes(removing: change.remove, installing: change.install, lease: change.lease)
       report(.routed(change.vrid, failures: failures.map(\.description)), changes)
     case .sendFrames(let frames, _): host.send(frames)
-    case .countTraffic: report(.traffic(host.receivedPackets()), changes)
+    case .countTraffic:
+      // Without counters, the node would take every network for silent.
+      if case let counters = host.receivedPackets(), !counters.isEmpty { report(.traffic(counters), changes) }
     case .install(let change, _): withinMajority(change) { install([change], $0) }
     case .renew(let change, _): withinMajority(change) { renew(change.places, $0) }
     case .announce, .connections: break  // Performed in rounds.
