@@ -83,7 +83,11 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
     if last.old == 0, old > 0 { lines.append("still serving \(counted(old, "old connection"))") }
     if abandoned > last.abandoned {
       let count = counted(abandoned - last.abandoned, "old connection")
-      lines.append("gave up \(count): this node is unhealthy or was cut off, or no holder forwards their packets")
+      let cause =
+        ignored.allSatisfy(last.ignored.contains)
+        ? "this node is unhealthy or was cut off, or no holder forwards their packets"
+        : "the new cluster file does not keep them"
+      lines.append("gave up \(count): \(cause)")
     } else if last.old > 0, old == 0 {
       lines.append("no old connections are left")
     }

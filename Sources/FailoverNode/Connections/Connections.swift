@@ -209,7 +209,8 @@ extension Connections {
 
   private mutating func review(isSuspended: Bool, at now: Instant) {
     for node in Array(members.keys) { lost.add(members[node]?.expire(at: now) ?? [], at: now) }
-    for node in Array(members.keys) { members[node]?.noteResets(of: held) }
+    let tracked = held.filter(isTracked)
+    for node in Array(members.keys) { members[node]?.noteResets(of: tracked) }
     if services.keys.contains(where: { interface(of: $0)?.isUp == false }) { interruption = now }
     members = members.filter { $0.value.link != nil || $0.value.end != nil }
     predecessors = predecessors.filter { now < $0.value.end }

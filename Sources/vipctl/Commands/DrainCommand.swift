@@ -88,8 +88,10 @@ struct DrainCommand: AsyncParsableCommand {
     if connections.open > 0 { return connections }
     let lost = connections.abandoned - (before.connections?.abandoned ?? 0)
     guard lost <= 0 else {
-      throw failure(
-        "\(counted(lost, "connection")) lost: the holder does not forward packets (run `vipctl doctor` there)")
+      let cause =
+        connections.ignored.allSatisfy((before.connections?.ignored ?? []).contains)
+        ? "the holder does not forward packets (run `vipctl doctor` there)" : "the new cluster file does not keep them"
+      throw failure("\(counted(lost, "connection")) lost: \(cause)")
     }
     return nil
   }
