@@ -80,18 +80,12 @@ public struct IPv4Address: Sendable, Hashable, Comparable, RawRepresentable {
 
   /// Reads four decimal numbers without leading zeros, since some tools read those as octal.
   public init?(_ text: some StringProtocol) {
-    let parts = text.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+    let parts = text.split(separator: ".", omittingEmptySubsequences: false)
     guard parts.count == 4 else { return nil }
     rawValue = 0
     for part in parts {
-      guard (1...3).contains(part.count), part.count == 1 || part.first != UInt8(ascii: "0") else { return nil }
-      var octet: UInt32 = 0
-      for digit in part {
-        guard (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(digit) else { return nil }
-        octet = octet * 10 + UInt32(digit - UInt8(ascii: "0"))
-      }
-      guard octet <= 255 else { return nil }
-      rawValue = rawValue << 8 | octet
+      guard let octet = UInt8(part), String(octet) == part else { return nil }
+      rawValue = rawValue << 8 | UInt32(octet)
     }
   }
 

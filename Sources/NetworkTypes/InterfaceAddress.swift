@@ -25,6 +25,9 @@ public struct InterfaceAddress: Sendable, Hashable, Comparable {
 
   public var family: IPFamily { address.family }
 
+  /// Whether it identifies a network: it is neither a single address nor link-local.
+  public var showsNetwork: Bool { prefixLength < family.addressBits && !address.isLinkLocal }
+
   /// The address with all host bits zero.
   public var network: IPAddress {
     let hostBits = family.addressBits - prefixLength

@@ -61,13 +61,13 @@ import VRRP
     }
     #expect(
       try kind("script: [/bin/check, --port, 443, '']")
-        == .script(.init(.program(path: "/bin/check", arguments: ["--port", "443", ""]))))
+        == .script(.program(path: "/bin/check", arguments: ["--port", "443", ""])))
     #expect(
       try kind("script: \"curl -f http://x | grep ok\"\n    shell: true")
-        == .script(.init(.shell("curl -f http://x | grep ok"))))
-    #expect(try kind("script: |\n      a\n      b\n    shell: true") == .script(.init(.shell("a\nb\n"))))
+        == .script(.shell("curl -f http://x | grep ok")))
+    #expect(try kind("script: |\n      a\n      b\n    shell: true") == .script(.shell("a\nb\n")))
     #expect(
-      try kind("script: [/bin/check]\n    shell: false") == .script(.init(.program(path: "/bin/check", arguments: []))))
+      try kind("script: [/bin/check]\n    shell: false") == .script(.program(path: "/bin/check", arguments: [])))
     #expect(try kind("process: {name: nginx, count: 2}") == .process(.init(name: "nginx", minimumCount: 2)))
   }
 

@@ -88,7 +88,7 @@ struct ServiceTrackerTests {
     let server = try await StandInServer { _ in .answer(200, "") }
     let kinds: [String: ClusterConfiguration.TrackerKind] = [
       "http": .http(.init(server.service)), "tcp": .tcp(server.service),
-      "script": .script(.init(.shell("curl --silent http://127.0.0.1:\(server.port)/"))),
+      "script": .script(.shell("curl --silent http://127.0.0.1:\(server.port)/")),
     ]
     try await withTracker(tracker(kinds[kind]!, interval: .seconds(3600), timeout: .seconds(30))) { log in
       await log.wait(for: "up") { $0.isUp == true }

@@ -255,8 +255,8 @@ func processTracker(
   tracker(.process(.init(name: name, minimumCount: count)), interval: interval, rise: rise, fall: fall)
 }
 
-func shell(_ line: String) -> ClusterConfiguration.TrackerKind { .script(.init(.shell(line))) }
+func shell(_ line: String) -> ClusterConfiguration.TrackerKind { .script(.shell(line)) }
 
 func program(_ path: String, _ arguments: [String] = []) -> ClusterConfiguration.TrackerKind {
-  .script(.init(.program(path: path, arguments: arguments)))
+  .script(.program(path: path, arguments: arguments))
 }

@@ -123,12 +123,8 @@ extension ClusterConfiguration.Tracker {
         case .commandLine(let text): "with \(text.quoted) in its command line"
         }
       return "process \(what)" + (check.minimumCount > 1 ? " (at least \(check.minimumCount))" : "") + streaks
-    case .script(let check):
-      switch check.command {
-      case .program(let path, let arguments):
-        return "script \(([path] + arguments).joined(separator: " ")) \(timing)\(streaks)"
-      case .shell(let text): return "shell script \(text.quoted) \(timing)\(streaks)"
-      }
+    case .script(.shell(let text)): return "shell script \(text.quoted) \(timing)\(streaks)"
+    case .script(let program): return "script \(program.words.joined(separator: " ")) \(timing)\(streaks)"
     case .http(let check):
       let method = check.method == "GET" ? "" : "\(check.method) "
       return "\(method)\(check.url)\(check.socket.map { " by \($0)" } ?? "") \(timing)\(streaks)"

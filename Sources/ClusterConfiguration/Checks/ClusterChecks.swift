@@ -174,7 +174,7 @@ struct ClusterChecks {
     else { return nil }
     let lacking = zip([one, other], networks).flatMap { router, networks in
       networks.flatMap { network in
-        cluster.participants(in: router).filter { !$0.addresses.contains(where: network.network) }
+        cluster.participants(in: router).filter { $0.address(in: network) == nil }
           .map { "\($0.name) has none in \(network.network)/\(network.prefixLength)" }
       }
     }
@@ -237,11 +237,10 @@ struct ClusterChecks {
   private mutating func checkNetworks(of router: ClusterConfiguration.VirtualRouter, _ node: YAMLNode) {
     for (virtual, place) in zip(router.addresses, node["addresses"]?.elements ?? []) {
       let address = virtual.address
-      guard virtual.interface == nil, !address.address.isLinkLocal, address.prefixLength < address.family.addressBits
-      else { continue }
+      guard virtual.interface == nil, address.showsNetwork else { continue }
       let members = cluster.participants(in: router)
       let outside = members.filter { node in
-        node.address(address.family) != nil && !node.addresses.contains(where: address.network)
+        node.address(address.family) != nil && node.address(in: address) == nil
       }
       guard !outside.isEmpty else { continue }
       let names = outside.map { node in

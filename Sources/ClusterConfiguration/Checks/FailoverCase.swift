@@ -53,8 +53,7 @@ public struct FailoverCase: Sendable, Hashable {
     if moves(failed: [tracker]) { return true }
     // Nothing ranks below priority 1, and trackers do not change the priority of an address owner.
     guard let next, next.priority.rawValue > 1, holder.base != .addressOwner else { return false }
-    let bonus = router.trackers.map { max($0.weight, 0) }.reduce(0, +)
-    let needed = Int(holder.base.rawValue) + bonus - Int(next.priority.rawValue) + 1
+    let needed = Int(holder.base.rawValue) + router.trackers.bonus - Int(next.priority.rawValue) + 1
     var cost = 0
     // Whether failures of the other trackers can lower the priority by exactly this much, for each value below `needed`.
     var isReachable = [true] + [Bool](repeating: false, count: needed - 1)

@@ -28,25 +28,26 @@ enum PriorityRules {
       return ClusterConfiguration.Member(node: node.name, priority: priority)
     }
   }
+}
 
-  /// The default weight of a tracker. A failure costs more than the difference between the highest and the lowest of these
-  /// priorities, so a node ranks below every node with fewer failed trackers.
-  ///
-  /// An address owner is ignored, because trackers do not change its priority.
-  static func automaticWeight(for priorities: [Priority]) -> Int {
-    let contending = priorities.filter { $0 != .addressOwner }.map { Int($0.rawValue) }
-    return -(spread(of: contending) + 1)
-  }
+extension ClusterConfiguration.VirtualRouter {
+  /// The priorities that trackers can change: all but that of an address owner.
+  var contendingPriorities: [Int] { members.filter { $0.priority != .addressOwner }.map { Int($0.priority.rawValue) } }
 
-  static func spread(of values: [Int]) -> Int { (values.max() ?? 0) - (values.min() ?? 0) }
+  /// The default weight of a tracker. A failure costs more than the difference between the highest and the lowest priority, so a
+  /// node ranks below every node with fewer failed trackers.
+  var automaticWeight: Int { (contendingPriorities.min() ?? 0) - (contendingPriorities.max() ?? 0) - 1 }
 
   /// The number of failed automatic trackers at which a node no longer ranks below one with fewer failures, because 1 is
   /// the lowest priority. Nil if there is none.
   ///
-  /// - Parameter bases: the nodes' priorities with all trackers up, not limited to 254.
-  static func failuresUntilRankingBreaks(bases: [Int], weight: Int, trackers: Int) -> Int? {
-    guard trackers > 0 else { return nil }
-    return (1...trackers).first { failures in
+  /// - Parameter more: trackers to treat as if their weights were automatic too.
+  func failuresUntilRankingBreaks(withAutomatic more: [TrackerName] = []) -> Int? {
+    let explicit = trackers.filter { !$0.isAutomatic && !more.contains($0.tracker) }
+    // With all trackers up, and not limited to 254.
+    let bases = contendingPriorities.map { $0 + explicit.bonus }
+    let weight = automaticWeight
+    return stride(from: 1, through: trackers.count - explicit.count, by: 1).first { failures in
       // Priorities fall with each failure, so consecutive counts are the hardest to tell apart.
       bases.indices.contains { worse in
         bases.indices.contains { better in
@@ -57,4 +58,9 @@ enum PriorityRules {
       }
     }
   }
+}
+
+extension [ClusterConfiguration.TrackedBy] {
+  /// What these trackers add to a priority while all are up.
+  var bonus: Int { map { Swift.max($0.weight, 0) }.reduce(0, +) }
 }

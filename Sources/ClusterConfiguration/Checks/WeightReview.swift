@@ -15,14 +15,10 @@ struct WeightReview {
   init(of cluster: ClusterConfiguration, _ root: YAMLNode) {
     self.cluster = cluster
     self.root = root
-    var suggestions: [TrackerName: Int] = [:]
-    for router in cluster.virtualRouters {
-      let weight = PriorityRules.automaticWeight(for: router.members.map(\.priority))
-      for tracker in router.trackers {
-        suggestions[tracker.tracker] = min(weight, suggestions[tracker.tracker] ?? weight)
-      }
+    let weights = cluster.virtualRouters.flatMap { router in
+      router.trackers.map { ($0.tracker, router.automaticWeight) }
     }
-    self.suggestions = suggestions
+    suggestions = Dictionary(weights, uniquingKeysWith: min)
   }
 
   /// In the file's order of virtual routers.
@@ -101,7 +97,7 @@ struct WeightReview {
     }
     let list = weights.map { "\($0) \($1)" }.joined(separator: ", ")
     let numbers = weights.count == 1 ? "a weight that would work" : "weights that would work"
-    let hasRoom = failuresUntilRankingBreaks(in: router, withAutomatic: Set(trackers)) == nil
+    let hasRoom = router.failuresUntilRankingBreaks(withAutomatic: trackers) == nil
     let leaveOut = hasRoom ? "'weight'" : "'priority' and 'weight'"
     return "\(numbers): \(list); or leave \(leaveOut) out, and vipd finds what works"
   }
@@ -126,7 +122,7 @@ struct WeightReview {
   private func clampedTogether(_ router: VirtualRouter, _ node: YAMLNode, _ cases: [FailoverCase]) -> Diagnostic? {
     for (one, other) in zip(cases, cases.dropFirst()).map({ ($0.holder, $1.holder) })
     where one.priority == other.priority && one.base != other.base {
-      let bonus = router.trackers.map { max($0.weight, 0) }.reduce(0, +)
+      let bonus = router.trackers.bonus
       return warning(
         router,
         "without failures, \(one.name) and \(other.name) both have \(one.priority), although their priorities differ",
@@ -141,38 +137,20 @@ struct WeightReview {
 
   /// Automatic weights that cannot rank nodes by their number of failed checks, because 1 is the lowest priority.
   private func rankingBreaks(_ router: VirtualRouter, _ node: YAMLNode) -> Diagnostic? {
-    guard let failures = failuresUntilRankingBreaks(in: router, withAutomatic: []) else { return nil }
-    let priorities = contenders(in: router).map(\.priority)
-    let cost = -PriorityRules.automaticWeight(for: priorities)
+    guard let failures = router.failuresUntilRankingBreaks() else { return nil }
     let areImplicit = cluster.nodes.indices.allSatisfy {
       cluster.nodes[$0].priority == PriorityRules.implicitPriority(at: $0)
     }
     return warning(
       router,
       "a node with \(failures) failed \(failures == 1 ? "check" : "checks") may rank no lower than one with \(failures - 1)",
-      at: self.priorities(of: node),
+      at: priorities(of: node),
       details: [
-        "with the priorities \(priorities.map(\.description).joined(separator: ", ")) "
-          + "a failed check must cost \(cost), and a priority does not go below 1"
+        "with the priorities \(router.contendingPriorities.map(\.description).joined(separator: ", ")) "
+          + "a failed check must cost \(-router.automaticWeight), and a priority does not go below 1"
       ],
       hint: areImplicit
         ? "track fewer checks here (one script can make several), or give priorities that are closer together"
         : "use high priorities that are close together, such as 250, 240, 230 (the default)")
-  }
-
-  /// - Parameter more: trackers to treat as if their weights were automatic too.
-  private func failuresUntilRankingBreaks(in router: VirtualRouter, withAutomatic more: Set<TrackerName>) -> Int? {
-    let explicit = router.trackers.filter { !$0.isAutomatic && !more.contains($0.tracker) }
-    let bonus = explicit.map { max($0.weight, 0) }.reduce(0, +)
-    let contenders = contenders(in: router)
-    return PriorityRules.failuresUntilRankingBreaks(
-      bases: contenders.map { Int($0.priority.rawValue) + bonus },
-      weight: PriorityRules.automaticWeight(for: contenders.map(\.priority)),
-      trackers: router.trackers.count - explicit.count)
-  }
-
-  /// The members whose priority trackers can change.
-  private func contenders(in router: VirtualRouter) -> [ClusterConfiguration.Member] {
-    router.members.filter { $0.priority != .addressOwner }
   }
 }

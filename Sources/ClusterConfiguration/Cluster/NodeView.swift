@@ -69,13 +69,10 @@ extension ClusterConfiguration {
   /// The address of a node that VRRP uses for this virtual router: the one in the network of the virtual addresses, if every member
   /// has one there. Otherwise the node's first one.
   public func address(of node: Node, in router: VirtualRouter, _ family: IPFamily) -> IPAddress? {
-    let homes = router.networks(family).lazy.map { network in
-      (
-        node: node.address(in: network),
-        isComplete: participants(in: router).allSatisfy { $0.address(in: network) != nil }
-      )
+    let home = router.networks(family).first { network in
+      participants(in: router).allSatisfy { $0.address(in: network) != nil }
     }
-    return homes.first { $0.isComplete }?.node ?? node.address(family)
+    return home.flatMap(node.address(in:)) ?? node.address(family)
   }
 
   /// The virtual router that an advertisement is for. On different networks, several may have the same VRID.
@@ -121,7 +118,7 @@ extension ClusterConfiguration {
 }
 
 extension ClusterConfiguration.Node {
-  fileprivate func address(in network: InterfaceAddress) -> IPAddress? {
+  func address(in network: InterfaceAddress) -> IPAddress? {
     addresses.first { network.network(contains: $0) }
   }
 }
@@ -129,9 +126,7 @@ extension ClusterConfiguration.Node {
 extension ClusterConfiguration.VirtualRouter {
   /// The virtual addresses that show a network.
   func networks(_ family: IPFamily) -> [InterfaceAddress] {
-    addresses.map(\.address).filter {
-      $0.family == family && !$0.address.isLinkLocal && $0.prefixLength < family.addressBits
-    }
+    addresses.map(\.address).filter { $0.family == family && $0.showsNetwork }
   }
 
   /// If the gateway is in the network of a virtual IPv4 address, that is the default source. The kernel then removes the route when the

@@ -13,12 +13,9 @@ extension ClusterConfiguration {
     }
     for index in virtualRouters.indices {
       let read = virtualRouters[index]
-      let members =
-        read.members.isEmpty
-        ? nodes.filter { !$0.isWitness }.map { Member(node: $0.name, priority: $0.priority) }
-        : PriorityRules.members(read.members.compactMap { node(named: $0.node) })
-      let automatic = PriorityRules.automaticWeight(for: members.map(\.priority))
-      cluster.virtualRouters[index].members = members
+      cluster.virtualRouters[index].members =
+        read.members.isEmpty ? defaultMembers : PriorityRules.members(read.members.compactMap { node(named: $0.node) })
+      let automatic = cluster.virtualRouters[index].automaticWeight
       cluster.virtualRouters[index].trackers = read.trackers.map { tracked in
         let weight = tracker(named: tracked.tracker)?.weight
         return TrackedBy(
@@ -31,6 +28,9 @@ extension ClusterConfiguration {
     }
     return cluster
   }
+
+  /// The members of a virtual router without its own list of `nodes`.
+  var defaultMembers: [Member] { nodes.filter { !$0.isWitness }.map { Member(node: $0.name, priority: $0.priority) } }
 
   /// The file's VRID or, if an earlier virtual router on another network has it, the highest one that is free.
   private func uniqueVRID(_ index: Int, among earlier: ArraySlice<VirtualRouter>) -> VRID {

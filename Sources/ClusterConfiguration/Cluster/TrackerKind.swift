@@ -62,14 +62,15 @@ extension ClusterConfiguration {
   }
 
   /// Succeeds if the command exits with status 0 before the timeout.
-  public struct ScriptCheck: Sendable, Hashable {
-    public var command: Command
-
-    public init(_ command: Command) { self.command = command }
+  public enum ScriptCheck: Sendable, Hashable {
+    /// The program's absolute path and its arguments, without a shell.
+    case program(path: String, arguments: [String])
+    /// A command line for `/bin/sh -c`.
+    case shell(String)
 
     /// The program and its arguments. For a shell's line, this is a guess.
     public var words: [String] {
-      switch command {
+      switch self {
       case .program(let path, let arguments): [path] + arguments
       case .shell(let text): text.split(whereSeparator: \.isWhitespace).map { $0.filter { !"\"'".contains($0) } }
       }
@@ -86,13 +87,6 @@ extension ClusterConfiguration {
         }
       }
       return nil
-    }
-
-    public enum Command: Sendable, Hashable {
-      /// The program's absolute path and its arguments, without a shell.
-      case program(path: String, arguments: [String])
-      /// A command line for `/bin/sh -c`.
-      case shell(String)
     }
   }
 

@@ -115,10 +115,7 @@ extension ClusterConfiguration {
 
     /// Nil for a credential.
     public var text: SimplePassword? {
-      switch self {
-      case .text(let password): password
-      case .credential: nil
-      }
+      if case .text(let password) = self { password } else { nil }
     }
   }
 

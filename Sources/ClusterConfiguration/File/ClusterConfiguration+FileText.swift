@@ -5,7 +5,7 @@ extension ClusterConfiguration {
   /// A cluster file that reads as this configuration. Ends with a newline. It has all priorities, but only explicit weights.
   public var fileText: String {
     var lines = ["cluster: \(name.yaml)", "nodes:"]
-    lines += nodes.map { "  - {\(Node.keys.lines(for: $0).joined(separator: ", "))}" }
+    lines += nodes.map { "  - \(Node.keys.inline($0))" }
     if !trackers.isEmpty { lines.append("trackers:") }
     for tracker in trackers {
       lines.append("  \(tracker.name.rawValue.yaml):")
@@ -13,9 +13,7 @@ extension ClusterConfiguration {
     }
     lines.append("virtual_routers:")
     for var router in virtualRouters {
-      if router.members == nodes.filter({ !$0.isWitness }).map({ Member(node: $0.name, priority: $0.priority) }) {
-        router.members = []
-      }
+      if router.members == defaultMembers { router.members = [] }
       lines += VirtualRouter.keys.lines(for: router).enumerated().map { ($0 == 0 ? "  - " : "    ") + $1 }
     }
     if let signing { lines += ["signing:"] + SigningEntry.keys.lines(for: signing).map { "  \($0)" } }

@@ -45,11 +45,7 @@ extension Diagnostic: CustomStringConvertible {
   /// For a terminal: the message, the line with a caret below the position, the details, and the hint. Without a newline at the
   /// end.
   public func rendered(_ style: TextStyle = .plain) -> String {
-    let severityStyle: Tone =
-      switch severity {
-      case .error: .bad
-      case .warning: .warning
-      }
+    let severityStyle: Tone = severity == .error ? .bad : .warning
     let heading =
       style("\(file):\(line):\(column):", .bold) + " " + style("\(severity.rawValue):", severityStyle) + " "
       + style(message, .bold)

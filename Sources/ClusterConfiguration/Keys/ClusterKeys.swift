@@ -48,7 +48,7 @@ extension ClusterConfiguration {
         "signing", example: "{keys: {1: {file: /etc/vipd/key}}}",
         "Signs advertisements like keepalived's `auth_hmac`, and everything else that the nodes send to each other."
       ) { node, cluster in
-        cluster.signing = try SigningEntry.read(node)
+        cluster.signing = try SigningEntry.keys.read(node)
       },
       Key(
         "control", example: "{listen: \"127.0.0.1:9112\"}", "Where `vipctl` and monitoring connect."
@@ -66,7 +66,7 @@ extension ClusterConfiguration.Node {
       Key(
         "name", \.name, .name(), isRequired: true, example: "swarm1", "The node's name, preferably its host name."),
       Key(
-        "address", \.addresses, .oneOrMore(.nodeAddress), isRequired: true, example: "10.0.10.31",
+        "address", \.addresses, .oneOrMore(addressFormat), isRequired: true, example: "10.0.10.31",
         "The node's own address: the source of its advertisements, and how a node finds itself in the file. For several networks, "
           + "or IPv4 and IPv6, a list: VRRP uses the one in the virtual address's network."),
       Key(
@@ -81,16 +81,12 @@ extension ClusterConfiguration.Node {
         "witness", \.isWitness, .boolean, example: "false",
         "`true`: the node never holds an address, and only votes on virtual routers with `when_cut_off: release`."),
     ])
-}
 
-extension Format<IPAddress> {
-  fileprivate static var nodeAddress: Format {
-    .text("the IP address of a host") { text in
-      text.split(separator: "/").first.flatMap { IPAddress($0) }.map { "write '\($0)', without a prefix length" }
-        ?? "host names and loopback addresses are not allowed"
-    } parse: { text in
-      IPAddress(text).flatMap { $0.isUnicast && !$0.isLoopback ? $0 : nil }
-    }
+  private static let addressFormat = Format<IPAddress>.text("the IP address of a host") { text in
+    text.split(separator: "/").first.flatMap { IPAddress($0) }.map { "write '\($0)', without a prefix length" }
+      ?? "host names and loopback addresses are not allowed"
+  } parse: { text in
+    IPAddress(text).flatMap { $0.isUnicast && !$0.isLoopback ? $0 : nil }
   }
 }
 
@@ -99,34 +95,25 @@ extension ClusterConfiguration.Control {
     path: "control", title: "Control", defaults: Self(),
     keys: [
       Key(
-        "socket", \.socket, .socketPath, example: standardSocket,
+        "socket", \.socket, socketFormat, example: standardSocket,
         "The Unix socket that `vipctl` connects to. Default: `\(standardSocket)`."),
       Key(
-        "listen", \.listen, .endpoint, example: "127.0.0.1:9112",
+        "listen", \.listen, listenFormat, example: "127.0.0.1:9112",
         "The IP address and port for monitoring, read-only, or `off`. Default: `127.0.0.1:9112`. If the other nodes can reach it, "
           + "`vipctl doctor` compares the nodes' files."),
     ])
-}
 
-extension Format<String> {
-  fileprivate static var socketPath: Format {
-    // sockaddr_un.sun_path has 108 bytes, and the last one is 0.
-    .text("an absolute path of at most 107 bytes") { text in
-      text.isAbsolutePath && text.utf8.count <= 107 ? text : nil
-    }
+  /// `sockaddr_un.sun_path` has 108 bytes, and the last one is 0.
+  private static let socketFormat = Format.string("an absolute path of at most 107 bytes") { text in
+    text.isAbsolutePath && text.utf8.count <= 107
   }
-}
 
-extension Format<ClusterConfiguration.Endpoint?> {
-  fileprivate static var endpoint: Format {
-    .text("an IP address and a port, or 'off'") { text in
-      if text == "off" { return .some(nil) }
-      guard let service = ClusterConfiguration.Service(text[...], standardPort: nil),
-        let address = IPAddress(service.host)
-      else { return nil }
-      return ClusterConfiguration.Endpoint(address: address, port: service.port)
-    } write: {
-      $0?.description ?? "off"
-    }
+  private static let listenFormat = Format<ClusterConfiguration.Endpoint?>.text("an IP address and a port, or 'off'") {
+    if $0 == "off" { return .some(nil) }
+    guard let service = ClusterConfiguration.Service($0[...], standardPort: nil), let address = IPAddress(service.host)
+    else { return nil }
+    return ClusterConfiguration.Endpoint(address: address, port: service.port)
+  } write: {
+    $0?.description ?? "off"
   }
 }

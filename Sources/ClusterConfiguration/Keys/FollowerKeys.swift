@@ -40,13 +40,11 @@ extension Format<[ClusterConfiguration.Program]> {
 
 extension Format<String> {
   /// Not a pattern, which `systemctl` would expand. systemd.unit(5)
-  static var followingUnit: Format {
-    .text("the name of a systemd unit") { text in
-      text.contains(".") ? nil : "write '\(text).service'"
-    } parse: { text in
-      let isValid = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ":-_.@\\".contains($0)) }
-      return isValid && text.contains(".") && text.utf8.count <= 255 ? text : nil
-    }
+  static let followingUnit = string("the name of a systemd unit") { text in
+    text.contains(".") ? nil : "write '\(text).service'"
+  } accepts: { text in
+    text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ":-_.@\\".contains($0)) }
+      && text.contains(".") && text.utf8.count <= 255
   }
 }
 
@@ -55,14 +53,14 @@ extension Route {
     path: "virtual_routers.routes", title: "A route", defaults: Self(to: valid(InterfaceAddress("0.0.0.0/0"))),
     keys: [
       Key(
-        "to", \.destination, .network, isRequired: true, example: "default",
+        "to", \.destination, networkFormat, isRequired: true, example: "default",
         "A network with its prefix length, or `default`."),
-      Key("via", \.gateway, .optional(address), example: "10.0.10.1", "The gateway."),
+      Key("via", \.gateway, .optional(addressFormat), example: "10.0.10.1", "The gateway."),
       Key(
         "interface", \.interface, .optional(.interface), example: "eth1",
         "The interface. Default: the one that reaches the gateway."),
       Key(
-        "source", \.source, .optional(address), example: "10.0.10.39",
+        "source", \.source, .optional(addressFormat), example: "10.0.10.39",
         "The source address of this host's own packets. Default: the virtual IPv4 address in the gateway's network, if there is one."
       ),
       Key(
@@ -70,41 +68,28 @@ extension Route {
       Key(
         "table", \.table, .integer(1...Int(Int32.max)), example: "100",
         "The routing table's number. Default: the main one."),
-    ])
+    ]
+  ) { node, route in
+    let families = [route.gateway, route.source].compactMap { $0?.family }
+    if node["to"]?.text == "default", families.first == .ipv6 { route.destination = valid(InterfaceAddress("::/0")) }
+    guard families.allSatisfy({ $0 == route.destination.family }) else {
+      throw node.error("the route has both IPv4 and IPv6 addresses", hint: "make a route for each family")
+    }
+    guard route.interface != nil || route.gateway?.isLinkLocal == false else {
+      throw node.error(
+        route.gateway == nil ? "missing key: 'via' or 'interface'" : "a link-local gateway needs an 'interface'")
+    }
+  }
 
-  private static let address = Format<IPAddress>.text("an IP address") {
+  private static let addressFormat = Format<IPAddress>.text("an IP address") {
     IPAddress($0).flatMap { $0.isUnicast ? $0 : nil }
   }
-}
 
-extension Format<Route> {
-  static var route: Format {
-    Format { node in
-      var route = try Route.keys.read(node)
-      let families = [route.gateway, route.source].compactMap { $0?.family }
-      if node["to"]?.text == "default", families.first == .ipv6 { route.destination = valid(InterfaceAddress("::/0")) }
-      guard families.allSatisfy({ $0 == route.destination.family }) else {
-        throw node.error("the route has both IPv4 and IPv6 addresses", hint: "make a route for each family")
-      }
-      guard route.interface != nil || route.gateway?.isLinkLocal == false else {
-        throw node.error(
-          route.gateway == nil ? "missing key: 'via' or 'interface'" : "a link-local gateway needs an 'interface'")
-      }
-      return route
-    } write: {
-      "{\(Route.keys.lines(for: $0).joined(separator: ", "))}"
-    }
-  }
-}
-
-extension Format<InterfaceAddress> {
-  fileprivate static var network: Format {
-    .text("a network with its prefix length, or 'default'") { text in
-      InterfaceAddress(text).map { "write '\($0.network)/\($0.prefixLength)'" }
-    } parse: { text in
-      InterfaceAddress(text == "default" ? "0.0.0.0/0" : text).flatMap { $0.address == $0.network ? $0 : nil }
-    } write: {
-      $0.prefixLength == 0 && $0.family == .ipv4 ? "default" : "\($0)"
-    }
+  private static let networkFormat = Format<InterfaceAddress>.text("a network with its prefix length, or 'default'") {
+    InterfaceAddress($0).map { "write '\($0.network)/\($0.prefixLength)'" }
+  } parse: { text in
+    InterfaceAddress(text == "default" ? "0.0.0.0/0" : text).flatMap { $0.address == $0.network ? $0 : nil }
+  } write: {
+    $0.prefixLength == 0 && $0.family == .ipv4 ? "default" : "\($0)"
   }
 }

@@ -91,7 +91,16 @@ extension Format {
     } write: { value in
       let lines = mapping.lines(for: value)
       if lines.count == 1, let first = mapping.keys[0].write(value, mapping.defaults) { return first }
-      return lines.isEmpty ? "on" : "{\(lines.joined(separator: ", "))}"
+      return lines.isEmpty ? "on" : mapping.inline(value)
+    }
+  }
+
+  /// This format, or a mapping for the values that its keys write.
+  func or(_ mapping: Mapping<Value>) -> Format {
+    Format { node in
+      if case .mapping = node.content { try mapping.read(node) } else { try read(node) }
+    } write: {
+      mapping.lines(for: $0).isEmpty ? write($0) : mapping.inline($0)
     }
   }
 }
@@ -105,20 +114,30 @@ func valid<Value>(_ value: Value?) -> Value {
 }
 
 extension Format<String> {
-  static var anyText: Format { .text("a text") { $0 } }
+  /// The texts that `accepts` is true for. The other parameters are those of `text`.
+  static func string(
+    _ expected: String, hint: @escaping @Sendable (String) -> String? = { _ in nil },
+    accepts: @escaping @Sendable (String) -> Bool
+  ) -> Format {
+    .text(expected, hint: hint) { accepts($0) ? $0 : nil }
+  }
 
-  static var absolutePath: Format { .text("an absolute path") { $0.isAbsolutePath ? $0 : nil } }
+  static let anyText = string("a text") { _ in true }
+
+  static let absolutePath = string("an absolute path") { $0.isAbsolutePath }
+
+  static let plainName = Format<Name<Void>>.name().map({ $0.rawValue }, back: { valid(Name($0)) })
+
+  static let credentialName = string("the name of a credential") { text in
+    text != "." && text != ".." && text.isVisibleASCII && !text.contains("/")
+  }
 
   /// As the kernel checks it (`dev_valid_name`).
-  static var interface: Format {
-    .text("the name of a network interface") { text in
-      let isValid =
-        text.utf8.count <= 15 && text != "." && text != ".."
-        && text.unicodeScalars.allSatisfy {
-          $0 != "/" && $0 != ":" && !$0.properties.isWhitespace && $0.properties.isPrintable
-        }
-      return isValid ? text : nil
-    }
+  static let interface = string("the name of a network interface") { text in
+    text.utf8.count <= 15 && text != "." && text != ".."
+      && text.unicodeScalars.allSatisfy {
+        $0 != "/" && $0 != ":" && !$0.properties.isWhitespace && $0.properties.isPrintable
+      }
   }
 }
 
@@ -160,10 +179,6 @@ extension Format {
   }
 }
 
-extension Format<String> {
-  static var plainName: Format { Format<Name<Void>>.name().map({ $0.rawValue }, back: { valid(Name($0)) }) }
-}
-
 /// A program's absolute path and its arguments.
 extension Format<[String]> {
   static var command: Format {
@@ -193,6 +208,8 @@ extension Format<[String]> {
 
 extension String {
   var isAbsolutePath: Bool { hasPrefix("/") && !hasSuffix("/") }
+
+  var isVisibleASCII: Bool { utf8.allSatisfy { (0x21..<0x7f).contains($0) } }
 
   /// As a YAML scalar: as it is if that is safe, otherwise in double quotes.
   package var yaml: String {

@@ -51,6 +51,8 @@ struct Mapping<Target: Sendable>: Sendable {
   /// What the keys are read into. Required keys replace the values that have no default.
   let defaults: Target
   let keys: [Key<Target>]
+  /// Checks the rules that concern several keys, after each key was read without an error.
+  var finish: @Sendable (YAMLNode, inout Target) throws -> Void = { _, _ in }
 
   func read(_ node: YAMLNode) throws -> Target {
     var target = defaults
@@ -71,6 +73,7 @@ struct Mapping<Target: Sendable>: Sendable {
       }
     }
     try problems.throwIfAny()
+    try finish(node, &target)
     return target
   }
 
@@ -91,6 +94,9 @@ struct Mapping<Target: Sendable>: Sendable {
   func lines(for target: Target) -> [String] {
     keys.compactMap { key in key.write(target, defaults).map { "\(key.name): \($0)" } }
   }
+
+  /// `{key: value, …}`
+  func inline(_ target: Target) -> String { "{\(lines(for: target).joined(separator: ", "))}" }
 }
 
 /// keepalived's words and other first guesses, with the keys of the cluster file.

@@ -61,15 +61,12 @@ extension SigningEntry {
       Key(
         "window", \.window, .optional(.duration(.seconds(1) ... .seconds(300))), example: "30s",
         "By how much a sender's clock may differ. Default: three intervals, and at least `5s`."),
-    ])
-
-  static func read(_ node: YAMLNode) throws -> SigningEntry {
-    let entry = try keys.read(node)
+    ]
+  ) { node, entry in
     guard entry.active.map({ entry.sources[$0] != nil }) ?? (entry.sources.count == 1) else {
       let known = entry.sources.keys.sorted().map(String.init).joined(separator: ", ")
       throw (node["active"] ?? node).error("'active' must be the ID of a key", hint: "the file has \(known)")
     }
-    return entry
   }
 
   private static let modes = Format<Signing.Mode>.words([

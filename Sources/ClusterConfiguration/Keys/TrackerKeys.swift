@@ -14,7 +14,7 @@ extension ClusterConfiguration.Tracker {
       ) { node, _ in
         _ = try Format.boolean.read(node)
       } write: { tracker, _ in
-        if case .script(let check) = tracker.kind, case .shell = check.command { "true" } else { nil }
+        if case .script(.shell) = tracker.kind { "true" } else { nil }
       },
       Key(
         "weight", \.weight, .optional(.integer(PriorityRules.weights)), example: "-120",
@@ -52,12 +52,12 @@ extension ClusterConfiguration.Tracker {
   /// A tracker has exactly one of these keys.
   fileprivate static let kinds = [
     kind(
-      "process", .process, { .process($0) }, example: "dockerd",
+      "process", .mapping(ClusterConfiguration.ProcessCheck.keys), { .process($0) }, example: "dockerd",
       "The name of a process that must run, as `ps -A` shows it. Its end is noticed immediately; a stopped process counts as "
         + "ended. Or a mapping, to match a part of the command line or to require several processes."
     ) { if case .process(let check) = $0 { check } else { nil } },
     kind(
-      "script", .script, { .script($0) }, example: "[/usr/lib/vipd/check-proxy, --port, \"443\"]",
+      "script", scriptFormat, { .script($0) }, example: "[/usr/lib/vipd/check-proxy, --port, \"443\"]",
       "A list of a program's absolute path and its arguments. It must exit with 0 before the timeout; then its whole process "
         + "group is killed. It runs as the user vipd-checks, without capabilities, with `VIPD_TRACKER` and `PATH` as its environment."
     ) { if case .script(let check) = $0 { check } else { nil } },
@@ -66,11 +66,11 @@ extension ClusterConfiguration.Tracker {
       "A URL that must respond with status 200 to 399, or a mapping with more keys."
     ) { if case .http(let check) = $0 { check } else { nil } },
     kind(
-      "tcp", .service, { .tcp($0) }, example: "127.0.0.1:443",
+      "tcp", serviceFormat, { .tcp($0) }, example: "127.0.0.1:443",
       "A host and port that must accept connections. A port alone means this host."
     ) { if case .tcp(let service) = $0 { service } else { nil } },
     kind(
-      "unit", .unit, { .unit($0) }, example: "docker.service",
+      "unit", unitFormat, { .unit($0) }, example: "docker.service",
       "A systemd unit that must have a running process, according to its control group."
     ) { if case .unit(let name) = $0 { name } else { nil } },
     kind(
@@ -101,6 +101,29 @@ extension ClusterConfiguration.Tracker {
     } write: { tracker, _ in
       check(tracker.kind).map(format.write)
     }
+  }
+
+  private static let scriptFormat = Format<ClusterConfiguration.ScriptCheck> { node in
+    if case .sequence = node.content {
+      let command = try Format.command.read(node)
+      return .program(path: command[0], arguments: Array(command.dropFirst()))
+    }
+    if case .mapping = node.content { throw node.mismatch("a list of a program and its arguments") }
+    return .shell(try Format.anyText.read(node))
+  } write: { check in
+    if case .shell(let line) = check { line.yaml } else { Format.command.write(check.words) }
+  }
+
+  private static let serviceFormat = Format<ClusterConfiguration.Service>.text("a host and a port") { text in
+    if let port = UInt16(text), port > 0 { return .init(host: "127.0.0.1", port: port) }
+    return text.isVisibleASCII ? .init(text[...], standardPort: nil) : nil
+  }
+
+  private static let unitFormat = Format.string("the name of a systemd unit with its type") { text in
+    text.contains(".") ? nil : "write '\(text).service'"
+  } accepts: { text in
+    let types = [".service", ".scope", ".slice", ".socket", ".mount", ".swap"]
+    return types.contains { text.hasSuffix($0) && text != $0 } && !text.contains { $0 == "/" || $0.isWhitespace }
   }
 
   // MARK: Reading
@@ -159,14 +182,14 @@ extension YAMLNode {
   }
 }
 
-// MARK: - Processes, scripts, and files
+// MARK: - Processes and files
 
 extension ClusterConfiguration.ProcessCheck {
   static let keys = Mapping(
     path: "trackers.process", title: "A process, in full", defaults: Self(name: ""),
     keys: [
       Key("name", example: "dockerd", "The process's name, as `ps -A` shows it.") { node, check in
-        check.match = .name(try Format.processName.read(node))
+        check.match = .name(try nameFormat.read(node))
       } write: { check, _ in
         if case .name(let name) = check.match { name.yaml } else { nil }
       },
@@ -179,59 +202,16 @@ extension ClusterConfiguration.ProcessCheck {
       },
       Key(
         "count", \.minimumCount, .integer(1...10_000), example: "1", "How many of them must run. Default: 1."),
-    ])
-}
-
-extension Format<ClusterConfiguration.ProcessCheck> {
-  fileprivate static var process: Format {
-    let format = mapping(ClusterConfiguration.ProcessCheck.keys)
-    return Format { node in
-      let check = try format.read(node)
-      if case .mapping = node.content { try node.requireOne(of: ["name", "command_line"]) }
-      return check
-    } write: {
-      format.write($0)
-    }
-  }
-}
-
-extension Format<String> {
-  fileprivate static var processName: Format {
-    .text("the name of a process") { text in
-      text.split(separator: "/").last.flatMap { $0.split(separator: " ").first }
-        .map { "write '\($0)', without a path or arguments" }
-    } parse: { text in
-      text.contains { $0 == "/" || $0.isWhitespace } ? nil : text
-    }
+    ]
+  ) { node, _ in
+    try node.requireOne(of: ["name", "command_line"])
   }
 
-  fileprivate static var unit: Format {
-    .text("the name of a systemd unit with its type") { text in
-      text.contains(".") ? nil : "write '\(text).service'"
-    } parse: { text in
-      let types = [".service", ".scope", ".slice", ".socket", ".mount", ".swap"]
-      let isValid =
-        types.contains { text.hasSuffix($0) && text != $0 } && !text.contains { $0 == "/" || $0.isWhitespace }
-      return isValid ? text : nil
-    }
-  }
-}
-
-extension Format<ClusterConfiguration.ScriptCheck> {
-  fileprivate static var script: Format {
-    Format { node in
-      if case .sequence = node.content {
-        let command = try Format<[String]>.command.read(node)
-        return .init(.program(path: command[0], arguments: Array(command.dropFirst())))
-      }
-      if case .mapping = node.content { throw node.mismatch("a list of a program and its arguments") }
-      return .init(.shell(try Format<String>.anyText.read(node)))
-    } write: { check in
-      switch check.command {
-      case .program(let path, let arguments): Format<[String]>.command.write([path] + arguments)
-      case .shell(let line): line.yaml
-      }
-    }
+  private static let nameFormat = Format.string("the name of a process") { text in
+    text.split(separator: "/").last.flatMap { $0.split(separator: " ").first }
+      .map { "write '\($0)', without a path or arguments" }
+  } accepts: { text in
+    !text.contains { $0 == "/" || $0.isWhitespace }
   }
 }
 
@@ -253,73 +233,48 @@ extension ClusterConfiguration.HTTPCheck {
     path: "trackers.http", title: "A request, in full", defaults: Self(.init(host: "", port: 80)),
     keys: [
       Key(
-        "url", \.self, .url, isRequired: true, example: "https://127.0.0.1/ping",
+        "url", \.self, urlFormat, isRequired: true, example: "https://127.0.0.1/ping",
         "The URL to request, with `http://` or `https://`."),
       Key(
         "socket", \.socket, .optional(.absolutePath), example: "/run/proxy.sock",
         "A Unix socket to connect to instead of the URL's host."),
-      Key("method", \.method, .httpMethod, example: "HEAD", "The HTTP method. Default: `GET`."),
+      Key("method", \.method, methodFormat, example: "HEAD", "The HTTP method. Default: `GET`."),
       Key(
-        "host", \.host, .optional(.hostHeader), example: "www.example.com",
+        "host", \.host, .optional(.string("a host name") { $0.isVisibleASCII }), example: "www.example.com",
         "The Host header, and the name that the certificate must have. Default: the URL's host."),
       Key(
         "verify", \.verifies, .boolean, example: "false",
         "`false`: accept any certificate, not only those of the certificate authorities that this host trusts."),
       Key(
-        "status", \.statuses, .oneOrMore(.statuses), example: "[200, 204]",
+        "status", \.statuses, .oneOrMore(statusFormat), example: "[200, 204]",
         "The status codes that count as success: one, or a list with ranges, `[200-299, 401]`."),
       Key("body", \.body, .optional(.anyText), example: "OK", "A text that the response body must contain."),
     ])
-}
 
-extension Format<ClusterConfiguration.HTTPCheck> {
-  fileprivate static var url: Format {
-    .text("a URL that starts with http:// or https://") { text in
-      guard text.isHeaderText, let scheme = ["http://", "https://"].first(where: { text.lowercased().hasPrefix($0) })
-      else { return nil }
-      let rest = text.dropFirst(scheme.count).prefix { $0 != "#" }
-      let authority = rest.prefix { $0 != "/" && $0 != "?" }
-      let isSecure = scheme == "https://"
-      guard let service = ClusterConfiguration.Service(authority, standardPort: isSecure ? 443 : 80) else { return nil }
-      let target = rest[authority.endIndex...]
-      return .init(service, isSecure: isSecure, target: target.hasPrefix("/") ? String(target) : "/\(target)")
-    } write: {
-      $0.url
-    }
-  }
-}
-
-extension Format<String> {
-  fileprivate static var httpMethod: Format {
-    .text("an HTTP method in capital letters") { text in
-      text.allSatisfy { ("A"..."Z").contains($0) } ? text : nil
-    }
+  private static let urlFormat = Format<Self>.text("a URL that starts with http:// or https://") { text in
+    guard text.isVisibleASCII, let scheme = ["http://", "https://"].first(where: { text.lowercased().hasPrefix($0) })
+    else { return nil }
+    let rest = text.dropFirst(scheme.count).prefix { $0 != "#" }
+    let authority = rest.prefix { $0 != "/" && $0 != "?" }
+    let isSecure = scheme == "https://"
+    guard let service = ClusterConfiguration.Service(authority, standardPort: isSecure ? 443 : 80) else { return nil }
+    let target = rest[authority.endIndex...]
+    return Self(service, isSecure: isSecure, target: target.hasPrefix("/") ? String(target) : "/\(target)")
+  } write: {
+    $0.url
   }
 
-  fileprivate static var hostHeader: Format {
-    .text("a host name") { $0.isHeaderText ? $0 : nil }
+  private static let methodFormat = Format.string("an HTTP method in capital letters") { text in
+    text.allSatisfy { ("A"..."Z").contains($0) }
   }
-}
 
-extension Format<ClosedRange<Int>> {
-  fileprivate static var statuses: Format {
-    .text("an HTTP status, or a range as in 200-299") { text in
-      let bounds = text.split(separator: "-", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
-      guard bounds.count <= 2, let low = bounds.first, let high = bounds.last, low <= high, low >= 100, high <= 599
-      else { return nil }
-      return low...high
-    } write: {
-      $0.count == 1 ? "\($0.lowerBound)" : "\($0.lowerBound)-\($0.upperBound)"
-    }
-  }
-}
-
-extension Format<ClusterConfiguration.Service> {
-  fileprivate static var service: Format {
-    .text("a host and a port") { text in
-      if let port = UInt16(text), port > 0 { return .init(host: "127.0.0.1", port: port) }
-      return text.isHeaderText ? .init(text[...], standardPort: nil) : nil
-    }
+  private static let statusFormat = Format<ClosedRange<Int>>.text("an HTTP status, or a range as in 200-299") { text in
+    let bounds = text.split(separator: "-", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
+    guard bounds.count <= 2, let low = bounds.first, let high = bounds.last, low <= high, low >= 100, high <= 599
+    else { return nil }
+    return low...high
+  } write: {
+    $0.count == 1 ? "\($0.lowerBound)" : "\($0.lowerBound)-\($0.upperBound)"
   }
 }
 
@@ -343,20 +298,13 @@ extension ClusterConfiguration.Service {
   }
 }
 
-extension String {
-  /// Visible ASCII characters only.
-  fileprivate var isHeaderText: Bool { utf8.allSatisfy { (0x21..<0x7f).contains($0) } }
-}
-
 // MARK: - Docker
 
 extension ClusterConfiguration.DockerCheck {
   static let keys = Mapping(
     path: "trackers.docker", title: "Docker, in full", defaults: Self(),
     keys: [
-      Key(
-        "socket", \.socket, .dockerSocket, example: standardSocket,
-        "The path of Docker's socket. Default: `\(standardSocket)`."),
+      dockerSocketKey(\.socket),
       Key(
         "service", \.service, .optional(.plainName), example: "proxy",
         "A Swarm service that must have a running container on this node; if it has a health check, a healthy one."),
@@ -367,9 +315,7 @@ extension ClusterConfiguration.SwarmCheck {
   static let keys = Mapping(
     path: "trackers.swarm", title: "A Swarm, in full", defaults: Self(),
     keys: [
-      Key(
-        "socket", \.socket, .dockerSocket, example: ClusterConfiguration.DockerCheck.standardSocket,
-        "The path of Docker's socket. Default: `\(ClusterConfiguration.DockerCheck.standardSocket)`."),
+      dockerSocketKey(\.socket),
       Key(
         "grace_period", \.gracePeriod, .duration(.zero ... .seconds(3600)), example: "30s",
         "How long the quorum may be missing before the tracker fails; leader elections cause short gaps. Default: `30s`."
@@ -377,11 +323,11 @@ extension ClusterConfiguration.SwarmCheck {
     ])
 }
 
-extension Format<String> {
-  fileprivate static var dockerSocket: Format {
-    .text("'on' or the path of Docker's socket") { text in
-      if ["on", "true", "yes"].contains(text.lowercased()) { return ClusterConfiguration.DockerCheck.standardSocket }
-      return text.isAbsolutePath ? text : nil
-    }
+private func dockerSocketKey<Check>(_ property: any WritableKeyPath<Check, String> & Sendable) -> Key<Check> {
+  let standard = ClusterConfiguration.DockerCheck.standardSocket
+  let format = Format<String>.text("'on' or the path of Docker's socket") { text in
+    if ["on", "true", "yes"].contains(text.lowercased()) { return standard }
+    return text.isAbsolutePath ? text : nil
   }
+  return Key("socket", property, format, example: standard, "The path of Docker's socket. Default: `\(standard)`.")
 }

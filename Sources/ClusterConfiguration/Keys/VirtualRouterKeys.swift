@@ -22,27 +22,28 @@ extension ClusterConfiguration.VirtualRouter {
         example: "[10.0.10.39/24]",
         "The virtual addresses, with prefix lengths. Each is a text, or a mapping if it belongs on another interface."),
       Key(
-        "interval", \.chosenInterval, .optional(.advertisementInterval), example: "300ms",
+        "interval", \.chosenInterval, .optional(intervalFormat), example: "300ms",
         "Time from one advertisement to the next, `10ms` to `40.95s`. After a bit more than three of them without an "
           + "advertisement, another node takes over. Default: `80ms`, or `1s` with `version: 2`."),
       Key(
-        "track", \.trackers, .list(of: .tracker, mayBeEmpty: true), example: "[docker, proxy]",
+        "track", \.trackers, .list(of: trackerFormat, mayBeEmpty: true), example: "[docker, proxy]",
         "The trackers that count for this virtual router."),
       Key(
-        "nodes", \.members, .list(of: .member), example: "[swarm2, swarm1]",
+        "nodes", \.members, .list(of: memberFormat), example: "[swarm2, swarm1]",
         "The nodes that participate, in order of preference. Default: all, in the file's order."),
       Key(
         "interface", \.interface, .optional(.interface), example: "ens160",
         "The interface that VRRP uses. Default: the one that has the node's address."),
       Key(
-        "preempt", \.preemption, .preemption, example: "{after: 30s}",
+        "preempt", \.preemption, .words(["true": .immediate, "false": .never, "rfc": .rfc]).or(Preemption.keys),
+        example: "{after: 30s}",
         "Whether a node with a higher priority takes over from the current holder: `true` (default), `false`, `rfc` (only after "
           + "Active_Down_Interval, as in RFC 9568), or a mapping. An unhealthy holder is always replaced."),
       Key(
         "version", \.version, .words(["3": .v3, "2": .v2]), example: "3",
         "The VRRP version: 3 (default), or 2 for routers that do not support version 3."),
       Key(
-        "password", \.password, .optional(.password), example: "secret",
+        "password", \.password, .optional(passwordFormat.or(ClusterConfiguration.Password.keys)), example: "secret",
         "VRRPv2's password: up to 8 bytes, sent in clear text. Or a mapping, to keep it out of this file."),
       Key(
         "transport", \.transport, .words(["unicast": .unicast, "multicast": .multicast]), example: "unicast",
@@ -77,7 +78,8 @@ extension ClusterConfiguration.VirtualRouter {
           + "has one, so two hosts never have the addresses. A failover then takes 4 s or more, and connections are not kept."
       ),
       Key(
-        "routes", \.routes, .list(of: .route), example: "[{to: default, via: 10.0.10.1}]",
+        "routes", \.routes, .list(of: Format(read: Route.keys.read, write: Route.keys.inline)),
+        example: "[{to: default, via: 10.0.10.1}]",
         "Routes that are installed and removed with the addresses."),
       Key(
         "units", \.units, .list(of: .followingUnit), example: "[srv-data.mount, nfs-server.service]",
@@ -93,34 +95,33 @@ extension ClusterConfiguration.VirtualRouter {
         "timeout", \.timeout, .duration(.milliseconds(100) ... .seconds(600)), example: "2m",
         "Time limit for each program in `notify`, and for the start or stop of each of the `units`. Default: `30s`."),
     ])
-}
 
-private let byte = Format.integer(1...255).map({ UInt8($0) }, back: { Int($0) })
+  private static let byte = Format.integer(1...255).map({ UInt8($0) }, back: { Int($0) })
 
-extension Format<AdvertisementInterval> {
-  fileprivate static var advertisementInterval: Format {
-    let duration = Format<Duration>.duration(.milliseconds(10) ... .milliseconds(40_950))
-    return Format { node in
-      let centiseconds = try duration.read(node) / .milliseconds(10)
-      guard let interval = AdvertisementInterval(centiseconds: Int(centiseconds)),
-        Double(Int(centiseconds)) == centiseconds
-      else { throw node.mismatch("a multiple of 10ms") }
-      return interval
-    } write: {
-      "\($0)"
+  private static let trackerFormat = Format<TrackerName>.name()
+    .map({ ClusterConfiguration.TrackedBy(tracker: $0, weight: 0) }, back: { $0.tracker })
+
+  private static let memberFormat = Format<NodeName>.name()
+    .map({ ClusterConfiguration.Member(node: $0, priority: .addressOwner) }, back: { $0.node })
+
+  private static let intervalFormat = Format<AdvertisementInterval> { node in
+    let centiseconds = try Format.duration(.milliseconds(10) ... .milliseconds(40_950)).read(node) / .milliseconds(10)
+    guard let whole = Int(exactly: centiseconds), let interval = AdvertisementInterval(centiseconds: whole) else {
+      throw node.mismatch("a multiple of 10ms")
     }
+    return interval
+  } write: {
+    "\($0)"
   }
-}
 
-extension Format<ClusterConfiguration.TrackedBy> {
-  fileprivate static var tracker: Format {
-    Format<TrackerName>.name().map({ .init(tracker: $0, weight: 0) }, back: { $0.tracker })
-  }
-}
-
-extension Format<ClusterConfiguration.Member> {
-  fileprivate static var member: Format {
-    Format<NodeName>.name().map({ .init(node: $0, priority: .addressOwner) }, back: { $0.node })
+  private static let passwordFormat = Format<ClusterConfiguration.Password> { node in
+    // The message goes to the log, so it does not contain the password.
+    guard let password = SimplePassword(try Format.anyText.read(node)) else {
+      throw node.error("'password' must have at most 8 bytes", hint: "keepalived uses only the first 8")
+    }
+    return .text(password)
+  } write: {
+    valid($0.text).text.yaml
   }
 }
 
@@ -132,26 +133,22 @@ extension VirtualAddress {
     defaults: Self(valid(InterfaceAddress("0.0.0.0/0"))),
     keys: [
       Key(
-        "address", \.address, .virtualAddress, isRequired: true, example: "203.0.113.9/28",
+        "address", \.address, addressFormat, isRequired: true, example: "203.0.113.9/28",
         "The address with its prefix length."),
       Key(
         "interface", \.interface, .optional(.interface), example: "eth1",
         "The interface for this address. Default: the one that VRRP uses, or another one with an address in the same network."
       ),
     ])
-}
 
-extension Format<InterfaceAddress> {
-  fileprivate static var virtualAddress: Format {
-    .text("an address that a host can have, with its prefix length") { text in
-      guard let bare = IPAddress(text) else { return nil }
-      return "write '\(bare)/\(bare.family == .ipv4 ? 24 : 64)' if that is the network's prefix length"
-    } parse: { text in
-      guard let address = InterfaceAddress(text), address.address.isUnicast, !address.address.isLoopback,
-        address.prefixLength > 0, !address.isReserved
-      else { return nil }
-      return address
-    }
+  private static let addressFormat = Format.text("an address that a host can have, with its prefix length") { text in
+    guard let bare = IPAddress(text) else { return nil }
+    return "write '\(bare)/\(bare.family == .ipv4 ? 24 : 64)' if that is the network's prefix length"
+  } parse: { text -> InterfaceAddress? in
+    guard let address = InterfaceAddress(text), address.address.isUnicast, !address.address.isLoopback,
+      address.prefixLength > 0, !address.isReserved
+    else { return nil }
+    return address
   }
 }
 
@@ -180,17 +177,6 @@ extension Preemption {
     ])
 }
 
-extension Format<Preemption> {
-  fileprivate static var preemption: Format {
-    let words = words(["true": .immediate, "false": .never, "rfc": .rfc])
-    return Format { node in
-      if case .mapping = node.content { try Preemption.keys.read(node) } else { try words.read(node) }
-    } write: { preemption in
-      Preemption.keys.lines(for: preemption).first.map { "{\($0)}" } ?? words.write(preemption)
-    }
-  }
-}
-
 extension ClusterConfiguration.Password {
   static let keys = Mapping(
     path: "virtual_routers.password", title: "A password from a systemd credential", defaults: Self.credential(""),
@@ -204,32 +190,4 @@ extension ClusterConfiguration.Password {
         if case .credential(let name) = password { name.yaml } else { nil }
       }
     ])
-}
-
-extension Format<ClusterConfiguration.Password> {
-  fileprivate static var password: Format {
-    Format { node in
-      if case .mapping = node.content { return try ClusterConfiguration.Password.keys.read(node) }
-      // The message goes to the log, so it does not contain the password.
-      guard let password = SimplePassword(try Format<String>.anyText.read(node)) else {
-        throw node.error("'password' must have at most 8 bytes", hint: "keepalived uses only the first 8")
-      }
-      return .text(password)
-    } write: { password in
-      switch password {
-      case .text(let password): password.text.yaml
-      case .credential: "{\(ClusterConfiguration.Password.keys.lines(for: password).joined())}"
-      }
-    }
-  }
-}
-
-extension Format<String> {
-  static var credentialName: Format {
-    .text("the name of a credential") { text in
-      let isValid =
-        text != "." && text != ".." && text.utf8.allSatisfy { (0x21..<0x7f).contains($0) } && !text.contains("/")
-      return isValid ? text : nil
-    }
-  }
 }

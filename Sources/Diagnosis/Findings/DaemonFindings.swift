@@ -183,13 +183,10 @@ struct DaemonFindings: Sendable {
       case .name(let name): return ["systemctl start \(name.shellWord)"]
       case .commandLine(let text): return ["pgrep -af \(text.shellWord)"]
       }
-    case .script(let check):
-      switch check.command {
-      case .program(let path, _) where isForbidden: return ["chmod a+rx \(path.shellWord)"]
-      case .program(let path, let arguments):
-        return [asUser(([path] + arguments).map(\.shellWord).joined(separator: " "))]
-      case .shell(let text): return [asUser("sh -c \(text.shellWord)")]
-      }
+    case .script(.program(let path, _)) where isForbidden: return ["chmod a+rx \(path.shellWord)"]
+    case .script(.program(let path, let arguments)):
+      return [asUser(([path] + arguments).map(\.shellWord).joined(separator: " "))]
+    case .script(.shell(let text)): return [asUser("sh -c \(text.shellWord)")]
     case .http(let check):
       let url = "\(check.isSecure ? "https" : "http")://\(check.service)\(check.target)"
       var words = ["curl", "-v", "-X", check.method.shellWord]

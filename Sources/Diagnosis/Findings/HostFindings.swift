@@ -62,7 +62,7 @@ enum HostFindings {
     guard context.status == nil else { return [] }
     let tracked = Set(context.routers.flatMap { $0.trackers.map(\.tracker) })
     return context.configuration.trackers.filter { tracked.contains($0.name) }.compactMap { tracker in
-      guard case .script(let check) = tracker.kind, case .program(let path, _) = check.command else { return nil }
+      guard case .script(.program(let path, _)) = tracker.kind else { return nil }
       var file = stat()
       let isMissing = stat(path, &file) != 0
       // Scripts run as an unprivileged user, so the file must be executable for others.

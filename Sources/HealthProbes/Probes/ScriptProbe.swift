@@ -17,7 +17,7 @@ struct ScriptProbe: Probe {
 
   init(_ check: ClusterConfiguration.ScriptCheck, of tracker: ClusterConfiguration.Tracker, _ host: TrackerHost) {
     let command =
-      switch check.command {
+      switch check {
       case .program(let path, let arguments): [path] + arguments
       case .shell(let line): ["/bin/sh", "-c", line]
       }

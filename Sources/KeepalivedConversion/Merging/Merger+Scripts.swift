@@ -55,7 +55,7 @@ extension Merger {
         "runs as \(user ?? "root"), as before. If it stops keepalived to move the address, it must exit with 1 instead",
         about: script.name, at: script.place)
     }
-    return (.script(.init(.program(path: command[0], arguments: Array(command.dropFirst())))), isRoot)
+    return (.script(.program(path: command[0], arguments: Array(command.dropFirst()))), isRoot)
   }
 
   /// Programs that need no privileges, unless they read a file.

@@ -125,7 +125,7 @@ extension Merger {
     if weight != 0 { say(.warning, "any other number than 0 counts as 1", about: file.path, at: file.place) }
     let line = (weight > 0 ? "" : "! ") + "grep -qs '[1-9]' \"$0\""
     var tracker = Tracker(
-      name: name, kind: .script(.init(.program(path: "/bin/sh", arguments: ["-c", line, file.path]))),
+      name: name, kind: .script(.program(path: "/bin/sh", arguments: ["-c", line, file.path])),
       weight: min(max(weight, -253), 253))
     tracker.isRoot = true
     return tracker

@@ -107,7 +107,7 @@ actor RehearsalCluster {
       if needed.isEmpty {
         note("tracker \(tracker.name): checks this machine itself, because rehearsals have no stub for it")
       }
-      if case .script(let check) = tracker.kind, case .program(let path, _) = check.command, access(path, X_OK) != 0 {
+      if case .script(.program(let path, _)) = tracker.kind, access(path, X_OK) != 0 {
         try node.placeCheck(at: path)
         if case .service(let port)? = needed.first {
           note("tracker \(tracker.name): \(path) is not on this machine; a stub asks http://127.0.0.1:\(port)/ instead")

@@ -26,7 +26,7 @@ struct Definitions {
   mutating func tracker(_ digest: String) throws(ControlFailure) -> ClusterConfiguration.Tracker {
     if trackers[digest] == nil { try read() }
     guard let tracker = trackers[digest], HelperKind(for: tracker) == kind else { throw otherFile }
-    if tracker.isRoot, case .script(let check) = tracker.kind, case .program(let path, _) = check.command,
+    if tracker.isRoot, case .script(.program(let path, _)) = tracker.kind,
       let problem = ownershipProblem(of: path)
     {
       throw ControlFailure(problem)
