@@ -52,7 +52,7 @@ extension Merger {
     if fullest.family == .ipv6, fullest.addresses.first?.address.address.isLinkLocal != true {
       cannotShare(router, because: "IPv6 needs a link-local address first")
     }
-    guard fullest.held.isEmpty else { return (fullest.addresses + fullest.excluded).map(\.address).distinct }
+    guard fullest.held.isEmpty else { return fullest.allAddresses.map(\.address).distinct }
     say(
       .warning,
       "vipd cannot hold a virtual router without an address: it gets an unused one in 169.254.112.0/24, and the scripts follow that",
@@ -78,9 +78,7 @@ extension Merger {
     if !isMulticast { setMinimumTTL(of: &entry, router, own: own.compactMap(\.self)) }
     for (index, virtual) in entry.addresses.enumerated() {
       let names = router.members.map { member in
-        let written = (member.instance.addresses + member.instance.excluded).first {
-          $0.address.address == virtual.address.address
-        }
+        let written = member.instance.allAddresses.first { $0.address.address == virtual.address.address }
         return member.instance.realInterface(written?.interface)
       }
       if isSame, virtual.address.family == entry.families[0], names == router.members.map(\.instance.interface) {

@@ -52,7 +52,7 @@ extension Merger {
       .note, "its virtual routers track each other's links and checks, so they move together", about: group.name,
       at: group.place)
     let links = instances.flatMap { instance in
-      [instance.interface] + (instance.addresses + instance.excluded).map { instance.realInterface($0.interface) }
+      [instance.interface] + instance.allAddresses.map { instance.realInterface($0.interface) }
     }
     return own + links.compactMap(\.self).map { .init(kind: .interface, name: $0, isEarly: false, place: group.place) }
   }

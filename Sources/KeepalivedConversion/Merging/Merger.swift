@@ -5,7 +5,7 @@ import ClusterConfiguration
 import NetworkTypes
 import VRRP
 
-struct Merger {
+struct Merger: FindingCollector {
   var hosts: [Host] = []
   let given: [String: [IPAddress]]
   /// The result so far.
@@ -109,13 +109,6 @@ struct Merger {
     return outcome.configuration
   }
 
-  mutating func say(
-    _ severity: KeepalivedFinding.Severity, _ message: String, about subject: String? = nil, at place: KeepalivedPlace
-  ) {
-    findings.append(
-      KeepalivedFinding(severity: severity, place: place, message: message, subjects: subject.map { [$0] } ?? []))
-  }
-
   /// keepalived and vipd would discard each other's advertisements.
   mutating func cannotShare(_ router: Router, because reason: String) {
     say(
@@ -125,7 +118,8 @@ struct Merger {
 }
 
 extension KeepalivedMeaning.Instance {
-  var held: Set<IPAddress> { Set((addresses + excluded).map(\.address.address)) }
+  var allAddresses: [VirtualAddress] { addresses + excluded }
+  var held: Set<IPAddress> { Set(allAddresses.map(\.address.address)) }
   /// The family of its advertisements.
   var family: IPFamily {
     (addresses.first?.address.address ?? source ?? peers.first ?? excluded.first?.address.address)?.family ?? .ipv4
@@ -136,8 +130,7 @@ extension KeepalivedMeaning.Instance {
 
   /// The addresses on the interface that VRRP uses that show its network.
   var networks: [InterfaceAddress] {
-    (addresses + excluded).filter { realInterface($0.interface) == interface }.map(\.address)
-      .filter { $0.prefixLength < $0.family.addressBits && !$0.address.isLinkLocal }
+    allAddresses.filter { realInterface($0.interface) == interface }.map(\.address).filter(\.showsNetwork)
   }
 
   /// The interface itself instead of the one with the virtual MAC address.

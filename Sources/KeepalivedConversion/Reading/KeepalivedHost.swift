@@ -2,6 +2,7 @@
 
 import ClusterConfiguration
 import NetworkTypes
+import VRRP
 
 /// One host and its file.
 public struct KeepalivedHost: Sendable, Hashable {
@@ -90,12 +91,6 @@ struct KeepalivedMeaning: Sendable {
     var place: KeepalivedPlace
   }
 
-  struct Address: Sendable, Hashable {
-    var address: InterfaceAddress
-    var interface: String?
-    var place: KeepalivedPlace
-  }
-
   struct Instance: Sendable, Hashable {
     var name: String
     var place: KeepalivedPlace
@@ -125,8 +120,8 @@ struct KeepalivedMeaning: Sendable {
     var preemptDelay = 0.0
     var usesOldChecksum = false
     var tracks: [Track] = []
-    var addresses: [Address] = []
-    var excluded: [Address] = []
+    var addresses: [VirtualAddress] = []
+    var excluded: [VirtualAddress] = []
     var hooks: [Hook] = []
   }
 }

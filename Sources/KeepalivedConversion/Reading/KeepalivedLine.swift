@@ -1,48 +1,6 @@
 // Preprocesses keepalived.conf: comments, continued lines, includes, conditions, parameters, and sequences. The order is the same
 // as in keepalived: see keepalived.conf(5), "Advanced configuration".
 
-/// A line in a file.
-public struct KeepalivedPlace: Sendable, Hashable, CustomStringConvertible {
-  /// The path that the user gave, or that an `include` found.
-  public var file: String
-  /// Counts from 1.
-  public var line: Int
-
-  public init(file: String, line: Int) {
-    self.file = file
-    self.line = line
-  }
-
-  public var description: String { "\(file):\(line)" }
-}
-
-/// A part of keepalived.conf that has no exact equivalent in the cluster file.
-public struct KeepalivedFinding: Sendable, Hashable, CustomStringConvertible {
-  public enum Severity: String, Sendable, Hashable {
-    /// It cannot be converted.
-    case error
-    /// The admin must decide or do something.
-    case warning
-    /// It was omitted, or converted to something similar.
-    case note
-  }
-
-  public var severity: Severity
-  public var place: KeepalivedPlace
-  /// One sentence with the problem and how to fix it.
-  public var message: String
-
-  /// What the message is about. Findings with the same message are merged.
-  var subjects: [String] = []
-  var count = 1
-
-  public var description: String {
-    let names = (subjects.prefix(4) + (subjects.count > 4 ? ["…"] : [])).joined(separator: ", ")
-    return
-      "\(place): \(severity.rawValue): \(names.isEmpty ? "" : names + ": ")\(message)\(count > 1 ? " [\(count) times]" : "")"
-  }
-}
-
 /// The text of one file.
 public struct KeepalivedSource: Sendable, Hashable {
   /// The path that the user gave, or that an `include` found.
@@ -62,7 +20,7 @@ struct KeepalivedLine: Sendable, Hashable {
 }
 
 /// Preprocesses a file and the files that it includes.
-struct KeepalivedLineReader {
+struct KeepalivedLineReader: FindingCollector {
   /// The value that conditions (`@word`) compare with: the host's name up to the first dot, or the argument of keepalived's
   /// option `-i`.
   let configurationID: String
@@ -70,8 +28,8 @@ struct KeepalivedLineReader {
   let include: (_ pattern: String, _ file: String) -> [KeepalivedSource]
 
   private(set) var lines: [KeepalivedLine] = []
-  private(set) var findings: [KeepalivedFinding] = []
-  private var parameters: [String: String] = [:]
+  var findings: [KeepalivedFinding] = []
+  private var parameters: [String: String]
   private var files: [String] = []
 
   /// Far more than any configuration needs. These limits stop parameters that contain themselves.
@@ -81,9 +39,7 @@ struct KeepalivedLineReader {
   init(configurationID: String, include: @escaping (String, String) -> [KeepalivedSource]) {
     self.configurationID = configurationID
     self.include = include
-    parameters["_INSTANCE"] = configurationID
-    parameters["_HASH"] = "#"
-    parameters["_BANG"] = "!"
+    parameters = ["_INSTANCE": configurationID, "_HASH": "#", "_BANG": "!"]
   }
 
   mutating func read(_ source: KeepalivedSource) {
@@ -97,28 +53,24 @@ struct KeepalivedLineReader {
       files.removeLast()
       parameters["_PWD"] = outer
     }
-    var pending: (text: String, place: KeepalivedPlace)?
+    var pending: KeepalivedLine?
     let physical = source.text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-    for (index, line) in physical.enumerated() {
-      let place = KeepalivedPlace(file: source.file, line: index + 1)
-      var text = trimmed(line)
+    for (index, text) in physical.map(trimmed).enumerated() {
       let isContinued = text.hasSuffix("\\")
-      if isContinued { text.removeLast() }
-      let before = pending
-      let isDefinition = (before?.text ?? String(text)).first == "$"
+      var line = pending ?? KeepalivedLine(text: "", place: KeepalivedPlace(file: source.file, line: index + 1))
       // The value of a parameter keeps its line breaks.
-      let joint = isDefinition ? "\n" : " "
-      let whole = before.map { $0.text + joint + text } ?? String(text)
-      pending = isContinued ? (whole, before?.place ?? place) : nil
-      if !isContinued { take(whole, at: before?.place ?? place) }
+      if pending != nil { line.text += line.text.first == "$" ? "\n" : " " }
+      line.text += text.dropLast(isContinued ? 1 : 0)
+      pending = isContinued ? line : nil
+      if !isContinued { take(line) }
     }
-    if let pending { take(pending.text, at: pending.place) }
+    if let pending { take(pending) }
   }
 
   // MARK: One line
 
-  private mutating func take(_ raw: String, at place: KeepalivedPlace) {
-    expand(String(Self.withoutComment(raw)), at: place, depth: 0)
+  private mutating func take(_ line: KeepalivedLine) {
+    expand(String(Self.withoutComment(line.text)), at: line.place, depth: 0)
   }
 
   /// - Returns: False if the text is not an `include`.
@@ -131,10 +83,9 @@ struct KeepalivedLineReader {
     for source in found { read(source) }
     guard found.isEmpty else { return true }
     // A directory may well be empty.
-    findings.append(
-      KeepalivedFinding(
-        severity: pattern.contains("*") ? .warning : .error, place: place,
-        message: "include \(pattern): there is no such file (copy the host's whole /etc/keepalived)"))
+    say(
+      pattern.contains("*") ? .warning : .error,
+      "include \(pattern): there is no such file (copy the host's whole /etc/keepalived)", at: place)
     return true
   }
 
@@ -197,16 +148,10 @@ struct KeepalivedLineReader {
         ? end < text.endIndex && text[end] == "}"
         : end == text.endIndex || text[end].isWhitespace || ",)".contains(text[end])
       if isBraced, isClosed { end = text.index(after: end) }
-      if isClosed, let value = parameters[String(name)] {
-        return text.replacing(dollar..<end, with: value)
-      }
+      if isClosed, let value = parameters[String(name)] { return "\(text[..<dollar])\(value)\(text[end...])" }
       start = after
     }
     return text
-  }
-
-  private mutating func report(_ message: String, at place: KeepalivedPlace) {
-    findings.append(KeepalivedFinding(severity: .error, place: place, message: message))
   }
 
   /// `#` and `!` begin a comment everywhere except in quotes.
@@ -261,12 +206,6 @@ private func trimmed(_ text: Substring) -> Substring {
 
 extension Character {
   fileprivate var isParameterCharacter: Bool { isASCII && (isLetter || isNumber) || self == "_" }
-}
-
-extension String {
-  fileprivate func replacing(_ range: Range<Index>, with text: String) -> String {
-    String(self[..<range.lowerBound]) + text + String(self[range.upperBound...])
-  }
 }
 
 extension Substring {

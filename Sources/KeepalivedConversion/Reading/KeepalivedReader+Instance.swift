@@ -8,7 +8,7 @@ extension KeepalivedReader {
   mutating func instance(_ statement: KeepalivedStatement) {
     guard let name = name(of: statement) else { return }
     var instance = KeepalivedMeaning.Instance(name: name, place: statement.place)
-    var lines = (statement.block ?? [])[...]
+    var lines = statement.lines[...]
     while let line = lines.popFirst() {
       if line.keyword == "unicast_peer", line.block == nil {
         let lost = lines.prefix(lines.prefix { $0.block == nil }.count + 1).map(\.keyword)
@@ -17,8 +17,8 @@ extension KeepalivedReader {
           .warning,
           "unicast_peer has no braces, so keepalived uses multicast, and ignores what follows (\(lost.joined(separator: ", "))); so does the new file",
           at: line.place)
-      } else if !elected(line, &instance) {
-        carried(line, &instance)
+      } else {
+        read(line, into: &instance)
       }
     }
     guard instance.vrid != nil else {
@@ -32,8 +32,7 @@ extension KeepalivedReader {
     meaning.instances.append(instance)
   }
 
-  /// Reads the settings for the election. Returns false for all other keywords.
-  private mutating func elected(_ line: KeepalivedStatement, _ instance: inout KeepalivedMeaning.Instance) -> Bool {
+  private mutating func read(_ line: KeepalivedStatement, into instance: inout KeepalivedMeaning.Instance) {
     switch line.keyword {
     case "state": instance.isInitialMaster = line.arguments.first == "MASTER"
     case "interface": instance.interface = line.arguments.first
@@ -47,20 +46,13 @@ extension KeepalivedReader {
     case "auth_hmac": instance.signing = signing(line)
     case "preempt_delay": instance.preemptDelay = decimal(line, 0...1000) ?? 0
     case "authentication":
-      for entry in line.block ?? [] {
+      for entry in line.lines {
         switch entry.keyword {
         case "auth_type": instance.authenticationType = entry.arguments.first
         case "auth_pass": instance.password = entry.arguments.first
         default: other(entry, in: "authentication")
         }
       }
-    default: return false
-    }
-    return true
-  }
-
-  private mutating func carried(_ line: KeepalivedStatement, _ instance: inout KeepalivedMeaning.Instance) {
-    switch line.keyword {
     case "unicast_src_ip", "mcast_src_ip":
       instance.source = address(line.arguments.first ?? "", at: line.place)?.address
     case "unicast_peer":
@@ -96,9 +88,9 @@ extension KeepalivedReader {
     return address?.address.bytes.contains { $0 != 0 } == true ? address : nil
   }
 
-  private mutating func virtualAddress(_ line: KeepalivedStatement) -> KeepalivedMeaning.Address? {
+  private mutating func virtualAddress(_ line: KeepalivedStatement) -> VirtualAddress? {
     guard let address = address(line.keyword, at: line.place) else { return nil }
-    var result = KeepalivedMeaning.Address(address: address, interface: nil, place: line.place)
+    var result = VirtualAddress(address)
     var words = line.arguments
     while let word = words.popFirst() {
       if word == "dev" {

@@ -3,9 +3,9 @@
 import ClusterConfiguration
 import NetworkTypes
 
-struct KeepalivedReader {
+struct KeepalivedReader: FindingCollector {
   var meaning = KeepalivedMeaning()
-  private(set) var findings: [KeepalivedFinding]
+  var findings: [KeepalivedFinding]
 
   init(_ file: KeepalivedFile) {
     findings = file.findings
@@ -16,7 +16,7 @@ struct KeepalivedReader {
 
   private mutating func top(_ statement: KeepalivedStatement) {
     switch statement.keyword {
-    case "global_defs": each(statement) { $0.global($1) }
+    case "global_defs": for line in statement.lines { global(line) }
     case "vrrp_script": script(statement)
     case "vrrp_track_process", "track_process": process(statement)
     case "vrrp_track_file", "track_file": file(statement)
@@ -45,22 +45,22 @@ struct KeepalivedReader {
   private mutating func script(_ statement: KeepalivedStatement) {
     guard let name = name(of: statement) else { return }
     var script = KeepalivedMeaning.Script(name: name, place: statement.place)
-    each(statement) { reader, line in
+    for line in statement.lines {
       switch line.keyword {
       case "script":
-        script.command = reader.command(line)
+        script.command = command(line)
         if line.arguments.count > 1 {
-          reader.say(
+          say(
             .warning, "keepalived uses only the first word of a script without quotes, and so does the new file",
             at: line.place)
         }
       case "user": script.user = line.arguments.first
-      case "interval": script.interval = reader.seconds(line) ?? 1
-      case "timeout": script.timeout = reader.seconds(line)
-      case "weight": script.weight = reader.weight(line.arguments, at: line.place) ?? 0
-      case "rise": script.rise = reader.number(line, atMost: 1000) ?? 1
-      case "fall": script.fall = reader.number(line, atMost: 1000) ?? 1
-      default: reader.other(line, in: "vrrp_script")
+      case "interval": script.interval = seconds(line) ?? 1
+      case "timeout": script.timeout = seconds(line)
+      case "weight": script.weight = weight(line.arguments, at: line.place) ?? 0
+      case "rise": script.rise = number(line, atMost: 1000) ?? 1
+      case "fall": script.fall = number(line, atMost: 1000) ?? 1
+      default: other(line, in: "vrrp_script")
       }
     }
     if !script.command.isEmpty { meaning.scripts.append(script) }
@@ -69,13 +69,13 @@ struct KeepalivedReader {
   private mutating func process(_ statement: KeepalivedStatement) {
     guard let name = name(of: statement) else { return }
     var process = KeepalivedMeaning.Process(name: name, place: statement.place)
-    each(statement) { reader, line in
+    for line in statement.lines {
       switch line.keyword {
       case "process": process.command = Array(line.arguments)
       case "full_command": process.isFullCommand = true
-      case "weight": process.weight = reader.weight(line.arguments, at: line.place) ?? 0
-      case "quorum": process.quorum = reader.number(line, 1...10_000) ?? 1
-      default: reader.other(line, in: "vrrp_track_process")
+      case "weight": process.weight = weight(line.arguments, at: line.place) ?? 0
+      case "quorum": process.quorum = number(line, 1...10_000) ?? 1
+      default: other(line, in: "vrrp_track_process")
       }
     }
     if process.command.isEmpty { report("vrrp_track_process \(name) has no 'process'", at: statement.place) }
@@ -85,11 +85,11 @@ struct KeepalivedReader {
   private mutating func file(_ statement: KeepalivedStatement) {
     guard let name = name(of: statement) else { return }
     var file = KeepalivedMeaning.TrackFile(name: name, place: statement.place)
-    each(statement) { reader, line in
+    for line in statement.lines {
       switch line.keyword {
       case "file": file.path = line.arguments.first ?? ""
-      case "weight": file.weight = reader.weight(line.arguments, atMost: 254, at: line.place) ?? 1
-      default: reader.other(line, in: "track_file")
+      case "weight": file.weight = weight(line.arguments, atMost: 254, at: line.place) ?? 1
+      default: other(line, in: "track_file")
       }
     }
     if !file.path.hasPrefix("/") {
@@ -110,15 +110,13 @@ struct KeepalivedReader {
   private mutating func group(_ statement: KeepalivedStatement) {
     guard let name = name(of: statement) else { return }
     var group = KeepalivedMeaning.Group(name: name, place: statement.place)
-    each(statement) { reader, line in
+    for line in statement.lines {
       switch line.keyword {
-      case "group": group.members += reader.entries(line).flatMap(\.words)
+      case "group": group.members += entries(line).flatMap(\.words)
       case "sync_group_tracking_weight", "global_tracking": group.appliesWeights = true
-      case "track_script", "track_process", "track_file", "track_interface":
-        group.tracks += reader.tracks(line)
-      case let keyword where keyword.hasPrefix("notify"):
-        if let hook = reader.hook(line) { group.hooks.append(hook) }
-      default: reader.other(line, in: "vrrp_sync_group")
+      case "track_script", "track_process", "track_file", "track_interface": group.tracks += tracks(line)
+      case let keyword where keyword.hasPrefix("notify"): if let hook = hook(line) { group.hooks.append(hook) }
+      default: other(line, in: "vrrp_sync_group")
       }
     }
     meaning.groups.append(group)
@@ -161,12 +159,6 @@ struct KeepalivedReader {
   }
 
   // MARK: Values
-
-  private mutating func each(
-    _ statement: KeepalivedStatement, _ body: (inout KeepalivedReader, KeepalivedStatement) -> Void
-  ) {
-    for line in statement.block ?? [] { body(&self, line) }
-  }
 
   mutating func name(of statement: KeepalivedStatement) -> String? {
     if let name = statement.arguments.first { return name }
@@ -226,7 +218,7 @@ struct KeepalivedReader {
         "\(statement.keyword) has no braces, so keepalived takes the next lines for its list (add them)",
         at: statement.place)
     }
-    return statement.block ?? []
+    return statement.lines
   }
 
   // MARK: Findings
@@ -252,17 +244,6 @@ struct KeepalivedReader {
       ? " (it belongs elsewhere)" : NearestWord.to(word, among: known.sorted()).map { " (did you mean '\($0)'?)" }
     say(.warning, "unknown in \(block), and ignored, as in keepalived\(hint ?? "")", about: word, at: place)
   }
-
-  mutating func say(
-    _ severity: KeepalivedFinding.Severity, _ message: String, about subject: String? = nil, at place: KeepalivedPlace
-  ) {
-    findings.append(
-      KeepalivedFinding(severity: severity, place: place, message: message, subjects: subject.map { [$0] } ?? []))
-  }
-
-  mutating func report(_ message: String, at place: KeepalivedPlace) { say(.error, message, at: place) }
-
-  mutating func note(_ message: String, at place: KeepalivedPlace) { say(.note, message, at: place) }
 }
 
 extension KeepalivedStatement {

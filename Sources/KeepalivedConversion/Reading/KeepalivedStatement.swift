@@ -9,14 +9,16 @@ public struct KeepalivedStatement: Sendable, Hashable {
 
   public var keyword: String { words[0] }
   public var arguments: ArraySlice<String> { words.dropFirst() }
+  /// The statements of its block, if it has one.
+  var lines: [KeepalivedStatement] { block ?? [] }
 }
 
 /// A configuration as keepalived would read it on one host.
 public struct KeepalivedFile: Sendable, Hashable {
   public let path: String
-  public var statements: [KeepalivedStatement] = []
+  public let statements: [KeepalivedStatement]
   /// Syntax errors.
-  public var findings: [KeepalivedFinding] = []
+  public let findings: [KeepalivedFinding]
 
   /// - Parameters:
   ///   - configurationID: the value that conditions (`@word`) compare with.
@@ -28,83 +30,73 @@ public struct KeepalivedFile: Sendable, Hashable {
     path = source.file
     var reader = KeepalivedLineReader(configurationID: configurationID, include: include)
     reader.read(source)
-    findings = reader.findings
     var builder = TreeBuilder()
     for line in reader.lines { builder.take(line) }
     statements = builder.finish()
-    findings += builder.findings
+    findings = reader.findings + builder.findings
   }
 }
 
 extension KeepalivedFile {
   /// The host's name in `global_defs`; nil if it has none.
   public var routerID: String? {
-    let globals = statements.filter { $0.keyword == "global_defs" }.flatMap { $0.block ?? [] }
+    let globals = statements.filter { $0.keyword == "global_defs" }.flatMap(\.lines)
     return globals.last { $0.keyword == "router_id" }?.arguments.first
   }
 }
 
-private struct TreeBuilder {
-  private var stack: [[KeepalivedStatement]] = [[]]
-  /// The statements whose blocks are open.
+private struct TreeBuilder: FindingCollector {
+  /// The statements whose blocks are open, the innermost last.
   private var open: [KeepalivedStatement] = []
-  private(set) var findings: [KeepalivedFinding] = []
+  /// The statements of the file, and those of each open block.
+  private var stack: [[KeepalivedStatement]] = [[]]
+  var findings: [KeepalivedFinding] = []
 
   mutating func take(_ line: KeepalivedLine) {
-    var words: [String] = []
     // In a password, only double quotes mean something.
     if let password = line.text.wholeMatch(of: /auth_pass\s+([^\s"]+)/)?.output.1 {
-      words = ["auth_pass", String(password)]
-      return add(&words, at: line.place)
+      return add(["auth_pass", String(password)], at: line.place)
     }
+    var words: [String] = []
     for token in KeepalivedToken.all(of: line.text) {
-      switch token {
-      case .word(let word): words.append(word)
-      case .open:
-        if words.isEmpty {
-          // A brace on its own line belongs to the previous line.
-          guard let last = stack[stack.count - 1].popLast(), last.block == nil else {
-            report("'{' without a keyword", at: line.place)
-            continue
-          }
-          open.append(last)
-        } else {
-          open.append(KeepalivedStatement(words: words, block: nil, place: line.place))
-          words = []
-        }
-        stack.append([])
-      case .close:
-        add(&words, at: line.place)
-        guard var statement = open.popLast() else {
-          report("'}' without a '{': ignored, as in keepalived", .warning, at: line.place)
-          continue
-        }
-        statement.block = stack.removeLast()
-        stack[stack.count - 1].append(statement)
+      if case .word(let word) = token {
+        words.append(word)
+        continue
       }
+      add(words, at: line.place)
+      words = []
+      if token == .open { openBlock(at: line.place) } else { closeBlock(at: line.place) }
     }
-    add(&words, at: line.place)
+    add(words, at: line.place)
   }
 
   mutating func finish() -> [KeepalivedStatement] {
-    while var statement = open.popLast() {
-      report("the block of '\(statement.keyword)' is not closed", .warning, at: statement.place)
-      statement.block = stack.removeLast()
-      stack[stack.count - 1].append(statement)
+    while let statement = open.last {
+      say(.warning, "the block of '\(statement.keyword)' is not closed", at: statement.place)
+      closeBlock(at: statement.place)
     }
     return stack[0]
   }
 
-  private mutating func add(_ words: inout [String], at place: KeepalivedPlace) {
-    guard !words.isEmpty else { return }
-    stack[stack.count - 1].append(KeepalivedStatement(words: words, block: nil, place: place))
-    words = []
+  private mutating func add(_ words: [String], at place: KeepalivedPlace) {
+    if !words.isEmpty { stack[stack.count - 1].append(KeepalivedStatement(words: words, place: place)) }
   }
 
-  private mutating func report(
-    _ message: String, _ severity: KeepalivedFinding.Severity = .error, at place: KeepalivedPlace
-  ) {
-    findings.append(KeepalivedFinding(severity: severity, place: place, message: message))
+  /// The block belongs to the last statement, which may be on the previous line.
+  private mutating func openBlock(at place: KeepalivedPlace) {
+    guard let last = stack[stack.count - 1].popLast(), last.block == nil else {
+      return report("'{' without a keyword", at: place)
+    }
+    open.append(last)
+    stack.append([])
+  }
+
+  private mutating func closeBlock(at place: KeepalivedPlace) {
+    guard var statement = open.popLast() else {
+      return say(.warning, "'}' without a '{': ignored, as in keepalived", at: place)
+    }
+    statement.block = stack.removeLast()
+    stack[stack.count - 1].append(statement)
   }
 }
 
