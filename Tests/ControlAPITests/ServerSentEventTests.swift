@@ -1,8 +1,9 @@
 // Server-sent events are read as they were written, in whatever pieces the bytes arrive.
 
-import ControlAPI
 import Testing
 import TextOutput
+
+@testable import ControlAPI
 
 @Suite struct ServerSentEventTests {
   static let event = ControlEvent(

@@ -5,15 +5,12 @@ import TextOutput
 
 public struct ClusterSummary: Codable, Sendable, Hashable {
   /// How bad a problem is for clients.
-  public enum Level: String, Codable, Sendable, Hashable, CaseIterable, Comparable {
+  public enum Level: String, Codable, Sendable, Hashable, CaseIterable {
     case ok
     /// Clients are served, but the next failure may hurt.
     case warning
     /// Clients of at least one address are not served, or may not be.
     case critical
-
-    public static func < (one: Level, other: Level) -> Bool { one.rank < other.rank }
-    private var rank: Int { Self.allCases.firstIndex(of: self) ?? 0 }
   }
 
   /// The level of the worst problem.
@@ -26,8 +23,8 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   public var addresses: [AddressSummary]
 
   init(problems: [ClusterProblem], addresses: [AddressSummary]) {
-    level = problems.map(\.level).max() ?? .ok
-    self.problems = ClusterSummary.Level.allCases.reversed().flatMap { level in problems.filter { $0.level == level } }
+    self.problems = Level.allCases.reversed().flatMap { level in problems.filter { $0.level == level } }
+    level = self.problems.first?.level ?? .ok
     self.addresses = addresses
     let lost = addresses.count { $0.holders.isEmpty }
     if !isCutOff, !addresses.isEmpty {

@@ -7,13 +7,20 @@ public struct Seconds: Codable, Sendable, Hashable {
 
   public init(wrappedValue: Duration) { self.wrappedValue = wrappedValue }
 
+  /// Rejects numbers that are too large, since the JSON comes from another program.
   public init(from decoder: any Decoder) throws {
-    wrappedValue = try duration(ofSeconds: Double(from: decoder), decoder)
+    let seconds = try Double(from: decoder)
+    guard seconds.magnitude < 1e12 else {
+      throw DecodingError.dataCorrupted(
+        .init(codingPath: decoder.codingPath, debugDescription: "time out of range: \(seconds) s"))
+    }
+    wrappedValue = .milliseconds(Int64((seconds * 1000).rounded()))
   }
 
   public func encode(to encoder: any Encoder) throws {
-    var container = encoder.singleValueContainer()
-    try container.encode(secondsToTheMillisecond(wrappedValue))
+    let (seconds, attoseconds) = wrappedValue.components
+    let milliseconds = (Double(attoseconds) / 1e15).rounded()
+    try ((Double(seconds) * 1000 + milliseconds) / 1000).encode(to: encoder)
   }
 }
 
@@ -24,18 +31,10 @@ public struct OptionalSeconds: Codable, Sendable, Hashable {
 
   public init(wrappedValue: Duration?) { self.wrappedValue = wrappedValue }
 
-  public init(from decoder: any Decoder) throws {
-    let container = try decoder.singleValueContainer()
-    wrappedValue = container.decodeNil() ? nil : try duration(ofSeconds: container.decode(Double.self), decoder)
-  }
+  public init(from decoder: any Decoder) throws { wrappedValue = try Seconds?(from: decoder)?.wrappedValue }
 
   public func encode(to encoder: any Encoder) throws {
-    var container = encoder.singleValueContainer()
-    if let wrappedValue {
-      try container.encode(secondsToTheMillisecond(wrappedValue))
-    } else {
-      try container.encodeNil()
-    }
+    try wrappedValue.map(Seconds.init(wrappedValue:)).encode(to: encoder)
   }
 }
 
@@ -46,32 +45,7 @@ public struct ExplicitNull<Value: Codable & Sendable & Hashable>: Codable, Senda
 
   public init(wrappedValue: Value?) { self.wrappedValue = wrappedValue }
 
-  public init(from decoder: any Decoder) throws {
-    let container = try decoder.singleValueContainer()
-    wrappedValue = container.decodeNil() ? nil : try container.decode(Value.self)
-  }
+  public init(from decoder: any Decoder) throws { wrappedValue = try Value?(from: decoder) }
 
-  public func encode(to encoder: any Encoder) throws {
-    var container = encoder.singleValueContainer()
-    if let wrappedValue {
-      try container.encode(wrappedValue)
-    } else {
-      try container.encodeNil()
-    }
-  }
-}
-
-private func secondsToTheMillisecond(_ duration: Duration) -> Double {
-  let (seconds, attoseconds) = duration.components
-  let milliseconds = (Double(attoseconds) / 1e15).rounded()
-  return (Double(seconds) * 1000 + milliseconds) / 1000
-}
-
-/// Converts seconds to a Duration. Rejects numbers that are too large, since the JSON comes from another program.
-private func duration(ofSeconds seconds: Double, _ decoder: any Decoder) throws -> Duration {
-  guard seconds.magnitude < 1e12 else {
-    throw DecodingError.dataCorrupted(
-      .init(codingPath: decoder.codingPath, debugDescription: "time out of range: \(seconds) s"))
-  }
-  return .milliseconds(Int64((seconds * 1000).rounded()))
+  public func encode(to encoder: any Encoder) throws { try wrappedValue.encode(to: encoder) }
 }

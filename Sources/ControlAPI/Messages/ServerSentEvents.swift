@@ -7,16 +7,12 @@ import TextOutput
 public struct ServerSentEvent: Sendable, Hashable {
   /// Clients send it as `Last-Event-ID` to continue after this event.
   public var id: String?
-  /// The type of the event. Default: `message`.
-  public var event: String
+  /// The type of the event.
+  public var event = "message"
   public var data: String
+}
 
-  public init(id: String? = nil, event: String = "message", data: String) {
-    self.id = id
-    self.event = event
-    self.data = data
-  }
-
+extension ServerSentEvent {
   /// A control event, with its kind as the type and its JSON as the data.
   public init(_ event: ControlEvent, id: UInt64) throws {
     try self.init(id: String(id), event: event.kind.rawValue, data: JSON.line(event))
