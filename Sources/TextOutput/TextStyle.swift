@@ -11,6 +11,11 @@ public struct TextStyle: Sendable {
     guard isColored, !text.isEmpty, tone != .plain else { return text }
     return "\u{1b}[\(tone.rawValue)m\(text)\u{1b}[0m"
   }
+
+  /// The text in printable lines of at most `width` columns. Ends with a newline.
+  public func paragraph(_ text: String, _ tone: Tone = .plain, width: Int) -> String {
+    printable(text).wrapped(to: width).map { self($0, tone) + "\n" }.joined()
+  }
 }
 
 /// The meaning of a text. The values are the terminal's codes.

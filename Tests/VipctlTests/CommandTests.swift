@@ -18,7 +18,7 @@ import TextOutput
     try await withDaemon { daemon in
       let table = try await vipctl("status", "--timeout", "30", "--control", daemon.path)
       #expect(table.code == 0)
-      #expect(table.output == OverviewPage(.failedOver, width: 80, style: TextStyle(isColored: false)).text)
+      #expect(table.output == OverviewPage(status: .failedOver, width: 80, style: TextStyle(isColored: false)).text)
       // The same output without the command's name, over TCP, and with the socket from the environment.
       #expect(try await vipctl("--timeout", "30", "--control", daemon.path) == table)
       #expect(try await vipctl("status", "--timeout", "30", "--url", "http://127.0.0.1:\(daemon.port)") == table)

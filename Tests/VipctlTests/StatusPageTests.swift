@@ -10,8 +10,8 @@ import TextOutput
 @Suite struct StatusPageTests {
   private static func page(_ status: NodeStatus, width: Int = 80, isColored: Bool = false) -> String {
     let style = TextStyle(isColored: isColored)
-    return OverviewPage(status, width: width, style: style).text + "\n"
-      + DetailsPage(status, width: width, style: style).text
+    return OverviewPage(status: status, width: width, style: style).text + "\n"
+      + DetailsPage(status: status, width: width, style: style).text
   }
 
   @Test func allIsWell() {
@@ -173,7 +173,7 @@ import TextOutput
       router.activeRouter?.node = number > 5 ? "swarm3" : "swarm2"
       return router
     }
-    let lines = OverviewPage(status, width: 80, style: TextStyle(isColored: false)).text.split(
+    let lines = OverviewPage(status: status, width: 80, style: TextStyle(isColored: false)).text.split(
       separator: "\n", omittingEmptySubsequences: false)
     #expect(lines.count < 24)
     #expect(lines.contains { $0.hasPrefix("10.0.10.46  service6  swarm3  ") })

@@ -8,7 +8,7 @@ import TextOutput
 
 @Suite struct TrackersPageTests {
   private func page(_ status: NodeStatus) -> String {
-    DetailsPage(status, width: 110, style: TextStyle(isColored: false)).allAboutTrackers
+    DetailsPage(status: status, width: 110, style: TextStyle(isColored: false)).allAboutTrackers
   }
 
   @Test("Each tracker with its last result, how many times in a row, and its effect on the priority")

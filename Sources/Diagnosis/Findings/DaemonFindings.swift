@@ -3,6 +3,7 @@
 import ClusterConfiguration
 import ControlAPI
 import Glibc
+import HostTools
 import NetworkTypes
 import TextOutput
 import VRRP
@@ -42,7 +43,7 @@ struct DaemonFindings: Sendable {
           (
             context.routers.contains(where: \.needsMajority)
               ? "if another node fails too, there may be no majority" : "it cannot take over if the holder fails",
-            [SwarmFacts.isInService ? "docker service ps vipd" : "systemctl start vipd"]
+            [startCommand]
           )
         case .drainedNode: ("it takes over only if no other node can", ["vipctl resume"])
         default:
@@ -56,6 +57,11 @@ struct DaemonFindings: Sendable {
         problem.node ?? problem.virtualRouter ?? status.cluster,
         seen: problem.text, why: why, fix: fix, on: isElsewhere ? problem.node : nil)
     }
+  }
+
+  /// The fix for a peer whose vipd does not run. In the container of a vipd, the Swarm starts it.
+  private var startCommand: String {
+    SmallFile.text("/proc/1/comm") == "vipd\n" ? "docker service ps vipd" : "systemctl start vipd"
   }
 
   private var file: Finding? {
@@ -133,7 +139,7 @@ struct DaemonFindings: Sendable {
         why:
           "either its vipd is down or unhealthy, and cannot take over; or its advertisements do not arrive, and it also holds the "
           + "address",
-        fix: [SwarmFacts.isInService ? "docker service ps vipd" : "systemctl start vipd"], on: peer.name.rawValue)
+        fix: [startCommand], on: peer.name.rawValue)
     }
   }
 

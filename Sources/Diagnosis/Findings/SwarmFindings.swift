@@ -1,41 +1,48 @@
 // What can go wrong between a Docker Swarm and a virtual address.
 
 import ClusterConfiguration
-import HostTools
 import NetworkTypes
+import TextOutput
 
 /// What Docker says about the Swarm and its services.
 public struct SwarmFacts: Sendable {
   /// The addresses that the Swarm uses for its nodes.
-  public var nodeAddresses: [String]
+  var nodeAddresses: [String]
   /// The networks from which overlay networks get theirs: `10.0.0.0/8`.
-  public var addressPools: [String]
+  var addressPools: [String]
   /// Services whose ports are published through the routing mesh.
-  public var meshPorts: [Port]
+  var meshPorts: [Port]
 
-  public struct Port: Sendable {
-    public var service: String
+  struct Port {
+    var service: String
     /// `tcp` or `udp`.
-    public var transport: String
-    public var target: Int
-    public var published: Int
+    var transport: String
+    var target: Int
+    var published: Int
+  }
+}
 
-    public init(service: String, transport: String, target: Int, published: Int) {
-      self.service = service
-      self.transport = transport
-      self.target = target
-      self.published = published
+extension SwarmFacts {
+  /// - Parameters:
+  ///   - swarm: `Swarm` in Docker's response to `GET /info`.
+  ///   - services: its response to `GET /services`.
+  public init(swarm: JSONTree, services: JSONTree) {
+    let managers = swarm["RemoteManagers"].list.map { String($0["Addr"].text.prefix { $0 != ":" }) }
+    nodeAddresses = [swarm["NodeAddr"].text] + managers
+    addressPools = swarm["Cluster"]["DefaultAddrPool"].list.map(\.text)
+    meshPorts = services.list.flatMap { service in
+      service["Endpoint"]["Ports"].list.compactMap { port -> Port? in
+        // The other mode is `host`.
+        guard port["PublishMode"].text == "ingress", let published = port["PublishedPort"].number,
+          let target = port["TargetPort"].number
+        else { return nil }
+        let transport = port["Protocol"].text
+        return Port(
+          service: service["Spec"]["Name"].text, transport: transport.isEmpty ? "tcp" : transport, target: target,
+          published: published)
+      }
     }
   }
-
-  public init(nodeAddresses: [String], addressPools: [String], meshPorts: [Port]) {
-    self.nodeAddresses = nodeAddresses
-    self.addressPools = addressPools
-    self.meshPorts = meshPorts
-  }
-
-  /// Whether this program runs in the container of a vipd.
-  static var isInService: Bool { SmallFile.text("/proc/1/comm") == "vipd\n" }
 }
 
 struct SwarmFindings {

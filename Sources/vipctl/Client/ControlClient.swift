@@ -8,17 +8,18 @@ struct ControlClient: Sendable {
   let endpoint: ServiceEndpoint
   let timeout: Duration
 
-  init(_ endpoint: ServiceEndpoint, timeout: Duration) {
-    self.endpoint = endpoint
-    self.timeout = timeout
-  }
-
   func status() async throws(ClientFailure) -> NodeStatus { try decode(try await statusJSON()) }
 
   /// The status as the daemon wrote it.
   func statusJSON() async throws(ClientFailure) -> [UInt8] { try await send("GET", "/v1/status") }
 
   func history() async throws(ClientFailure) -> TransitionRecord { try decode(try await send("GET", "/v1/history")) }
+
+  /// The last move within an hour. An older vipd does not report moves.
+  func lastMove() async -> AddressMove? {
+    guard let move = try? await history().moves?.last, let time = Duration(timestamp: move.time) else { return nil }
+    return Duration.wallClock - time < .seconds(3600) ? move : nil
+  }
 
   /// - Returns: a description of the changes.
   func reload() async throws(ClientFailure) -> String {
@@ -47,22 +48,49 @@ struct ControlClient: Sendable {
   func upgrade() async throws(ClientFailure) -> String { try await withLongTimeout.command("upgrade") }
 
   /// Before vipd responds to these commands, it stops units, or checks new trackers, whose timeout can be an hour.
-  private var withLongTimeout: ControlClient { ControlClient(endpoint, timeout: max(timeout, .seconds(3620))) }
+  private var withLongTimeout: ControlClient {
+    ControlClient(endpoint: endpoint, timeout: max(timeout, .seconds(3620)))
+  }
+
+  /// Follows the events of vipd, and connects again when vipd restarts. Never returns.
+  ///
+  /// - Parameter tell: gets each event. If the connection is lost, gets the reason, once until it is back.
+  /// - Throws: a failure that waiting does not fix: no permission, or another server than vipd.
+  func followEvents(_ tell: (Result<ControlEvent, ClientFailure>) throws -> Void) async throws {
+    var lastEventID: String?
+    var isLost = false
+    while true {
+      do {
+        let stream = try await events(after: lastEventID)
+        isLost = false
+        var parser = ServerSentEventParser()
+        for try await chunk in stream.body {
+          for event in try parser.append(chunk) {
+            lastEventID = event.id ?? lastEventID
+            guard let event = try? JSON.decode(ControlEvent.self, from: event.data.utf8) else { continue }
+            try tell(.success(event))
+          }
+        }
+        throw ClientFailure.disconnected(endpoint)
+      } catch {
+        let reason = failure(error)
+        guard reason.isOutage else { throw reason }
+        if !isLost { try tell(.failure(reason)) }
+        isLost = true
+      }
+      try await Task.sleep(for: .seconds(1))
+    }
+  }
 
   /// - Parameter lastEventID: the last event that is already known; the stream continues after it.
-  func events(after lastEventID: String?) async throws(ClientFailure) -> EventStream {
+  private func events(after lastEventID: String?) async throws -> HTTPStream {
     var request = HTTPRequest(endpoint: endpoint, target: "/v1/events", bodyLimit: .max)
     request.headers["Accept"] = "text/event-stream"
     request.headers["Last-Event-ID"] = lastEventID
     // The server sends something at least every 15 seconds.
     request.idleTimeout = .seconds(40)
-    let stream: HTTPStream
-    do throws(ConnectionFailure) {
-      stream = try await request.stream(within: timeout)
-    } catch {
-      throw failure(error)
-    }
-    guard stream.status != 200 else { return EventStream(stream, from: self) }
+    let stream = try await request.stream(within: timeout)
+    guard stream.status != 200 else { return stream }
     var body: [UInt8] = []
     // vipd sends a single line. Another server's response may never end.
     do { for try await chunk in stream.body { if body.count < 4096 { body += chunk } else { break } } } catch {}
@@ -78,14 +106,13 @@ struct ControlClient: Sendable {
   private func send(_ method: String, _ path: String) async throws(ClientFailure) -> [UInt8] {
     var request = HTTPRequest(endpoint: endpoint, target: path, bodyLimit: 16 << 20)
     request.method = method
-    let response: HTTPResponse
-    do throws(ConnectionFailure) {
-      response = try await request.ask(within: timeout)
+    do {
+      let response = try await request.ask(within: timeout)
+      guard response.status == 200 else { throw rejection(response.status, response.body) }
+      return response.body
     } catch {
       throw failure(error)
     }
-    guard response.status != 200 else { return response.body }
-    throw rejection(response.status, response.body)
   }
 
   private func rejection(_ status: Int, _ body: [UInt8]) -> ClientFailure {
@@ -99,39 +126,15 @@ struct ControlClient: Sendable {
     do {
       return try JSON.decode(Value.self, from: body)
     } catch {
-      throw .notVipd(endpoint, "\(error)")
+      throw failure(error)
     }
   }
 
-  fileprivate func failure(_ failure: ConnectionFailure) -> ClientFailure {
-    ClientFailure(failure, endpoint, timeout: timeout)
-  }
-}
-
-/// Events as they arrive.
-final class EventStream {
-  private let client: ControlClient
-  private var chunks: AsyncThrowingStream<[UInt8], any Error>.Iterator
-  private var parser = ServerSentEventParser()
-  private var ready: [ServerSentEvent] = []
-
-  fileprivate init(_ stream: HTTPStream, from client: ControlClient) {
-    self.client = client
-    chunks = stream.body.makeAsyncIterator()
-  }
-
-  /// Waits for the next event; nil when the daemon has ended the stream.
-  func next() async throws(ClientFailure) -> ServerSentEvent? {
-    while ready.isEmpty {
-      do {
-        guard let chunk = try await chunks.next() else { return nil }
-        ready = try parser.append(chunk)
-      } catch let error as ConnectionFailure {
-        throw client.failure(error)
-      } catch {
-        throw .notVipd(client.endpoint, "\(error)")
-      }
+  private func failure(_ error: any Error) -> ClientFailure {
+    switch error {
+    case let failure as ClientFailure: failure
+    case let failure as ConnectionFailure: ClientFailure(failure, endpoint, timeout: timeout)
+    default: .notVipd(endpoint, "\(error)")
     }
-    return ready.removeFirst()
   }
 }

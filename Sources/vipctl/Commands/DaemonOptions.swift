@@ -29,10 +29,9 @@ struct DaemonOptions: ParsableArguments {
     }
   }
 
-  var client: ControlClient { ControlClient(endpoint, timeout: .milliseconds(Int64(timeout * 1000))) }
-
-  private var endpoint: ServiceEndpoint {
-    url ?? .unix(path: control ?? Terminal.variable("VIPD_SOCKET") ?? Self.standardSocket)
+  var client: ControlClient {
+    let endpoint = url ?? .unix(path: control ?? Terminal.variable("VIPD_SOCKET") ?? Self.standardSocket)
+    return ControlClient(endpoint: endpoint, timeout: .milliseconds(Int64(timeout * 1000)))
   }
 }
 

@@ -6,6 +6,7 @@ import ControlAPI
 import Diagnosis
 import Glibc
 import HTTPClient
+import HealthProbes
 import NetworkTypes
 import TextOutput
 
@@ -60,7 +61,7 @@ struct DoctorCommand: AsyncParsableCommand {
     let path = config ?? status?.configuration?.file ?? ClusterFile.standardPath
     let found = silence + (try await examine(path, status))
     // vipd's image sets this path.
-    let isInImage = getenv("CREDENTIALS_DIRECTORY").map { String(cString: $0) } == "/run/secrets"
+    let isInImage = Terminal.variable("CREDENTIALS_DIRECTORY") == "/run/secrets"
     let findings = isInImage ? found.map(\.inContainer) : found
     let page = DoctorPage(
       findings: findings, file: path, hasDaemon: status != nil, width: Terminal.columns, style: color.style)
@@ -104,7 +105,7 @@ struct DoctorCommand: AsyncParsableCommand {
     }
     var outcome = ClusterFile.parse(text: text, fileName: path)
     if outcome.followsSwarm {
-      let answer = await SwarmManager.all(timeout: daemon.client.timeout)
+      let answer = await askDockerForManagers()
       // Without access to Docker, the running vipd knows them.
       let managers = answer.isEmpty ? status?.swarmManagers ?? [] : answer
       guard !managers.isEmpty else {
@@ -134,8 +135,23 @@ struct DoctorCommand: AsyncParsableCommand {
     if isatty(STDERR_FILENO) == 1, doctor.listening > .zero {
       Terminal.report("listening on the network for \(doctor.listening.inWords) …")
     }
-    return await doctor.findings(
-      peers: await ask(context), swarm: await SwarmFacts.ask(timeout: daemon.client.timeout))
+    return await doctor.findings(peers: await ask(context), swarm: await askDockerForFacts())
+  }
+
+  /// The managers of this host's Swarm, as vipd finds them. Empty if this host is not a manager, or Docker does not respond.
+  private func askDockerForManagers() async -> [SwarmManager] {
+    guard case .managers(let all, _) = await SwarmMembership.current(timeout: daemon.client.timeout) else { return [] }
+    return all
+  }
+
+  /// Nil if this host is not a manager, or Docker does not respond.
+  private func askDockerForFacts() async -> SwarmFacts? {
+    let engine = Engine()
+    let timeout = daemon.client.timeout
+    guard let swarm = try? await engine.ask("/info", timeout: timeout)["Swarm"], swarm["ControlAvailable"].isTrue,
+      let services = try? await engine.ask("/services", timeout: timeout)
+    else { return nil }
+    return SwarmFacts(swarm: swarm, services: services)
   }
 
   private func which(
@@ -157,9 +173,9 @@ struct DoctorCommand: AsyncParsableCommand {
     var answers: [NodeName: Result<NodeStatus, any Error>] = [:]
     for peer in context.peers {
       let address = peer.address(listen.address.family) ?? peer.addresses[0]
-      let endpoint = ServiceEndpoint.tcp(host: "\(address)", port: listen.port)
+      let client = ControlClient(endpoint: .tcp(host: "\(address)", port: listen.port), timeout: daemon.client.timeout)
       do {
-        answers[peer.name] = .success(try await ControlClient(endpoint, timeout: daemon.client.timeout).status())
+        answers[peer.name] = .success(try await client.status())
       } catch {
         answers[peer.name] = .failure(error)
       }

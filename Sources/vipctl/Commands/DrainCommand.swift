@@ -47,7 +47,7 @@ struct DrainCommand: AsyncParsableCommand {
         for each in connections.oldest {
           table.addRow(.init(each.client), .init(each.server), .init(each.transport), .init(each.age.ageInWords))
         }
-        Terminal.write(table.rendered(width: 1000, style: TextStyle(isColored: false)))
+        Terminal.write(table.rendered(width: 1000, style: .plain))
         throw failure(
           "\(counted(connections.old, "connection")) left after \(limit.inWords); \(before.node) stays drained"
             + " (run this again to wait longer, or stop the service to end them)")
@@ -96,10 +96,7 @@ struct DrainCommand: AsyncParsableCommand {
     return nil
   }
 
-  private func failure(_ text: String) -> ExitCode {
-    Terminal.report(printable(text))
-    return .failure
-  }
+  private func failure(_ text: String) -> CommandFailure { CommandFailure(printable(text)) }
 }
 
 struct ResumeCommand: AsyncParsableCommand {

@@ -39,7 +39,7 @@ struct HistoryCommand: AsyncParsableCommand {
       }
     } else {
       let moves = record.moves ?? []
-      let page = MovesPage(moves.suffix(limit ?? moves.count), status, now: .wallClock)
+      let page = MovesPage(moves: moves.suffix(limit ?? moves.count), status: status, now: .wallClock)
       Terminal.write(json ? try page.json : page.text(width: Terminal.columns, color.style))
     }
     for node in status.nodes ?? [] {

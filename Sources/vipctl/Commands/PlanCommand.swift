@@ -26,14 +26,10 @@ struct PlanCommand: ParsableCommand {
     completion: .file(extensions: ["yaml", "yml"]))
   var file: String = ClusterFile.standardPath
 
-  @Option(
-    parsing: .singleValue,
-    help: ArgumentHelp("Simulate only faults on this node. Can be repeated.", valueName: "name"))
+  @Option(help: ArgumentHelp("Simulate only faults on this node. Can be repeated.", valueName: "name"))
   var node: [String] = []
 
-  @Option(
-    parsing: .singleValue,
-    help: ArgumentHelp("Simulate only this virtual router. Can be repeated.", valueName: "name"))
+  @Option(help: ArgumentHelp("Simulate only this virtual router. Can be repeated.", valueName: "name"))
   var virtualRouter: [String] = []
 
   @Flag(help: "Print a JSON object.")

@@ -26,13 +26,10 @@ struct RehearseCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("The vipd to run. Default: the one in vipctl's directory.", valueName: "path"))
   var vipd: String?
 
-  @Option(
-    parsing: .singleValue,
-    help: ArgumentHelp("Rehearse only this virtual router. Can be repeated.", valueName: "name"))
+  @Option(help: ArgumentHelp("Rehearse only this virtual router. Can be repeated.", valueName: "name"))
   var virtualRouter: [String] = []
 
   @Option(
-    parsing: .singleValue,
     help: ArgumentHelp(
       "Inject only this: \(RehearsalFault.Keyword.allCases.map(\.rawValue).joined(separator: ", ")). Can be repeated.",
       valueName: "what"))

@@ -28,8 +28,10 @@ struct StatusCommand: AsyncParsableCommand {
     } else {
       let status = try await daemon.client.status()
       let lastMove = await daemon.client.lastMove()
-      Terminal.write(OverviewPage(status, lastMove: lastMove, width: Terminal.columns, style: color.style).text)
-      if details { Terminal.write("\n" + DetailsPage(status, width: Terminal.columns, style: color.style).text) }
+      Terminal.write(OverviewPage(status: status, lastMove: lastMove, width: Terminal.columns, style: color.style).text)
+      if details {
+        Terminal.write("\n" + DetailsPage(status: status, width: Terminal.columns, style: color.style).text)
+      }
     }
   }
 }

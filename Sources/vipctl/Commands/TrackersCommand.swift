@@ -18,7 +18,7 @@ struct TrackersCommand: AsyncParsableCommand {
 
   func run() async throws {
     let status = try await daemon.client.status()
-    let page = DetailsPage(status, width: Terminal.columns, style: color.style)
+    let page = DetailsPage(status: status, width: Terminal.columns, style: color.style)
     Terminal.write(json ? try JSON.document(status.trackers) : page.allAboutTrackers)
   }
 }

@@ -64,10 +64,8 @@ struct WatchCommand: AsyncParsableCommand {
     var text: String
     do {
       let lastMove = await daemon.client.lastMove()
-      text =
-        OverviewPage(
-          try await daemon.client.status(), lastMove: lastMove, width: Terminal.columns, style: style
-        ).text
+      let status = try await daemon.client.status()
+      text = OverviewPage(status: status, lastMove: lastMove, width: Terminal.columns, style: style).text
     } catch {
       text = style("\(error)", .bad) + "\n"
     }
@@ -78,32 +76,5 @@ struct WatchCommand: AsyncParsableCommand {
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false).prefix(Terminal.rows - 1)
     // Overwrite the old text, and erase only what is left of it. Clearing the screen would flicker.
     Terminal.write("\u{1b}[H" + lines.map { $0 + "\u{1b}[K" }.joined(separator: "\n") + "\u{1b}[J")
-  }
-}
-
-extension ControlClient {
-  /// Follows the events of vipd, and connects again when vipd restarts. Never returns.
-  ///
-  /// - Parameter tell: gets each event. If the connection is lost, gets the reason, once until it is back.
-  /// - Throws: a failure that waiting does not fix: no permission, or another server than vipd.
-  fileprivate func followEvents(_ tell: (Result<ControlEvent, ClientFailure>) throws -> Void) async throws {
-    var lastEventID: String?
-    var isLost = false
-    while true {
-      do {
-        let stream = try await events(after: lastEventID)
-        isLost = false
-        while let event = try await stream.next() {
-          lastEventID = event.id ?? lastEventID
-          guard let event = try? JSON.decode(ControlEvent.self, from: event.data.utf8) else { continue }
-          try tell(.success(event))
-        }
-        throw ClientFailure.disconnected(endpoint)
-      } catch let error as ClientFailure where error.isOutage {
-        if !isLost { try tell(.failure(error)) }
-        isLost = true
-      }
-      try await Task.sleep(for: .seconds(1))
-    }
   }
 }

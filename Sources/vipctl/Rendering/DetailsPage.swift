@@ -1,5 +1,5 @@
 // The output of `vipctl status --details`, below the overview: all nodes, the virtual routers with the details of their elections, the
-// trackers, and the peers. Pure.
+// trackers, and the peers. Also the output of `vipctl trackers`. Pure.
 
 import ControlAPI
 import TextOutput
@@ -8,12 +8,6 @@ struct DetailsPage {
   let status: NodeStatus
   let width: Int
   let style: TextStyle
-
-  init(_ status: NodeStatus, width: Int, style: TextStyle) {
-    self.status = status
-    self.width = width
-    self.style = style
-  }
 
   /// Ends with a newline.
   var text: String {
@@ -26,7 +20,47 @@ struct DetailsPage {
       about += "; \(configuration.file) loaded \(configuration.loaded.inWords) ago"
     }
     if let signing = status.signing { about += "; signing: \(signing)" }
-    return printable(about).wrapped(to: width).map { style($0, .dim) + "\n" }.joined()
+    return style.paragraph(about, .dim, width: width)
+  }
+
+  /// Every node, what it holds, and what it would take over. Empty if the cluster file does not have this node, or no other one.
+  private var nodes: String {
+    guard let nodes = status.nodes, nodes.count > 1 else { return "" }
+    var table = TextTable("NODE", "HEALTH", "HOLDS", "NEXT FOR")
+    for node in nodes {
+      let next = status.clusterSummary.addresses.filter { $0.next == node.node }
+      let isReady = next.allSatisfy(\.isReady)
+      table.addRow(
+        .init(node.node, .bold), health(of: node), .init(list(held(by: node)), .good),
+        .init(list(next.map { $0.virtualRouter + ($0.isReady ? "" : " (not ready)") }), isReady ? .plain : .warning))
+      for note in notes(about: node) { table.addNote(note, .warning) }
+    }
+    return table.rendered(width: width, style: style)
+  }
+
+  private func held(by node: ClusterNodeStatus) -> [String] {
+    guard node.isCurrent else { return [] }
+    return node.report?.virtualRouters.filter { $0.state == .active }.map(\.name) ?? []
+  }
+
+  private func health(of node: ClusterNodeStatus) -> TextTable.Cell {
+    guard let report = node.report, let lastReport = node.lastReport else { return .init("unknown", .dim) }
+    guard node.isCurrent else { return .init("no report for \(lastReport.inWords)", .bad) }
+    if report.isDrained { return .init("drained", .warning) }
+    return report.health.isHealthy ? .init("healthy", .good) : .init("UNHEALTHY", .bad)
+  }
+
+  /// This node's own problems are in the summary.
+  private func notes(about node: ClusterNodeStatus) -> [String] {
+    guard node.node != status.node, let report = node.report, node.isCurrent else { return [] }
+    let others = report.version == status.version ? [] : ["vipd \(report.version), and \(status.version) here"]
+    return (report.health.isHealthy ? [] : report.health.problems) + others
+  }
+
+  /// Clusters may have hundreds of virtual routers.
+  private func list(_ names: [String]) -> String {
+    if names.isEmpty { return "–" }
+    return names.count > 4 ? "\(names.count) virtual routers" : names.joined(separator: ", ")
   }
 
   private var virtualRouters: String {
@@ -85,16 +119,52 @@ struct DetailsPage {
     var table = TextTable("TRACKER", "KIND", "STATE", "SINCE", "WEIGHT", "DETAIL")
     for tracker in status.trackers {
       table.addRow(
-        .init(tracker.name, .bold), .init(tracker.kind), Self.state(of: tracker), .init(tracker.since.inWords),
-        .init(tracker.weight.map { $0 == 0 ? "release" : Self.signed($0) } ?? "several"), .init(tracker.detail))
-      if !tracker.up, let output = tracker.output, !output.isEmpty, !tracker.detail.contains(output) {
+        .init(tracker.name, .bold), .init(tracker.kind), state(of: tracker), .init(tracker.since.inWords),
+        .init(tracker.weight.map { $0 == 0 ? "release" : signed($0) } ?? "several"), .init(tracker.detail))
+      if !tracker.up, let output = tracker.furtherOutput {
         table.addNote("output: \(String(output.prefix(300)))", .warning)
       }
     }
     return table.rendered(width: width, style: style)
   }
 
-  static func signed(_ amount: Int) -> String { (amount < 0 ? "−" : "+") + "\(amount.magnitude)" }
+  /// The output of `vipctl trackers`. Ends with a newline.
+  var allAboutTrackers: String {
+    guard !status.trackers.isEmpty else { return "no virtual router of this node has a tracker\n" }
+    var table = TextTable("TRACKER", "KIND", "STATE", "SINCE", "TOOK", "IN A ROW", "COSTS", "LAST RESULT")
+    for tracker in status.trackers {
+      table.addRow(
+        .init(tracker.name, .bold), .init(tracker.kind), state(of: tracker), .init(tracker.since.inWords),
+        .init(tracker.duration?.inWords ?? "–"), .init(tracker.streak.map(String.init) ?? "–"),
+        .init(costs(of: tracker)),
+        .init(tracker.detail))
+      let tone: Tone = tracker.up ? .dim : .warning
+      if let output = tracker.furtherOutput { table.addNote("output: \(output)", tone) }
+      if let checks = tracker.checks, let timeouts = tracker.timeouts, timeouts > 0 {
+        table.addNote("\(timeouts) of \(checks) checks timed out", tone)
+      }
+    }
+    return table.rendered(width: width, style: style)
+  }
+
+  private func state(of tracker: TrackerStatus) -> TextTable.Cell {
+    if tracker.pending == true { return .init("pending", .dim) }
+    return tracker.up ? .init("up", .good) : .init("DOWN", .bad)
+  }
+
+  /// The effect on this node's priorities.
+  private func costs(of tracker: TrackerStatus) -> String {
+    let amounts = Set(
+      status.virtualRouters.flatMap(\.adjustments).filter { $0.tracker == tracker.name }.map(\.amount))
+    switch amounts.sorted().first {
+    case nil where tracker.weight == 0 && !tracker.up: return "all addresses"
+    case nil: return "nothing"
+    case let amount? where amounts.count == 1: return signed(amount)
+    case let amount?: return "up to " + signed(amount)
+    }
+  }
+
+  private func signed(_ amount: Int) -> String { (amount < 0 ? "−" : "+") + "\(amount.magnitude)" }
 
   private var peers: String {
     var table = TextTable("PEER", "ADDRESS", "LAST ADVERTISEMENT")
@@ -126,4 +196,9 @@ struct DetailsPage {
     }
     return table.rendered(width: width, style: style)
   }
+}
+
+extension TrackerStatus {
+  /// The last check's output, unless `detail` includes it.
+  fileprivate var furtherOutput: String? { output.flatMap { $0.isEmpty || detail.contains($0) ? nil : $0 } }
 }

@@ -4,15 +4,9 @@ import ControlAPI
 import TextOutput
 
 struct MovesPage {
-  private let moves: [AddressMove]
-  private let status: NodeStatus
-  private let now: Duration
-
-  init(_ moves: some Sequence<AddressMove>, _ status: NodeStatus, now: Duration) {
-    self.moves = Array(moves)
-    self.status = status
-    self.now = now
-  }
+  let moves: [AddressMove]
+  let status: NodeStatus
+  let now: Duration
 
   var json: String { get throws { try moves.map { try JSON.line($0) + "\n" }.joined() } }
 
@@ -21,11 +15,10 @@ struct MovesPage {
     var table = TextTable("TIME (UTC)", "AGO", "ADDRESS", "FROM", "TO", "WHY")
     for move in moves {
       let time = Duration(timestamp: move.time)
-      let summary = status.clusterSummary.addresses.first { $0.virtualRouter == move.virtualRouter }
       table.addRow(
         .init(String(move.time.prefix(19)).replacing("T", with: " "), .dim),
         .init(time.map { max(now - $0, .zero).ageInWords } ?? "–"),
-        .init(summary?.title ?? move.virtualRouter), .init(move.from ?? "no node"),
+        .init(status.title(of: move)), .init(move.from ?? "no node"),
         .init(move.to ?? "no node", move.to == nil ? .bad : .bold), .init(move.cause))
     }
     return table.rendered(width: width, style: style)

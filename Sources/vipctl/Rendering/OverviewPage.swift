@@ -6,16 +6,9 @@ import TextOutput
 struct OverviewPage {
   let status: NodeStatus
   /// Nil if there was none lately.
-  let lastMove: AddressMove?
+  var lastMove: AddressMove?
   let width: Int
   let style: TextStyle
-
-  init(_ status: NodeStatus, lastMove: AddressMove? = nil, width: Int, style: TextStyle) {
-    self.status = status
-    self.lastMove = lastMove
-    self.width = width
-    self.style = style
-  }
 
   /// Ends with a newline.
   var text: String {
@@ -39,8 +32,7 @@ struct OverviewPage {
 
   private var votes: String {
     status.virtualRouters.compactMap { router in router.majority.map { "votes on \(router.name): \($0.inWords)" } }
-      .uniqued
-      .flatMap { printable($0).wrapped(to: width) }.map { $0 + "\n" }.joined()
+      .uniqued.map { style.paragraph($0, width: width) }.joined()
   }
 
   private var oldConnections: String {
@@ -52,16 +44,15 @@ struct OverviewPage {
           + (connections.old > 1 ? ", …" : ""))
     }
     if let problem = connections.problem { lines.append("\(problem); \(ConnectionsStatus.consequence)") }
-    return lines.flatMap { printable($0).wrapped(to: width) }.map { $0 + "\n" }.joined()
+    return lines.map { style.paragraph($0, width: width) }.joined()
   }
 
   private var latestNews: String {
     guard let move = lastMove, let time = Duration(timestamp: move.time) else { return "" }
-    let title = status.clusterSummary.addresses.first { $0.virtualRouter == move.virtualRouter }?.title
+    let age = (Duration.wallClock - time).ageInWords
     let places = "\(move.from ?? "no node") → \(move.to ?? "no node")"
-    let text =
-      "last move \((Duration.wallClock - time).ageInWords) ago: \(title ?? move.virtualRouter) \(places): \(move.cause)"
-    return printable(text).wrapped(to: width).map { style($0, .dim) + "\n" }.joined()
+    return style.paragraph(
+      "last move \(age) ago: \(status.title(of: move)) \(places): \(move.cause)", .dim, width: width)
   }
 
   /// A line for each address, so that a search for it finds everything.
@@ -95,18 +86,14 @@ extension NodeStatus {
     return ClusterView(self, reports: Dictionary(reports, uniquingKeysWith: { $1 })).summary
   }
 
+  /// The address that moved; the virtual router's name if this node does not know it.
+  func title(of move: AddressMove) -> String {
+    clusterSummary.addresses.first { $0.virtualRouter == move.virtualRouter }?.title ?? move.virtualRouter
+  }
+
   /// For each virtual router that this node holds: which node is next, and whether it is ready.
   var successors: [String] {
     clusterSummary.addresses.filter { $0.holders == [node] }.map { printable("\($0.virtualRouter): \($0.outlook)") }
-  }
-}
-
-extension ControlClient {
-  /// The last move within an hour. An older vipd does not report moves.
-  func lastMove() async -> AddressMove? {
-    let move = (try? await history())?.moves?.last
-    return move.flatMap { Duration(timestamp: $0.time) }.map { Duration.wallClock - $0 < .seconds(3600) } == true
-      ? move : nil
   }
 }
 

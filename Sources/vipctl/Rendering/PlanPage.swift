@@ -3,7 +3,6 @@
 
 import ClusterConfiguration
 import FailoverSimulation
-import Rehearsal
 import TextOutput
 
 struct PlanPage {
