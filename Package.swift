@@ -166,7 +166,8 @@ let package = Package(
 
     // Simulated runs that chance draws: the tests look at some, `Tests/Explore/run` at any number.
     .target(
-      name: "SimulatedScenarios", dependencies: ["FailoverSimulation", "VRRPWire", "VRRP", "NetworkTypes"],
+      name: "SimulatedScenarios",
+      dependencies: ["FailoverSimulation", "FailoverNode", "VRRPWire", "VRRP", "NetworkTypes"],
       path: "Tests/SimulatedScenarios", swiftSettings: strict + optimized),
     program(
       "explore", path: "Tests/Explore", exclude: ["run"], ["SimulatedScenarios", "FailoverSimulation", "CLinux"]),

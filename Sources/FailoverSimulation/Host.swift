@@ -5,17 +5,17 @@ import NetworkTypes
 import VRRP
 import VRRPWire
 
-struct Host: Sendable {
+package struct Host: Sendable {
   let name: String
   /// The content of the cluster file on its disk.
-  var configurations: [VirtualRouterConfiguration] { didSet { learnAddresses() } }
+  package var configurations: [VirtualRouterConfiguration] { didSet { learnAddresses() } }
   /// Whether the check of each tracker succeeds. Default: true.
   var trackers: [String: Bool] = [:]
   var hasPower = false
   /// The interfaces without link.
   var downLinks: Set<Int> = []
   /// Nil if vipd does not run.
-  var vipd: Node? { didSet { due = vipd?.nextDeadline } }
+  package var vipd: Node? { didSet { due = vipd?.nextDeadline } }
   private(set) var due: Instant?
   /// What vipd last said about itself.
   var damped: [VRID: Instant] = [:]
@@ -43,7 +43,7 @@ struct Host: Sendable {
   /// The virtual addresses that an admin added by hand, without those that vipd held at the time.
   private(set) var manual: [InterfaceAddress] = []
   /// The addresses for which vipd receives other hosts' claims.
-  var watched: Set<IPAddress> = []
+  package var watched: Set<IPAddress> = []
   /// The number of frames that each interface has received.
   var traffic: [Int: UInt64] = [:]
 
@@ -56,10 +56,9 @@ struct Host: Sendable {
   var backlog = 0
 
   struct Holding: Sendable {
-    var places: [AddressPlacement]
+    var places: [AddressPlacement] = []
     /// The same addresses, as the file defines them.
-    var addresses: [VirtualAddress]
-    var renewed: Instant
+    var addresses: [VirtualAddress] = []
     /// When their lease ends; nil for never.
     var end: Instant?
     /// How much later the kernel removes them: up to a second.
@@ -184,7 +183,7 @@ extension Host {
   }
 
   private mutating func learn(_ address: IPAddress, on interface: Int) {
-    guard !ownAddresses.contains(where: { $0.address.address == address }),
+    guard !owns(address),
       let held = InterfaceAddress(address: address, prefixLength: address.family == .ipv4 ? 24 : 64)
     else { return }
     ownAddresses.append((held, interface))
@@ -196,9 +195,7 @@ extension Host {
 /// A host that uses the virtual addresses: its neighbor table follows the last announcement that it saw.
 struct Client: Sendable {
   let name: String
-  private(set) var neighbors: [IPAddress: MACAddress] = [:]
-
-  init(name: String) { self.name = name }
+  var neighbors: [IPAddress: MACAddress] = [:]
 
   /// - Returns: the claim in the frame, if it changed anything.
   mutating func see(_ frame: [UInt8]) -> (IPAddress, MACAddress)? {

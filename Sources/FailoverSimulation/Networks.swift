@@ -7,16 +7,8 @@ package struct Networks: Sendable {
   /// The names of the interfaces. VRRP uses the first one.
   package private(set) var names: [String]
   /// One for each network.
-  private var segments: [Segment]
+  package internal(set) var segments: [Segment]
   private let endpoints: [String]
-  /// Whether every frame reaches every endpoint of every network, once and in order.
-  package private(set) var isWhole = true
-  /// The same for all frames except VRRP.
-  package private(set) var carriesFrames = true
-  /// Whether hosts are separated at most by partitions.
-  package private(set) var haveCleanLinks = true
-  /// The longest time that any frame may have taken so far.
-  package private(set) var worstLatency = LinkQuality().worstLatency
 
   package init(_ cluster: SimulatedCluster) {
     endpoints = cluster.nodes.map(\.name) + cluster.clients
@@ -43,7 +35,7 @@ package struct Networks: Sendable {
   }
 
   /// The number of a host or a client.
-  func number(of endpoint: String) -> Int { segments[0].number(of: endpoint) }
+  package func number(of endpoint: String) -> Int { segments[0].number(of: endpoint) }
 
   /// The index of the interface in this network, on every host.
   package func interface(_ name: String) -> Int {
@@ -58,17 +50,6 @@ package struct Networks: Sendable {
     } else {
       for index in segments.indices { segments[index].apply(incident) }
     }
-    isWhole = segments.allSatisfy(\.isWhole)
-    carriesFrames = segments.allSatisfy(\.carriesFrames)
-    haveCleanLinks = segments.allSatisfy(\.hasCleanLinks)
-    worstLatency = segments.map(\.worstLatency).max() ?? worstLatency
-  }
-
-  /// Whether frames arrive in both directions, apart from random losses.
-  package func connects(_ one: String, _ other: String, on name: String) -> Bool {
-    let segment = segments[interface(name) - 1]
-    let (one, other) = (number(of: one), number(of: other))
-    return segment.reaches(other, from: one) && segment.reaches(one, from: other)
   }
 
   /// Whether frames of any client reach a host. The clients' numbers follow those of the hosts.
@@ -77,17 +58,7 @@ package struct Networks: Sendable {
   }
 
   /// Whether a host reaches no other endpoint of a network: its switch port may lack the VLAN.
-  package func isAlone(_ host: String, on name: String) -> Bool { isAlone(number(of: host), on: interface(name)) }
-
-  func isAlone(_ host: Int, on interface: Int) -> Bool {
+  package func isAlone(_ host: Int, on interface: Int) -> Bool {
     endpoints.indices.allSatisfy { $0 == host || !segments[interface - 1].reaches(host, from: $0) }
-  }
-
-  /// See ``Segment/carry(from:to:_:isVRRP:at:_:)``.
-  mutating func carry(
-    from sender: Int, to receiver: Int, on interface: Int, _ family: IPFamily, isVRRP: Bool = false, at now: Instant,
-    _ random: inout SplitMix64
-  ) -> (Passage, arrivals: [Instant]) {
-    segments[interface - 1].carry(from: sender, to: receiver, family, isVRRP: isVRRP, at: now, &random)
   }
 }

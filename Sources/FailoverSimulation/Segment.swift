@@ -4,33 +4,17 @@ import NetworkTypes
 
 /// How one direction of a link delays, loses, and reorders frames.
 public struct LinkQuality: Sendable, Hashable {
-  public var latency: Duration
+  public var latency = Duration.microseconds(300)
   /// The maximum of a random addition to the latency. Frames of one link still arrive in order.
-  public var jitter: Duration
-  public var lossPerMille: Int
+  public var jitter = Duration.zero
+  public var lossPerMille = 0
   /// The share of frames that arrive twice.
-  public var duplicationPerMille: Int
+  public var duplicationPerMille = 0
   /// The share of frames that are delayed by up to `reorderingDelay`, so that later frames overtake them.
-  public var reorderingPerMille: Int
-  public var reorderingDelay: Duration
+  public var reorderingPerMille = 0
+  public var reorderingDelay = Duration.milliseconds(20)
 
-  public init(
-    latency: Duration = .microseconds(300), jitter: Duration = .zero, lossPerMille: Int = 0,
-    duplicationPerMille: Int = 0, reorderingPerMille: Int = 0, reorderingDelay: Duration = .milliseconds(20)
-  ) {
-    self.latency = latency
-    self.jitter = jitter
-    self.lossPerMille = lossPerMille
-    self.duplicationPerMille = duplicationPerMille
-    self.reorderingPerMille = reorderingPerMille
-    self.reorderingDelay = reorderingDelay
-  }
-
-  /// Every frame arrives once, and in order.
-  public var isClean: Bool { lossPerMille == 0 && duplicationPerMille == 0 && reorderingPerMille == 0 }
-
-  /// The maximum time that a frame takes.
-  public var worstLatency: Duration { latency + jitter + (isClean ? .zero : reorderingDelay) }
+  public init() {}
 }
 
 /// What happens to a frame on a link.
@@ -47,31 +31,23 @@ package struct Segment: Sendable {
   private let endpoints: [String]
   /// One for each direction of each link. The index is the sender's number times the number of endpoints, plus the receiver's
   /// number.
-  private var links: [Link]
-  private var groups: [Int?]
-  /// Whether every frame reaches every endpoint, once and in order.
-  package private(set) var isWhole = true
-  /// The same for all frames except VRRP.
-  package private(set) var carriesFrames = true
-  /// Whether hosts are separated at most by partitions, and all other links carry every frame once.
-  private(set) var hasCleanLinks = true
-  /// The longest time that any frame may have taken so far.
-  package private(set) var worstLatency: Duration
+  package private(set) var links: [Link]
+  /// Each endpoint's side of the partition; nil if it can reach all sides.
+  package private(set) var groups: [Int?]
 
-  private struct Link: Sendable {
-    var quality = LinkQuality()
-    var cutFamilies: Set<IPFamily> = []
+  package struct Link: Sendable {
+    package var quality = LinkQuality()
+    package var cutFamilies: Set<IPFamily> = []
     /// Whether VRRP is dropped.
-    var isBlocked = false
+    package var isBlocked = false
     /// When the latest frame that was not reordered arrives.
     var lastArrival = Instant(sinceBoot: .zero)
   }
 
-  package init(endpoints: [String]) {
+  init(endpoints: [String]) {
     self.endpoints = endpoints
     links = Array(repeating: Link(), count: endpoints.count * endpoints.count)
     groups = Array(repeating: nil, count: endpoints.count)
-    worstLatency = LinkQuality().worstLatency
   }
 
   func number(of name: String) -> Int {
@@ -80,7 +56,7 @@ package struct Segment: Sendable {
   }
 
   /// Applies an event that concerns the network. Others change nothing.
-  package mutating func apply(_ incident: ExternalEvent) {
+  mutating func apply(_ incident: ExternalEvent) {
     switch incident {
     case .cut(let from, let to, let family):
       links[link(from, to)].cutFamilies.formUnion(family.map { [$0] } ?? IPFamily.allCases)
@@ -94,30 +70,16 @@ package struct Segment: Sendable {
         links[index].isBlocked = false
       }
     case .quality(let quality):
-      for index in links.indices { set(quality, index) }
-    case .linkQuality(let quality, let from, let to):
-      set(quality, link(from, to))
-    case .start, .crash, .kill, .stop, .drain, .move, .resume, .upgrade, .freeze, .thaw, .stall, .linkDown, .linkUp,
-      .flush,
-      .manual, .tracker, .reload, .newHardwareAddress, .unknownHost, .attack, .on:
-      return
+      for index in links.indices { links[index].quality = quality }
+    case .linkQuality(let quality, let from, let to): links[link(from, to)].quality = quality
+    default: break
     }
-    let areOpen = links.allSatisfy { $0.cutFamilies.isEmpty && $0.quality.isClean }
-    let isBlocked = links.contains(where: \.isBlocked)
-    carriesFrames = areOpen && groups.allSatisfy { $0 == nil }
-    isWhole = carriesFrames && !isBlocked
-    hasCleanLinks = areOpen && !isBlocked
   }
 
   private func link(_ from: String, _ to: String) -> Int { number(of: from) * endpoints.count + number(of: to) }
 
-  private mutating func set(_ quality: LinkQuality, _ index: Int) {
-    links[index].quality = quality
-    worstLatency = max(worstLatency, quality.worstLatency)
-  }
-
   /// Whether frames of any family arrive, apart from random losses.
-  func reaches(_ receiver: Int, from sender: Int) -> Bool {
+  package func reaches(_ receiver: Int, from sender: Int) -> Bool {
     if let mine = groups[sender], let other = groups[receiver], mine != other { return false }
     return links[sender * endpoints.count + receiver].cutFamilies.isEmpty
   }

@@ -19,11 +19,10 @@ extension Simulation {
   mutating func hold(_ change: AddressChange, _ lease: Duration?, on node: Int) {
     let known = hosts[node].held[change.vrid]
     let new = change.places.filter { known?.places.contains($0) != true }
-    var holding = known ?? Host.Holding(places: [], addresses: [], renewed: now)
+    var holding = known ?? Host.Holding()
     holding.places += new
     let installed = new.map { place in address(at: place, change.vrid, on: node) }
     holding.addresses += installed
-    holding.renewed = now
     holding.end = lease.map { now + $0 }
     hosts[node].held[change.vrid] = holding
     if known?.end == nil, let lease { queue.add(.leaseEnd(change.vrid, node: node), at: now + lease) }
@@ -74,6 +73,14 @@ extension Simulation {
     hosts[node].hasPower && !hosts[node].downLinks.contains(interface)
   }
 
+  /// A node sends one frame. See ``Segment/carry(from:to:_:isVRRP:at:_:)``.
+  private mutating func transmit(
+    from node: Int, to receiver: Int, on interface: Int, _ family: IPFamily, isVRRP: Bool = false
+  ) -> (Passage, arrivals: [Instant]) {
+    guard hasLink(node, on: interface) else { return (.cut, []) }
+    return networks.segments[interface - 1].carry(from: node, to: receiver, family, isVRRP: isVRRP, at: now, &random)
+  }
+
   mutating func send(_ transmission: Transmission, from node: Int, isRoutine: Bool) {
     let family = transmission.source.family
     for sent in transmission.datagrams {
@@ -81,11 +88,8 @@ extension Simulation {
         let datagram = ReceivedDatagram(
           payload: sent.payload, source: transmission.source, destination: sent.destination, hopLimit: 255,
           interfaceIndex: hosts[receiver].interface(of: sent.destination))
-        let (passage, arrivals) =
-          hasLink(node, on: transmission.interfaceIndex)
-          ? networks.carry(
-            from: node, to: receiver, on: transmission.interfaceIndex, family, isVRRP: true, at: now, &random)
-          : (.cut, arrivals: [])
+        let (passage, arrivals) = transmit(
+          from: node, to: receiver, on: transmission.interfaceIndex, family, isVRRP: true)
         for arrival in arrivals { queue.add(.datagram(datagram, node: receiver), at: arrival) }
         trace.append(
           .sent(
@@ -99,7 +103,7 @@ extension Simulation {
   /// Sends a hello to one host's hardware address, or to all.
   mutating func send(_ frame: EthernetFrame, from node: Int) {
     let isBroadcast = frame.bytes.starts(with: MACAddress.broadcast.bytes)
-    if isBroadcast { attackers[frame.interfaceIndex]?.see(frame.bytes) }
+    if isBroadcast { attacker?.see(frame.bytes, on: frame.interfaceIndex) }
     for receiver in hosts.indices where receiver != node {
       guard isBroadcast || isAddressed(frame, to: receiver) else { continue }
       carry(frame.bytes, .ipv4, from: node, to: receiver, on: frame.interfaceIndex)
@@ -129,12 +133,8 @@ extension Simulation {
     let frame = claim(of: announcement.address, at: announcement.hardwareAddress)
     var passages: [Passage] = []
     for client in clients.indices {
-      let (passage, arrivals) =
-        hasLink(node, on: announcement.interfaceIndex)
-        ? networks.carry(
-          from: node, to: hosts.count + client, on: announcement.interfaceIndex, announcement.address.family, at: now,
-          &random)
-        : (.cut, arrivals: [])
+      let (passage, arrivals) = transmit(
+        from: node, to: hosts.count + client, on: announcement.interfaceIndex, announcement.address.family)
       for arrival in arrivals { queue.add(.frame(frame, client: client), at: arrival) }
       passages.append(passage)
     }
@@ -158,8 +158,8 @@ extension Simulation {
       guard hosts[other].holds(watched.address) || hosts[other].owns(watched.address),
         hosts[node].watched.contains(watched.address)
       else { continue }
-      let (_, arrivals) = networks.carry(
-        from: node, to: other, on: interface, watched.address.family, at: now, &random)
+      let (_, arrivals) = networks.segments[interface - 1].carry(
+        from: node, to: other, watched.address.family, at: now, &random)
       guard !arrivals.isEmpty else { continue }
       let answer = claim(of: watched.address, at: hosts[other].hardwareAddresses[interface - 1])
       carry(answer, watched.address.family, from: other, to: node, on: interface)
@@ -167,17 +167,21 @@ extension Simulation {
   }
 
   private mutating func carry(_ frame: [UInt8], _ family: IPFamily, from node: Int, to other: Int, on interface: Int) {
-    guard hasLink(node, on: interface) else { return }
-    for arrival in networks.carry(from: node, to: other, on: interface, family, at: now, &random).arrivals {
+    for arrival in transmit(from: node, to: other, on: interface, family).arrivals {
       queue.add(.claim(ReceivedFrame(bytes: frame, interfaceIndex: interface), node: other), at: arrival)
     }
   }
 
   /// A host that is not a member sends a frame to a node.
-  mutating func reply(_ frame: [UInt8], to node: Int, on interface: Int) {
+  package mutating func reply(_ frame: [UInt8], to node: Int, on interface: Int) {
     guard hasLink(node, on: interface), !networks.isAlone(node, on: interface) else { return }
     queue.add(
       .claim(ReceivedFrame(bytes: frame, interfaceIndex: interface), node: node), at: now + .microseconds(300))
+  }
+
+  /// A host that is not a member sends a datagram to a node.
+  package mutating func reply(_ datagram: ReceivedDatagram, to node: Int) {
+    queue.add(.datagram(datagram, node: node), at: now + .microseconds(300))
   }
 
   /// The number of frames that each interface has received. Clients send something all the time.
@@ -190,7 +194,7 @@ extension Simulation {
     return counts
   }
 
-  func claim(of address: IPAddress, at hardware: MACAddress) -> [UInt8] {
+  package func claim(of address: IPAddress, at hardware: MACAddress) -> [UInt8] {
     switch address {
     case .v4(let address): GratuitousARP(address: address, hardwareAddress: hardware).frame
     case .v6(let address):
@@ -218,5 +222,5 @@ extension MACAddress {
   var next: MACAddress { .simulated(Int(bytes[5]), interface: Int(bytes[4]) + 1, generation: bytes[3] &+ 1) }
 
   /// Belongs to hosts that are not members.
-  static let unknownHost = MACAddress.simulated(255, interface: 256)
+  package static let unknownHost = MACAddress.simulated(255, interface: 256)
 }

@@ -6,15 +6,25 @@ import NetworkTypes
 import VRRP
 import VRRPWire
 
+/// Sends packets for ``ExternalEvent/attack(packets:within:)``. Only tests have one.
+package protocol Attacker: Sendable {
+  /// - Returns: the time from now until each packet.
+  mutating func begin(_ packets: Int, within duration: Duration, on interface: Int, seed: SplitMix64) -> [Duration]
+  /// Called with each broadcast hello.
+  mutating func see(_ frame: [UInt8], on interface: Int)
+  /// Sends one packet.
+  mutating func attack(_ simulation: inout Simulation, on interface: Int)
+}
+
 /// Advances from event to event. ``next(until:)`` returns everything that an event caused.
 public struct Simulation: Sendable {
   public private(set) var now = Instant(sinceBoot: .zero)
-  var hosts: [Host]
+  package internal(set) var hosts: [Host]
   var clients: [Client]
   var networks: Networks
   /// The networks on which an unknown host answers for the virtual addresses, by interface.
   var unknownHosts: Set<Int> = []
-  var attackers: [Int: Attacker] = [:]
+  package var attacker: (any Attacker)?
   var queue = EventQueue()
   var random: SplitMix64
   var trace: [TraceEvent] = []
@@ -30,7 +40,7 @@ public struct Simulation: Sendable {
     let networks = Networks(cluster)
     self.networks = networks
     hosts = cluster.nodes.enumerated().map { Host($1, number: $0, networks: networks.names) }
-    clients = cluster.clients.map(Client.init)
+    clients = cluster.clients.map { Client(name: $0) }
     self.random = random
     for index in hosts.indices { learnAddresses(of: index) }
   }
@@ -112,7 +122,10 @@ extension Simulation {
       deliver(.tracker(tracker, isUp: hosts[node].trackers[tracker] ?? true), to: node)
     case .leaseEnd(let vrid, let node):
       checkLease(vrid, on: node)
-    case .attack(let interface): attack(on: interface)
+    case .attack(let interface):
+      var attacker = attacker
+      attacker?.attack(&self, on: interface)
+      self.attacker = attacker
     }
   }
 
@@ -154,7 +167,9 @@ extension Simulation {
       deliver(.addresses, to: node)
     case .unknownHost(let isThere):
       if isThere { unknownHosts.insert(interface) } else { unknownHosts.remove(interface) }
-    case .attack(let packets, let duration): beginAttack(packets, within: duration, on: interface)
+    case .attack(let packets, let duration):
+      let delays = attacker?.begin(packets, within: duration, on: interface, seed: random) ?? []
+      for delay in delays { queue.add(.attack(interface: interface), at: now + delay) }
     case .on(let name, let incident): happen(incident, on: networks.interface(name))
     case .cut, .block, .partition, .heal, .quality, .linkQuality: break  // applied to the networks above
     }

@@ -46,6 +46,7 @@ package struct CheckedSimulation: Sendable {
     detail: Transcript.Detail = .notable
   ) {
     simulation = Simulation(cluster, random: random)
+    simulation.attacker = RandomAttacker()
     picture = ClusterPicture(cluster)
     transcript = Transcript(of: cluster, detail: detail)
     history = HoldingHistory(picture.vrids)

@@ -18,7 +18,7 @@ package struct ClusterPicture: Sendable {
   /// When the network last changed, or a process or host last stopped or continued.
   package private(set) var lastInterruption = Instant(sinceBoot: .zero)
   /// Each with its links.
-  private(set) var networks: Networks { didSet { calmPeriods.note(networks.carriesFrames, at: time) } }
+  private(set) var networks: NetworkPicture { didSet { calmPeriods.note(networks.carriesFrames, at: time) } }
   /// When no frames were lost.
   private var calmPeriods = [Period(begin: Instant(sinceBoot: .zero))]
   /// When the last attack ends.
@@ -106,7 +106,7 @@ package struct ClusterPicture: Sendable {
   package init(_ cluster: SimulatedCluster) {
     nodes = cluster.nodes.map { Node(name: $0.name, virtualRouters: $0.virtualRouters) }
     clients = cluster.clients
-    networks = Networks(cluster)
+    networks = NetworkPicture(cluster)
     longestInterval = .zero
     for node in nodes { note(node.virtualRouters) }
   }

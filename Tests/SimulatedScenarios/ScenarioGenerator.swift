@@ -162,8 +162,9 @@ extension ScenarioGenerator {
   }
 
   private mutating func drawQuality(isClean: Bool) -> LinkQuality {
-    var quality = LinkQuality(
-      latency: .microseconds(50 + random.below(400)), jitter: .microseconds(random.below(300)))
+    var quality = LinkQuality()
+    quality.latency = .microseconds(50 + random.below(400))
+    quality.jitter = .microseconds(random.below(300))
     guard !isClean else { return quality }
     if chance(700) { quality.lossPerMille = random.below(400) }
     if chance(300) { quality.duplicationPerMille = random.below(300) }

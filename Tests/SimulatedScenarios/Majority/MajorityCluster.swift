@@ -118,8 +118,11 @@ extension MajorityCluster {
     let (any, other) = (names[random.below(names.count)], names[random.below(names.count)])
     let node = random.below(2) == 0 ? holders.min() ?? any : any
     let side = names.filter { _ in random.below(2) == 0 }
-    let late = LinkQuality(
-      lossPerMille: 200, duplicationPerMille: 200, reorderingPerMille: 200, reorderingDelay: .seconds(12))
+    var late = LinkQuality()
+    late.lossPerMille = 200
+    late.duplicationPerMille = 200
+    late.reorderingPerMille = 200
+    late.reorderingDelay = .seconds(12)
     let without = names.count > 3 ? 2 + random.below(names.count) : 0
     let events: [ExternalEvent] = [
       .partition([side, names.filter { !side.contains($0) }]), .cut(from: node, to: other, nil),

@@ -1,40 +1,48 @@
-// An attacker on one network. It sees broadcast frames there, and sends packets of all kinds to the hosts: repeated and forged hellos,
+// An attacker on a simulated network. It sees broadcast frames there, and sends packets of all kinds to the hosts: repeated and forged hellos,
 // claims to addresses, and advertisements.
 
+import FailoverNode
+import FailoverSimulation
 import NetworkTypes
 import VRRP
 import VRRPWire
 
-struct Attacker: Sendable {
-  /// Not the numbers of the simulation: a run without the attacker should differ as little as possible.
-  var random: SplitMix64
-  /// The last hellos that it has seen.
-  private(set) var hellos: [[UInt8]] = []
+struct RandomAttacker: Attacker {
+  /// What it knows on each network that it has attacked, by interface.
+  private var states: [Int: State] = [:]
 
-  private static let memory = 1000
+  fileprivate struct State {
+    /// Not the numbers of the simulation: a run without the attacker should differ as little as possible.
+    var random: SplitMix64
+    /// The last hellos that it has seen.
+    var hellos: [[UInt8]] = []
 
-  init(random: SplitMix64) { self.random = random }
+    private static let memory = 1000
 
-  mutating func see(_ frame: [UInt8]) {
-    if hellos.count >= Self.memory { hellos.removeFirst(Self.memory / 2) }
-    hellos.append(frame)
+    mutating func see(_ frame: [UInt8]) {
+      if hellos.count >= Self.memory { hellos.removeFirst(Self.memory / 2) }
+      hellos.append(frame)
+    }
+  }
+
+  mutating func begin(_ packets: Int, within duration: Duration, on interface: Int, seed: SplitMix64) -> [Duration] {
+    var seed = seed
+    var attacker = states[interface] ?? State(random: SplitMix64(seed: seed.next()))
+    defer { states[interface] = attacker }
+    return (0..<packets).map { _ in attacker.random.duration(upTo: duration) }
+  }
+
+  mutating func see(_ frame: [UInt8], on interface: Int) { states[interface]?.see(frame) }
+
+  mutating func attack(_ simulation: inout Simulation, on interface: Int) {
+    guard var attacker = states[interface] else { return }
+    simulation.sendPacket(of: &attacker, on: interface)
+    states[interface] = attacker
   }
 }
 
 extension Simulation {
-  mutating func beginAttack(_ packets: Int, within duration: Duration, on interface: Int) {
-    var seed = random
-    var attacker = attackers[interface] ?? Attacker(random: SplitMix64(seed: seed.next()))
-    for _ in 0..<packets {
-      queue.add(.attack(interface: interface), at: now + attacker.random.duration(upTo: duration))
-    }
-    attackers[interface] = attacker
-  }
-
-  /// Sends one packet.
-  mutating func attack(on interface: Int) {
-    guard var attacker = attackers[interface] else { return }
-    defer { attackers[interface]?.random = attacker.random }
+  fileprivate mutating func sendPacket(of attacker: inout RandomAttacker.State, on interface: Int) {
     let victim = attacker.random.below(hosts.count)
     let isOwnNetwork = interface == 1
     switch attacker.random.below(10) {
@@ -75,11 +83,11 @@ extension Simulation {
     let datagram = ReceivedDatagram(
       payload: advertisement.encode(from: peer.address, to: family.localAddress, checksum: .pseudoHeader),
       source: peer.address, destination: family.localAddress, hopLimit: 255, interfaceIndex: 1)
-    queue.add(.datagram(datagram, node: victim), at: now + .microseconds(300))
+    reply(datagram, to: victim)
   }
 
   /// A hello in the name of another member, with a wrong signature. Some fields are from a real one.
-  private mutating func forgeHello(to victim: Int, _ attacker: inout Attacker, on interface: Int) {
+  private mutating func forgeHello(to victim: Int, _ attacker: inout RandomAttacker.State, on interface: Int) {
     let members = hosts[victim].configurations.flatMap(\.families).flatMap { family in
       family.peers.map { (local: family.localAddress, peer: $0.address) }
     }
