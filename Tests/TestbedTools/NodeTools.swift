@@ -118,6 +118,17 @@ extension TrafficClient {
   }
 }
 
+extension HolderWatch {
+  /// The durations of the periods between `begin` and `end` in which `isMeant` was true for the number of holders.
+  public func spans(
+    of address: String, from begin: Instant, to end: Instant, where isMeant: (_ holders: Int) -> Bool
+  ) -> [Duration] {
+    periods(of: address, from: begin, to: end).split { !isMeant($0.holders) }.map { span in
+      span.map(\.duration).reduce(.zero, +)
+    }
+  }
+}
+
 extension TrafficRecord {
   /// The number of requests without a good response.
   public var failed: Int { failures.values.reduce(0, +) }

@@ -41,23 +41,18 @@ public final class HolderWatch: Sendable {
 
   /// How long two or more nodes held an address at the same time, between `begin` and `end`.
   public func timeWithTwoHolders(of address: String, from begin: Instant, to end: Instant) -> Duration {
-    spans(of: address, from: begin, to: end) { $0 > 1 }.reduce(.zero, +)
+    periods(of: address, from: begin, to: end).filter { $0.holders > 1 }.map(\.duration).reduce(.zero, +)
   }
 
-  /// The durations of the periods between `begin` and `end` in which `isMeant` was true for the number of holders.
-  public func spans(
-    of address: String, from begin: Instant, to end: Instant, where isMeant: (_ holders: Int) -> Bool
-  ) -> [Duration] {
+  /// Divides the time between `begin` and `end` at each change, and counts the holders in each part.
+  package func periods(
+    of address: String, from begin: Instant, to end: Instant
+  ) -> [(duration: Duration, holders: Int)] {
     let holdings = holdings(of: address)
     let changes = holdings.flatMap { [$0.from, $0.to ?? end] }.filter { begin < $0 && $0 < end }.sorted()
-    var spans: [Duration] = []
-    var isInside = false
-    for (from, to) in zip([begin] + changes, changes + [end]) where from < to {
-      let isMeant = isMeant(holdings.count { $0.from <= from && $0.to ?? end > from })
-      if isMeant, isInside { spans[spans.count - 1] += to - from } else if isMeant { spans.append(to - from) }
-      isInside = isMeant
+    return zip([begin] + changes, changes + [end]).filter { $0 < $1 }.map { from, to in
+      (to - from, holdings.count { $0.from <= from && $0.to ?? end > from })
     }
-    return spans
   }
 
   /// Starts watching a node that has booted. Its holdings end when it is killed.

@@ -16,7 +16,7 @@ actor RehearsalCluster {
   private var daemons: [String: NodeProcess] = [:]
   private var stopping: [String: NodeProcess] = [:]
   private var stubs: [String: [RehearsalFault.Stub: [NodeProcess]]] = [:]
-  /// Notes for the reader of the report.
+  /// Notes for the reader of the report. Each node adds the same ones.
   private(set) var notes: [String] = []
 
   init(_ configuration: ClusterConfiguration, _ testbed: Testbed, daemon: DaemonUnderTest) throws(TestbedError) {
@@ -105,12 +105,13 @@ actor RehearsalCluster {
     for tracker in configuration.trackers {
       let needed = tracker.kind.stubs
       if needed.isEmpty {
-        note("tracker \(tracker.name): checks this machine itself, because rehearsals have no stub for it")
+        notes.append("tracker \(tracker.name): checks this machine itself, because rehearsals have no stub for it")
       }
       if case .script(.program(let path, _)) = tracker.kind, access(path, X_OK) != 0 {
         try node.placeCheck(at: path)
         if case .service(let port)? = needed.first {
-          note("tracker \(tracker.name): \(path) is not on this machine; a stub asks http://127.0.0.1:\(port)/ instead")
+          notes.append(
+            "tracker \(tracker.name): \(path) is not on this machine; a stub asks http://127.0.0.1:\(port)/ instead")
         }
       }
       for stub in needed { try await start(stub, on: node) }
@@ -132,7 +133,7 @@ actor RehearsalCluster {
       for _ in 0..<requiredCount(of: name) { processes.append(try node.startProcess(named: name)) }
     case .engine(let socket):
       guard socket.hasPrefix("/run/") || socket.hasPrefix("/var/run/") else {
-        return note("\(socket): not below /run, so trackers that use it check this machine's container engine")
+        return notes.append("\(socket): not below /run, so trackers that use it check this machine's container engine")
       }
       // Not named dockerd, because another tracker may look for that process.
       processes = [try await node.startEngine(named: "engine", socket: socket)]
@@ -145,9 +146,5 @@ actor RehearsalCluster {
     configuration.trackers.map { tracker in
       if case .process(let check) = tracker.kind, check.match == .name(name) { check.minimumCount } else { 1 }
     }.max() ?? 1
-  }
-
-  private func note(_ text: String) {
-    if !notes.contains(text) { notes.append(text) }
   }
 }

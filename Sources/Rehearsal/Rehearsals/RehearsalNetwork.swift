@@ -2,6 +2,7 @@
 
 import ClusterConfiguration
 import NetworkTypes
+import TextOutput
 
 extension ClusterConfiguration {
   /// The test bed on which this cluster can run.
@@ -38,9 +39,7 @@ extension ClusterConfiguration {
   /// All interfaces in the file, the nodes' own first.
   private var interfaces: [String] {
     let mentioned = virtualRouters.flatMap { router in [router.interface] + router.addresses.map(\.interface) }
-    return mentioned.compactMap(\.self).reduce(into: [nodeInterface]) { found, name in
-      if !found.contains(name) { found.append(name) }
-    }
+    return ([nodeInterface] + mentioned.compactMap(\.self)).uniqued
   }
 
   private func virtualAddresses(on interface: String) -> [InterfaceAddress] {

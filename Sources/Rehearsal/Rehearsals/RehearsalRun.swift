@@ -57,7 +57,7 @@ public struct RehearsalRun: Sendable {
       tell(.step(1, of: steps, "waiting until the addresses are held"))
       var report = RehearsalReport(cluster: configuration.name)
       for (router, faults) in stages {
-        var stage = try RouterRehearsal(configuration, router, cluster, tell: tell)
+        var stage = try RouterRehearsal(router, cluster, tell: tell)
         let step = 2 + report.routers.map(\.rows.count).reduce(0, +)
         let result = try await stage.perform(faults, runs: runs, step: step, of: steps)
         report.routers.append(result)
@@ -73,7 +73,7 @@ public struct RehearsalRun: Sendable {
           report.notes += notes.filter { !report.notes.contains($0) }
         }
       }
-      report.notes = await cluster.notes + report.notes
+      report.notes = await cluster.notes.uniqued + report.notes
       try publish(report)
       if keep { try await wait(in: testbed) }
       return report

@@ -9,7 +9,6 @@ import NetworkTypes
 import TextOutput
 
 struct RouterRehearsal {
-  private let configuration: ClusterConfiguration
   private let router: ClusterConfiguration.VirtualRouter
   private let cluster: RehearsalCluster
   private let tell: @Sendable (RehearsalRun.News) -> Void
@@ -20,10 +19,9 @@ struct RouterRehearsal {
   private var report: RehearsalReport.Router
 
   init(
-    _ configuration: ClusterConfiguration, _ router: ClusterConfiguration.VirtualRouter, _ cluster: RehearsalCluster,
+    _ router: ClusterConfiguration.VirtualRouter, _ cluster: RehearsalCluster,
     tell: @escaping @Sendable (RehearsalRun.News) -> Void
   ) throws(TestbedError) {
-    self.configuration = configuration
     self.router = router
     self.cluster = cluster
     self.tell = tell
@@ -31,7 +29,7 @@ struct RouterRehearsal {
     let all = router.addresses.map(\.address.address)
     let first = IPFamily.allCases.compactMap { family in all.first { $0.family == family && !$0.isLinkLocal } }
     let addresses = (first.isEmpty ? Array(all.prefix(1)) : first).map(\.description)
-    let port = configuration.servicePort(of: router)
+    let port = cluster.configuration.servicePort(of: router)
     clients = try addresses.map { address throws(TestbedError) in
       try TrafficClient(from: cluster.testbed.client, to: address, port: port)
     }
@@ -50,7 +48,7 @@ struct RouterRehearsal {
     for run in 1...max(1, runs) {
       for fault in faults {
         guard let node = holder, let name = NodeName(node) else { break }
-        var simulated = SimulatedRouter(router, in: configuration, failed: failed, holder: name)
+        var simulated = SimulatedRouter(router, in: cluster.configuration, failed: failed, holder: name)
         for isRepair in [false, true] {
           let words = isRepair ? fault.repair : fault.happening
           tell(.step(step + report.rows.count, of: steps, "\(router.name): \(words) on \(node)"))
@@ -76,7 +74,7 @@ struct RouterRehearsal {
       return trackers.values.joined().allSatisfy { $0.pending != true }
     }
     let failed = trackers.mapValues { Set($0.filter { !$0.up }.compactMap { TrackerName($0.name) }) }
-    let expected = SimulatedRouter(router, in: configuration, failed: failed).holder
+    let expected = SimulatedRouter(router, in: cluster.configuration, failed: failed).holder
     holder = try await settle(
       on: expected?.rawValue, since: .now(), within: router.interval.duration * 8 + .seconds(10), isAnswering: true
     ).first

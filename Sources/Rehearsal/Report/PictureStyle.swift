@@ -23,14 +23,6 @@ public enum PictureStyle {
     </style>
     """
 
-  /// An element on a line of its own. Attributes are numbers or text.
-  static func element(_ name: String, _ attributes: KeyValuePairs<String, Any>, _ content: String? = nil) -> String {
-    let list = attributes.map { key, value in
-      " \(key)=\"\((value as? Double).map(number) ?? escaped("\(value)"))\""
-    }.joined()
-    return content.map { "<\(name)\(list)>\($0)</\(name)>\n" } ?? "<\(name)\(list)/>\n"
-  }
-
   /// A coordinate: at most two decimals.
   public static func number(_ value: Double) -> String {
     let hundredths = Int((value * 100).rounded())

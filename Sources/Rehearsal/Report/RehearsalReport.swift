@@ -9,8 +9,6 @@ public struct RehearsalReport: Sendable, Hashable {
   /// What a reader needs to know about the rows, for example which programs were stubs, and which checks failed from the start.
   public var notes: [String] = []
 
-  public init(cluster: String) { self.cluster = cluster }
-
   /// Whether everything moved as predicted.
   public var isAsPredicted: Bool { routers.allSatisfy { $0.rows.allSatisfy { $0.complaints.isEmpty } } }
 

@@ -10,9 +10,7 @@ extension RehearsalReport {
     var panels = ""
     var height = 54.0
     // A node has the same color in all panels.
-    let nodes = routers.flatMap(\.nodes).reduce(into: [String]()) { nodes, node in
-      if !nodes.contains(node) { nodes.append(node) }
-    }
+    let nodes = routers.flatMap(\.nodes).uniqued
     for router in routers {
       let panel = TimelinePanel(router, nodes: nodes)
       panels += "<g transform=\"translate(0 \(number(height)))\">\n\(panel.drawing)</g>\n"
@@ -178,8 +176,13 @@ private struct TimelinePanel {
   }
 }
 
+/// An element on a line of its own. Attributes are numbers or text.
 private func element(_ name: String, _ attributes: KeyValuePairs<String, Any>, _ content: String? = nil) -> String {
-  PictureStyle.element(name, attributes, content)
+  let list = attributes.map { key, value in
+    " \(key)=\"\((value as? Double).map(number) ?? escaped("\(value)"))\""
+  }.joined()
+  return content.map { "<\(name)\(list)>\($0)</\(name)>\n" } ?? "<\(name)\(list)/>\n"
 }
+
 private func number(_ value: Double) -> String { PictureStyle.number(value) }
 private func escaped(_ text: String) -> String { PictureStyle.escaped(text) }

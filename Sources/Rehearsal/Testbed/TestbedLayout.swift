@@ -1,5 +1,7 @@
 // The nodes of a test bed, and how they are connected.
 
+import TextOutput
+
 public struct TestbedLayout: Sendable, Hashable {
   public var nodes: [Node]
   /// The host that sends the traffic. It is set up like the nodes.
@@ -37,9 +39,5 @@ public struct TestbedLayout: Sendable, Hashable {
   }
 
   /// In the order of their first mention.
-  var networks: [String] {
-    (nodes + [client]).flatMap(\.interfaces).map(\.network).reduce(into: []) { networks, network in
-      if !networks.contains(network) { networks.append(network) }
-    }
-  }
+  var networks: [String] { (nodes + [client]).flatMap(\.interfaces).map(\.network).uniqued }
 }

@@ -116,10 +116,3 @@ extension PlanWarning {
     }
   }
 }
-
-extension [String] {
-  /// Without repetitions.
-  var uniqued: [String] {
-    reduce(into: []) { result, element in if !result.contains(element) { result.append(element) } }
-  }
-}
