@@ -113,10 +113,5 @@ private struct FittestDaemon: ControlSource {
     do { return try JSON.decode(NodeStatus.self, from: text.utf8) } catch { fatalError("\(error)") }
   }
 
-  func reload() async -> Result<String, ControlFailure> { .success("reloaded") }
-  func forget(_ request: ForgetRequest) async -> Result<String, ControlFailure> { .success("forgotten") }
-  func move(_ request: MoveRequest) async -> Result<String, ControlFailure> { .success("moved") }
-  func drain(_ request: DrainRequest) async -> Result<String, ControlFailure> { .success("drained") }
-  func resume() async -> Result<String, ControlFailure> { .success("resumed") }
-  func upgrade() async -> Result<String, ControlFailure> { .success("upgraded") }
+  func execute(_ command: ControlCommand) async -> String { "done" }
 }

@@ -1,6 +1,7 @@
 // Every route and method of the control server, over TCP and the Unix socket.
 
 import ClusterConfiguration
+import Glibc
 import Logging
 import NIOCore
 import Testing
@@ -267,13 +268,16 @@ import TextOutput
   @Test func namesTheRemedy() async throws {
     try await withServer { server in
       let taken = ClusterConfiguration.Endpoint("127.0.0.1", port: server.server.tcpPort)
+      let directory = TemporaryDirectory()
+      let socket = try ControlSocket.bind(path: directory.path + "/vipd.sock")
+      defer { withExtendedLifetime(directory) { _ = close(socket.descriptor) } }
       let foreign = ClusterConfiguration.Endpoint("192.0.2.1", port: 80)
       for (listen, remedy) in [
         (taken, "another program listens there"), (foreign, "does not hold that address"),
       ] {
-        let failure = #expect(throws: ControlServerFailure.self) {
+        let failure = #expect(throws: ControlFailure.self) {
           try ControlServer(
-            socket: nil, listen: listen, source: FakeDaemon(), logger: Logger(label: "control"))
+            socket: socket, listen: listen, source: FakeDaemon(), logger: Logger(label: "control"))
         }
         #expect(failure?.description.contains(remedy) == true)
         #expect(failure?.description.hasPrefix("\(listen): cannot listen: ") == true)
@@ -288,7 +292,7 @@ import TextOutput
       let old = server.server.tcpPort
       #expect(try await RawAnswer(Self.ask("127.77.7.7", old)).status == 200)
       try await server.server.changeTCPListener(to: ClusterConfiguration.Endpoint("::1"))
-      #expect(server.server.tcpAddress?.hasPrefix("[::1]:") == true)
+      #expect(server.server.tcpAddress?.ipAddress == "::1")
       await #expect(throws: (any Error).self) {
         try await RawClient(SocketAddress(ipAddress: "127.77.7.7", port: old))
       }

@@ -1,5 +1,6 @@
 // The Unix socket: who may connect, and when another vipd may replace it.
 
+import ControlAPI
 import Glibc
 import Logging
 import Testing
@@ -38,7 +39,7 @@ import Testing
   @Test func refusesWhileAnotherLives() throws {
     let socket = try ControlSocket.bind(path: path)
     defer { close(socket.descriptor) }
-    let failure = #expect(throws: ControlSocketFailure.self) { try ControlSocket.bind(path: path) }
+    let failure = #expect(throws: ControlFailure.self) { try ControlSocket.bind(path: path) }
     #expect(failure?.description.hasPrefix("\(path): another vipd is running (pid \(getpid()))") == true)
   }
 
@@ -69,14 +70,14 @@ import Testing
   @Test func leavesAFileThatIsNoSocketAlone() throws {
     let file = open(path, O_CREAT | O_WRONLY, 0o600)
     close(file)
-    let failure = #expect(throws: ControlSocketFailure.self) { try ControlSocket.bind(path: path) }
+    let failure = #expect(throws: ControlFailure.self) { try ControlSocket.bind(path: path) }
     #expect(failure?.description.contains("not a socket (remove the file") == true)
     #expect(access(path, F_OK) == 0)
   }
 
   @Test(arguments: ["", "/proc/vipd.sock", "/nonexistent/deep/vipd.sock", "/tmp/" + String(repeating: "x", count: 110)])
   func saysWhyAPathIsNotPossible(path: String) {
-    let failure = #expect(throws: ControlSocketFailure.self) { try ControlSocket.bind(path: path) }
+    let failure = #expect(throws: ControlFailure.self) { try ControlSocket.bind(path: path) }
     #expect(failure?.description.hasPrefix("\(path): ") == true)
   }
 

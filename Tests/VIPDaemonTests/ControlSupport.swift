@@ -45,30 +45,28 @@ final class FakeDaemon: ControlSource {
 
   func briefStatus() async -> BriefStatus { BriefStatus(state.withLock { $0.status }) }
 
-  func reload() async -> Result<String, ControlFailure> {
+  func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
+    switch command {
+    case .reload: return try await reload().get()
+    case .forget: return "forgotten"
+    case .move(let node, let wanted): return ([node] + wanted).joined(separator: " ")
+    case .drain(let request):
+      state.withLock { $0.drains.append(request) }
+      return "drained"
+    case .resume:
+      state.withLock { $0.drains.append(nil) }
+      return "resumed"
+    case .upgrade: throw ControlFailure("nothing to replace it with")
+    }
+  }
+
+  private func reload() async -> Result<String, ControlFailure> {
     state.withLock { $0.reloadCount += 1 }
     await waitWhileFrozen()
     return state.withLock { state in
       state.reloads.isEmpty ? .success("nothing changed") : state.reloads.removeFirst()
     }
   }
-
-  func forget(_ request: ForgetRequest) async -> Result<String, ControlFailure> { .success("forgotten") }
-  func move(_ request: MoveRequest) async -> Result<String, ControlFailure> {
-    .success(([request.node] + request.wanted).joined(separator: " "))
-  }
-
-  func drain(_ request: DrainRequest) async -> Result<String, ControlFailure> {
-    state.withLock { $0.drains.append(request) }
-    return .success("drained")
-  }
-
-  func resume() async -> Result<String, ControlFailure> {
-    state.withLock { $0.drains.append(nil) }
-    return .success("resumed")
-  }
-
-  func upgrade() async -> Result<String, ControlFailure> { .failure(ControlFailure("nothing to replace it with")) }
 
   /// The drain requests in order; nil for each `resume`.
   var drains: [DrainRequest?] { state.withLock { $0.drains } }
@@ -338,8 +336,17 @@ extension ClusterConfiguration.Endpoint {
 }
 
 extension ControlServer {
+  /// Nil if there is no TCP listener.
+  var tcpAddress: SocketAddress? { try? tcpListener.withLock { $0 }?.channel.wait().localAddress }
+
   /// The port that the kernel chose.
-  var tcpPort: Int { tcpAddress?.split(separator: ":").last.flatMap { Int($0) } ?? 0 }
+  var tcpPort: Int { tcpAddress?.port ?? 0 }
+
+  func connectionCount() async -> Int { await clients.count }
+}
+
+extension ControlClients {
+  fileprivate var count: Int { connections.count }
 }
 
 extension TransitionRecord {

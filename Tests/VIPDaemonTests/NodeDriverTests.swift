@@ -70,11 +70,11 @@ import VRRP
     let disk = StuckDisk()
     let bench = try Bench(memory: disk)
     try await bench.becomesActive()
-    async let answer = bench.agent.drain(DrainRequest(isForced: true))
+    let answer = Task { [agent = bench.agent] in try await agent.drain(DrainRequest(isForced: true)) }
     try await eventually("removed") { bench.host.calls.contains(.removed(["10.0.0.9/24"])) }
     try await eventually("the drain is being saved") { disk.isSaving { $0.drain != nil } }
     disk.end(with: ControlFailure("state.json: cannot write: Input/output error"))
-    guard case .failure(let failure) = await answer else {
+    guard case .failure(let failure as ControlFailure) = await answer.result else {
       return #expect(Bool(false), "no node holds the address now")
     }
     #expect(failure.error.contains("; the drain is not saved and ends if vipd restarts: state.json: cannot write"))

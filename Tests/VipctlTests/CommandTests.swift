@@ -249,27 +249,22 @@ private final class FakeSource: ControlSource {
     .failedOver
   }
 
-  func reload() async -> Result<String, ControlFailure> {
-    try? await Task.sleep(for: reloadTime.withLock { $0 })
-    return refusesReloads.withLock { $0 }
-      ? .failure(ControlFailure("vipd.yaml:3:5: unknown key\nvipd.yaml:7:1: no addresses"))
-      : .success("nothing changed")
-  }
-
-  func forget(_ request: ForgetRequest) async -> Result<String, ControlFailure> { .success("forgotten") }
-  func move(_ request: MoveRequest) async -> Result<String, ControlFailure> { .success("moved") }
-
-  func drain(_ request: DrainRequest) async -> Result<String, ControlFailure> {
-    request.isForced
-      ? .success("stays away for \(request.duration.map { "\($0.components.seconds) s" } ?? "ever")")
-      : .failure(ControlFailure("no other node has taken over ingress"))
-  }
-
-  func resume() async -> Result<String, ControlFailure> { .success("takes part again") }
-
-  func upgrade() async -> Result<String, ControlFailure> {
-    upgrades.withLock { $0 += 1 }
-    return .success("the installed version takes over")
+  func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
+    switch command {
+    case .reload:
+      try? await Task.sleep(for: reloadTime.withLock { $0 })
+      guard refusesReloads.withLock({ $0 }) else { return "nothing changed" }
+      throw ControlFailure("vipd.yaml:3:5: unknown key\nvipd.yaml:7:1: no addresses")
+    case .forget: return "forgotten"
+    case .move: return "moved"
+    case .drain(let request):
+      guard request.isForced else { throw ControlFailure("no other node has taken over ingress") }
+      return "stays away for \(request.duration.map { "\($0.components.seconds) s" } ?? "ever")"
+    case .resume: return "takes part again"
+    case .upgrade:
+      upgrades.withLock { $0 += 1 }
+      return "the installed version takes over"
+    }
   }
 
   var upgradeCount: Int { upgrades.withLock { $0 } }
@@ -289,10 +284,8 @@ private func withDaemon(
     socket: socket, listen: endpoint, source: source,
     logger: Logger(label: "control") { _ in SwiftLogNoOpLogHandler() })
   do {
-    try await body(
-      Daemon(
-        source: source, path: socket.path, port: server.tcpAddress?.split(separator: ":").last.flatMap { Int($0) } ?? 0)
-    )
+    let port = try await server.tcpListener.withLock { $0 }?.channel.get().localAddress?.port
+    try await body(Daemon(source: source, path: socket.path, port: port ?? 0))
   } catch {
     await server.stop()
     throw error

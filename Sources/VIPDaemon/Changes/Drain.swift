@@ -42,12 +42,11 @@ extension NodeDriver {
     min((held.map(\.interval.duration).max() ?? .zero) + .milliseconds(500), .seconds(10))
   }
 
-  package func drain(_ request: DrainRequest) async -> Result<String, ControlFailure> {
-    guard !isStopping else { return .failure(ControlFailure("vipd is stopping")) }
+  func drain(_ request: DrainRequest) async throws(ControlFailure) -> String {
+    guard !isStopping else { throw ControlFailure("vipd is stopping") }
     if !request.isForced, let obstacle = node.drainObstacle(at: .now()) {
-      return .failure(
-        ControlFailure(
-          "\(obstacle); `vipctl status` says why, and `vipctl drain --force` gives up the addresses anyway"))
+      throw ControlFailure(
+        "\(obstacle); `vipctl status` says why, and `vipctl drain --force` gives up the addresses anyway")
     }
     await stopAllUnits()
     let begin = Instant.now()
@@ -70,41 +69,36 @@ extension NodeDriver {
       }
     }
     await worker.finish()
-    let kept = held.filter { node.isActive($0.vrid) }.map(\.name)
+    let kept = held.filter { node.isActive($0.vrid) }
     guard kept.isEmpty else {
-      let names = kept.joined(separator: ", ")
-      return .failure(
-        ControlFailure(
-          "\(names): no other node took over, keeping the addresses until one does"
-            + " (`vipctl drain --force` releases them now)\(await saveWarning)"))
+      throw ControlFailure(
+        "\(names(kept)): no other node took over, keeping the addresses until one does"
+          + " (`vipctl drain --force` releases them now)\(await saveWarning)")
     }
-    let deserted = held.filter { !node.hasSuccessor(in: $0.vrid, since: begin) }.map(\.name)
+    let deserted = held.filter { !node.hasSuccessor(in: $0.vrid, since: begin) }
     guard deserted.isEmpty else {
-      return .failure(
-        ControlFailure(
-          "\(deserted.joined(separator: ", ")): no node holds it now, so clients get no answer"
-            + " (`vipctl resume` here, or on another node)\(await saveWarning)"))
+      throw ControlFailure(
+        "\(names(deserted)): no node holds it now, so clients get no answer"
+          + " (`vipctl resume` here, or on another node)\(await saveWarning)")
     }
-    let names = held.isEmpty ? "it held no address" : "\(held.map(\.name).joined(separator: ", ")) handed over"
+    let handover = held.isEmpty ? "it held no address" : "\(names(held)) handed over"
     let end = request.duration.map { "for \($0.inWords)" } ?? "until `vipctl resume`"
     let takesNone = request.isForced || node.routers.allSatisfy(\.isWitness)
     let rest = takesNone ? "it takes no address" : "it takes an address only if no other node can"
-    return .success("\(setup.node) is drained \(end): \(names), and \(rest)\(await saveWarning)")
+    return "\(setup.node) is drained \(end): \(handover), and \(rest)\(await saveWarning)"
   }
 
-  package func resume() async -> Result<String, ControlFailure> {
-    let moved = node.routers.filter(\.core.isChosen).map(\.configuration.name)
+  func resume() async -> String {
+    let moved = node.routers.filter(\.core.isChosen).map(\.configuration)
     guard saved.drain != nil || !moved.isEmpty else {
       let elsewhere = node.chosenNode.map { " (an admin has moved addresses to \($0): run this there)" } ?? ""
-      return .success("\(setup.node) was not drained\(elsewhere)")
+      return "\(setup.node) was not drained\(elsewhere)"
     }
     if saved.drain != nil { endDrain("an admin has ended the drain") }
     handle(.drain(nil))
     rearm()
-    guard moved.isEmpty else {
-      return .success("\(moved.joined(separator: ", ")): no longer kept here; the priorities decide again")
-    }
-    return .success("\(setup.node) participates again\(await saveDrain())")
+    guard moved.isEmpty else { return "\(names(moved)): no longer kept here; the priorities decide again" }
+    return "\(setup.node) participates again\(await saveDrain())"
   }
 
   /// Continues the drain of the previous vipd, if it is not over.

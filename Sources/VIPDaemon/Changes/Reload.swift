@@ -47,7 +47,7 @@ extension NodeDriver {
   }
 
   /// Reads the file again and applies it.
-  package func reload() async -> Result<String, ControlFailure> {
+  func reload() async -> Result<String, ControlFailure> {
     guard !isReloading else {
       return .failure(ControlFailure("a reload is already in progress (try again when it has ended)"))
     }
@@ -61,13 +61,8 @@ extension NodeDriver {
       isReloading = false
       reloadIfAsked()
     }
-    let source = setup.source
-    // On another thread, because disks may be slow.
-    let read = await Task.detached { () -> Result<LoadedConfiguration, ControlFailure> in
-      Result { () throws(ControlFailure) in try LoadedConfiguration(source) }
-    }.value
     do throws(ControlFailure) {
-      let loaded = try read.get()
+      let loaded = try await readFile().get()
       try examine(loaded.cluster)
       await checkTrackers(of: loaded.cluster)
       await stopAllUnits(except: loaded.cluster.virtualRouters(for: setup.node).map(\.vrid))
@@ -89,6 +84,12 @@ extension NodeDriver {
       publish(.configuration, "\(setup.source.name): rejected, keeping the current configuration: \(error.error)")
       return .failure(error)
     }
+  }
+
+  /// Reads on another thread, because disks may be slow.
+  func readFile() async -> Result<LoadedConfiguration, ControlFailure> {
+    let source = setup.source
+    return await Task.detached { Result { () throws(ControlFailure) in try LoadedConfiguration(source) } }.value
   }
 
   /// - Throws: Why the running daemon cannot apply the file.

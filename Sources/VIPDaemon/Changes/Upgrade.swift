@@ -16,11 +16,11 @@ import Glibc
 
 extension NodeDriver {
   /// Replaces this program with the installed version. The upgrade itself begins after this function has returned.
-  package func upgrade() async -> Result<String, ControlFailure> {
-    guard setup.endControl != nil else { return .failure(ControlFailure("vipd cannot replace itself here")) }
-    if let changeBlocker { return .failure(changeBlocker) }
-    if case .failure(let failure) = await reload() { return .failure(failure) }
-    if let changeBlocker { return .failure(changeBlocker) }
+  func upgrade() async throws(ControlFailure) -> String {
+    guard setup.endControl != nil else { throw ControlFailure("vipd cannot replace itself here") }
+    if let changeBlocker { throw changeBlocker }
+    _ = try await reload().get()
+    if let changeBlocker { throw changeBlocker }
     isUpgrading = true
     logger.notice("handing over to vipd's installed version")
     Task {
@@ -29,7 +29,7 @@ extension NodeDriver {
       handle(.upgrade)
       rearm()
     }
-    return .success("the installed version takes over in process \(getpid())")
+    return "the installed version takes over in process \(getpid())"
   }
 
   /// Why neither a reload nor an upgrade can begin now; nil if they can.
@@ -42,13 +42,9 @@ extension NodeDriver {
   /// Stops everything that exec would interrupt, and then the loop. Called when no address is about to move.
   func prepareExec() async {
     await programsEnded()
-    let source = setup.source
-    let problem = await Task.detached { () -> ControlFailure? in
-      do throws(ControlFailure) { _ = try LoadedConfiguration(source) } catch { return error }
-      return nil
-    }.value
+    let file = await readFile()
     guard isUpgrading else { return }
-    if let problem { return upgradeFailed(because: problem.error) }
+    if case .failure(let problem) = file { return upgradeFailed(because: problem.error) }
     await setup.endControl?()
     guard isUpgrading else { return }
     await worker.suspendConnections()

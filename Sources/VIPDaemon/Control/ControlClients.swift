@@ -10,18 +10,14 @@ import TextOutput
 
 /// Runs on NIO's event loop.
 actor ControlClients {
-  typealias Command = @Sendable (any ControlSource) async -> Result<String, ControlFailure>
-
   nonisolated let source: any ControlSource
   nonisolated let limits: ControlLimits
   nonisolated let permissions: ControlPermissions
   nonisolated let logger: Logger
-  private let eventLoop: any EventLoop
+  nonisolated let eventLoop: any EventLoop
   private let reports: PeerReports
 
-  private var connections: [ObjectIdentifier: ControlConnection] = [:]
-  private var counts: [ControlTransport: Int] = [:]
-  private var streams: Set<ObjectIdentifier> = []
+  private(set) var connections: [ObjectIdentifier: ControlConnection] = [:]
   /// The ID of the listener for new events; nil if there is no event stream.
   private var listener: UInt64?
   private var whenEmpty: EventLoopPromise<Void>?
@@ -49,18 +45,15 @@ actor ControlClients {
 
   // MARK: Connections
 
-  var count: Int { connections.count }
-
   /// Prepares a connection that was just accepted.
   func welcome(_ channel: any Channel, over transport: ControlTransport) throws {
-    guard counts[transport, default: 0] < limits.connections, whenEmpty == nil else {
+    guard connections.values.count(where: { $0.transport == transport }) < limits.connections, whenEmpty == nil else {
       return try channel.pipeline.syncOperations.addHandler(Overcrowded())
     }
     let connection = ControlConnection(self, transport)
     let id = ObjectIdentifier(connection)
-    counts[transport, default: 0] += 1
     connections[id] = connection
-    channel.closeFuture.whenComplete { _ in self.assumeIsolated { $0.remove(id, transport) } }
+    channel.closeFuture.whenComplete { _ in self.assumeIsolated { $0.remove(id) } }
 
     var decoding = NIOHTTPDecoderLimitConfiguration()
     decoding.maxHeaderFieldSize = limits.headerSize
@@ -72,11 +65,9 @@ actor ControlClients {
     try channel.pipeline.syncOperations.addHandler(connection)
   }
 
-  private func remove(_ id: ObjectIdentifier, _ transport: ControlTransport) {
+  private func remove(_ id: ObjectIdentifier) {
     connections[id] = nil
-    counts[transport, default: 0] -= 1
-    streams.remove(id)
-    if streams.isEmpty, let listener {
+    if streamCount == 0, let listener {
       source.events.removeListener(listener)
       self.listener = nil
     }
@@ -97,12 +88,13 @@ actor ControlClients {
 
   // MARK: Event streams
 
-  /// Registers a connection for new events.
+  private var streamCount: Int { connections.values.count(where: \.isStreaming) }
+
+  /// Call this before a connection starts its stream.
   ///
   /// - Returns: False if there are too many streams.
-  func addStream(_ connection: ObjectIdentifier) -> Bool {
-    guard streams.count < limits.eventStreams else { return false }
-    streams.insert(connection)
+  func admitStream() -> Bool {
+    guard streamCount < limits.eventStreams else { return false }
     if listener == nil {
       listener = source.events.listen { [weak self, eventLoop] in
         eventLoop.execute { [weak self] in self?.assumeIsolated { $0.sendEvents() } }
@@ -113,7 +105,7 @@ actor ControlClients {
 
   private func sendEvents() {
     if let listener { source.events.rearm(listener) }
-    for stream in streams { connections[stream]?.sendEvents() }
+    for connection in connections.values { connection.sendEvents() }
   }
 
   // MARK: The VRRP thread
@@ -144,16 +136,18 @@ actor ControlClients {
   func endLookUp() { lookUps -= 1 }
 
   /// Sends a command to the daemon, one of each kind at a time.
-  func perform(_ verb: String, _ command: @escaping Command) async -> ControlResponse {
-    guard underWay.insert(verb).inserted else {
-      return .refusal(.conflict, "another \(verb) is in progress (try again when it ends)")
+  func perform(_ command: ControlCommand) async -> ControlResponse {
+    guard underWay.insert(command.verb).inserted else {
+      return .refusal(.conflict, "another \(command.verb) is in progress (try again when it ends)")
     }
-    let result = await command(source)
-    underWay.remove(verb)
-    if latest?.time != nil { latest = nil }
-    switch result {
-    case .success(let message): return .json(.ok, ControlConfirmation(message))
-    case .failure(let failure): return .json(.unprocessableEntity, failure)
+    defer {
+      underWay.remove(command.verb)
+      if latest?.time != nil { latest = nil }
+    }
+    do throws(ControlFailure) {
+      return .json(.ok, ControlConfirmation(try await source.execute(command)))
+    } catch {
+      return .json(.unprocessableEntity, error)
     }
   }
 }

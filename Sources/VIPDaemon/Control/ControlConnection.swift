@@ -21,7 +21,7 @@ final class ControlConnection: ChannelInboundHandler {
   }
 
   private let clients: ControlClients
-  private let transport: ControlTransport
+  let transport: ControlTransport
   private var phase = Phase.receiving(nil, bodySize: 0)
   private var context: ChannelHandlerContext?
   private var deadline: Scheduled<Void>?
@@ -29,6 +29,7 @@ final class ControlConnection: ChannelInboundHandler {
   private var isStuck = false
 
   private var limits: ControlLimits { clients.limits }
+  var isStreaming: Bool { if case .streaming = phase { true } else { false } }
 
   init(_ clients: ControlClients, _ transport: ControlTransport) {
     self.clients = clients
@@ -127,6 +128,7 @@ final class ControlConnection: ChannelInboundHandler {
   private func answer(_ head: HTTPRequestHead) {
     phase = .waiting(head)
     setDeadline(nil)
+    let query = head.uri.drop { $0 != "?" }.dropFirst()
     switch ControlRoute.find(head.method, head.uri, over: transport) {
     case .failure(let refusal): send(refusal)
     case .success(.index): send(.index(accepted: head.headers[canonicalForm: "accept"]))
@@ -135,25 +137,12 @@ final class ControlConnection: ChannelInboundHandler {
     case .success(.metrics): sendStatus(ControlResponse.metrics)
     case .success(.events): startStream(head)
     case .success(.history): send(clients.assumeIsolated { $0.history })
-    case .success(.reload): perform("reload") { await $0.reload() }
-    case .success(.resume): perform("resume") { await $0.resume() }
-    case .success(.upgrade): perform("upgrade") { await $0.upgrade() }
-    case .success(.move):
-      parse(head, MoveRequest.init) { request in perform("move") { await $0.move(request) } }
-    case .success(.forget):
-      parse(head, ForgetRequest.init) { request in perform("forget \(request.node)") { await $0.forget(request) } }
-    case .success(.drain):
-      parse(head, DrainRequest.init) { request in perform("drain") { await $0.drain(request) } }
-    }
-  }
-
-  private func parse<Request>(
-    _ head: HTTPRequestHead, _ read: (Substring) throws(ControlFailure) -> Request, _ perform: (Request) -> Void
-  ) {
-    do throws(ControlFailure) {
-      perform(try read(head.uri.drop { $0 != "?" }.dropFirst()))
-    } catch {
-      send(.json(.badRequest, error))
+    case .success(.reload): perform(.reload)
+    case .success(.resume): perform(.resume)
+    case .success(.upgrade): perform(.upgrade)
+    case .success(.move): perform(query, as: ControlCommand.move(query:))
+    case .success(.forget): perform(query, as: ControlCommand.forget(query:))
+    case .success(.drain): perform(query, as: ControlCommand.drain(query:))
     }
   }
 
@@ -164,7 +153,12 @@ final class ControlConnection: ChannelInboundHandler {
     }
   }
 
-  private func perform(_ verb: String, _ command: @escaping ControlClients.Command) {
+  private func perform(_ query: Substring, as parse: (Substring) throws(ControlFailure) -> ControlCommand) {
+    do throws(ControlFailure) { perform(try parse(query)) } catch { send(.json(.badRequest, error)) }
+  }
+
+  private func perform(_ command: ControlCommand) {
+    let verb = command.verb
     guard let context, let caller = PeerCredentials(of: context.channel) else {
       return send(.refusal(.forbidden, "the client's user is unknown, so it may not \(verb)"))
     }
@@ -183,7 +177,7 @@ final class ControlConnection: ChannelInboundHandler {
         return promise.succeed(.refusal(.forbidden, refusal))
       }
       clients.logger.notice("control: \(name) asked to \(verb)")
-      Task { promise.succeed(await clients.perform(verb, command)) }
+      Task { promise.succeed(await clients.perform(command)) }
     }
   }
 
@@ -219,8 +213,7 @@ final class ControlConnection: ChannelInboundHandler {
     guard head.method == .GET else {
       return send(ControlResponse(status: .ok, contentType: "text/event-stream", body: []))
     }
-    let id = ObjectIdentifier(self)
-    guard clients.assumeIsolated({ $0.addStream(id) }) else {
+    guard clients.assumeIsolated({ $0.admitStream() }) else {
       return send(.refusal(.serviceUnavailable, "too many event streams; try again later"))
     }
     let last = head.headers.first(name: "last-event-id").flatMap { UInt64($0) }

@@ -3,6 +3,8 @@
 
 import ClusterConfiguration
 import ControlAPI
+import Glibc
+import HostTools
 import Logging
 import NIOCore
 import NIOHTTP1
@@ -11,11 +13,10 @@ import Synchronization
 
 package final class ControlServer: Sendable {
   private let group: MultiThreadedEventLoopGroup
-  private let eventLoop: any EventLoop
-  private let clients: ControlClients
-  private let socket: ControlSocket?
-  private let unixListener: Listener?
-  private let tcpListener: Mutex<Listener?>
+  private let socket: ControlSocket
+  private let unixListener: Listener
+  let tcpListener: Mutex<Listener?>
+  let clients: ControlClients
 
   /// Starts the server without blocking. It is not `async`, because a continuation would use the shared thread pool. That leaves
   /// threads behind, one of which wakes up every second for as long as vipd runs.
@@ -27,20 +28,15 @@ package final class ControlServer: Sendable {
   ///   - permissions: Who may send commands.
   /// - Throws: If the server cannot listen on the TCP address. The socket is unchanged, so the caller can try again without TCP.
   init(
-    socket: ControlSocket?, listen: ClusterConfiguration.Endpoint?, source: any ControlSource, logger: Logger,
+    socket: ControlSocket, listen: ClusterConfiguration.Endpoint?, source: any ControlSource, logger: Logger,
     permissions: ControlPermissions = ControlPermissions(), limits: ControlLimits = ControlLimits()
-  ) throws(ControlServerFailure) {
-    let tcp = try listen.map(TCPListeningSocket.init)
+  ) throws(ControlFailure) {
+    let tcp = try listen.map(TCPSocket.init)
     group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    eventLoop = group.any()
-    clients = ControlClients(
-      source, eventLoop: eventLoop, limits: limits, permissions: permissions, logger: logger)
+    clients = ControlClients(source, eventLoop: group.any(), limits: limits, permissions: permissions, logger: logger)
     self.socket = socket
-    unixListener = socket.map { [eventLoop, clients] in
-      Listener($0.descriptor, name: $0.path, .unix, eventLoop, clients)
-    }
-    tcpListener = Mutex(
-      tcp.map { [eventLoop, clients] in Listener($0.descriptor, name: $0.name, .tcp, eventLoop, clients) })
+    unixListener = Listener(socket.descriptor, name: socket.path, .unix, clients)
+    tcpListener = Mutex(tcp.map { [clients] in Listener($0.descriptor, name: $0.name, .tcp, clients) })
   }
 
   /// A server only on the Unix socket.
@@ -51,29 +47,18 @@ package final class ControlServer: Sendable {
   /// Closes the TCP listener, if any, and listens on another address; nil for none.
   ///
   /// - Throws: If the server cannot listen on the new address. The old listener is closed anyway.
-  func changeTCPListener(to listen: ClusterConfiguration.Endpoint?) async throws(ControlServerFailure) {
-    let old = tcpListener.withLock { listener in
-      defer { listener = nil }
-      return listener
-    }
-    await old?.close()
-    guard let new = try listen.map(TCPListeningSocket.init) else { return }
-    tcpListener.withLock { $0 = Listener(new.descriptor, name: new.name, .tcp, eventLoop, clients) }
+  func changeTCPListener(to listen: ClusterConfiguration.Endpoint?) async throws(ControlFailure) {
+    await tcpListener.withLock { $0.take() }?.close()
+    guard let new = try listen.map(TCPSocket.init) else { return }
+    tcpListener.withLock { $0 = Listener(new.descriptor, name: new.name, .tcp, clients) }
   }
-
-  /// The TCP address, such as `127.0.0.1:9112`; nil if there is none. If port 0 was requested, it has the port
-  /// that the kernel chose.
-  var tcpAddress: String? { tcpListener.withLock { $0?.name } }
-
-  /// Number of connected clients.
-  func connectionCount() async -> Int { await clients.count }
 
   /// Stops the server: closes event streams, waits a moment for responses in progress, and removes the socket's file.
   ///
   /// - Parameter leavingFile: Keeps the socket's file, because the new version continues to use the socket after an upgrade.
   func stop(leavingFile: Bool = false) async {
-    if !leavingFile { socket?.removeFile() }
-    await unixListener?.close()
+    if !leavingFile { socket.removeFile() }
+    await unixListener.close()
     await tcpListener.withLock { $0 }?.close()
     await clients.close(isUpgrade: leavingFile)
     // Fails only if it was shut down before.
@@ -82,16 +67,11 @@ package final class ControlServer: Sendable {
 }
 
 /// A listening descriptor that NIO uses.
-private struct Listener: Sendable {
-  let name: String
-  private let channel: EventLoopFuture<any Channel>
+struct Listener: Sendable {
+  let channel: EventLoopFuture<any Channel>
 
-  init(
-    _ descriptor: CInt, name: String, _ transport: ControlTransport, _ eventLoop: any EventLoop,
-    _ clients: ControlClients
-  ) {
-    self.name = name
-    channel = ServerBootstrap(group: eventLoop)
+  init(_ descriptor: CInt, name: String, _ transport: ControlTransport, _ clients: ControlClients) {
+    channel = ServerBootstrap(group: clients.eventLoop)
       // One that is rejected is closed before the next one is accepted.
       .serverChannelOption(.maxMessagesPerRead, value: 1)
       .serverChannelInitializer { channel in
@@ -119,5 +99,37 @@ private struct Listener: Sendable {
 
   func close() async {
     try? await channel.flatMap { $0.close() }.get()
+  }
+}
+
+/// A listening TCP socket. It is created with system calls instead of NIO, so that errors are known immediately.
+private struct TCPSocket {
+  /// Stays open until its ``Listener`` closes it.
+  let descriptor: CInt
+  let name: String
+
+  init(_ listen: ClusterConfiguration.Endpoint) throws(ControlFailure) {
+    func failure(_ code: CInt) -> ControlFailure {
+      let remedy =
+        switch code {
+        case EADDRINUSE: " (another program listens there; name another port under control.listen, or `off`)"
+        case EADDRNOTAVAIL: " (this host does not hold that address; name another under control.listen, or `off`)"
+        case EACCES: " (vipd may not use ports below 1024; name a higher one under control.listen)"
+        default: ""
+        }
+      return ControlFailure("\(listen): cannot listen: \(String(cString: strerror(code)))\(remedy)")
+    }
+    guard let address = RawSocketAddress("\(listen.address)", port: listen.port) else { throw failure(EINVAL) }
+    let descriptor = socket(address.family, streamSocketType, 0)
+    guard descriptor >= 0 else { throw failure(errno) }
+    // Otherwise a restart would fail while old connections are in TIME_WAIT.
+    var yes: CInt = 1
+    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<CInt>.size))
+    guard address.withPointer({ bind(descriptor, $0, $1) }) == 0, Glibc.listen(descriptor, 64) == 0 else {
+      defer { close(descriptor) }
+      throw failure(errno)
+    }
+    self.descriptor = descriptor
+    name = listen.description
   }
 }

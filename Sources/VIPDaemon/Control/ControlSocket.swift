@@ -2,6 +2,7 @@
 // drops root before it starts any thread.
 
 import CLinux
+import ControlAPI
 import Glibc
 import HostTools
 
@@ -22,30 +23,32 @@ package struct ControlSocket: Sendable, Hashable {
   /// - Parameters:
   ///   - path: At most 107 bytes, which is the kernel's limit.
   ///   - owner: Owner and group of the file; nil for those of the process.
-  package static func bind(path: String, owner: (user: uid_t, group: gid_t)? = nil) throws(ControlSocketFailure)
+  package static func bind(path: String, owner: (user: uid_t, group: gid_t)? = nil) throws(ControlFailure)
     -> ControlSocket
   {
-    let address = try RawSocketAddress.unix(path)
+    guard !path.isEmpty, !path.contains("\0"), let address = RawSocketAddress(path: path) else {
+      throw ControlFailure("\(path): not a path for a socket: it must have 1 to 107 bytes")
+    }
     // Two daemons that start at the same time must not both remove the same stale socket.
     let directory = try lockDirectory(of: path)
     defer { close(directory) }
     try removeStaleSocket(at: path, address)
 
-    let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | socketFlags, 0)
-    guard descriptor >= 0 else { throw ControlSocketFailure(path, "cannot create a socket", errno) }
-    do throws(ControlSocketFailure) {
+    let descriptor = socket(AF_UNIX, streamSocketType, 0)
+    guard descriptor >= 0 else { throw ControlFailure(path, "cannot create a socket", errno) }
+    do throws(ControlFailure) {
       // The file gets the mode of the descriptor, so other users can never connect.
       guard fchmod(descriptor, 0o660) == 0, address.withPointer({ Glibc.bind(descriptor, $0, $1) }) == 0 else {
-        throw ControlSocketFailure(path, "cannot bind", errno)
+        throw ControlFailure(path, "cannot bind", errno)
       }
       // Again, because the process's umask may have removed permissions.
-      guard chmod(path, 0o660) == 0 else { throw ControlSocketFailure(path, "cannot set its mode", errno) }
+      guard chmod(path, 0o660) == 0 else { throw ControlFailure(path, "cannot set its mode", errno) }
       if let owner, chown(path, owner.user, owner.group) != 0 {
-        throw ControlSocketFailure(path, "cannot change its owner to user \(owner.user), group \(owner.group)", errno)
+        throw ControlFailure(path, "cannot change its owner to user \(owner.user), group \(owner.group)", errno)
       }
-      guard Glibc.listen(descriptor, 64) == 0 else { throw ControlSocketFailure(path, "cannot listen", errno) }
+      guard Glibc.listen(descriptor, 64) == 0 else { throw ControlFailure(path, "cannot listen", errno) }
       var file = stat()
-      guard lstat(path, &file) == 0 else { throw ControlSocketFailure(path, "cannot read its status", errno) }
+      guard lstat(path, &file) == 0 else { throw ControlFailure(path, "cannot read its status", errno) }
       return ControlSocket(descriptor: descriptor, path: path, device: file.st_dev, inode: file.st_ino)
     } catch {
       close(descriptor)
@@ -54,24 +57,17 @@ package struct ControlSocket: Sendable, Hashable {
   }
 
   /// Continues with the socket that the old version of the program created.
-  init(adopting descriptor: CInt) {
+  static func adopt(_ descriptor: CInt) -> ControlSocket {
     let path = RawSocketAddress.path(ofSocket: descriptor)
     _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
     var file = stat()
     let isThere = lstat(path, &file) == 0 && file.st_mode & S_IFMT == S_IFSOCK
-    self.init(
+    return ControlSocket(
       descriptor: descriptor, path: path, device: isThere ? file.st_dev : 0, inode: isThere ? file.st_ino : 0)
   }
 
   /// Whether clients can find it: the file may have been removed.
   var hasFile: Bool { inode != 0 }
-
-  private init(descriptor: CInt, path: String, device: dev_t, inode: ino_t) {
-    self.descriptor = descriptor
-    self.path = path
-    self.device = device
-    self.inode = inode
-  }
 
   /// Another descriptor for the same socket, which still works after the first one is closed; nil if no descriptors are left.
   func duplicated() -> ControlSocket? {
@@ -91,13 +87,13 @@ package struct ControlSocket: Sendable, Hashable {
   }
 
   /// Opens the directory of `path`, which is created if it is missing, and locks it until the descriptor is closed.
-  private static func lockDirectory(of path: String) throws(ControlSocketFailure) -> CInt {
+  private static func lockDirectory(of path: String) throws(ControlFailure) -> CInt {
     let parent = path.lastIndex(of: "/").map { $0 == path.startIndex ? "/" : String(path[..<$0]) } ?? "."
     if mkdir(parent, 0o755) != 0, errno != EEXIST {
-      throw ControlSocketFailure(path, "cannot create its directory", errno)
+      throw ControlFailure(path, "cannot create its directory", errno)
     }
     let descriptor = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    guard descriptor >= 0 else { throw ControlSocketFailure(path, "cannot open its directory", errno) }
+    guard descriptor >= 0 else { throw ControlFailure(path, "cannot open its directory", errno) }
     // Waits at most 100 ms. Another vipd needs the lock only for a moment, but any user who can read the directory
     // can hold it forever.
     for _ in 0..<20 where flock(descriptor, LOCK_EX | LOCK_NB) != 0 { usleep(5_000) }
@@ -105,56 +101,43 @@ package struct ControlSocket: Sendable, Hashable {
   }
 
   /// Removes a stale socket. Fails if another process listens on it.
-  private static func removeStaleSocket(at path: String, _ address: RawSocketAddress) throws(ControlSocketFailure) {
+  private static func removeStaleSocket(at path: String, _ address: RawSocketAddress) throws(ControlFailure) {
     var file = stat()
     guard lstat(path, &file) == 0 else { return }
     guard file.st_mode & S_IFMT == S_IFSOCK else {
-      throw ControlSocketFailure("\(path): not a socket (remove the file, or name another path with --control)")
+      throw ControlFailure("\(path): not a socket (remove the file, or name another path with --control)")
     }
-    let probe = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | socketFlags, 0)
-    guard probe >= 0 else { throw ControlSocketFailure(path, "cannot create a socket", errno) }
+    let probe = socket(AF_UNIX, streamSocketType, 0)
+    guard probe >= 0 else { throw ControlFailure(path, "cannot create a socket", errno) }
     defer { close(probe) }
     // EAGAIN: another process listens, and its queue is full.
     if address.withPointer({ connect(probe, $0, $1) }) == 0 || errno == EAGAIN {
       let pid = clinux_peer_process(probe)
-      throw ControlSocketFailure(
+      throw ControlFailure(
         "\(path): another vipd is running\(pid > 0 ? " (pid \(pid))" : ""); stop it first, or name another path with --control"
       )
     }
     guard errno == ECONNREFUSED else {
-      throw ControlSocketFailure(path, "cannot check whether another vipd is running", errno)
+      throw ControlFailure(path, "cannot check whether another vipd is running", errno)
     }
     guard unlink(path) == 0 else {
-      throw ControlSocketFailure(path, "cannot remove the socket of a vipd that no longer runs", errno)
+      throw ControlFailure(path, "cannot remove the socket of a vipd that no longer runs", errno)
     }
   }
 }
 
-/// Why the control socket cannot be used: path, cause, and fix.
-package struct ControlSocketFailure: Error, Sendable, Hashable, CustomStringConvertible {
-  package let description: String
-
-  init(_ description: String) { self.description = description }
-
-  init(_ path: String, _ what: String, _ code: CInt) {
+extension ControlFailure {
+  /// Why the control socket cannot be used: path, cause, and fix.
+  fileprivate init(_ path: String, _ what: String, _ code: CInt) {
     let remedy =
       switch code {
       case EACCES, EPERM, EROFS: " (start vipd as root, or name a path with --control that this user may write to)"
       case ENOENT: " (its parent directory does not exist either; create it, or name another path with --control)"
       default: ""
       }
-    description = "\(path): \(what): \(String(cString: strerror(code)))\(remedy)"
+    self.init("\(path): \(what): \(String(cString: strerror(code)))\(remedy)")
   }
 }
 
 /// Scripts do not inherit the socket, and calls never block.
-private let socketFlags = Int32(SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue)
-
-extension RawSocketAddress {
-  fileprivate static func unix(_ path: String) throws(ControlSocketFailure) -> RawSocketAddress {
-    guard !path.isEmpty, !path.contains("\0"), let address = RawSocketAddress(path: path) else {
-      throw ControlSocketFailure("\(path): not a path for a socket: it must have 1 to 107 bytes")
-    }
-    return address
-  }
-}
+let streamSocketType = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue)

@@ -13,49 +13,49 @@ enum PrometheusMetrics {
     trackers(status.trackers, &page)
     followers(status.followers ?? [], &page)
     peers(status.peers, &page)
-    page.gauge("unknown_senders", "Multicast routers that are not in the cluster file.", status.unknownSenders.count)
+    page.add("unknown_senders", "Multicast routers that are not in the cluster file.", status.unknownSenders.count)
     addressConflicts(status.addressConflicts ?? [], &page)
     cluster(status, &page)
     return page.text
   }
 
   private static func daemon(_ status: NodeStatus, _ page: inout MetricsPage) {
-    page.gauge(
+    page.add(
       "build_info", "Always 1; the daemon's version, cluster and node are in the labels.", 1,
       ["version": status.version, "cluster": status.cluster, "node": status.node])
-    page.gauge("uptime_seconds", "Time since the daemon started.", status.uptime)
-    page.counter("upgrades_total", "In-place upgrades of the running process.", status.upgrades)
-    page.gauge("drained", "Whether an admin has drained this node.", status.drain != nil)
-    page.gauge("healthy", "Whether this node can hold all its addresses.", status.health.isHealthy)
+    page.add("uptime_seconds", "Time since the daemon started.", status.uptime)
+    page.add("upgrades_total", "In-place upgrades of the running process.", status.upgrades)
+    page.add("drained", "Whether an admin has drained this node.", status.drain != nil)
+    page.add("healthy", "Whether this node can hold all its addresses.", status.health.isHealthy)
     if let configuration = status.configuration {
-      page.gauge(
+      page.add(
         "configuration_info", "Always 1; the current cluster file and its digest are in the labels.", 1,
         ["file": configuration.file, "digest": configuration.digest])
-      page.gauge("configuration_age_seconds", "Time since the cluster file was applied.", configuration.loaded)
-      page.gauge(
+      page.add("configuration_age_seconds", "Time since the cluster file was applied.", configuration.loaded)
+      page.add(
         "configuration_last_reload_successful", "Whether the last reload succeeded.", configuration.rejected == nil)
     }
     if let connections = status.connections {
-      page.gauge("connections", "Clients' connections that this node serves.", connections.open)
-      page.gauge("old_connections", "Connections to addresses that this node no longer holds.", connections.old)
-      page.counter("connections_reset_total", "Lost connections whose clients this node has told.", connections.resets)
+      page.add("connections", "Clients' connections that this node serves.", connections.open)
+      page.add("old_connections", "Connections to addresses that this node no longer holds.", connections.old)
+      page.add("connections_reset_total", "Lost connections whose clients this node has told.", connections.resets)
     }
     if let delay = status.timerDelay {
       page.histogram("timer_delay_seconds", "How late the VRRP thread's timers fired.", of: delay)
-      page.gauge("timer_delay_max_seconds", "Longest delay of a timer since vipd started.", delay.maximum)
+      page.add("timer_delay_max_seconds", "Longest delay of a timer since vipd started.", delay.maximum)
     }
     if let strays = status.strays {
-      page.counter(
+      page.add(
         "stray_packets_discarded_total", "Packets that belong to no virtual router of this node, by reason.",
         byReason(strays.discarded)
       ) { $0.value }
-      page.counter(
+      page.add(
         "unexamined_packets_total", "Packets dropped unread, because there were too many.", strays.unexamined)
-      page.counter(
+      page.add(
         "malformed_claims_total", "Malformed ARP and ND frames that claim this node's address, by reason.",
         byReason(strays.malformedClaims)
       ) { $0.value }
-      page.counter(
+      page.add(
         "unsigned_messages_total",
         "Hellos and reports that no member has signed; a few after a node's start are normal.",
         strays.unsigned ?? 0)
@@ -75,15 +75,15 @@ enum PrometheusMetrics {
         "address": addresses.first { $0.virtualRouter == problem.virtualRouter }?.title ?? "",
       ]
     }
-    page.gauge("problem", "Always 1; the labels say what is wrong in the cluster, and where.", problems) { _ in 1 }
+    page.add("problem", "Always 1; the labels say what is wrong in the cluster, and where.", problems)
     let standbys = Series(addresses.filter { !$0.holders.isEmpty }) {
       ["virtual_router": $0.virtualRouter, "next": $0.next ?? ""]
     }
-    page.gauge("standby_ready", "Whether the node that takes over next is ready; the label names it.", standbys) {
+    page.add("standby_ready", "Whether the node that takes over next is ready; the label names it.", standbys) {
       $0.isReady
     }
     let nodes = Series((status.nodes ?? []).filter { $0.node != status.node }) { ["peer": $0.node] }
-    page.gauge("node_last_report_seconds", "Time since the node's last report; absent if there was none.", nodes) {
+    page.add("node_last_report_seconds", "Time since the node's last report; absent if there was none.", nodes) {
       $0.lastReport
     }
   }
@@ -92,11 +92,11 @@ enum PrometheusMetrics {
     let claims = Series(conflicts) {
       ["address": $0.address, "hardware_address": $0.hardwareAddress, "interface": $0.interface]
     }
-    page.counter(
+    page.add(
       "address_conflict_claims_total", "Claims of this node's addresses by other hosts; during a flood, a sample.",
       claims
     ) { $0.claims }
-    page.gauge(
+    page.add(
       "address_conflict_last_heard_seconds", "Time since another host claimed this node's address.", claims
     ) { $0.lastHeard }
   }
@@ -109,89 +109,83 @@ enum PrometheusMetrics {
       ]
     }
     let states = all.each({ _ in StateName.allCases }) { ["state": $0.rawValue] }
-    page.gauge("virtual_router_state", "1 for the state that the virtual router is in, 0 for the others.", states) {
+    page.add("virtual_router_state", "1 for the state that the virtual router is in, 0 for the others.", states) {
       $0.state == $1
     }
-    page.gauge("virtual_router_state_age_seconds", "Time in the current state.", all) { $0.since }
-    page.gauge("virtual_router_priority", "The configured priority.", all) { $0.priority }
-    page.gauge("virtual_router_effective_priority", "The priority after the trackers' adjustments.", all) {
+    page.add("virtual_router_state_age_seconds", "Time in the current state.", all) { $0.since }
+    page.add("virtual_router_priority", "The configured priority.", all) { $0.priority }
+    page.add("virtual_router_effective_priority", "The priority after the trackers' adjustments.", all) {
       $0.effectivePriority
     }
     let holders = all.each({ [$0.activeRouter].compactMap(\.self) }) {
       ["active_node": $0.node ?? "", "active_address": $0.address]
     }
-    page.gauge(
-      "virtual_router_active_router_info", "Always 1; the labels name the holder that this node knows.", holders
-    ) { _ in 1 }
+    page.add("virtual_router_active_router_info", "Always 1; the labels name the holder that this node knows.", holders)
     let addresses = all.each(\.addresses) { ["address": $0.address] }
-    page.gauge("virtual_address_installed", "Whether this host's kernel holds the virtual address.", addresses) {
+    page.add("virtual_address_installed", "Whether this host's kernel holds the virtual address.", addresses) {
       $1.installed
     }
-    page.counter("virtual_router_transitions_total", "Changes of state.", all) { $0.transitions }
-    page.counter(
+    page.add("virtual_router_transitions_total", "Changes of state.", all) { $0.transitions }
+    page.add(
       "virtual_router_advertisements_sent_total", "Advertisements sent. One that goes to several peers counts once.",
       all
     ) { $0.advertisementsSent }
-    page.counter(
+    page.add(
       "virtual_router_advertisements_received_total", "Advertisements received and accepted.", all
     ) { $0.advertisementsReceived }
     let links = all.each({ $0.oneWayLinks ?? [] }) { ["from": $0.from, "to": $0.to] }
-    page.gauge(
-      "virtual_router_one_way_link", "1 if advertisements of one Active Router do not reach another.", links
-    ) { _ in 1 }
-    page.counter("virtual_router_conflicts_total", "Split brains: another router was Active too.", all) {
+    page.add("virtual_router_one_way_link", "1 if advertisements of one Active Router do not reach another.", links)
+    page.add("virtual_router_conflicts_total", "Split brains: another router was Active too.", all) {
       $0.conflicts
     }
-    page.counter("virtual_router_addresses_lost_total", "Times that another program removed addresses.", all) {
+    page.add("virtual_router_addresses_lost_total", "Times that another program removed addresses.", all) {
       $0.addressesLost
     }
-    page.counter("virtual_router_announcements_sent_total", "Gratuitous ARPs or unsolicited NAs sent.", all) {
+    page.add("virtual_router_announcements_sent_total", "Gratuitous ARPs or unsolicited NAs sent.", all) {
       $0.announcementsSent
     }
     let discarded = all.each({ $0.discarded.sorted { $0.key < $1.key } }) { ["reason": $0.key] }
-    page.counter("virtual_router_discarded_total", "Packets discarded, by reason.", discarded) { $1.value }
+    page.add("virtual_router_discarded_total", "Packets discarded, by reason.", discarded) { $1.value }
   }
 
   private static func trackers(_ trackers: [TrackerStatus], _ page: inout MetricsPage) {
     let all = Series(trackers) { ["tracker": $0.name, "kind": $0.kind] }
-    page.gauge("tracker_up", "Whether the tracker is up.", all) { $0.up }
-    page.gauge("tracker_state_age_seconds", "Time since the tracker went up or down.", all) { $0.since }
-    page.gauge("tracker_weight", "What the tracker adds to or subtracts from a priority.", all) { $0.weight }
-    page.gauge("tracker_check_duration_seconds", "How long the last check took.", all) { $0.duration }
-    page.counter("tracker_checks_total", "Checks run by the tracker.", all) { $0.checks }
-    page.counter("tracker_timeouts_total", "Checks that timed out.", all) { $0.timeouts }
+    page.add("tracker_up", "Whether the tracker is up.", all) { $0.up }
+    page.add("tracker_state_age_seconds", "Time since the tracker went up or down.", all) { $0.since }
+    page.add("tracker_weight", "What the tracker adds to or subtracts from a priority.", all) { $0.weight }
+    page.add("tracker_check_duration_seconds", "How long the last check took.", all) { $0.duration }
+    page.add("tracker_checks_total", "Checks run by the tracker.", all) { $0.checks }
+    page.add("tracker_timeouts_total", "Checks that timed out.", all) { $0.timeouts }
   }
 
   private static func followers(_ followers: [FollowerStatus], _ page: inout MetricsPage) {
     let all = Series(followers) { ["virtual_router": $0.virtualRouter, "role": $0.role] }
-    page.gauge("followers_done", "Whether all programs and units have reached the role.", all) { $0.isDone }
+    page.add("followers_done", "Whether all programs and units have reached the role.", all) { $0.isDone }
     let failed = Series(followers.filter { $0.failure != nil }) {
       // Without numbers that change with each attempt, which would each make a new series.
       ["virtual_router": $0.virtualRouter, "failure": ($0.failure ?? "").replacing(/[0-9][0-9a-f:.-]{3,}/, with: "…")]
     }
-    page.gauge(
+    page.add(
       "followers_failing_seconds", "For how long a program or a unit has failed; its output is in the labels.", failed
     ) { $0.since }
   }
 
   private static func peers(_ peers: [PeerStatus], _ page: inout MetricsPage) {
     let all = Series(peers) { ["peer": $0.node, "address": $0.address] }
-    page.gauge("peer_heard", "Whether an advertisement or a hello from the peer was ever received.", all) {
+    page.add("peer_heard", "Whether an advertisement or a hello from the peer was ever received.", all) {
       $0.lastHeard != nil || $0.sendsHellos == true
     }
     let versions = all.each({ peer in [peer.protocolVersion].compactMap { $0.map { ($0, peer.checksum ?? "") } } }) {
       ["version": String($0.0), "checksum": $0.1]
     }
-    page.gauge("peer_info", "Always 1; the peer's VRRP version and checksum form are in the labels.", versions) {
-      _ in 1
-    }
-    page.gauge("peer_mismatches", "Configuration mismatches with the peer, and discarded advertisements.", all) {
+    page.add("peer_info", "Always 1; the peer's VRRP version and checksum form are in the labels.", versions)
+    page.add("peer_mismatches", "Configuration mismatches with the peer, and discarded advertisements.", all) {
       $0.mismatches.count
     }
-    page.gauge("peer_advertisement_interval_seconds", "The interval that the peer advertised last.", all) {
+    page.add("peer_advertisement_interval_seconds", "The interval that the peer advertised last.", all) {
       $0.interval
     }
-    page.gauge("peer_last_heard_seconds", "Time since the peer's last advertisement; absent if there was none.", all) {
+    page.add("peer_last_heard_seconds", "Time since the peer's last advertisement; absent if there was none.", all) {
       $0.lastHeard
     }
   }
@@ -247,23 +241,21 @@ extension Duration: MetricValue {
 private struct MetricsPage {
   private(set) var text = ""
 
-  mutating func gauge(_ name: String, _ help: String, _ value: any MetricValue, _ labels: Labels = [:]) {
-    add("gauge", name, help, Series([value]) { _ in labels }) { $0 }
+  mutating func add(_ name: String, _ help: String, _ value: any MetricValue, _ labels: Labels = [:]) {
+    add(name, help, Series([value]) { _ in labels }) { $0 }
   }
 
-  /// - Parameter value: a thing's value; nil if it has no sample.
-  mutating func gauge<Item>(
-    _ name: String, _ help: String, _ series: Series<Item>, value: (Item) -> (any MetricValue)?
+  /// Adds a counter if the name ends in `_total`, as Prometheus recommends, and otherwise a gauge. Metrics without samples are omitted.
+  ///
+  /// - Parameter value: a thing's value; nil if it has no sample. Default: 1, for metrics whose labels have the information.
+  mutating func add<Item>(
+    _ name: String, _ help: String, _ series: Series<Item>, value: (Item) -> (any MetricValue)? = { _ in 1 }
   ) {
-    add("gauge", name, help, series, value)
-  }
-
-  mutating func counter(_ name: String, _ help: String, _ value: Int) {
-    add("counter", name, help, Series([value]) { _ in [:] }) { $0 }
-  }
-
-  mutating func counter<Item>(_ name: String, _ help: String, _ series: Series<Item>, value: (Item) -> Int?) {
-    add("counter", name, help, series, value)
+    let type = name.hasSuffix("_total") ? "counter" : "gauge"
+    let samples = series.items.compactMap { item, labels in
+      value(item).map { "vipd_\(name)\(Self.text(of: labels)) \($0.sample)\n" }
+    }
+    if !samples.isEmpty { text += "# HELP vipd_\(name) \(help)\n# TYPE vipd_\(name) \(type)\n" + samples.joined() }
   }
 
   mutating func histogram(_ name: String, _ help: String, of delay: TimerDelayStatus) {
@@ -271,16 +263,6 @@ private struct MetricsPage {
     for bucket in delay.buckets { text += "vipd_\(name)_bucket{le=\"\(bucket.within)\"} \(bucket.timers)\n" }
     text += "vipd_\(name)_bucket{le=\"+Inf\"} \(delay.timers)\n"
     text += "vipd_\(name)_sum \(delay.sum)\nvipd_\(name)_count \(delay.timers)\n"
-  }
-
-  /// Metrics without samples are omitted.
-  private mutating func add<Item>(
-    _ type: String, _ name: String, _ help: String, _ series: Series<Item>, _ value: (Item) -> (any MetricValue)?
-  ) {
-    let samples = series.items.compactMap { item, labels in
-      value(item).map { "vipd_\(name)\(Self.text(of: labels)) \($0.sample)\n" }
-    }
-    if !samples.isEmpty { text += "# HELP vipd_\(name) \(help)\n# TYPE vipd_\(name) \(type)\n" + samples.joined() }
   }
 
   /// `{name="value"}`, with the format's three special characters escaped.

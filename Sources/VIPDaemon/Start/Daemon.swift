@@ -314,10 +314,10 @@ extension Daemon {
   private func openControl(
     _ control: ClusterConfiguration.Control, _ identity: Privileges.Identity, inheriting descriptor: CInt?
   ) throws -> ControlSocket {
-    let inherited = descriptor.map(ControlSocket.init(adopting:))
+    let inherited = descriptor.map(ControlSocket.adopt)
     // If the file has a new path, it takes effect at the next start. Until then clients use the old one.
     if let inherited, inherited.hasFile { return inherited }
-    do throws(ControlSocketFailure) {
+    do throws(ControlFailure) {
       return try ControlSocket.bind(
         path: controlOption ?? control.socket, owner: identity.isChange ? (0, identity.group) : nil)
     } catch {
@@ -330,7 +330,7 @@ extension Daemon {
   /// Starts the control server. If it cannot listen on the TCP address, it uses only the Unix socket.
   private func startControl(_ parts: Parts) -> ControlServer? {
     for endpoint in [parts.listen, nil] {
-      do throws(ControlServerFailure) {
+      do throws(ControlFailure) {
         // A copy, because the server closes its descriptor when it stops, and an upgrade needs the other one.
         let server = try ControlServer(
           socket: parts.control.duplicated() ?? parts.control, listen: endpoint, source: parts.driver, logger: logger,

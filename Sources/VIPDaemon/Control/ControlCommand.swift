@@ -1,0 +1,95 @@
+// The commands that admins give to the daemon, and their options in a request's query.
+
+import ClusterConfiguration
+import ControlAPI
+
+package enum ControlCommand: Sendable {
+  /// Reads the cluster file again and applies it. A rejected file does not change anything.
+  case reload
+  /// Moves this node's addresses to other nodes and keeps it out of elections.
+  case drain(DrainRequest)
+  /// Moves addresses to a node, which keeps them until it fails.
+  ///
+  /// - Parameter only: names of virtual routers, or addresses. Empty for all that the node can hold.
+  case move(to: String, only: [String])
+  /// Stops waiting for a voter that is gone.
+  case forget(node: String)
+  /// Ends a drain, or a move to this node.
+  case resume
+  /// Switches to the installed version of vipd.
+  case upgrade
+
+  /// Its name in messages.
+  var verb: String {
+    switch self {
+    case .reload: "reload"
+    case .drain: "drain"
+    case .move: "move"
+    case .forget(let node): "forget \(node)"
+    case .resume: "resume"
+    case .upgrade: "upgrade"
+    }
+  }
+}
+
+/// The options of `vipctl drain`.
+package struct DrainRequest: Sendable, Hashable {
+  /// Nil for a drain that lasts until `vipctl resume`.
+  var duration: Duration?
+  /// Whether the node releases its addresses even if no other node takes over.
+  var isForced = false
+}
+
+// MARK: - Queries
+
+extension ControlCommand {
+  /// One year, in seconds.
+  private static let longestDrain = 365 * 24 * 3600
+
+  /// `for=1800&force=true`, both optional.
+  static func drain(query: Substring) throws(ControlFailure) -> ControlCommand {
+    var request = DrainRequest()
+    for option in query.split(separator: "&") {
+      switch nameAndValue(of: option) {
+      case ("for", let value)?:
+        guard let seconds = Int(value), (1...longestDrain).contains(seconds) else {
+          throw ControlFailure("for=\(value.prefix(40)): must be a whole number of seconds, 1 to \(longestDrain)")
+        }
+        request.duration = .seconds(seconds)
+      case ("force", "true")?: request.isForced = true
+      case ("force", "false")?: request.isForced = false
+      default: throw ControlFailure("\(option.prefix(40)): unknown option (use for=SECONDS or force=true)")
+      }
+    }
+    return .drain(request)
+  }
+
+  /// `to=NODE&only=ADDRESS`. The second one can be repeated, or missing.
+  static func move(query: Substring) throws(ControlFailure) -> ControlCommand {
+    var node = ""
+    var wanted: [String] = []
+    for option in query.split(separator: "&") {
+      switch nameAndValue(of: option) {
+      case ("to", let value)?: node = value
+      case ("only", let value)?: wanted.append(value)
+      default: throw ControlFailure("\(option.prefix(40)): unknown option (use to=NODE and only=ADDRESS)")
+      }
+    }
+    guard !node.isEmpty else { throw ControlFailure("to: name the node that takes over (to=NODE)") }
+    return .move(to: node, only: wanted)
+  }
+
+  /// `node=NAME`
+  static func forget(query: Substring) throws(ControlFailure) -> ControlCommand {
+    let node = String(query.trimmingPrefix("node="))
+    guard query.hasPrefix("node="), NodeName(node) != nil else {
+      throw ControlFailure("node: name the node that is gone (node=NAME)")
+    }
+    return .forget(node: node)
+  }
+
+  private static func nameAndValue(of option: Substring) -> (String, String)? {
+    let parts = option.split(separator: "=", maxSplits: 1).map(String.init)
+    return parts.count == 2 ? (parts[0], parts[1]) : nil
+  }
+}
