@@ -77,7 +77,13 @@ struct HookTests {
     #expect(lines.contains("one active backup ingress 12 n1 [n2] 10.0.0.9/24"))
     #expect(lines.contains("n2 (10.0.0.2) won the election with priority 250"))
     let notice = try #require(lines.first { $0.hasPrefix("{") && $0.contains("\"from\":\"active\"") })
-    let decoded = try JSON.decode(HookNotice.self, from: Array(notice.utf8))
+    struct Notice: Decodable {
+      var cluster: String
+      var vrid: Int
+      var to: StateName
+      var peer: String?
+    }
+    let decoded = try JSON.decode(Notice.self, from: Array(notice.utf8))
     #expect(decoded.to == .backup && decoded.peer == "n2" && decoded.vrid == 12 && decoded.cluster == "bench")
   }
 

@@ -93,62 +93,33 @@ struct Assignment: Sendable {
     await TrackerHost().run(Hook(["/bin/sh", "-c", script, "sh", unit]), timeout: router.timeout)
   }
 
+  /// The program gets environment variables, and the same as JSON on standard input.
+  ///
+  /// Texts from vipd are checked, because a script that runs as root may give them to a shell.
   private func hook(_ command: [String]) -> Hook {
-    let notice = HookNotice(self)
-    let words = [
-      "$STATE": order.role == .active ? "MASTER" : order.role.rawValue.uppercased(), "$PRIORITY": "\(order.priority)",
+    let reason = printable(order.reason).filter {
+      !isRoot || $0.isASCII && ($0.isLetter || $0.isNumber) || " .,:_".contains($0)
+    }
+    let peer = order.peer.flatMap { NodeName($0) != nil || IPAddress($0) != nil ? $0 : nil }
+    // The roles `fault` and `stop` are both the state `initialize`.
+    let role = order.role.rawValue
+    let state = StateName(rawValue: role) ?? .initialize
+    let vrid = Int(router.advertisedVRID.rawValue)
+    let addresses = router.addresses.map(\.address.description)
+
+    let environment = [
+      "VIPD_CLUSTER": cluster, "VIPD_NODE": order.node, "VIPD_VIRTUAL_ROUTER": router.name.rawValue,
+      "VIPD_VRID": "\(vrid)", "VIPD_ADDRESSES": addresses.joined(separator: " "), "VIPD_FROM": order.from.rawValue,
+      "VIPD_STATE": state.rawValue, "VIPD_ROLE": role, "VIPD_REASON": reason, "VIPD_PEER": peer ?? "",
+    ]
+    let notice: JSONObject = [
+      "time": Duration.wallClock.timestamp(), "cluster": cluster, "node": order.node,
+      "virtual_router": router.name.rawValue, "vrid": vrid, "addresses": addresses, "from": order.from, "to": state,
+      "role": role, "reason": reason, "peer": ExplicitNull(wrappedValue: peer),
     ]
     // Text and numbers can always be written as JSON.
     let json = (try? JSON.line(notice)) ?? ""
-    return Hook(command.map { words[$0] ?? $0 }, environment: notice.environment, input: Array((json + "\n").utf8))
-  }
-}
-
-/// What a program receives: environment variables, and JSON on standard input.
-struct HookNotice: Codable, Sendable, Hashable {
-  var time: String
-  var cluster: String
-  var node: String
-  var virtualRouter: String
-  var vrid: Int
-  var addresses: [String]
-  var from: StateName
-  var to: StateName
-  /// Tells `fault` from `stop`, which are both the state `initialize`.
-  var role: String
-  /// Why the state changed.
-  var reason: String
-  /// The other node that was involved: its name, or its address if the file does not name it; null if there was none.
-  @ExplicitNull var peer: String?
-
-  enum CodingKeys: String, CodingKey {
-    case time, cluster, node, vrid, addresses, from, to, role, reason, peer
-    case virtualRouter = "virtual_router"
-  }
-
-  /// Texts from vipd are checked, because a script that runs as root may give them to a shell.
-  fileprivate init(_ assignment: Assignment) {
-    let (order, router) = (assignment.order, assignment.router)
-    time = Duration.wallClock.timestamp()
-    cluster = assignment.cluster
-    node = order.node
-    virtualRouter = router.name.rawValue
-    vrid = Int(router.advertisedVRID.rawValue)
-    addresses = router.addresses.map(\.address.description)
-    from = order.from
-    to = StateName(rawValue: order.role.rawValue) ?? .initialize
-    role = order.role.rawValue
-    reason = printable(order.reason).filter {
-      !assignment.isRoot || $0.isASCII && ($0.isLetter || $0.isNumber) || " .,:_".contains($0)
-    }
-    peer = order.peer.flatMap { NodeName($0) != nil || IPAddress($0) != nil ? $0 : nil }
-  }
-
-  fileprivate var environment: [String: String] {
-    [
-      "VIPD_CLUSTER": cluster, "VIPD_NODE": node, "VIPD_VIRTUAL_ROUTER": virtualRouter, "VIPD_VRID": "\(vrid)",
-      "VIPD_ADDRESSES": addresses.joined(separator: " "), "VIPD_FROM": from.rawValue, "VIPD_STATE": to.rawValue,
-      "VIPD_ROLE": role, "VIPD_REASON": reason, "VIPD_PEER": peer ?? "",
-    ]
+    let words = ["$STATE": order.role == .active ? "MASTER" : role.uppercased(), "$PRIORITY": "\(order.priority)"]
+    return Hook(command.map { words[$0] ?? $0 }, environment: environment, input: Array((json + "\n").utf8))
   }
 }

@@ -18,7 +18,7 @@ struct TrackerTask {
   /// Nil until the first check is over.
   var lastReport: TrackerReport?
   /// When it went up or down.
-  var since: Instant
+  var since = Instant.now()
 
   func cancel() { helper.end("\(generation)") }
 }
@@ -77,7 +77,7 @@ extension NodeDriver {
       // The loop keeps the reports in order; separate tasks might not.
       loop.execute { self.assumeIsolated { $0.take(report, generation) } }
     }
-    return TrackerTask(check: check, generation: generation, helper: helper, lastReport: nil, since: Instant.now())
+    return TrackerTask(check: check, generation: generation, helper: helper)
   }
 
   private func take(_ report: TrackerReport, _ generation: Int) {

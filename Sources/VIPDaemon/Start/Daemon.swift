@@ -21,30 +21,13 @@ private struct ConfigurationFailure: Error {
   init(_ message: String) { self.message = message }
 }
 
-package struct Daemon {
+package final class Daemon: Sendable {
   private let source: ClusterSource
   private let nodeOption: String?
   private let controlOption: String?
   private let logger: Logger
   /// The running control server; nil before it has started, and after an upgrade has stopped it.
-  private let server = RunningServer()
-
-  private final class RunningServer: Sendable {
-    private let current = Mutex<ControlServer?>(nil)
-
-    func set(_ server: ControlServer?) { current.withLock { $0 = server } }
-
-    func isRunning(_ server: ControlServer) -> Bool { current.withLock { $0 === server } }
-
-    /// - Parameter leavingFile: keeps the socket's file, because the new version continues to use the socket after an upgrade.
-    func stop(leavingFile: Bool) async {
-      let server = current.withLock { server in
-        defer { server = nil }
-        return server
-      }
-      await server?.stop(leavingFile: leavingFile)
-    }
-  }
+  private let server = Mutex<ControlServer?>(nil)
 
   /// - Parameters:
   ///   - node: this host's node; nil for the one whose address this host has.
@@ -89,21 +72,19 @@ package struct Daemon {
   }
 
   private struct Parts {
-    var loop: VRRPLoop
     var driver: NodeDriver
     var signals: SignalDescriptor
     var control: ControlSocket
     var listen: ClusterConfiguration.Endpoint?
     var permissions: ControlPermissions
     var stateFile: StateFile?
-    var history: TransitionHistory
     var swarm: SwarmMembers?
 
     /// Waits until the state, the history, and the log are written, but not for a disk that hangs.
     ///
     /// - Returns: Whether they are written.
     func finishWriting(within limit: DispatchTimeInterval) -> Bool {
-      BoundedWait.run(atMost: limit) { [stateFile, history] in
+      BoundedWait.run(atMost: limit) { [stateFile, history = driver.history] in
         stateFile?.flush()
         history.flush()
         LogOutput.shared.flush()
@@ -116,8 +97,7 @@ package struct Daemon {
     let inherited = Succession.take()
     if inherited == nil, let addresses = source.arguments { try checkArguments(addresses) }
     let file = try? source.outcome()
-    let connect = try Launcher.start(
-      allowsRoot: file?.configuration?.needsRoot == true)
+    let connect = try Launcher.start(allowsRoot: file?.configuration?.needsRoot == true)
     let swarm = try file?.followsSwarm == true ? SwarmMembers.inherited ?? SwarmMembers.find(connect) : nil
     let loaded = try load(swarm)
     let signals = try SignalDescriptor.open()
@@ -153,29 +133,29 @@ package struct Daemon {
         controlSocket: control.path, memory: stateFile,
         history: history, connections: try ConnectionWorker(cluster: "\(loaded.cluster.name)", logger: logger),
         watchdog: ServiceManager.watchdog,
-        endControl: { [server] in await server.stop(leavingFile: true) }, succession: inherited?.values),
+        endControl: { await self.stopControl(leavingFile: true) }, succession: inherited?.values),
       loop: loop, host: host)
     // The threads for addresses and connections keep real-time scheduling too. All others get normal scheduling.
     RealTime.keepToThisThread()
     LogOutput.shared.startThread()
     Descriptors.reserve()
     return Parts(
-      loop: loop, driver: driver, signals: signals, control: control, listen: loaded.cluster.control.listen,
+      driver: driver, signals: signals, control: control, listen: loaded.cluster.control.listen,
       permissions: ControlPermissions(owner: identity.isService ? nil : identity.user), stateFile: stateFile,
-      history: history, swarm: swarm)
+      swarm: swarm)
   }
 
   private func operate(_ parts: Parts) throws -> Int32 {
     let driver = parts.driver
     let signals = parts.signals
-    try parts.loop.watch(signals.number) {
+    try driver.loop.watch(signals.number) {
       while let signal = signals.next() { driver.assumeIsolated { $0.signalled(signal) } }
     }
     try driver.assumeIsolated { driver throws in try driver.start() }
     if let swarm = parts.swarm { driver.assumeIsolated { $0.followSwarm(as: swarm.own) } }
     runUntilStopped(parts)
     ServiceManager.notify("STOPPING=1")
-    BoundedWait.run(atMost: .milliseconds(1000)) { [server] in await server.stop(leavingFile: false) }
+    BoundedWait.run(atMost: .milliseconds(1000)) { await self.stopControl(leavingFile: false) }
     parts.control.removeFile()
     let helpers = driver.assumeIsolated { Array($0.helpers.values) }
     BoundedWait.run(atMost: .milliseconds(1500)) { for helper in helpers { await helper.finish() } }
@@ -190,11 +170,12 @@ extension Daemon {
   /// Returns when the addresses are released. The control server still runs.
   private func runUntilStopped(_ parts: Parts) {
     while true {
-      server.set(startControl(parts))
+      let started = startControl(parts)
+      server.withLock { $0 = started }
       ServiceManager.notify("READY=1\nSTATUS=node \(parts.driver.name)")
-      parts.loop.run()
+      parts.driver.loop.run()
       // If vipd was asked to stop just before exec, the loop runs until the addresses are released.
-      while parts.driver.assumeIsolated({ !$0.isUpgrading && !$0.hasStopped }) { parts.loop.run() }
+      while parts.driver.assumeIsolated({ !$0.isUpgrading && !$0.hasStopped }) { parts.driver.loop.run() }
       guard let succession = parts.driver.assumeIsolated({ $0.isUpgrading ? $0.succession : nil }) else { return }
       if let swarm = parts.swarm { SwarmMembers(managers: source.lastManagers ?? [], own: swarm.own).save() }
       // exec waits for all threads, also for one that waits for a disk.
@@ -211,28 +192,30 @@ extension Daemon {
 
   /// vipd marks its addresses (IFA_PROTO) to distinguish them from those of other programs. Older kernels ignore the mark.
   private func checkKernel() throws {
-    var system = utsname()
-    uname(&system)
-    let release = withUnsafeBytes(of: system.release) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+    let release = systemName(\.release)
     let numbers = release.split { !$0.isNumber }.prefix(2).compactMap { Int($0) }
     guard numbers.lexicographicallyPrecedes([5, 18]) else { return }
     throw ConfigurationFailure("Linux \(release): too old for vipd (it needs 5.18 or newer)")
+  }
+
+  /// A field of uname(2).
+  private func systemName<Field>(_ field: KeyPath<utsname, Field>) -> String {
+    var system = utsname()
+    uname(&system)
+    return withUnsafeBytes(of: system[keyPath: field]) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
   }
 
   private func load(_ swarm: SwarmMembers?) throws -> LoadedConfiguration {
     if let swarm { source.adopt(swarm.managers) }
     do throws(ControlFailure) {
       let loaded = try LoadedConfiguration(source)
-      for warning in loaded.warnings + containerWarnings(loaded.cluster) { logger.warning("\(warning)") }
+      // Docker creates this file in each container.
+      let containerWarnings = access("/.dockerenv", F_OK) == 0 ? loaded.cluster.containerWarnings : []
+      for warning in loaded.warnings + containerWarnings { logger.warning("\(warning)") }
       return loaded
     } catch {
       throw ConfigurationFailure(error.error)
     }
-  }
-
-  /// Docker creates this file in each container.
-  private func containerWarnings(_ cluster: ClusterConfiguration) -> [String] {
-    access("/.dockerenv", F_OK) == 0 ? cluster.containerWarnings : []
   }
 
   /// - Parameter consequence: what follows if the file cannot be opened. vipd runs without it.
@@ -287,28 +270,17 @@ extension Daemon {
     do throws(NodeSearchError) {
       return try cluster.node(holding: held).name
     } catch {
-      if case .noneFits = error, let name = NodeName(hostName()), cluster.node(named: name) != nil {
+      guard case .noneFits = error else { throw ConfigurationFailure("\(source.name): \(error)") }
+      if let name = NodeName(String(systemName(\.nodename).prefix { $0 != "." })), cluster.node(named: name) != nil {
         logger.notice("this host has no node's address yet; its host name matches node \(name)")
         return name
       }
-      if case .noneFits = error, let name = saved?.node.flatMap({ NodeName($0) }) {
-        // Its address may not be configured yet, or the file may no longer name it: `vipctl status` shows which.
-        logger.notice("this host has no node's address; continuing as node \(name), as in the last run")
-        return name
-      }
-      switch error {
       // The address may not be configured yet. The service manager starts vipd again.
-      case .noneFits: throw ControlFailure("\(source.name): \(error)")
-      case .severalFit: throw ConfigurationFailure("\(source.name): \(error)")
-      }
+      guard let name = saved?.node.flatMap({ NodeName($0) }) else { throw ControlFailure("\(source.name): \(error)") }
+      // Its address may not be configured yet, or the file may no longer name it: `vipctl status` shows which.
+      logger.notice("this host has no node's address; continuing as node \(name), as in the last run")
+      return name
     }
-  }
-
-  private func hostName() -> String {
-    var buffer = [CChar](repeating: 0, count: 256)
-    guard gethostname(&buffer, buffer.count - 1) == 0 else { return "" }
-    let name = buffer.prefix { $0 != 0 && $0 != CChar(UInt8(ascii: ".")) }.map { UInt8(bitPattern: $0) }
-    return String(decoding: name, as: UTF8.self)
   }
 
   private func openControl(
@@ -344,12 +316,16 @@ extension Daemon {
     return nil
   }
 
+  private func stopControl(leavingFile: Bool) async {
+    await server.withLock { $0.take() }?.stop(leavingFile: leavingFile)
+  }
+
   /// Tries again for five minutes. The vipd before this one may still be stopping, for example in another container.
   private func listenLater(_ server: ControlServer, on address: ClusterConfiguration.Endpoint) {
-    Task.detached { [logger, running = self.server] in
+    Task.detached { [self] in
       for _ in 0..<60 {
         try? await Task.sleep(for: .seconds(5))
-        guard running.isRunning(server) else { return }
+        guard self.server.withLock({ $0 === server }) else { return }
         guard (try? await server.changeTCPListener(to: address)) != nil else { continue }
         return logger.notice("\(address): listening now")
       }

@@ -132,13 +132,12 @@ enum Privileges {
   static func keepAcrossExec() -> Bool {
     guard let current = cap_get_proc() else { return false }
     defer { cap_free(UnsafeMutableRawPointer(current)) }
-    var values = needed
     if !needed.allSatisfy({ isSet($0, CAP_INHERITABLE, in: current) }) {
-      guard cap_set_flag(current, CAP_INHERITABLE, CInt(values.count), &values, CAP_SET) == 0,
+      guard cap_set_flag(current, CAP_INHERITABLE, CInt(needed.count), needed, CAP_SET) == 0,
         cap_set_proc(current) == 0
       else { return false }
     }
-    return values.allSatisfy { cap_set_ambient($0, CAP_SET) == 0 }
+    return needed.allSatisfy { cap_set_ambient($0, CAP_SET) == 0 }
   }
 
   /// Called after a failed exec.

@@ -11,25 +11,19 @@ import TextOutput
 /// Writes a line for each message, with a timestamp or with a priority for journald.
 struct StandardErrorLog: LogHandler {
   var logLevel: Logger.Level
+  /// The protocol requires it. vipd logs no metadata.
   var metadata: Logger.Metadata = [:]
-  private let output = LogOutput.shared
 
   static func logger(level: Logger.Level) -> Logger {
     Logger(label: "vipd") { _ in StandardErrorLog(logLevel: level) }
   }
-
-  private init(logLevel: Logger.Level) { self.logLevel = logLevel }
 
   subscript(metadataKey key: String) -> Logger.Metadata.Value? {
     get { metadata[key] }
     set { metadata[key] = newValue }
   }
 
-  func log(event: LogEvent) {
-    let extra = metadata.merging(event.metadata ?? [:]) { _, new in new }
-    let suffix = extra.isEmpty ? "" : " " + extra.map { "\($0.key)=\($0.value)" }.sorted().joined(separator: " ")
-    output.write(event.level, "\(event.message)\(suffix)")
-  }
+  func log(event: LogEvent) { LogOutput.shared.write(event.level, "\(event.message)") }
 }
 
 final class LogOutput: Sendable {
@@ -70,8 +64,7 @@ final class LogOutput: Sendable {
   private func finishOne() {
     let lost = state.withLock { state in
       state.waiting -= 1
-      defer { state.lost = 0 }
-      return state.lost
+      return exchange(&state.lost, with: 0)
     }
     if lost > 0 { put(line(.warning, "\(lost) log messages were lost: standard error was not being read")) }
   }
