@@ -22,25 +22,7 @@ struct DockerProbe: Probe {
     self.engine = engine
     events = EngineEvents(of: engine, service: check.service)
     // A stopped dockerd queues every request, and 4095 of them fill the queue.
-    question = OpenQuestion(timeout: timeout) {
-      Run {
-        do throws(ConnectionFailure) {
-          _ = try await engine.get("/_ping")
-          guard let service = check.service else { return CheckResult(.success, "Docker responds") }
-          var containers = try await engine.containers(of: service)
-          if containers.contains(where: { $0.state == "running" }) {
-            // A proxy for Docker's socket may not allow this question.
-            let stopping = (try? await engine.stoppingContainers(of: service)) ?? []
-            for index in containers.indices where stopping.contains(containers[index].id) {
-              containers[index].isStopping = true
-            }
-          }
-          return DockerContainer.judge(containers, service)
-        } catch {
-          return CheckResult(.failure, error.reason)
-        }
-      }
-    }
+    question = OpenQuestion(timeout: timeout) { Run { await Self.check(engine, service: check.service) } }
   }
 
   mutating func check() async -> CheckResult {
@@ -50,6 +32,29 @@ struct DockerProbe: Probe {
   }
 
   mutating func stop() async { question.cancel() }
+
+  private static func check(_ engine: Engine, service: String?) async -> CheckResult {
+    do throws(ConnectionFailure) {
+      _ = try await engine.get("/_ping")
+      guard let service else { return CheckResult(.success, "Docker responds") }
+      let containers = try await engine.containers(of: service)
+      let running = containers.filter(\.isRunning)
+      guard let first = running.first else {
+        guard let last = containers.first else { return CheckResult(.failure, "\(service) has no container here") }
+        return CheckResult(.failure, "\(service) is not running here: \(last.status)")
+      }
+      // A proxy for Docker's socket may not allow this question.
+      let stopping = (try? await engine.stoppingContainers(of: service)) ?? []
+      if let good = running.first(where: { $0.isHealthy && !stopping.contains($0.id) }) {
+        return CheckResult(.success, "\(service) runs here: \(good.status)")
+      }
+      let isStopping = running.contains { stopping.contains($0.id) }
+      return CheckResult(
+        .failure, isStopping ? "\(service) is being stopped here" : "\(service) is not healthy here: \(first.status)")
+    } catch {
+      return CheckResult(.failure, error.reason)
+    }
+  }
 }
 
 /// Docker's API.
@@ -103,7 +108,7 @@ package struct Engine: Sendable {
     // {"label":["com.docker.swarm.service.name=proxy"]}
     let filters = "%7b%22label%22%3a%5b%22com.docker.swarm.service.name%3d\(service)%22%5d%7d"
     return try await ask("/containers/json?all=true&filters=\(filters)").list.map {
-      DockerContainer(id: $0["Id"].text, state: $0["State"].text, status: $0["Status"].text)
+      DockerContainer(id: $0["Id"].text, isRunning: $0["State"].text == "running", status: $0["Status"].text)
     }
   }
 
@@ -164,27 +169,12 @@ package struct Engine: Sendable {
 /// A container in the response to /containers/json.
 struct DockerContainer {
   var id: String
-  var state: String
+  var isRunning: Bool
   /// "Up 3 minutes (unhealthy)"
   var status: String
 
-  /// Docker has told it to stop.
-  var isStopping = false
-
-  var isUnhealthy: Bool { status.contains("(unhealthy)") }
-  /// The health check has no result yet.
-  var isStarting: Bool { status.contains("(health: starting)") }
-
-  static func judge(_ containers: [DockerContainer], _ service: String) -> CheckResult {
-    let running = containers.filter { $0.state == "running" }
-    if let good = running.first(where: { !$0.isUnhealthy && !$0.isStarting && !$0.isStopping }) {
-      return CheckResult(.success, "\(service) runs here: \(good.status)")
-    }
-    if running.contains(where: \.isStopping) { return CheckResult(.failure, "\(service) is being stopped here") }
-    if let ill = running.first { return CheckResult(.failure, "\(service) is not healthy here: \(ill.status)") }
-    guard let last = containers.first else { return CheckResult(.failure, "\(service) has no container here") }
-    return CheckResult(.failure, "\(service) is not running here: \(last.status)")
-  }
+  /// False if its health check fails, or has no result yet.
+  var isHealthy: Bool { !status.contains("(unhealthy)") && !status.contains("(health: starting)") }
 }
 
 extension ProcessStatus {

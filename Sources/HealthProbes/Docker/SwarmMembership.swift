@@ -33,10 +33,8 @@ public enum SwarmMembership: Codable, Sendable, Hashable {
     do throws(ConnectionFailure) {
       let swarm = try await engine.ask("/info", timeout: timeout)["Swarm"]
       let own = swarm["NodeID"].text
-      switch SwarmSnapshot(blocking: swarm) {
-      case .some(let blocker) where blocker.meaning == .unhealthy: return .none(blocker.words)
-      case .some(let blocker): return .unknown(blocker.words)
-      case .none: break
+      if let blocker = SwarmSnapshot(blocking: swarm) {
+        return blocker.meaning == .unhealthy ? .none(blocker.words) : .unknown(blocker.words)
       }
       // {"role":["manager"]}
       let target = "/nodes?filters=%7B%22role%22%3A%5B%22manager%22%5D%7D"

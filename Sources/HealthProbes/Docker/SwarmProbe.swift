@@ -17,12 +17,11 @@ struct SwarmProbe: Probe {
 
   var changes: ChangeWatch? { events.watch }
 
-  init(_ check: ClusterConfiguration.SwarmCheck, timeout: Duration, wasHealthy: Bool = false) {
+  init(_ check: ClusterConfiguration.SwarmCheck, timeout: Duration, wasHealthy: Bool) {
     let engine = Engine(socket: check.socket)
     self.engine = engine
     events = EngineEvents(of: engine, service: nil)
-    health = SwarmHealth(gracePeriod: check.gracePeriod)
-    health.wasHealthy = wasHealthy
+    health = SwarmHealth(gracePeriod: check.gracePeriod, wasHealthy: wasHealthy)
     // dockerd continues to process a request after its client has disconnected.
     question = OpenQuestion(timeout: timeout) { [progress] in Run { await SwarmSnapshot.look(at: engine, progress) } }
   }
@@ -68,11 +67,9 @@ struct SwarmSnapshot: Sendable, Hashable {
 struct SwarmHealth: Sendable {
   let gracePeriod: Duration
   /// When the quorum became doubtful; nil if it is not.
-  private(set) var doubtSince: Instant?
+  var doubtSince: Instant?
   /// Whether the node was healthy before that.
   var wasHealthy = false
-
-  init(gracePeriod: Duration) { self.gracePeriod = gracePeriod }
 
   mutating func judge(_ snapshot: SwarmSnapshot, at now: Instant) -> CheckResult {
     switch snapshot.meaning {
@@ -141,9 +138,7 @@ extension SwarmSnapshot {
       self.init(meaning: .doubtful, words: "no leader; \(count)")
     }
   }
-}
 
-extension SwarmSnapshot {
   /// Why this node is not a working manager; nil if `Swarm` in the response to /info shows no reason.
   init?(blocking swarm: JSONTree) {
     let error = swarm["Error"].text

@@ -3,12 +3,12 @@
 import Glibc
 import TextOutput
 
-public struct Hook: Sendable, Hashable, Codable {
+public struct Hook: Sendable {
   /// The program's absolute path and its arguments; never empty.
-  public var command: [String]
+  var command: [String]
   /// Its whole environment, except `PATH`.
-  public var environment: [String: String]
-  public var input: [UInt8]
+  var environment: [String: String]
+  var input: [UInt8]
 
   public init(_ command: [String], environment: [String: String] = [:], input: [UInt8] = []) {
     precondition(!command.isEmpty, "empty commands are rejected when the cluster file is read")

@@ -26,25 +26,20 @@ public struct TrackerHost: Sendable {
   public func run(
     _ tracker: ClusterConfiguration.Tracker, wasUp: Bool? = nil, report: @Sendable (TrackerReport) -> Void
   ) async {
+    await run(probe(for: tracker, wasUp: wasUp), tracker, wasUp: wasUp, report)
+  }
+
+  private func probe(for tracker: ClusterConfiguration.Tracker, wasUp: Bool?) -> any Probe {
     switch tracker.kind {
-    case .process(let check):
-      await run(ProcessProbe(check), tracker, wasUp: wasUp, report)
-    case .script(let check):
-      await run(ScriptProbe(check, of: tracker, self), tracker, wasUp: wasUp, report)
-    case .http(let check):
-      await run(HTTPProbe(check, timeout: tracker.timeout), tracker, wasUp: wasUp, report)
-    case .tcp(let service):
-      await run(TCPProbe(service: service, timeout: tracker.timeout), tracker, wasUp: wasUp, report)
-    case .unit(let name):
-      await run(UnitProbe(name: name), tracker, wasUp: wasUp, report)
-    case .file(let check):
-      await run(FileProbe(check, timeout: tracker.timeout), tracker, wasUp: wasUp, report)
-    case .interface(let name):
-      await run(InterfaceProbe(name: name), tracker, wasUp: wasUp, report)
-    case .docker(let check):
-      await run(DockerProbe(check, timeout: tracker.timeout), tracker, wasUp: wasUp, report)
-    case .swarm(let check):
-      await run(SwarmProbe(check, timeout: tracker.timeout, wasHealthy: wasUp == true), tracker, wasUp: wasUp, report)
+    case .process(let check): ProcessProbe(check)
+    case .script(let check): ScriptProbe(check, of: tracker, self)
+    case .http(let check): HTTPProbe(check, timeout: tracker.timeout)
+    case .tcp(let service): TCPProbe(service: service, timeout: tracker.timeout)
+    case .unit(let name): UnitProbe(name: name)
+    case .file(let check): FileProbe(check, timeout: tracker.timeout)
+    case .interface(let name): InterfaceProbe(name: name)
+    case .docker(let check): DockerProbe(check, timeout: tracker.timeout)
+    case .swarm(let check): SwarmProbe(check, timeout: tracker.timeout, wasHealthy: wasUp == true)
     }
   }
 
