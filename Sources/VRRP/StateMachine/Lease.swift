@@ -60,28 +60,15 @@ extension VirtualRouter {
     }
     return now - renewed >= lease
   }
-}
 
-extension VirtualRouter {
   /// The Active Router is silent, but its kernel still has the addresses: its vipd was killed, or does not run. Clients still reach
   /// that host, so this node waits until the lease ends. Otherwise both hosts would have the addresses.
-  mutating func awaitLeaseEnd(_ backup: BackupState, at now: Instant) -> [Action] {
-    guard backup.expectation == .silence, let longestLease = configuration.longestLease else { return [] }
-    var waiting = backup
+  func awaitLeaseEnd(_ backup: inout BackupState, at now: Instant) {
+    guard backup.expectation == .silence, let longestLease = configuration.longestLease else { return }
     // Until then, this node asks again, several times in case answers are lost. Skew_Time orders the Backups, as always.
     let pause = max(backup.activeAdverInterval.duration / 2, .milliseconds(120))
     let end = min(now + pause, (activeRouter?.heard ?? backup.began) + longestLease)
-    waiting.activeDownTimer = max(backup.activeDownTimer, end + skewTime(backup.activeAdverInterval))
-    state = .backup(waiting)
-    return []
-  }
-
-  /// The lease has ended. Every moment from now on is an outage, so this node does not wait for Active_Down_Timer.
-  mutating func endWait(after delay: Duration, _ backup: BackupState, at now: Instant) -> [Action] {
-    var next = backup
-    next.activeDownTimer = min(backup.activeDownTimer, now + delay)
-    state = .backup(next)
-    return []
+    backup.activeDownTimer = max(backup.activeDownTimer, end + skewTime(backup.activeAdverInterval))
   }
 
   /// Whether this holder was stalled long enough for another node to take over.
@@ -115,7 +102,7 @@ extension VirtualRouter {
   }
 
   /// Advertises, and renews the lease if that is due.
-  mutating func refresh(_ active: inout ActiveState, at now: Instant) -> [Action] {
+  func refresh(_ active: inout ActiveState, at now: Instant) -> [Action] {
     active.advertised = now
     active.awaitsSuccessor = false
     let advertisements = advertise(.contending(priority))

@@ -19,24 +19,22 @@ extension VirtualRouter {
     now + configuration.interval.duration - configuration.interval.duration * sendOffset
   }
 
-  mutating func checkTimers(_ active: ActiveState, at now: Instant) -> [Action] {
-    if let pendingRelease = active.pendingRelease { return endRelease(pendingRelease, active, at: now) }
-    var next = active
+  mutating func checkTimers(_ active: inout ActiveState, at now: Instant) -> [Action] {
+    if let pendingRelease = active.pendingRelease { return endRelease(pendingRelease, &active, at: now) }
     var actions: [Action] = []
     if now >= active.adverTimer {  // FSM-9
       // Counted from the time when it was due, so that delays do not add up; from now if a whole interval was missed.
       let due = active.adverTimer + configuration.interval.duration
-      next.adverTimer = due > now ? due : nextAdvertisement(after: now)
-      if active.lastAnswer != nil { next.lastAnswer = now }
-      actions += refresh(&next, at: now)
+      active.adverTimer = due > now ? due : nextAdvertisement(after: now)
+      if active.lastAnswer != nil { active.lastAnswer = now }
+      actions += refresh(&active, at: now)
     }
-    if next.announcements.isDue(at: now) { actions.append(.announceAddresses(configuration.addresses)) }
-    state = .active(next)
+    if active.announcements.isDue(at: now) { actions.append(.announceAddresses(configuration.addresses)) }
     return actions
   }
 
   mutating func activeHears(
-    _ received: ReceivedAdvertisement, _ active: ActiveState, at now: Instant
+    _ received: ReceivedAdvertisement, _ active: inout ActiveState, at now: Instant
   ) -> [Action] {
     switch received.advertisement.priority {
     case .releasing where active.isLeaving:
@@ -44,11 +42,10 @@ extension VirtualRouter {
     case .contending(let theirs):
       if let pendingRelease = active.pendingRelease { return yieldToSuccessor(received, pendingRelease) }
       let isBetter = theirs > priority || (theirs == priority && winsTie(received))
-      return isBetter ? yield(to: received, at: now) : hold(active, at: now)  // FSM-11, FSM-12
+      return isBetter ? yield(to: received, at: now) : hold(&active, at: now)  // FSM-11, FSM-12
     case .releasing:  // FSM-10
-      var next = active
-      next.adverTimer = nextAdvertisement(after: now)
-      return hold(next, at: now)
+      active.adverTimer = nextAdvertisement(after: now)
+      return hold(&active, at: now)
     }
   }
 
@@ -58,34 +55,26 @@ extension VirtualRouter {
   /// The RFC requires an immediate answer to each advertisement. Here answers are rate-limited. Otherwise a flood of forged
   /// advertisements would make this node flood its peers. The last advertisement is always answered: `adverTimer` is then set to
   /// the earliest time that the limit allows.
-  mutating func hold(_ active: ActiveState, at now: Instant) -> [Action] {
-    var next = active
-    let announces = next.announcements.conflict(at: now)
+  func hold(_ active: inout ActiveState, at now: Instant) -> [Action] {
+    let announcement = announceAgain(&active, at: now)
     let earliest = active.lastAnswer.map { $0 + leastAnswerDistance } ?? now
     let answers = now >= earliest
-    if answers { next.lastAnswer = now } else { next.adverTimer = min(active.adverTimer, earliest) }
-    let answer = answers ? refresh(&next, at: now) : []
-    state = .active(next)
-    return answer + (announces ? [.announceAddresses(configuration.addresses)] : [])
+    if answers { active.lastAnswer = now } else { active.adverTimer = min(active.adverTimer, earliest) }
+    return (answers ? refresh(&active, at: now) : []) + announcement
   }
 
   /// Advertises now instead of at the next interval. Not while a release is pending: then priority 0 was the last advertisement.
-  mutating func refreshNow(_ active: ActiveState, at now: Instant) -> [Action] {
+  func refreshNow(_ active: inout ActiveState, at now: Instant) -> [Action] {
     guard active.pendingRelease == nil else { return [] }
-    var next = active
-    next.adverTimer = nextAdvertisement(after: now)
-    let actions = refresh(&next, at: now)
-    state = .active(next)
-    return actions
+    active.adverTimer = nextAdvertisement(after: now)
+    return refresh(&active, at: now)
   }
 
   /// Another host claimed the addresses without speaking VRRP to this node. Announces them again, since neighbors use the latest
   /// announcement.
-  mutating func handleClaim(_ active: ActiveState, at now: Instant) -> [Action] {
-    var next = active
+  func handleClaim(_ active: inout ActiveState, at now: Instant) -> [Action] {
     // If the lease has expired, the kernel may have removed the addresses: then they must not be announced.
-    let announces = !hasOutlivedLease(at: now) && next.announcements.defend(at: now)
-    state = .active(next)
+    let announces = !hasOutlivedLease(at: now) && active.announcements.defend(at: now)
     return announces ? [.announceAddresses(configuration.addresses)] : []
   }
 
@@ -93,12 +82,9 @@ extension VirtualRouter {
   /// interval always gets its answer immediately.
   private var leastAnswerDistance: Duration { min(configuration.interval.duration / 10, .milliseconds(10)) }
 
-  /// Announces the addresses again: a member that announced them too has just removed them.
-  mutating func announceAgain(_ active: ActiveState, at now: Instant) -> [Action] {
-    var next = active
-    let announces = next.announcements.conflict(at: now)
-    state = .active(next)
-    return announces ? [.announceAddresses(configuration.addresses)] : []
+  /// Announces the addresses again, after another router has announced them too.
+  func announceAgain(_ active: inout ActiveState, at now: Instant) -> [Action] {
+    active.announcements.conflict(at: now) ? [.announceAddresses(configuration.addresses)] : []
   }
 
   private mutating func yield(to winner: ReceivedAdvertisement, at now: Instant) -> [Action] {
@@ -138,33 +124,30 @@ extension VirtualRouter {
   /// If Preempt_Mode would protect a holder that has become unhealthy, the holder sends priority 0, like a router that shuts
   /// down, but keeps the addresses. It continues after its own Skew_Time, unless a healthy node, whose Skew_Time is shorter, has
   /// taken over.
-  mutating func contend(with new: Priority, _ active: ActiveState, at now: Instant) -> [Action] {
+  mutating func contend(with new: Priority, _ active: inout ActiveState, at now: Instant) -> [Action] {
     let isLower = new < priority
     priority = new
     guard active.pendingRelease == nil else { return [] }  // Priority 0 was the last advertisement.
     guard isLower, configuration.preemption.protectsLowerPriority, new < configuration.healthyPriority else {
-      return refreshNow(active, at: now)
+      return refreshNow(&active, at: now)
     }
-    var next = active
-    next.adverTimer = now + skewTime(configuration.interval)
-    return callForSuccessor(next, at: now)
+    active.adverTimer = now + skewTime(configuration.interval)
+    return callForSuccessor(&active, at: now)
   }
 
   mutating func reconfigure(
-    to new: VirtualRouterConfiguration, _ active: ActiveState, at now: Instant
+    to new: VirtualRouterConfiguration, _ active: inout ActiveState, at now: Instant
   ) -> [Action] {
     let old = configuration
     configuration = new
     let gone = old.addresses.filter { !new.addresses.contains($0) }
     let come = new.addresses.filter { !old.addresses.contains($0) }
     guard !gone.isEmpty || !come.isEmpty || old.interval != new.interval || old.lease != new.lease else { return [] }
-    var next = active
-    next.renewed = nil
-    next.adverTimer = nextAdvertisement(after: now)
-    if !come.isEmpty { next.announcements = AnnouncementSchedule(announcedAt: now) }
+    active.renewed = nil
+    active.adverTimer = nextAdvertisement(after: now)
+    if !come.isEmpty { active.announcements = AnnouncementSchedule(announcedAt: now) }
     // No advertisement while a release is pending: priority 0 was the last one, unless the release is canceled.
-    let refreshes = active.pendingRelease == nil ? refresh(&next, at: now) : []
-    state = .active(next)
+    let refreshes = active.pendingRelease == nil ? refresh(&active, at: now) : []
     // Addresses that had a lease until now get an unlimited lifetime.
     let released = old.isLeased && !new.isLeased ? [Action.renewAddresses(configuration.addresses)] : []
     return refreshes + released

@@ -3,16 +3,19 @@
 import NetworkTypes
 
 extension VirtualRouter {
-  mutating func checkTimers(_ backup: BackupState, at now: Instant) -> [Action] {
-    guard now >= backup.activeDownTimer else { return sendRequest(backup, at: now) }
-    if isTooLate(backup, at: now) { return listenAgain(backup, at: now) }
+  mutating func checkTimers(_ backup: inout BackupState, at now: Instant) -> [Action] {
+    guard now >= backup.activeDownTimer else { return sendRequest(&backup, at: now) }
+    if isTooLate(backup, at: now) {
+      listenAgain(&backup, at: now)
+      return []
+    }
     let reason: Transition.Reason =
       switch backup.expectation {
       case .silence: activeRouter.map(Transition.Reason.silence) ?? .noAdvertisement
       case .released(let predecessor): .released(predecessor)
       case .preemption(let predecessor): preemption(of: predecessor)
       }
-    return takeOver(because: reason, backup, at: now)  // FSM-4
+    return takeOver(because: reason, &backup, at: now)  // FSM-4
   }
 
   /// A host that is short of CPU time may be this late, at any interval.
@@ -31,12 +34,9 @@ extension VirtualRouter {
 
   /// This node did not run when the timer expired. It may have missed advertisements, and it has not asked for a holder. So it
   /// listens for another interval.
-  mutating func listenAgain(_ backup: BackupState, at now: Instant) -> [Action] {
-    var next = backup
-    next.activeDownTimer = now + backup.activeAdverInterval.duration + skewTime(backup.activeAdverInterval)
-    next.expectation = .silence
-    state = .backup(next)
-    return []
+  func listenAgain(_ backup: inout BackupState, at now: Instant) {
+    backup.activeDownTimer = now + backup.activeAdverInterval.duration + skewTime(backup.activeAdverInterval)
+    backup.expectation = .silence
   }
 
   /// Another Active Router, as its advertisement or its hello shows it.
@@ -51,24 +51,23 @@ extension VirtualRouter {
     var isHello = false
   }
 
-  mutating func backupHears(
-    _ received: ReceivedAdvertisement, _ backup: BackupState, at now: Instant
-  ) -> [Action] {
+  func backupHears(_ received: ReceivedAdvertisement, _ backup: inout BackupState, at now: Instant) {
     let advertisement = received.advertisement
     let sender = ActiveRouter(
       address: primaryAddress(ofSenderOf: received), priority: advertisement.priority, heard: now)
-    return follow(
+    follow(
       Sighting(
         router: sender, interval: advertisement.interval, family: received.family,
-        healthyPriority: received.healthyPriority, sendsHellos: received.sendsHellos), backup, at: now)
+        healthyPriority: received.healthyPriority, sendsHellos: received.sendsHellos), &backup, at: now)
   }
 
-  mutating func follow(_ sighting: Sighting, _ backup: BackupState, at now: Instant) -> [Action] {
+  func follow(_ sighting: Sighting, _ backup: inout BackupState, at now: Instant) {
     let sender = sighting.router
+    // A copy, because an advertisement that is ignored must change nothing.
     var next = backup
     switch sender.priority {
     case .releasing where isFollowing(anotherThan: sender, backup):
-      return []
+      return
     case .releasing:  // FSM-5
       let end = now + skewTime(backup.activeAdverInterval)
       // A vipd that leaves repeats this in its hellos. That does not restart the timer.
@@ -85,7 +84,7 @@ extension VirtualRouter {
         next.request = nil
         adopt(sighting, into: &next)
       } else if isFollowing(anotherThan: sender, backup) {  // FSM-7, exactly as in the RFC
-        return []
+        return
       } else if sighting.sendsHellos {
         prepareRequest(to: sender, &next, at: now)
         adopt(sighting, into: &next)
@@ -95,8 +94,7 @@ extension VirtualRouter {
     }
     next.activeRouter = sender
     if sender.priority != .releasing, next.request == nil { next.candidacy = nil }
-    state = .backup(next)
-    return []
+    backup = next
   }
 
   private func isReleased(by sender: ActiveRouter, _ backup: BackupState) -> Bool {
@@ -188,10 +186,7 @@ extension VirtualRouter {
   /// partial partition, or while a partition heals). If the third one sends priority 0 (FSM-5) or a lower priority than this
   /// node's (FSM-7), that must not shorten the timer: this node would take over from a healthy Active Router.
   private func isFollowing(anotherThan sender: ActiveRouter, _ backup: BackupState) -> Bool {
-    switch backup.expectation {
-    case .silence: activeRouter.map { !isSame($0, sender) } ?? false
-    case .released, .preemption: false
-    }
+    backup.expectation == .silence && backup.activeRouter.map { !isSame($0, sender) } ?? false
   }
 
   /// Over multicast, one router's IPv4 and IPv6 advertisements have unrelated source addresses. If the IPv6 one came first, an
@@ -209,42 +204,31 @@ extension VirtualRouter {
     backup.activeDownTimer = min(backup.activeDownTimer, now + skewTime(backup.activeAdverInterval))
   }
 
-  mutating func adopt(_ new: Priority, _ backup: BackupState) -> [Action] {
+  mutating func adopt(_ new: Priority, _ backup: inout BackupState) {
     let before = skewTime(backup.activeAdverInterval)
     priority = new
-    var next = backup
-    if let request = backup.request, request.holder.priority >= .contending(new) { next.request = nil }
+    if let request = backup.request, request.holder.priority >= .contending(new) { backup.request = nil }
     if case .preemption(let other) = backup.expectation, other.priority >= .contending(new) {
       // The other router's priority is no longer lower: set the timer as its last advertisement would have done (FSM-6).
-      next.activeDownTimer = other.heard + activeDownInterval(backup.activeAdverInterval)
-      next.expectation = .silence
+      backup.activeDownTimer = other.heard + activeDownInterval(backup.activeAdverInterval)
+      backup.expectation = .silence
     } else {
       // The timer always includes Skew_Time, so it moves by the change in Skew_Time.
-      next.activeDownTimer = backup.activeDownTimer + (skewTime(backup.activeAdverInterval) - before)
+      backup.activeDownTimer = backup.activeDownTimer + (skewTime(backup.activeAdverInterval) - before)
     }
-    state = .backup(next)
-    return []
   }
 
-  mutating func reconfigure(
-    to new: VirtualRouterConfiguration, _ backup: BackupState, at now: Instant
-  ) -> [Action] {
+  mutating func reconfigure(to new: VirtualRouterConfiguration, _ backup: inout BackupState, at now: Instant) {
     let old = configuration
     configuration = new
-    guard old.interval != new.interval, followsOwnInterval(backup) else { return [] }
-    var next = backup
-    next.activeAdverInterval = new.interval
-    next.activeDownTimer = now + activeDownInterval(new.interval)
-    state = .backup(next)
-    return []
+    guard old.interval != new.interval, followsOwnInterval(backup) else { return }
+    backup.activeAdverInterval = new.interval
+    backup.activeDownTimer = now + activeDownInterval(new.interval)
   }
 
   /// Whether the timer is based on this node's own interval: no advertisement has arrived, or version 2 requires equal intervals
   /// (RX-11). Advertisements with the new interval were discarded until now, so after a change the timer starts again.
   private func followsOwnInterval(_ backup: BackupState) -> Bool {
-    switch backup.expectation {
-    case .silence: activeRouter == nil || configuration.version == .v2
-    case .released, .preemption: false
-    }
+    backup.expectation == .silence && (backup.activeRouter == nil || configuration.version == .v2)
   }
 }

@@ -14,15 +14,13 @@ extension VirtualRouter {
 
   public var isCandidate: Bool { if case .backup(let backup) = state { backup.candidacy != nil } else { false } }
 
-  mutating func takeOver(because reason: Transition.Reason, _ backup: BackupState, at now: Instant) -> [Action] {
+  mutating func takeOver(because reason: Transition.Reason, _ backup: inout BackupState, at now: Instant) -> [Action] {
     guard configuration.majority != nil else { return becomeActive(because: reason, at: now) }
-    var next = backup
-    next.candidacy = reason == .noAdvertisement ? backup.candidacy ?? reason : reason
+    backup.candidacy = reason == .noAdvertisement ? backup.candidacy ?? reason : reason
     if backup.activeDownTimer <= now {
-      (next.activeRouter, next.request, next.expectation) = (nil, nil, .silence)
-      next.activeDownTimer = now + .seconds(1)
+      (backup.activeRouter, backup.request, backup.expectation) = (nil, nil, .silence)
+      backup.activeDownTimer = now + .seconds(1)
     }
-    state = .backup(next)
     return []
   }
 

@@ -34,44 +34,41 @@ public struct Rivalry: Sendable, Hashable {
 // MARK: - As a Backup
 
 extension VirtualRouter {
-  mutating func backupHears(_ report: MemberReport, _ backup: BackupState, at now: Instant) -> [Action] {
+  mutating func backupHears(_ report: MemberReport, _ backup: inout BackupState, at now: Instant) -> [Action] {
     if report.isConsent, let request = backup.request, request.holder.address == report.address,
       let sent = request.sent, report.time >= sent
     {
-      return takeOver(because: preemption(of: request.holder), backup, at: now)
+      return takeOver(because: preemption(of: request.holder), &backup, at: now)
     }
-    guard case .active(let priority) = report.role else { return stopFollowing(report, backup) }
+    guard case .active(let priority) = report.role else { return stopFollowing(report, &backup) }
     let router = ActiveRouter(address: report.address, priority: priority, heard: report.advertised)
     // An advertisement that arrived after the member said this is newer.
     if let known = backup.activeRouter, isSame(known, router), report.time < known.heard { return [] }
-    return follow(
+    follow(
       Sighting(
         router: router, interval: report.interval, family: report.address.family,
-        healthyPriority: report.healthyPriority, sendsHellos: true, isHello: true), backup, at: now)
+        healthyPriority: report.healthyPriority, sendsHellos: true, isHello: true), &backup, at: now)
+    return []
   }
 
   func preemption(of holder: ActiveRouter) -> Transition.Reason { isChosen ? .moved(holder) : .preemption(holder) }
 
   /// The Active Router has yielded to a third one, whose advertisement follows. Until then, the timer stays.
-  private mutating func stopFollowing(_ report: MemberReport, _ backup: BackupState) -> [Action] {
+  private func stopFollowing(_ report: MemberReport, _ backup: inout BackupState) -> [Action] {
     guard let known = backup.activeRouter, known.address == report.address, report.time > known.heard,
       backup.expectation == .silence
     else { return [] }
-    var next = backup
-    next.activeRouter = nil
-    next.request = nil
-    state = .backup(next)
+    backup.activeRouter = nil
+    backup.request = nil
     return []
   }
 
   /// Sends the request for the addresses, if that is due.
-  mutating func sendRequest(_ backup: BackupState, at now: Instant) -> [Action] {
+  func sendRequest(_ backup: inout BackupState, at now: Instant) -> [Action] {
     guard var request = backup.request, request.next <= now else { return [] }
     request.sent = now
     request.next = now + min(backup.activeAdverInterval.duration, Request.longestPause)
-    var next = backup
-    next.request = request
-    state = .backup(next)
+    backup.request = request
     return [.request(from: request.holder.address)]
   }
 }
@@ -79,33 +76,30 @@ extension VirtualRouter {
 // MARK: - As an Active Router
 
 extension VirtualRouter {
-  mutating func activeHears(_ report: MemberReport, _ active: ActiveState, at now: Instant) -> [Action] {
+  mutating func activeHears(_ report: MemberReport, _ active: inout ActiveState, at now: Instant) -> [Action] {
     // It may not know yet that this node is Active.
     guard report.time > active.began else { return [] }
-    let member = ActiveRouter(address: report.address, priority: .contending(.least), heard: now)
     switch report.role {
     case .backup(let theirs):
-      var active = active
       active.backupSeen = now
-      state = .active(active)
       // This node serves until the other one is Active.
       if report.isRequest {
         return isBetter(theirs, report) || isChosen && theirs == priority ? [.consent(to: report.address)] : []
       }
-      return report.isConsent ? announceAgain(active, at: now) : []
+      // A member that announced the addresses too has just removed them.
+      return report.isConsent ? announceAgain(&active, at: now) : []
     case .active(.releasing) where active.isLeaving: return []
-    case .active(.releasing): return hold(active, at: now)  // As in FSM-10
+    case .active(.releasing): return hold(&active, at: now)  // As in FSM-10
     case .active(.contending(let theirs)):
-      let rival = member.with(.contending(theirs))
+      let rival = ActiveRouter(address: report.address, priority: .contending(theirs), heard: now)
       if active.pendingRelease != nil || isBetter(theirs, report) {  // As in FSM-11
         return yield(to: rival, report.interval, active)
       }
-      var next = active
-      next.rivalry = rivalry(with: report, active, at: now)
-      if priority != .addressOwner, mustLeave(report, next.rivalry) {
+      active.rivalry = rivalry(with: report, active, at: now)
+      if priority != .addressOwner, mustLeave(report, active.rivalry) {
         return leaveUnheard(to: rival, report.interval, at: now)
       }
-      return hold(next, at: now)  // As in FSM-12
+      return hold(&active, at: now)  // As in FSM-12
     }
   }
 
@@ -155,11 +149,5 @@ extension VirtualRouter {
     BackupState(
       began: now, activeDownTimer: now + activeDownInterval(interval), activeAdverInterval: interval,
       expectation: .silence, activeRouter: router)
-  }
-}
-
-extension ActiveRouter {
-  fileprivate func with(_ priority: AdvertisedPriority) -> ActiveRouter {
-    ActiveRouter(address: address, priority: priority, heard: heard)
   }
 }

@@ -30,81 +30,70 @@ extension VirtualRouter {
   /// Docker kills a container after 10 s.
   private static let longestRelease = Duration.seconds(8)
 
-  mutating func shutDown(for blocker: Blocker, _ active: ActiveState, at now: Instant) -> [Action] {
+  mutating func shutDown(for blocker: Blocker, _ active: inout ActiveState, at now: Instant) -> [Action] {
     let hasPeers = configuration.families.contains { !$0.peers.isEmpty }
     guard blocker.leavesTime, hasPeers else {  // FSM-8
       return mayContinue(after: blocker) ? leaveToLease(for: blocker) : release(for: blocker)
     }
     guard active.pendingRelease?.blocker != blocker else { return [] }
-    return beginRelease(for: blocker, active, at: now)
+    return beginRelease(for: blocker, &active, at: now)
   }
 
   /// Sends priority 0 as in FSM-8, but keeps the addresses for now. Sends it only once: each repetition would restart the
   /// successor's Skew_Time.
-  private mutating func beginRelease(for blocker: Blocker, _ active: ActiveState, at now: Instant) -> [Action] {
-    var next = active
-    next.pendingRelease = PendingRelease(
+  private func beginRelease(for blocker: Blocker, _ active: inout ActiveState, at now: Instant) -> [Action] {
+    active.pendingRelease = PendingRelease(
       blocker: blocker, until: now + releaseTimeout, limit: now + Self.longestRelease)
     // At short intervals, a busy Backup may not answer before Skew_Time is over. Its last hello counts for that time.
-    if let seen = active.backupSeen, now - seen < .seconds(2) { next.backupSeen = now }
-    return callForSuccessor(next, at: now)
+    if let seen = active.backupSeen, now - seen < .seconds(2) { active.backupSeen = now }
+    return callForSuccessor(&active, at: now)
   }
 
   /// Becomes the last resort: uses priority 1 from now on and sends priority 0, but keeps the addresses if no other node takes
   /// over.
-  mutating func resign(_ active: ActiveState, at now: Instant) -> [Action] {
+  mutating func resign(_ active: inout ActiveState, at now: Instant) -> [Action] {
     priority = .least
     guard active.pendingRelease == nil else { return [] }
-    var next = active
     // By then, every node with a priority above 6 has taken over. Other last resorts have not yet, and this node's next
     // advertisement keeps them from doing so.
-    next.adverTimer = now + longestSkewTime * 250 / 256
-    return callForSuccessor(next, at: now)
+    active.adverTimer = now + longestSkewTime * 250 / 256
+    return callForSuccessor(&active, at: now)
   }
 
   /// Sends priority 0, but keeps the addresses.
-  mutating func callForSuccessor(_ active: ActiveState, at now: Instant) -> [Action] {
-    var next = active
-    next.awaitsSuccessor = true
+  func callForSuccessor(_ active: inout ActiveState, at now: Instant) -> [Action] {
+    active.awaitsSuccessor = true
     // This node still serves while it waits: the lease must not expire, and ``fence(before:at:)`` must not take the wait for a stall.
-    next.advertised = now
-    let renewal = renew(&next, at: now)
-    state = .active(next)
-    return advertise(.releasing) + renewal
+    active.advertised = now
+    return advertise(.releasing) + renew(&active, at: now)
   }
 
   /// Cancels a pending release. Advertises and announces like a new Active Router.
-  mutating func stay(_ active: ActiveState, at now: Instant) -> [Action] {
-    var next = active
-    next.pendingRelease = nil
-    next.adverTimer = nextAdvertisement(after: now)
-    next.announcements = AnnouncementSchedule(announcedAt: now)
-    let actions = refresh(&next, at: now)
-    state = .active(next)
-    return actions + [.announceAddresses(configuration.addresses)]
+  func stay(_ active: inout ActiveState, at now: Instant) -> [Action] {
+    active.pendingRelease = nil
+    active.adverTimer = nextAdvertisement(after: now)
+    active.announcements = AnnouncementSchedule(announcedAt: now)
+    return refresh(&active, at: now) + [.announceAddresses(configuration.addresses)]
   }
 
   /// Ends a pending release if no successor has advertised in time.
-  mutating func endRelease(_ pendingRelease: PendingRelease, _ active: ActiveState, at now: Instant) -> [Action] {
+  mutating func endRelease(_ pendingRelease: PendingRelease, _ active: inout ActiveState, at now: Instant) -> [Action] {
     guard now >= pendingRelease.until else { return [] }
     let blocker = pendingRelease.blocker
     if mayContinue(after: blocker) {
       guard let seen = active.backupSeen, now - seen < PendingRelease.backupMemory else {
         return leaveToLease(for: blocker)
       }
-      if now < pendingRelease.limit { return prolong(pendingRelease, active, at: now) }
+      if now < pendingRelease.limit { return prolong(until: pendingRelease.limit, &active, at: now) }
     }
     return [.removeAddresses(configuration.addresses)] + become(.initialize, because: .blocker(blocker))
   }
 
   /// A Backup that has just started may have learned of the release only now.
-  private mutating func prolong(_ pendingRelease: PendingRelease, _ active: ActiveState, at now: Instant) -> [Action] {
-    var next = active
-    next.pendingRelease?.until = min(now + longestSkewTime, pendingRelease.limit)
-    next.advertised = now
-    let renewal = renew(&next, at: now)
-    state = .active(next)
-    return renewal
+  private func prolong(until limit: Instant, _ active: inout ActiveState, at now: Instant) -> [Action] {
+    active.pendingRelease?.until = min(now + longestSkewTime, limit)
+    active.advertised = now
+    return renew(&active, at: now)
   }
 
   /// The kernel serves until the lease ends, because no other node can take over. If all vipd are restarted together, this one continues

@@ -131,66 +131,69 @@ public struct VirtualRouter: Sendable, Hashable {
     fence(before: event, at: now) + react(to: event, at: now)
   }
 
+  /// Handlers change a copy of the state's data. It is stored again unless they have left that state.
   private mutating func react(to event: Event, at now: Instant) -> [Action] {
-    switch (state, event) {
-    case (_, .vote(let verdict)): return accept(verdict, at: now)
-
-    case (.initialize, .startup): return start(at: now)
-    case (.initialize, .resume): return becomeActive(because: .resumption, at: now)
-    case (.initialize, .priorityChanged(let priority)): return adopt(priority)
-    case (.initialize, .resign): return adopt(.least)
-    case (.initialize, .reconfigured(let new)): return adopt(new)
-    case (.initialize, .shutdown), (.initialize, .deadline), (.initialize, .stalled), (.initialize, .advertisement),
-      (.initialize, .member), (.initialize, .addressConflict), (.initialize, .refresh), (.initialize, .answered),
-      (.initialize, .awake), (.initialize, .leaseEnded),
-      (.backup, .awake), (.active, .awake):
-      return []
-
-    case (.backup, .shutdown(let blocker)): return become(.initialize, because: .blocker(blocker))  // FSM-3
-    case (.backup(let backup), .deadline): return checkTimers(backup, at: now)
-    case (.backup(let backup), .advertisement(let received)): return backupHears(received, backup, at: now)
-    case (.backup(let backup), .member(let report)): return backupHears(report, backup, at: now)
-    case (.backup(let backup), .stalled): return listenAgain(backup, at: now)
-    case (.backup(let backup), .answered): return awaitLeaseEnd(backup, at: now)
-    case (.backup(let backup), .leaseEnded(let delay)): return endWait(after: delay, backup, at: now)
-    case (.backup(let backup), .priorityChanged(let priority)): return adopt(priority, backup)
-    case (.backup(let backup), .resign): return adopt(.least, backup)
-    case (.backup(let backup), .reconfigured(let new)): return reconfigure(to: new, backup, at: now)
-
-    case (.active(let active), .shutdown(let blocker)): return shutDown(for: blocker, active, at: now)  // FSM-8
-    case (.active(let active), .deadline): return checkTimers(active, at: now)
-    case (.active(let active), .advertisement(let received)): return activeHears(received, active, at: now)
-    case (.active(let active), .member(let report)): return activeHears(report, active, at: now)
-    case (.active(let active), .priorityChanged(let priority)): return contend(with: priority, active, at: now)
-    case (.active(let active), .resign): return resign(active, at: now)
-    case (.active(let active), .reconfigured(let new)): return reconfigure(to: new, active, at: now)
-    case (.active(let active), .startup): return active.pendingRelease == nil ? [] : stay(active, at: now)
-    case (.active(let active), .addressConflict): return handleClaim(active, at: now)
-    case (.active(let active), .refresh): return refreshNow(active, at: now)
-
-    case (.backup, .startup), (.backup, .resume), (.backup, .addressConflict), (.backup, .refresh),
-      (.active, .resume), (.active, .answered), (.active, .leaseEnded), (.active, .stalled):
-      return []
+    switch state {
+    case .initialize: return reactInInitialize(to: event, at: now)
+    case .backup(var backup):
+      defer { if case .backup = state { state = .backup(backup) } }
+      return react(to: event, &backup, at: now)
+    case .active(var active):
+      defer { if case .active = state { state = .active(active) } }
+      return react(to: event, &active, at: now)
     }
   }
-}
 
-// MARK: - Initialize (RFC 9568 §6.4.1)
-
-extension VirtualRouter {
-  private mutating func start(at now: Instant) -> [Action] {
-    if priority == .addressOwner { return becomeActive(because: .addressOwner, at: now) }  // FSM-1
-    return listen(because: .startup, at: now)  // FSM-2
-  }
-
-  private mutating func adopt(_ new: Priority) -> [Action] {
-    priority = new
+  /// RFC 9568 §6.4.1
+  private mutating func reactInInitialize(to event: Event, at now: Instant) -> [Action] {
+    switch event {
+    case .startup where priority == .addressOwner: return becomeActive(because: .addressOwner, at: now)  // FSM-1
+    case .startup: return listen(because: .startup, at: now)  // FSM-2
+    case .resume: return becomeActive(because: .resumption, at: now)
+    case .priorityChanged(let new): priority = new
+    case .resign: priority = .least
+    case .reconfigured(let new): configuration = new
+    case .shutdown, .deadline, .stalled, .advertisement, .member, .addressConflict, .refresh, .answered, .awake,
+      .leaseEnded, .vote:
+      break
+    }
     return []
   }
 
-  private mutating func adopt(_ new: VirtualRouterConfiguration) -> [Action] {
-    configuration = new
+  private mutating func react(to event: Event, _ backup: inout BackupState, at now: Instant) -> [Action] {
+    switch event {
+    case .shutdown(let blocker): return become(.initialize, because: .blocker(blocker))  // FSM-3
+    case .deadline: return checkTimers(&backup, at: now)
+    case .member(let report): return backupHears(report, &backup, at: now)
+    case .vote(let verdict): return accept(verdict, at: now)
+    case .advertisement(let received): backupHears(received, &backup, at: now)
+    case .stalled: listenAgain(&backup, at: now)
+    case .answered: awaitLeaseEnd(&backup, at: now)
+    // Every moment from now on is an outage, so this node does not wait for Active_Down_Timer.
+    case .leaseEnded(let delay): backup.activeDownTimer = min(backup.activeDownTimer, now + delay)
+    case .priorityChanged(let priority): adopt(priority, &backup)
+    case .resign: adopt(.least, &backup)
+    case .reconfigured(let new): reconfigure(to: new, &backup, at: now)
+    case .startup, .resume, .addressConflict, .refresh, .awake: break
+    }
     return []
+  }
+
+  private mutating func react(to event: Event, _ active: inout ActiveState, at now: Instant) -> [Action] {
+    switch event {
+    case .shutdown(let blocker): shutDown(for: blocker, &active, at: now)  // FSM-8
+    case .deadline: checkTimers(&active, at: now)
+    case .advertisement(let received): activeHears(received, &active, at: now)
+    case .member(let report): activeHears(report, &active, at: now)
+    case .vote(let verdict): accept(verdict, at: now)
+    case .priorityChanged(let priority): contend(with: priority, &active, at: now)
+    case .resign: resign(&active, at: now)
+    case .reconfigured(let new): reconfigure(to: new, &active, at: now)
+    case .startup: active.pendingRelease == nil ? [] : stay(&active, at: now)
+    case .addressConflict: handleClaim(&active, at: now)
+    case .refresh: refreshNow(&active, at: now)
+    case .resume, .answered, .leaseEnded, .stalled, .awake: []
+    }
   }
 }
 
