@@ -30,12 +30,6 @@ public struct DecodedAdvertisement: Sendable, Hashable {
   public var checksumForm: ChecksumForm
   /// Whether a ``Signature`` follows the message. It has not been checked.
   public var isSigned: Bool
-
-  public init(advertisement: Advertisement, checksumForm: ChecksumForm, isSigned: Bool = false) {
-    self.isSigned = isSigned
-    self.advertisement = advertisement
-    self.checksumForm = checksumForm
-  }
 }
 
 /// A message that must be discarded. The VRID is as received, for the counters; nil if the message does not have a valid one.
@@ -86,7 +80,12 @@ extension Advertisement {
       // Version 2 allows up to 255 s, but the cluster file does not, so the interval differs from ours (RX-11).
       throw discard(version == .v2 && message[5] > 0 ? .intervalMismatch : .interval)  // RX-8
     }
-    guard let authentication = authentication(of: message, version) else { throw discard(.authentication) }  // RX-11
+    // RFC 3768 §5.3.6 removed type 2, the IP Authentication Header. With type 0, the data are ignored (§5.3.10).
+    let authenticationType = version == .v2 ? message[4] : 0
+    guard authenticationType <= 1 else { throw discard(.authentication) }  // RX-11
+    let password =
+      authenticationType == 0
+      ? nil : SimplePassword(field: message.suffix(authenticationData).reduce(0) { $0 << 8 | UInt64($1) })
 
     let addresses = stride(from: fixedPart, to: addressesEnd, by: source.family.addressBytes).compactMap {
       IPAddress(bytes: message[$0..<$0 + source.family.addressBytes])
@@ -95,7 +94,7 @@ extension Advertisement {
     return DecodedAdvertisement(
       advertisement: Advertisement(
         version: version, vrid: vrid, priority: AdvertisedPriority(fieldValue: message[2]), interval: interval,
-        addresses: addresses, authentication: authentication),
+        addresses: addresses, password: password),
       checksumForm: form, isSigned: isSigned)
   }
 
@@ -114,13 +113,11 @@ extension Advertisement {
       UInt8(intervalField >> 8), UInt8(intervalField & 0xff), 0, 0,
     ]
     for address in addresses { message += address.bytes }
-    if version == .v2 { message += authentication.data }
+    if version == .v2 { message.append(bigEndian: password?.field ?? 0) }  // RFC 2338 §5.3.10
     let form = Self.form(version, source.family, preferred: checksum)
     let trailer = signature?.trailer(for: message, from: source) ?? []
-    let field = InternetChecksum(of: source.family == .ipv4 ? message : message + trailer, form, source, destination)
-      .field
-    message[6] = UInt8(field >> 8)
-    message[7] = UInt8(field & 0xff)
+    let sum = InternetChecksum(of: source.family == .ipv4 ? message : message + trailer, form, source, destination)
+    sum.write(to: &message, at: 6)
     message += trailer
     return message
   }
@@ -131,7 +128,7 @@ extension Advertisement {
     case .v2:
       // Rounded up, because version 2 has only whole seconds. If the interval were rounded down, Backups would take over too
       // early.
-      UInt16(authentication.type) << 8 | UInt16(UInt8(clamping: max(1, (interval.centiseconds + 99) / 100)))
+      UInt16(password == nil ? 0 : 1) << 8 | UInt16(UInt8(clamping: max(1, (interval.centiseconds + 99) / 100)))
     case .v3: UInt16(interval.centiseconds)  // TX-2: reserved bits are 0
     }
   }
@@ -141,17 +138,6 @@ extension Advertisement {
     case .v2: AdvertisementInterval(centiseconds: Int(message[5]) * 100)
     // The four reserved bits are ignored on receipt. RFC 9568 §5.2.6
     case .v3: AdvertisementInterval(centiseconds: Int(message[4] & 0x0f) << 8 | Int(message[5]))
-    }
-  }
-
-  /// Nil for a type that RFC 3768 §5.3.6 does not define. It removed type 2, the IP Authentication Header.
-  private static func authentication(of message: [UInt8], _ version: VRRPVersion) -> Authentication? {
-    guard version == .v2 else { return Authentication.none }
-    switch message[4] {
-    case 0: return Authentication.none  // The data are ignored. RFC 3768 §5.3.10
-    case 1:
-      return .password(SimplePassword(field: message.suffix(authenticationData).reduce(0) { $0 << 8 | UInt64($1) }))
-    default: return nil
     }
   }
 
@@ -180,41 +166,14 @@ extension Advertisement {
 
 extension VRRPVersion {
   /// The length of what follows the addresses.
-  fileprivate var trailerBytes: Int {
-    switch self {
-    case .v2: authenticationData
-    case .v3: 0
-    }
-  }
-}
-
-extension Authentication {
-  /// RFC 2338 §5.3.6
-  fileprivate var type: UInt8 {
-    switch self {
-    case .none: 0
-    case .password: 1
-    }
-  }
-
-  /// RFC 2338 §5.3.10; zeros if there is no password.
-  fileprivate var data: [UInt8] {
-    switch self {
-    case .none: Array(repeating: 0, count: authenticationData)
-    case .password(let password): (0..<8).map { UInt8(truncatingIfNeeded: password.field >> (56 - 8 * $0)) }
-    }
-  }
+  fileprivate var trailerBytes: Int { self == .v2 ? authenticationData : 0 }
 }
 
 extension InternetChecksum {
   init(of message: [UInt8], _ form: ChecksumForm, _ source: IPAddress, _ destination: IPAddress) {
-    self.init()
     switch form {
-    case .rfc9568: break
-    case .pseudoHeader:
-      addPseudoHeader(
-        source: source, destination: destination, length: message.count, protocolNumber: vrrpProtocolNumber)
+    case .rfc9568: self.init(of: message)
+    case .pseudoHeader: self.init(of: message, protocolNumber: vrrpProtocolNumber, from: source, to: destination)
     }
-    add(message)
   }
 }

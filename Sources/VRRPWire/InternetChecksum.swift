@@ -2,13 +2,13 @@
 
 import NetworkTypes
 
-/// A running one's complement sum of 16-bit words.
+/// The one's complement sum of a message's 16-bit words.
 struct InternetChecksum {
-  /// Folded to 16 bits after each addition.
+  /// Folded to 16 bits.
   private var sum: UInt64 = 0
 
-  /// Adds bytes that begin at an even offset; an odd last byte is padded with zero.
-  mutating func add(_ bytes: [UInt8]) {
+  /// An odd last byte is padded with zero.
+  init(of bytes: [UInt8]) {
     for index in stride(from: 0, to: bytes.count - 1, by: 2) {
       sum += UInt64(bytes[index]) << 8 | UInt64(bytes[index + 1])
     }
@@ -16,11 +16,12 @@ struct InternetChecksum {
     fold()
   }
 
-  /// Adds the pseudo-header of RFC 8200 §8.1 (IPv6) or RFC 9293 §3.1 (IPv4).
-  mutating func addPseudoHeader(source: IPAddress, destination: IPAddress, length: Int, protocolNumber: UInt8) {
+  /// With the pseudo-header of RFC 8200 §8.1 (IPv6) or RFC 9293 §3.1 (IPv4).
+  init(of message: [UInt8], protocolNumber: UInt8, from source: IPAddress, to destination: IPAddress) {
+    self.init(of: message)
     add(source)
     add(destination)
-    sum += UInt64(length) + UInt64(protocolNumber)
+    sum += UInt64(message.count) + UInt64(protocolNumber)
     fold()
   }
 
@@ -37,9 +38,12 @@ struct InternetChecksum {
     while sum > 0xffff { sum = sum & 0xffff + sum >> 16 }
   }
 
-  /// The value for the checksum field, if the message was added with 0 in that field.
-  var field: UInt16 { ~UInt16(truncatingIfNeeded: sum) }
+  /// Fills in the checksum field, which must have been 0 in the sum.
+  func write(to message: inout [UInt8], at offset: Int) {
+    message[offset] = ~UInt8(sum >> 8)
+    message[offset + 1] = ~UInt8(sum & 0xff)
+  }
 
-  /// Whether the checksum is correct, if the message was added as received.
+  /// Whether the checksum is correct, if the message was summed as received.
   var verifies: Bool { sum == 0xffff }
 }

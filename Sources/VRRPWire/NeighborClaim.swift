@@ -8,11 +8,6 @@ import NetworkTypes
 public struct NeighborClaim: Sendable, Hashable {
   public var address: IPAddress
   public var hardwareAddress: MACAddress
-
-  public init(address: IPAddress, hardwareAddress: MACAddress) {
-    self.address = address
-    self.hardwareAddress = hardwareAddress
-  }
 }
 
 /// Why an ARP or Neighbor Discovery frame must be discarded.
@@ -103,10 +98,7 @@ extension NeighborClaim {
     guard message.count >= advertisementFixedPart, let source = IPAddress(bytes: packet[8..<24]),
       let destination = IPAddress(bytes: packet[24..<40]), let target = IPAddress(bytes: message[8..<24])
     else { throw .length }
-    var checksum = InternetChecksum()
-    checksum.addPseudoHeader(
-      source: source, destination: destination, length: message.count, protocolNumber: icmpv6)
-    checksum.add(message)
+    let checksum = InternetChecksum(of: message, protocolNumber: icmpv6, from: source, to: destination)
     guard checksum.verifies else { throw .checksum }
     guard message[1] == 0 else { throw .code }
     guard target.isUnicast else { throw .address }

@@ -14,17 +14,6 @@ public struct ObservedPacket: Sendable, Hashable {
   public var hardwareSource: MACAddress?
   /// What follows the IP header.
   public var payload: [UInt8]
-
-  public init(
-    source: IPAddress, destination: IPAddress, hopLimit: UInt8 = 255, hardwareSource: MACAddress? = nil,
-    payload: [UInt8]
-  ) {
-    self.source = source
-    self.destination = destination
-    self.hopLimit = hopLimit
-    self.hardwareSource = hardwareSource
-    self.payload = payload
-  }
 }
 
 /// The link-layer header of captured frames. The numbers are libpcap's on Linux.
@@ -53,15 +42,10 @@ extension ObservedPacket {
   private static func packet(in frame: ArraySlice<UInt8>, _ kind: LinkKind) -> (ArraySlice<UInt8>, MACAddress?)? {
     switch kind {
     case .raw: return (frame, nil)
-    case .ethernet:
-      guard frame.count >= 14 else { return nil }
+    // pcap-linktype(7): both have the sender's address at 6. The protocol is at 12, or at 14 in LINKTYPE_LINUX_SLL.
+    case .ethernet, .linuxCooked:
       let hardwareSource = MACAddress(bytes: Array(frame.dropFirst(6).prefix(6)))
-      return afterTags(frame.dropFirst(12)).map { ($0, hardwareSource) }
-    case .linuxCooked:
-      // pcap-linktype(7), LINKTYPE_LINUX_SLL: the sender's address at 6, the protocol at 14.
-      guard frame.count >= 16 else { return nil }
-      let hardwareSource = MACAddress(bytes: Array(frame.dropFirst(6).prefix(6)))
-      return afterTags(frame.dropFirst(14)).map { ($0, hardwareSource) }
+      return afterTags(frame.dropFirst(kind == .ethernet ? 12 : 14)).map { ($0, hardwareSource) }
     case .linuxCooked2:
       // pcap-linktype(7), LINKTYPE_LINUX_SLL2: the protocol first, the sender's address at 12, the packet at 20.
       guard frame.count >= 20 else { return nil }

@@ -4,9 +4,9 @@ import ClusterConfiguration
 import NetworkTypes
 import Testing
 import VRRP
-import VRRPWire
 
 @testable import Diagnosis
+@testable import VRRPWire
 
 @Suite("Captures")
 struct CaptureTests {
@@ -16,12 +16,12 @@ struct CaptureTests {
 
   static func advertisement(
     priority: UInt8 = 200, vrid: UInt8 = 12, interval: Int = 100, addresses: [String] = ["10.0.10.39"],
-    version: VRRPVersion = .v3, authentication: Authentication = .none
+    version: VRRPVersion = .v3, password: SimplePassword? = nil
   ) -> Advertisement {
     Advertisement(
       version: version, vrid: VRID(rawValue: vrid)!, priority: AdvertisedPriority(fieldValue: priority),
       interval: AdvertisementInterval(centiseconds: interval)!, addresses: addresses.map { IPAddress($0)! },
-      authentication: authentication)
+      password: password)
   }
 
   static func packet(
@@ -69,7 +69,7 @@ struct CaptureTests {
       from: source, to: destination, checksum: .pseudoHeader)
     let header: [UInt8] = [0x60, 0, 0, 0, 0, UInt8(payload.count), 112, 255]
     let packet = ObservedPacket(frame: header + source.bytes + destination.bytes + payload + [0, 0], kind: .raw)
-    #expect(packet == ObservedPacket(source: source, destination: destination, payload: payload))
+    #expect(packet == ObservedPacket(source: source, destination: destination, hopLimit: 255, payload: payload))
   }
 
   @Test("Truncated and corrupted frames never cause a read beyond their end", arguments: LinkKind.allCases)
@@ -107,7 +107,7 @@ struct CaptureTests {
       problems: ["sent to 224.0.0.5, but VRRP's group is 224.0.0.18 (RX-10)"]),
     Row(
       testDescription: "a password",
-      packets: [packet(advertisement(version: .v2, authentication: .password(SimplePassword("secret")!)))],
+      packets: [packet(advertisement(version: .v2, password: SimplePassword("secret")!))],
       problems: ["the password is sent in clear text"]),
     Row(
       testDescription: "two Active Routers", packets: [packet(), packet(advertisement(priority: 150), from: two)],

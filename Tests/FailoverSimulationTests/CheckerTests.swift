@@ -3,10 +3,10 @@
 
 import NetworkTypes
 import Testing
-import VRRP
 
 @testable import FailoverSimulation
 @testable import SimulatedScenarios
+@testable import VRRP
 
 /// Two nodes, with priorities a:200 and b:100. Tests write the trace events.
 struct Stage {

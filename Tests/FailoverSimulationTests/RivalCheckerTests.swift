@@ -3,10 +3,10 @@
 
 import NetworkTypes
 import Testing
-import VRRP
 
 @testable import FailoverSimulation
 @testable import SimulatedScenarios
+@testable import VRRP
 
 struct RivalCheckerTests {
   /// Both nodes are Active, and the one that must yield has sent the other an advertisement.

@@ -29,7 +29,7 @@ enum AdvertisementTarget: FuzzTarget {
     _ version: VRRPVersion, _ priority: UInt8, addresses count: Int, _ carrier: Carrier
   ) -> [UInt8] {
     guard let vrid = VRID(rawValue: 12) else { return [] }
-    let password = SimplePassword("secret").map(Authentication.password) ?? .none
+    let password = SimplePassword("secret")
     let addresses = (0..<count).map { index -> IPAddress in
       carrier.source.family == .ipv4
         ? .v4(IPv4Address(rawValue: 0x0a00_0a27 + UInt32(index)))
@@ -37,7 +37,7 @@ enum AdvertisementTarget: FuzzTarget {
     }
     return Advertisement(
       version: version, vrid: vrid, priority: AdvertisedPriority(fieldValue: priority), interval: .oneSecond,
-      addresses: addresses, authentication: version == .v2 && count == 1 ? password : .none
+      addresses: addresses, password: version == .v2 && count == 1 ? password : nil
     ).encode(from: carrier.source, to: carrier.destination, checksum: .rfc9568)
   }
 
@@ -69,10 +69,10 @@ enum AdvertisementTarget: FuzzTarget {
     let again = advertisement.encode(from: carrier.source, to: carrier.destination, checksum: decoded.checksumForm)
     try require(again.count == message.count, "\(message.count) bytes became \(again.count)")
     var expected = message
-    switch (advertisement.version, advertisement.authentication) {
+    switch (advertisement.version, advertisement.password) {
     case (.v3, _): expected[4] &= 0x0f  // The reserved bits are ignored. RFC 9568 §5.2.6
     case (.v2, .none): expected.replaceSubrange((expected.count - 8)..., with: repeatElement(0, count: 8))
-    case (.v2, .password): break
+    case (.v2, .some): break
     }
     // Ignored bits can differ, and then the checksum differs too.
     (expected[6], expected[7]) = (again[6], again[7])

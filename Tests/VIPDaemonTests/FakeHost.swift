@@ -336,7 +336,7 @@ final class Bench: Sendable {
     let advertisement = Advertisement(
       version: version, vrid: VRID(rawValue: 12)!, priority: priority,
       interval: AdvertisementInterval(centiseconds: centiseconds)!, addresses: addresses.map { IPAddress($0)! },
-      authentication: password.flatMap { SimplePassword($0) }.map(Authentication.password) ?? .none)
+      password: password.flatMap { SimplePassword($0) })
     var payload = advertisement.encode(from: from, to: to, checksum: checksum)
     if corrupt { payload[6] ^= 0xff }
     let datagram = ReceivedDatagram(

@@ -35,7 +35,7 @@ struct Version2Tests {
   func authentication(theirs: String?, ours: String?, counts: Bool) {
     var received = advertisement(200)
     received.advertisement.version = .v2
-    received.advertisement.authentication = theirs.flatMap { SimplePassword($0) }.map(Authentication.password) ?? .none
+    received.advertisement.password = theirs.flatMap { SimplePassword($0) }
     #expect(version2(password: ours).discards(received) == (counts ? nil : .authentication))
   }
 
@@ -49,7 +49,7 @@ struct Version2Tests {
       return
     }
     #expect(sent.version == .v2)
-    #expect(sent.authentication == SimplePassword("secret").map(Authentication.password))
+    #expect(sent.password == SimplePassword("secret"))
   }
 
   @Test("A password is one to eight bytes of UTF-8, and does not appear in descriptions")
@@ -59,7 +59,7 @@ struct Version2Tests {
       let password = try #require(SimplePassword(text))
       #expect(password.text == text)
       #expect(SimplePassword(field: password.field) == password)
-      #expect(!"\(password) \(Authentication.password(password))".contains(text))
+      #expect(!"\(password) \(Optional(password) as Any)".contains(text))
     }
     #expect(SimplePassword(field: 0x7800_0000_0000_0000).text == "x")
     #expect(SimplePassword(field: 0).text.isEmpty)

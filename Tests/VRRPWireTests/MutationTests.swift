@@ -47,8 +47,7 @@ struct Packet: Sendable {
     if isIPv4, random.below(3) == 0 {
       advertisement.version = .v2
       advertisement.interval = wholeSeconds(1 + random.below(40))
-      advertisement.authentication =
-        random.below(2) == 0 ? .none : .password(SimplePassword(field: random.next()))
+      advertisement.password = random.below(2) == 0 ? nil : SimplePassword(field: random.next())
     }
     source = ip(isIPv4 ? "10.0.0.1" : "fd00::1")
     destination = ip(isIPv4 ? "224.0.0.18" : "ff02::12")
@@ -198,12 +197,12 @@ struct MutationTests {
     let again = decoded.advertisement.encode(
       from: packet.source, to: packet.destination, checksum: decoded.checksumForm)
     var expected = Array(packet.message.dropLast(decoded.isSigned ? Signature.length : 0))
-    switch decoded.advertisement.authentication {
+    switch decoded.advertisement.password {
     case .none where decoded.advertisement.version == .v2:
       // With authentication type 0, these bytes are ignored.
       expected.replaceSubrange((expected.count - 8)..., with: repeatElement(0, count: 8))
     case .none: expected[4] &= 0x0f
-    case .password: break
+    case .some: break
     }
     (expected[6], expected[7]) = (again[6], again[7])
     return again == expected

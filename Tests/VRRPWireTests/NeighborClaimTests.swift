@@ -2,7 +2,8 @@
 
 import NetworkTypes
 import Testing
-import VRRPWire
+
+@testable import VRRPWire
 
 @Suite("Claims to addresses, byte by byte")
 struct NeighborClaimTests {

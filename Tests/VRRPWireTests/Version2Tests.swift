@@ -21,7 +21,7 @@ struct Version2Tests {
     advertisement.version = .v2
     advertisement.interval = wholeSeconds(seconds)
     advertisement.addresses = addresses.map(ip)
-    advertisement.authentication = password.flatMap { SimplePassword($0) }.map(Authentication.password) ?? .none
+    advertisement.password = password.flatMap { SimplePassword($0) }
     return advertisement
   }
 

@@ -58,7 +58,7 @@ public struct CaptureAnalyzer: Sendable {
     if !packet.destination.isUnicast, packet.destination != group {
       problems.append("sent to \(packet.destination), but VRRP's group is \(group) (RX-10)")
     }
-    if case .password = advertisement.authentication {
+    if advertisement.password != nil {
       problems.append("the password is sent in clear text")
     }
     return problems

@@ -161,13 +161,13 @@ struct WireFindings: Sendable {
         fix: edit("transport", "\(transport)", router))
     }
     // Only vipd can read a credential.
-    let expected: Authentication? =
+    let differs =
       switch router.password {
-      case nil: Authentication.none
-      case .text(let text)?: .password(text)
-      case .credential?: nil
+      case nil: advertisement.password != nil
+      case .text(let text)?: advertisement.password != text
+      case .credential?: false
       }
-    if usesVersion2, router.version == .v2, let expected, advertisement.authentication != expected {
+    if usesVersion2, router.version == .v2, differs {
       report(
         .peerUnreadable, seen: "its password differs from the one in this node's file",
         why: "both discard each other's advertisements (RX-11), and both hold the address",

@@ -11,19 +11,19 @@ public struct Advertisement: Sendable, Hashable {
   public var interval: AdvertisementInterval
   /// The virtual addresses: at least one, all in the packet's address family. An IPv6 list starts with a link-local address.
   public var addresses: [IPAddress]
-  /// Version 2 only.
-  public var authentication: Authentication = .none
+  /// Version 2 only; nil for authentication type 0, the only one that RFC 3768 §5.3.6 still has.
+  public var password: SimplePassword?
 
   public init(
     version: VRRPVersion = .v3, vrid: VRID, priority: AdvertisedPriority, interval: AdvertisementInterval,
-    addresses: [IPAddress], authentication: Authentication = .none
+    addresses: [IPAddress], password: SimplePassword? = nil
   ) {
     self.version = version
     self.vrid = vrid
     self.priority = priority
     self.interval = interval
     self.addresses = addresses
-    self.authentication = authentication
+    self.password = password
   }
 }
 

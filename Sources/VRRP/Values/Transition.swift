@@ -5,12 +5,6 @@ public struct Transition: Sendable, Hashable {
   public var to: StateName
   public var reason: Reason
 
-  public init(from: StateName, to: StateName, reason: Reason) {
-    self.from = from
-    self.to = to
-    self.reason = reason
-  }
-
   public enum Reason: Sendable, Hashable {
     /// The node started participating.
     case startup

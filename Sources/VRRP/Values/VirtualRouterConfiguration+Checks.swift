@@ -18,7 +18,7 @@ extension VirtualRouterConfiguration {
     }
     if version == .v2 {  // RX-11
       if received.advertisement.interval != interval { return .intervalMismatch }
-      if received.advertisement.authentication != authentication { return .authentication }
+      if received.advertisement.password != password { return .authentication }
     }
     return nil
   }

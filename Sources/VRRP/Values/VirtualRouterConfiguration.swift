@@ -78,11 +78,6 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
   }
 }
 
-extension VirtualRouterConfiguration {
-  /// The authentication in this node's advertisements. Its peers must use the same.
-  public var authentication: Authentication { password.map(Authentication.password) ?? .none }
-}
-
 /// The settings of a virtual router for one address family.
 public struct FamilyConfiguration: Sendable, Hashable {
   /// This node's address in the file. It determines the interface, and peers identify this node by it.

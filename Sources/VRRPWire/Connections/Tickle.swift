@@ -32,11 +32,9 @@ public struct Tickle: Sendable, Hashable {
   /// RFC 9293 §3.1
   private var segment: [UInt8] {
     var bytes = bigEndianBytes(of: UInt32(connection.port) << 16 | UInt32(connection.clientPort))
-    bytes += [0, 0, 0, 0, 0, 0, 0, 0, 5 << 4, flags.rawValue, 4, 0]
-    var checksum = InternetChecksum()
-    checksum.addPseudoHeader(source: connection.address, destination: connection.client, length: 20, protocolNumber: 6)
-    checksum.add(bytes)
-    bytes.append(bigEndian: UInt32(checksum.field) << 16)
+    bytes += [0, 0, 0, 0, 0, 0, 0, 0, 5 << 4, flags.rawValue, 4, 0, 0, 0, 0, 0]
+    let checksum = InternetChecksum(of: bytes, protocolNumber: 6, from: connection.address, to: connection.client)
+    checksum.write(to: &bytes, at: 16)
     return bytes
   }
 }

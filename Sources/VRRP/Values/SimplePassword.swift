@@ -1,15 +1,9 @@
 // The password in VRRPv2 advertisements. It is sent in clear text, so it does not protect against anyone who can capture packets.
 // vipd supports it to work with routers that still use it.
 
-/// The authentication of a VRRPv2 advertisement. Version 3 has none. RFC 3768 §5.3.6, RFC 2338 §5.3.6
-public enum Authentication: Sendable, Hashable {
-  /// Type 0, the only type that RFC 3768 still sends.
-  case none
-  /// Type 1 of RFC 2338: keepalived's `auth_type PASS`.
-  case password(SimplePassword)
-}
+import NetworkTypes
 
-/// Eight bytes, padded with zeros. RFC 2338 §5.3.10
+/// Authentication type 1, keepalived's `auth_type PASS`: eight bytes, padded with zeros. RFC 2338 §5.3.6, §5.3.10
 ///
 /// `description` hides the password, so that it does not appear in logs or in the status.
 public struct SimplePassword: Sendable, Hashable, CustomStringConvertible {
@@ -28,7 +22,7 @@ public struct SimplePassword: Sendable, Hashable, CustomStringConvertible {
 
   /// The password without its padding. Bytes that are not UTF-8 are replaced.
   public var text: String {
-    let bytes = (0..<8).map { UInt8(truncatingIfNeeded: field >> (56 - 8 * $0)) }
+    let bytes = bigEndianBytes(of: field)
     return String(decoding: bytes.prefix((bytes.lastIndex { $0 != 0 } ?? -1) + 1), as: UTF8.self)
   }
 
