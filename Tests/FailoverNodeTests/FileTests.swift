@@ -78,7 +78,7 @@ struct FileTests {
     var node = TestNode.started([configuration(vrid: first)])
     _ = node.handle(.deadline, at: at(.seconds(4)))
     let file = [configuration(vrid: second)]
-    #expect("\(ConfigurationChange(from: node.node.configurations, to: file))" == "ingress changed")
+    #expect(file.changes(since: node.node.configurations) == "ingress changed")
     #expect(transitions(node.handle(.file(file), at: at(.seconds(5)))) == [])
     #expect(node.node.configurations.map(\.vrid) == [second] && node.states == [.active])
     let later = node.handle(.deadline, at: at(.seconds(6)))

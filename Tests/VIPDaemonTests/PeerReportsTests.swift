@@ -39,7 +39,7 @@ struct PeerReportsTests {
       var member = Member(
         node: node, address: try #require(IPAddress(address)), ownAddress: try #require(IPAddress("10.0.10.31")),
         isNamed: true, ownSecret: try Self.secret(of: node))
-      member.clock.note(latest: Self.latest)
+      member.clock.latest = Self.latest
       return member
     }
     await reports.send(BriefStatus(Self.status, members: members))

@@ -142,7 +142,7 @@ import VRRP
   }
 
   @Test func lineLimiter() {
-    var limiter = LogRateLimiter<Int>(distance: .seconds(60))
+    var limiter = LogRateLimiter<Int>()
     let start = Instant(sinceBoot: .seconds(100))
     #expect(limiter.suppressed(1, at: start) == 0)
     #expect(limiter.suppressed(2, at: start) == 0)

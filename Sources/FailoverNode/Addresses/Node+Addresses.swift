@@ -51,12 +51,6 @@ extension Node {
     setHostBlocker(of: index, at: now)
   }
 
-  mutating func retryInstallation(of index: Int, at now: Instant) {
-    guard let retry = routers[index].installFailure?.retry, retry <= now else { return }
-    routers[index].installFailure?.retry = nil
-    setHostBlocker(of: index, at: now)
-  }
-
   /// Renews the leases of all virtual routers together: each renewal makes the kernel check all addresses, and
   /// there may be hundreds.
   ///
@@ -94,18 +88,19 @@ extension Node {
     routers[index].awaited.removeAll(where: addresses.contains)
     let places = routers[index].installed.filter { addresses.contains($0.address) && !keepMoved($0) }.map(\.place)
     routers[index].installed.removeAll { addresses.contains($0.address) }
-    guard !places.isEmpty else { return }
-    remove(AddressChange(vrid: routers[index].vrid, places: places.filter { !isInstalled($0) }))
+    removeUnused(places, of: routers[index].vrid)
   }
 
   mutating func remove(_ change: AddressChange) {
-    guard !change.places.isEmpty else { return }
     hasChangedAddresses = true
     output.append(.remove(change))
   }
 
-  private func isInstalled(_ place: AddressPlacement) -> Bool {
-    routers.indices.contains { index in routers[index].installed.contains { $0.place == place } }
+  private mutating func removeUnused(_ places: [AddressPlacement], of vrid: VRID) {
+    let unused = places.filter { place in
+      !routers.indices.contains { index in routers[index].installed.contains { $0.place == place } }
+    }
+    if !unused.isEmpty { remove(AddressChange(vrid: vrid, places: unused)) }
   }
 
   mutating func notRemoved(_ change: AddressChange, at now: Instant) {
@@ -114,14 +109,9 @@ extension Node {
   }
 
   /// Tries again to remove addresses that the kernel failed to remove, unless they are needed again.
-  mutating func retryRemovals(at now: Instant) {
-    guard let due = removalRetry, due <= now else { return }
-    let pending = pendingRemovals
+  mutating func retryRemovals() {
+    for change in pendingRemovals { removeUnused(change.places, of: change.vrid) }
     pendingRemovals = []
-    removalRetry = nil
-    for change in pending {
-      remove(AddressChange(vrid: change.vrid, places: change.places.filter { !isInstalled($0) }))
-    }
   }
 }
 
@@ -145,7 +135,7 @@ extension Node {
       guard isHeld == true || known.contains(where: { present.isLeased($0.place) }) else { continue }
       routers[index].installed = known
       routers[index].isResuming = true
-      output.append(log(.notice, "\(configuration.name): continues as the holder"))
+      log(.notice, "\(configuration.name): continues as the holder")
     }
   }
 
@@ -189,8 +179,7 @@ extension Node {
     // Without a majority, a vipd that was started again has not renewed the lease.
     if voting.contains(index), routers[index].majority?.leaseEnd == nil { return }
     if wasLate || routers[index].core.hasOutlivedLease(at: now) {
-      output.append(
-        log(.warning, "\(name): the lease of \(names) expired while vipd was delayed; installing it again"))
+      log(.warning, "\(name): the lease of \(names) expired while vipd was delayed; installing it again")
     } else {
       routers[index].losses.record(names, at: now)
       let count = routers[index].losses.recent.count
@@ -233,7 +222,7 @@ extension Node {
       }
       // Addresses that are not in the file may belong to another vipd on this host.
       guard let router else { continue }
-      output.append(log(.warning, "removing \(stray.address): left over from a vipd that did not exit cleanly"))
+      log(.warning, "removing \(stray.address): left over from a vipd that did not exit cleanly")
       remove(AddressChange(vrid: router.vrid, places: [stray]))
     }
   }
@@ -308,19 +297,13 @@ extension Node {
     case nil:
       guard deadline != nil else { return false }
       routers[index].ownAddressDeadline = nil
-      output.append(log(.notice, "\(configuration.name): this host's own address was removed and added again"))
+      log(.notice, "\(configuration.name): this host's own address was removed and added again")
       reinstall(configuration.addresses, of: index, at: now)
       return false
     case _?:
       routers[index].ownAddressDeadline = nil
       return false
     }
-  }
-
-  mutating func stopWaitingForOwnAddress(of index: Int, at now: Instant) {
-    guard let deadline = routers[index].ownAddressDeadline, deadline <= now else { return }
-    routers[index].ownAddressDeadline = nil
-    setHostBlocker(of: index, at: now)
   }
 }
 
@@ -342,16 +325,9 @@ extension Node {
     return !held.isSecondary || held.address != installed.address.placed(on: carrier).address
   }
 
-  mutating func retryDemotion(at now: Instant) {
-    guard let due = demotionRetry, due <= now else { return }
-    demotionRetry = nil
-    // After a change, the kernel's next report triggers this check.
-    if !hasChangedAddresses { demoteSourceAddresses(at: now) }
-  }
-
   /// Installs virtual addresses again after the host's own address, which then becomes the source address. Removes all of them
   /// first: otherwise the kernel would use the next virtual address of the network.
-  private mutating func demoteSourceAddresses(at now: Instant) {
+  mutating func demoteSourceAddresses(at now: Instant) {
     let active = routers.indices.filter { routers[$0].isActive }
     let carriers = Set(active.flatMap { routers[$0].installed.filter(isSourceAddress).map(\.place.interfaceIndex) })
     guard !carriers.isEmpty else { return }
@@ -361,17 +337,13 @@ extension Node {
       return
     }
     lastDemotion = now
-    output.append(
-      log(
-        .notice, "virtual addresses had become this host's source addresses; installing them again after the host's"))
+    log(.notice, "virtual addresses had become this host's source addresses; installing them again after the host's")
     let moving = active.map { index in
-      (
-        index,
-        routers[index].installed.map(\.address).filter { address in
-          address.address.family == .ipv4
-            && routers[index].placement?.carrying[address].map { carriers.contains($0.index) } ?? false
-        }
-      )
+      let addresses = routers[index].installed.map(\.address).filter { address in
+        address.address.family == .ipv4
+          && routers[index].placement?.carrying[address].map { carriers.contains($0.index) } ?? false
+      }
+      return (index, addresses)
     }
     for (index, addresses) in moving { remove(addresses, of: index) }
     for (index, addresses) in moving where !addresses.isEmpty { reinstall(addresses, of: index, at: now) }

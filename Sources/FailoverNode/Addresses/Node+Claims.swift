@@ -14,13 +14,6 @@ package struct AddressClaim: Sendable, Hashable {
   /// The virtual router that has the address; nil for this node's own address.
   var virtualRouter: String?
 
-  package init(address: IPAddress, hardwareAddress: MACAddress, interface: String, virtualRouter: String? = nil) {
-    self.address = address
-    self.hardwareAddress = hardwareAddress
-    self.interface = interface
-    self.virtualRouter = virtualRouter
-  }
-
   /// The message for the status, the log, and events.
   package var text: String {
     if let virtualRouter {
@@ -76,8 +69,6 @@ package struct AddressClaims: Sendable {
   static let probeInterval = Duration.seconds(60)
   package internal(set) var malformed: [FrameFlaw: Int] = [:]
 
-  package init() {}
-
   /// - Returns: Whether the claim is new.
   package mutating func record(_ claim: AddressClaim, at now: Instant) -> Bool {
     if let sightings = known[claim] {
@@ -115,8 +106,7 @@ extension Node {
   /// Receives other hosts' claims to this node's own addresses, and to the virtual addresses.
   mutating func watchClaims(at now: Instant) {
     let held = routers.filter(\.isActive).flatMap(\.core.configuration.addresses)
-    let own = Set(
-      routers.flatMap { $0.core.configuration.families.map(\.localAddress) } + held.map(\.address.address))
+    let own = ownAddresses.union(held.map(\.address.address))
     var present: Set<WatchedAddress> = []
     for interface in interfaces {
       for address in own where self.present.holds(address, on: interface.index) {
@@ -188,12 +178,9 @@ extension Node {
     if claims.questionLimit.takesOne(at: now) { hellos.sendSoon(asQuestions: true, at: now) }
     var claim = AddressClaim(
       address: received.address, hardwareAddress: received.hardwareAddress, interface: interface.name)
-    let isOwn = routers.contains { router in
-      router.core.configuration.families.contains { $0.localAddress == received.address }
-    }
-    // Members say themselves what they hold. The previous holder's kernel may answer for a moment.
-    if !isOwn, members.contains(where: { $0.has(received.hardwareAddress) && $0.isHeard(at: now) }) { return }
-    if !isOwn {
+    if !ownAddresses.contains(received.address) {
+      // Members say themselves what they hold. The previous holder's kernel may answer for a moment.
+      if members.contains(where: { $0.has(received.hardwareAddress) && $0.isHeard(at: now) }) { return }
       guard let index = holder(of: received.address, at: now) else { return }
       claim.virtualRouter = routers[index].core.configuration.name
       pass(.addressConflict, to: index, at: now)
@@ -218,10 +205,7 @@ extension Node {
     for claim in claims.forget(at: now) {
       publish(.address, "\(claim.address) is no longer claimed by \(claim.hardwareAddress) on \(claim.interface)")
     }
-    if let pause = claims.pause, pause <= now {
-      claims.pause = nil
-      output.append(.watch(sorted(claims.watched)))
-    }
+    if claims.pause.takeIfDue(at: now) { output.append(.watch(sorted(claims.watched))) }
     if let due = claims.nextProbe, due <= now { probe(at: now) }
   }
 
@@ -248,9 +232,8 @@ extension Node {
 
   /// Own addresses that the kernel does not use, because another host answered for them. RFC 4862 §5.4.5
   private var failedDetections: [String] {
-    let own = Set(routers.flatMap { $0.core.configuration.families.map(\.localAddress) })
-    return interfaces.flatMap { interface in
-      interface.addresses.filter { own.contains($0.address.address) && $0.isDuplicate }.map {
+    interfaces.flatMap { interface in
+      interface.addresses.filter { ownAddresses.contains($0.address.address) && $0.isDuplicate }.map {
         "\($0.address.address), this node's address, failed duplicate address detection on \(interface.name): "
           + "another host has it (change the address of one host, then set the link down and up)"
       }

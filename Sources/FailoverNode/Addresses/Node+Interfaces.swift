@@ -9,7 +9,7 @@ extension Node {
     look(at: interfaces)
     setRouters(resolveFile(routers.map(\.core.configuration)).map { Router($0, since: now) })
     setFilter()
-    place(at: now)
+    place()
     // Without VRRP's own network, the members decide whether this node can take part.
     updateMembers(at: now)
     for index in routers.indices { routers[index].hostBlocker = hostBlocker(of: index) }
@@ -54,11 +54,11 @@ extension Node {
 
   /// Finds the interfaces of each virtual router again, and whether it can participate.
   mutating func relocate(at now: Instant) {
-    let current = routers.filter { !$0.isRemoved }.map(\.core.configuration)
+    let current = configurations
     let resolved = resolve(current)
     if resolved != current { reconfigure(to: resolved, at: now) }
     let before = routers.map(\.placement)
-    place(at: now)
+    place()
     updateMembers(at: now)
     for index in routers.indices {
       if let old = before[index], let name = routers[index].placement?.replacedInterface(since: old) {
@@ -100,12 +100,12 @@ extension Node {
   }
 
   /// Finds the interfaces of each virtual router, and joins the multicast groups there.
-  mutating func place(at now: Instant) {
+  mutating func place() {
     for index in routers.indices { place(index) }
-    joinGroups(at: now)
+    joinGroups()
   }
 
-  mutating func place(_ index: Int) {
+  private mutating func place(_ index: Int) {
     do throws(Blocker) {
       let configuration = routers[index].core.configuration
       var placement = try Placement(of: configuration, on: interfaces, virtual: virtualLinkLocals)
@@ -170,7 +170,7 @@ extension Router {
 
 extension Node {
   /// Joins the groups of multicast virtual routers on the interfaces that they use, and leaves all others.
-  mutating func joinGroups(at now: Instant) {
+  private mutating func joinGroups() {
     var wanted: Set<GroupMembership> = []
     // Unicast virtual routers only sample the group, to detect peers that use multicast.
     var sampled: Set<GroupMembership> = []
@@ -198,11 +198,5 @@ extension Node {
       // A holder may wait for the host's own address until its deadline.
       if routers[index].ownAddressDeadline == nil { setHostBlocker(of: index, at: now) }
     }
-  }
-
-  mutating func retryGroups(at now: Instant) {
-    guard let retry = groups.retry, retry <= now else { return }
-    groups.retry = nil
-    output.append(.join(groups.wanted, sampled: groups.sampled))
   }
 }

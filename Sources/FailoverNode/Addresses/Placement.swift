@@ -147,9 +147,7 @@ extension VirtualRouterConfiguration {
     }
     return here
   }
-}
 
-extension VirtualRouterConfiguration {
   /// Names the interface of each address that belongs to the network of another interface than VRRP's. A Docker Swarm, for example,
   /// may have its own network. An address that was located before stays there until only another interface has that network.
   ///

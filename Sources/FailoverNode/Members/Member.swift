@@ -91,9 +91,7 @@ package struct Member: Sendable {
 
 /// The clock that hellos name: microseconds since a random time, so that hellos from before a restart are recognized.
 struct HelloClock: Sendable {
-  private let start: UInt64
-
-  init(start: UInt64) { self.start = start }
+  let start: UInt64
 
   func time(at now: Instant) -> UInt64 { start &+ now.sinceBoot.microseconds }
 
@@ -110,7 +108,7 @@ struct MemberClock: Sendable {
   /// A time of the member, and when it was, or shortly before that. Known from an answer that came quickly.
   private var reference: (theirs: UInt64, ours: Instant)?
   /// The latest time that was received.
-  private(set) var latest: UInt64 = 0
+  var latest: UInt64 = 0
 
   private static let quick = Duration.milliseconds(100)
   /// Clocks drift apart: then a new answer is needed.
@@ -131,8 +129,6 @@ struct MemberClock: Sendable {
     let date = min(reference.ours + .microseconds(distance), now)
     return max(date, echo ?? date)
   }
-
-  mutating func note(latest time: UInt64) { latest = time }
 
   func needsAnswer(at now: Instant) -> Bool { reference.map { now - $0.ours > Self.lifetime } ?? true }
 }

@@ -146,7 +146,7 @@ extension Node {
     members[index].heard = date
     members[index].key = key
     members[index].hasLeft = members[index].removed != nil && hello.routers.isEmpty
-    members[index].clock.note(latest: hello.time)
+    members[index].clock.latest = hello.time
     if let echo { members[index].received = max(echo, members[index].received ?? echo) }
     members[index].linkLocal = hello.linkLocal
     members[index].noteSource(of: hello, frame)

@@ -107,15 +107,14 @@ extension Node {
   }
 
   mutating func endTap(at now: Instant) {
-    guard let end = tap.end, end <= now else { return }
-    tap.end = nil
+    guard tap.end.takeIfDue(at: now) else { return }
     tap.last = tap.begin
     output.append(.tap(false))
   }
 
   /// A packet has reached this host. If vipd would accept it, it should also arrive on the usual way.
   mutating func noteArrival(_ datagram: ReceivedDatagram, at now: Instant) {
-    guard tap.end != nil, let index = index(ofAccepted: datagram, at: now) else { return }
+    guard tap.end != nil, let index = try? check(datagram, at: now).index else { return }
     routers[index].arrivals[datagram.source] = now
   }
 }

@@ -5,14 +5,10 @@ import NetworkTypes
 /// Decides whether to log a message: the first time, and then at most once a minute, with the number of suppressed ones.
 package struct LogRateLimiter<Key: Hashable & Sendable>: Sendable {
   private var quiet: [Key: (until: Instant, suppressed: Int)] = [:]
-  private let distance: Duration
   /// The most keys, because packets may cause any number. Messages with further keys are suppressed.
   private let capacity: Int
 
-  package init(distance: Duration = .seconds(60), capacity: Int = 256) {
-    self.distance = distance
-    self.capacity = capacity
-  }
+  package init(capacity: Int = 256) { self.capacity = capacity }
 
   /// - Returns: The number of messages with this key that were suppressed since the last one; nil if this one must
   ///   be suppressed too.
@@ -25,7 +21,7 @@ package struct LogRateLimiter<Key: Hashable & Sendable>: Sendable {
       quiet = quiet.filter { now < $0.value.until }
       guard quiet.count < capacity else { return nil }
     }
-    defer { quiet[key] = (now + distance, 0) }
+    defer { quiet[key] = (now + .seconds(60), 0) }
     return quiet[key]?.suppressed ?? 0
   }
 }

@@ -9,21 +9,10 @@ import VRRPWire
 extension Node {
   mutating func receive(_ datagram: ReceivedDatagram, at now: Instant) {
     do throws(DiscardedMessage) {
-      let (received, decoded, index) = try read(datagram)
-      let signature = try signature(of: datagram, decoded, for: index, at: now)
-      accept(received, decoded.checksumForm, signature, of: index, at: now)
+      let (received, form, signature, index) = try check(datagram, at: now)
+      accept(received, form, signature, of: index, at: now)
     } catch {
       discard(error, datagram, at: now)
-    }
-  }
-
-  private func signature(
-    of datagram: ReceivedDatagram, _ decoded: DecodedAdvertisement, for index: Int, at now: Instant
-  ) throws(DiscardedMessage) -> Signature? {
-    do throws(DiscardReason) {
-      return try verify(datagram, isSigned: decoded.isSigned, for: index, at: now)
-    } catch {
-      throw DiscardedMessage(reason: error, vrid: decoded.advertisement.vrid)
     }
   }
 
@@ -60,11 +49,7 @@ extension Node {
   /// Counts a packet that the kernel's filter rejected. It may be old, so it is otherwise ignored, even if it
   /// would be accepted now.
   mutating func countRejected(_ datagram: ReceivedDatagram, at now: Instant) {
-    do throws(DiscardedMessage) {
-      _ = try read(datagram)
-    } catch {
-      discard(error, datagram, at: now)
-    }
+    if let message = discards(datagram) { discard(message, datagram, at: now) }
   }
 
   /// Why this node would discard a packet; nil if it would not.
@@ -77,14 +62,16 @@ extension Node {
     }
   }
 
-  /// The virtual router that a packet is for; nil if this node would discard it.
-  func index(ofAccepted datagram: ReceivedDatagram, at now: Instant) -> Int? {
-    do {
-      let (_, decoded, index) = try read(datagram)
-      _ = try verify(datagram, isSigned: decoded.isSigned, for: index, at: now)
-      return index
+  /// All receive checks.
+  func check(
+    _ datagram: ReceivedDatagram, at now: Instant
+  ) throws(DiscardedMessage) -> (ReceivedAdvertisement, ChecksumForm, Signature?, index: Int) {
+    let (received, decoded, index) = try read(datagram)
+    do throws(DiscardReason) {
+      let signature = try verify(datagram, isSigned: decoded.isSigned, for: index, at: now)
+      return (received, decoded.checksumForm, signature, index)
     } catch {
-      return nil
+      throw DiscardedMessage(reason: error, vrid: decoded.advertisement.vrid)
     }
   }
 
@@ -143,7 +130,7 @@ extension Node {
     let vrid = message.vrid.map { " for VRID \($0)" } ?? ""
     let interface = interfaces.first { $0.index == datagram.interfaceIndex }.map { " on \($0.name)" } ?? ""
     let cause = index.map { messages(about: $0, at: now).text(for: reason, of: datagram) } ?? reason.message
-    output.append(log(.warning, "discarded a packet\(vrid) from \(datagram.source)\(interface): \(cause)\(more)"))
+    log(.warning, "discarded a packet\(vrid) from \(datagram.source)\(interface): \(cause)\(more)")
   }
 
   package func messages(about index: Int, at now: Instant) -> MessageFormatter {
@@ -191,7 +178,7 @@ extension Node {
   ) {
     let configuration = routers[index].core.configuration
     if recipients == .everyone { tellMembers(advertisement, of: index, at: now) }
-    guard let family = configuration.family(of: advertisement),
+    guard let family = advertisement.addresses.first.flatMap({ configuration.family($0.family) }),
       let interface = routers[index].placement?.speaking[family.family]
     else { return }
     let destinations =
@@ -279,11 +266,5 @@ extension Router {
     case (.rfc9568, _): .rfc9568
     case (.pseudoHeader, _): .pseudoHeader
     }
-  }
-}
-
-extension VirtualRouterConfiguration {
-  func family(of advertisement: Advertisement) -> FamilyConfiguration? {
-    advertisement.addresses.first.flatMap { family($0.family) }
   }
 }

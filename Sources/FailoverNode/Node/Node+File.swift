@@ -101,8 +101,7 @@ extension Node {
     let tracked = Set(routers.flatMap { $0.core.configuration.trackers.map(\.tracker) })
     conditions.trackers = conditions.trackers.filter { tracked.contains($0.key) }
     conditions.weights = conditions.weights.filter { tracked.contains($0.key) }
-    for index in routers.indices { place(index) }
-    joinGroups(at: now)
+    place()
     for index in routers.indices {
       if !routers[index].isRemoved, routers[index].core.state == .initialize {
         routers[index].hostBlocker = hostBlocker(of: index)
@@ -163,24 +162,14 @@ extension VirtualRouterConfiguration {
   }
 }
 
-/// The differences between two files for one node, as text.
-public struct ConfigurationChange: CustomStringConvertible {
-  private var old: [VirtualRouterConfiguration]
-  private var new: [VirtualRouterConfiguration]
-  private var otherFollowers: [VRID]
-
+extension [VirtualRouterConfiguration] {
+  /// The differences between two files for one node, as text.
+  ///
   /// - Parameter otherFollowers: the virtual routers whose programs or units have changed.
-  public init(from old: [VirtualRouterConfiguration], to new: [VirtualRouterConfiguration], otherFollowers: [VRID] = [])
-  {
-    self.otherFollowers = otherFollowers
-    self.old = old
-    self.new = new
-  }
-
-  public var description: String {
-    let predecessors = new.map { $0.predecessor(in: old, file: new) }
-    let kept = zip(new, predecessors).compactMap { new, index in index.map { (old: old[$0], new: new) } }
-    let added = zip(new, predecessors).filter { $0.1 == nil }.map { "\($0.0.name) added" }
+  public func changes(since old: Self, otherFollowers: [VRID] = []) -> String {
+    let predecessors = map { $0.predecessor(in: old, file: self) }
+    let kept = zip(self, predecessors).compactMap { new, index in index.map { (old: old[$0], new: new) } }
+    let added = zip(self, predecessors).filter { $0.1 == nil }.map { "\($0.0.name) added" }
     let removed = old.indices.filter { !predecessors.contains($0) }.map { "\(old[$0].name) removed" }
     let changed = kept.filter { $0.old != $0.new || otherFollowers.contains($0.new.vrid) }.map {
       "\($0.new.name) changed"

@@ -5,6 +5,7 @@
 //   Node/
 //     Event, Directive          the input and the output
 //     Node+Advertisements       from a datagram to the protocol, and from the protocol to datagrams
+//     Node+Deadlines            timers and retries that are due
 //     Node+File                 a new cluster file
 //     Node+Problems             problem messages for the status and alerts
 //   Members/
@@ -320,54 +321,16 @@ extension Node {
   }
 
   mutating func settleAll(at now: Instant) { for index in routers.indices { settle(index, at: now) } }
-
-  private mutating func serveDeadlines(at now: Instant) {
-    renewLeases(at: now)
-    // Only those that are due: there may be hundreds, and each has its own timers.
-    for index in routers.indices {
-      guard let next = routers[index].nextDeadline, next <= now else { continue }
-      watchLease(of: index, at: now)
-      if routers[index].mustAsk(at: now) { pass(.stalled, to: index, at: now) }
-      if let due = routers[index].core.nextDeadline, due <= now {
-        checkBlindness(of: index)
-        pass(.deadline, to: index, at: now)
-      }
-      if let due = routers[index].nextChore, due <= now { doChores(of: index, at: now) }
-      askForHolder(of: index, at: now)
-    }
-    if let end = conditions.drain?.end, end <= now {
-      conditions.drain = nil
-      output.append(.drainEnded)
-      settleAll(at: now)
-    }
-    retryRemovals(at: now)
-    retryDemotion(at: now)
-    retryGroups(at: now)
-    reviewClaims(at: now)
-    endTap(at: now)
-  }
-
-  private mutating func doChores(of index: Int, at now: Instant) {
-    retryInstallation(of: index, at: now)
-    endRetreat(of: index, at: now)
-    stopWaitingForOwnAddress(of: index, at: now)
-    if let end = routers[index].handoverEnd, end <= now { routers[index].handoverEnd = nil }
-    endSplitBrain(of: index, at: now)
-    endBlindness(of: index, at: now)
-    endUnusedChoice(of: index, at: now)
-    repeatPrograms(of: index, at: now)
-    if let due = routers[index].routes.nextReview, due <= now { reviewRoutes(of: index, at: now) }
-  }
 }
 
 // MARK: - Messages
 
 extension Node {
-  func log(_ level: Message.Level, _ text: String) -> Directive { .log(Message(level: level, text: text)) }
+  mutating func log(_ level: Message.Level, _ text: String) { output.append(.log(Message(level: level, text: text))) }
 
   /// Logs a message that may recur: the first time, and then at most once a minute.
   mutating func logOccasionally(_ text: String, at now: Instant) {
-    if let message = messageLimiter.message(text, at: now) { output.append(log(.warning, message)) }
+    if let message = messageLimiter.message(text, at: now) { log(.warning, message) }
   }
 
   /// Limits messages that received packets cause, so that no host can suppress messages about a member or about this host.
@@ -386,7 +349,7 @@ extension Node {
   /// Reports what a host says that may be unknown: it has the limit of unknown hosts.
   mutating func reportUnknownHost(_ text: String, _ topic: Notice.Topic, about index: Int? = nil, at now: Instant) {
     guard packetLimiters[nil, default: LogRateLimiter(capacity: 32)].suppressed(text, at: now) != nil else { return }
-    output.append(log(.warning, text))
+    log(.warning, text)
     publish(topic, text, about: index)
   }
 

@@ -15,14 +15,10 @@ public struct FollowerProgress: Sendable, Hashable {
   /// Whether none of them works for the Active role any longer; nil if that is not known yet.
   public var haveStopped: Bool?
 
-  public init() {}
+  public init(haveStopped: Bool? = nil) { self.haveStopped = haveStopped }
 
   /// Of a node on which nothing follows the addresses.
-  public static var none: FollowerProgress {
-    var progress = FollowerProgress()
-    progress.haveStopped = true
-    return progress
-  }
+  public static let none = FollowerProgress(haveStopped: true)
 }
 
 extension Node {

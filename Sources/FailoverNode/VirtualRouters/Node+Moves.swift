@@ -65,13 +65,6 @@ extension Node {
     endChoice(of: index, at: now)
   }
 
-  /// A chosen node that never took over is not chosen any more.
-  mutating func endUnusedChoice(of index: Int, at now: Instant) {
-    guard let end = routers[index].choiceEnd, end <= now else { return }
-    routers[index].choiceEnd = nil
-    endChoice(of: index, at: now)
-  }
-
   /// Call this when vipd stops in order.
   mutating func saveChoices() {
     guard memory.chosen?.isEmpty == false else { return }

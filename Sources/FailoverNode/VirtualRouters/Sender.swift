@@ -127,17 +127,16 @@ extension Node {
   ) {
     let found = mismatches(of: received.source, received.advertisement, with: index)
     let known = routers[index].senders[sender]
-    let isAccepted = known.discarded != nil
-    guard found != known.mismatches || isAccepted else { return }
+    guard found != known.mismatches || known.discarded != nil else { return }
     routers[index].senders[sender].mismatches = found
-    if isAccepted { routers[index].senders[sender].discarded = nil }
+    routers[index].senders[sender].discarded = nil
     let messages = messages(about: index, at: now)
     let name = routers[index].core.configuration.name
     for new in found where !known.mismatches.contains(new) {
       report(
         .warning, "\(name): \(messages.text(for: new, by: received.source))", about: index, received.source, at: now)
     }
-    if found.isEmpty, routers[index].senders[sender].discarded == nil {
+    if found.isEmpty {
       report(
         .notice, "\(name): \(messages.name(of: received.source)) and this node match again", about: index,
         received.source, at: now)
@@ -149,7 +148,7 @@ extension Node {
     _ level: Message.Level, _ text: String, about index: Int, _ source: IPAddress, at now: Instant
   ) {
     guard suppressed(text, from: source, to: index, at: now) != nil else { return }
-    output.append(log(level, text))
+    log(level, text)
     publish(.peer, text, about: index)
   }
 }

@@ -59,7 +59,7 @@ extension Node {
     guard routers[index].splitBrain.record(other, node, priority, at: now, memory: memory),
       let text = splitBrainProblem(of: index, at: now)
     else { return }
-    if suppressed(text, from: other, to: index, at: now) != nil { output.append(log(.warning, text)) }
+    if suppressed(text, from: other, to: index, at: now) != nil { log(.warning, text) }
     publish(.peer, text, about: index)
   }
 
@@ -70,7 +70,7 @@ extension Node {
       routers[index].isActive ? "\(name) is no longer Active too" : "this node is no longer Active beside \(name)"
     let text =
       "\(routers[index].core.configuration.name): \(change); the split brain lasted \((over.last - over.began).inWords)"
-    output.append(log(.notice, text))
+    log(.notice, text)
     publish(.peer, text, about: index)
   }
 

@@ -82,12 +82,7 @@ enum Verdict {
   case pass
   case drop
 
-  var instruction: sock_filter {
-    switch self {
-    case .pass: sock_filter(code: UInt16(BPF_RET | BPF_K), jt: 0, jf: 0, k: .max)
-    case .drop: sock_filter(code: UInt16(BPF_RET | BPF_K), jt: 0, jf: 0, k: 0)
-    }
-  }
+  var instruction: sock_filter { sock_filter(code: UInt16(BPF_RET | BPF_K), jt: 0, jf: 0, k: self == .pass ? .max : 0) }
 }
 
 extension FilterProgram {

@@ -28,9 +28,7 @@ extension PacketSocket {
       family, SOCK_RAW, etherType: family == .ipv4 ? 0x0806 : 0x86dd, queueBytes: 1 << 15,
       subject: family == .ipv4 ? "ARP" : "neighbor discovery")
   }
-}
 
-extension PacketSocket {
   /// Receives vipd's own frames (`VRRPWire/Members/Hello.swift`). No other program uses their type, so this costs nothing else.
   static func forHellos() throws(HostNetworkFailure) -> PacketSocket {
     let socket = try PacketSocket(.ipv4, SOCK_RAW, etherType: 0x88b5, queueBytes: 1 << 18, subject: "hellos")

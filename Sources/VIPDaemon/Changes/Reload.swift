@@ -133,8 +133,8 @@ extension NodeDriver {
     let edited = configuration.virtualRouters.filter { new in
       old.virtualRouters.contains { $0.vrid == new.vrid && ($0.notify, $0.units) != (new.notify, new.units) }
     }
-    let change = ConfigurationChange(from: before, to: node.configurations, otherFollowers: edited.map(\.vrid))
-    let message = "\(change)" + (absence.map { "; " + $0 } ?? "") + control
+    let change = node.configurations.changes(since: before, otherFollowers: edited.map(\.vrid))
+    let message = change + (absence.map { "; " + $0 } ?? "") + control
     for warning in loaded.warnings { logger.warning("\(warning)") }
     logger.notice("\(setup.source.name) applied: \(message)")
     publish(.configuration, "\(setup.source.name) applied: \(message)")
