@@ -84,6 +84,7 @@ package struct AddressClaims: Sendable {
   ///
   /// - Returns: The removed claims.
   package mutating func forget(at now: Instant) -> [AddressClaim] {
+    guard !known.isEmpty else { return [] }
     let gone = known.filter { $0.value.end <= now }.map(\.key)
     for claim in gone { known[claim] = nil }
     return gone.sorted { $0.text < $1.text }

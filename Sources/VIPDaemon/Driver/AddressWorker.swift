@@ -64,9 +64,9 @@ actor AddressWorker {
 
   private func begin(_ report: @escaping Report) {
     self.report = report
-    loop.onDeadline { self.assumeIsolated { $0.look() } }
+    loop.onDeadline { self.look() }
     do throws(VRRPLoopFailure) {
-      try loop.watch(host.changeDescriptor) { self.assumeIsolated { $0.networkChanged() } }
+      try loop.watch(host.changeDescriptor) { self.networkChanged() }
     } catch {
       logger.critical("\(error)")
     }

@@ -110,16 +110,16 @@ extension ConnectionWorker {
       nextReading = .now() + Connections.tick
     } else if let due = nextReading, due <= now {
       nextReading = nil
-      try? loop.watch(host.changeDescriptor) { self.assumeIsolated { $0.step() } }
+      try? loop.watch(host.changeDescriptor) { self.step() }
     }
   }
 
   private func start(_ host: ConnectionHost, at now: Instant) {
     host.removeLeftovers(of: connections.ignored, keeping: connections.addresses)
     connections.handle(.resumed(host.resumeKeeping()), at: now)
-    loop.onDeadline { self.assumeIsolated { $0.step() } }
+    loop.onDeadline { self.step() }
     // If this fails, frames are read at the deadlines.
-    try? loop.watch(host.frameDescriptor) { self.assumeIsolated { $0.step() } }
+    try? loop.watch(host.frameDescriptor) { self.step() }
   }
 
   private func watch(_ host: ConnectionHost, at now: Instant) {

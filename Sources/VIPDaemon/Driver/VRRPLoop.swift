@@ -2,10 +2,11 @@
 // threads. It is also the executor of the actor on that thread, so the compiler checks what runs there.
 //
 // It does not use SwiftNIO or Task.sleep, because it must watch netlink sockets, which NIO cannot, and because it
-// needs 3 system calls per timer instead of 14.
+// needs 2 system calls per timer instead of 14.
 
 import CLinux
 import Glibc
+import HostTools
 import NetworkTypes
 import Synchronization
 
@@ -43,11 +44,8 @@ final class VRRPLoop: SerialExecutor {
     // The boot clock includes time in suspend, so a deadline that passed during suspend is due on resume.
     timer = try Descriptor(
       timerfd_create(CLOCK_BOOTTIME, CInt(TFD_CLOEXEC | TFD_NONBLOCK)), "timerfd_create")
-    for descriptor in [wakeUp, timer] {
-      guard add(descriptor.number) else {
-        throw VRRPLoopFailure(operation: "epoll_ctl", code: errno)
-      }
-    }
+    // Edge-triggered, so that they never have to be read.
+    for descriptor in [wakeUp, timer] { try add(descriptor.number, EPOLLIN.rawValue | EPOLLET.rawValue) }
   }
 
   /// Runs until ``stop()``, on the calling thread.
@@ -62,10 +60,10 @@ final class VRRPLoop: SerialExecutor {
         continue
       }
       // Packets come before expired timers. Otherwise peers would look dead after a stall of this process.
-      let ready = events.prefix(Int(count)).map { $0.data.fd }
-      for descriptor in ready where descriptor != timer.number { dispatch(descriptor) }
+      let ready = events.prefix(Int(count))
+      for event in ready { local.handlers[event.data.fd]?() }
       performWork()
-      if ready.contains(timer.number) { timerExpired() }
+      if ready.contains(where: { $0.data.fd == timer.number }) { timerExpired() }
     }
   }
 
@@ -85,9 +83,7 @@ final class VRRPLoop: SerialExecutor {
 extension VRRPLoop {
   /// Calls `handler` whenever `descriptor` is readable. Call this on the loop's thread, or before the loop runs.
   func watch(_ descriptor: CInt, handler: @escaping () -> Void) throws(VRRPLoopFailure) {
-    guard add(descriptor) else {
-      throw VRRPLoopFailure(operation: "epoll_ctl", code: errno)
-    }
+    try add(descriptor, EPOLLIN.rawValue)
     local.handlers[descriptor] = handler
   }
 
@@ -109,20 +105,10 @@ extension VRRPLoop {
   }
 
   private func timerExpired() {
-    var expirations: UInt64 = 0
-    // There is nothing to read if a handler in the same round has moved the deadline.
-    guard read(timer.number, &expirations, 8) == 8 else { return }
+    // A handler in the same round may have moved the deadline.
+    guard let deadline = local.deadline, deadline <= .now() else { return }
     local.deadline = nil
     local.deadlineHandler?()
-  }
-
-  private func dispatch(_ descriptor: CInt) {
-    if descriptor == wakeUp.number {
-      var count: UInt64 = 0
-      _ = read(wakeUp.number, &count, 8)
-    } else if let handler = local.handlers[descriptor] {
-      handler()
-    }
   }
 
   /// Performs the work that is waiting now. Work that is added in the meantime waits for the next round, so that
@@ -178,9 +164,11 @@ extension VRRPLoop {
     if mustWake { wake() }
   }
 
-  private func add(_ descriptor: CInt) -> Bool {
-    var event = epoll_event(events: EPOLLIN.rawValue, data: epoll_data_t(fd: descriptor))
-    return epoll_ctl(epoll.number, EPOLL_CTL_ADD, descriptor, &event) == 0
+  private func add(_ descriptor: CInt, _ events: UInt32) throws(VRRPLoopFailure) {
+    var event = epoll_event(events: events, data: epoll_data_t(fd: descriptor))
+    guard epoll_ctl(epoll.number, EPOLL_CTL_ADD, descriptor, &event) == 0 else {
+      throw VRRPLoopFailure(operation: "epoll_ctl", code: errno)
+    }
   }
 }
 
