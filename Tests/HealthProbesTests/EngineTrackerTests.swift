@@ -310,6 +310,19 @@ struct EngineTrackerTests {
     $0.target == "/info" ? .answer(200, info()) : .answer(200, good)
   }
 
+  @Test("swarm: the check runs immediately when dockerd's stream of events ends")
+  func managerEnds() async throws {
+    let directory = try TemporaryDirectory()
+    let server = try await StandInServer(socket: "\(directory.path)/\(Self.socket)") {
+      $0.target.hasPrefix("/events") ? .silence : Self.healthyManager($0)
+    }
+    try await withTracker(tracker(swarm(directory), interval: .seconds(3600), timeout: .seconds(30))) { log in
+      await eventually("the stream is open") { server.silenced == 1 }
+      try await server.close()
+      await log.wait(for: "down") { $0.isUp == false && $0.checks == 2 }
+    }
+  }
+
   @Test("swarm: a healthy manager is asked for /info only once, because dockerd starts programs for it")
   func information() async throws {
     let directory = try TemporaryDirectory()
