@@ -7,13 +7,15 @@ import NetworkTypes
 import Rehearsal
 import TestbedTools
 
-/// A fault or a stop of the holder, n1. n2 takes over.
+/// A fault or a stop of the holder, n1. n2 takes over, except after a restart.
 enum Fault: String, Sendable, CaseIterable, Codable, ExpressibleByArgument {
   case hostDeath = "host-death"
   case stop
   case linkCut = "link-cut"
   case tracker
   case script
+  case kill
+  case restart
 
   var words: String {
     switch self {
@@ -22,26 +24,30 @@ enum Fault: String, Sendable, CaseIterable, Codable, ExpressibleByArgument {
     case .linkCut: "link cut"
     case .tracker: "service dies, process tracker"
     case .script: "service dies, script every 1 s"
+    case .kill: "daemon killed"
+    case .restart: "daemon killed and restarted"
     }
   }
 
   var check: Contender.Setup.Check {
     switch self {
-    case .hostDeath, .stop, .linkCut: .none
+    case .hostDeath, .stop, .linkCut, .kill, .restart: .none
     case .tracker: .process
     case .script: .script
     }
   }
 
-  /// Whether this daemon supports the fault. keepalived's process tracking works only in the initial namespaces.
-  func isKnown(to contender: Contender) -> Bool { contender == .vipd || self != .tracker }
+  /// Whether this daemon supports the fault. keepalived's process tracking works only in the initial namespaces, and a killed keepalived
+  /// leaves its address behind.
+  func isKnown(to contender: Contender) -> Bool { contender == .vipd || ![.tracker, .kill, .restart].contains(self) }
 
   /// The longest period, in milliseconds, of the timers that decide how long the failover takes. Faults start at a random point
   /// in it.
   func longestCycle(interval: Int) -> Int {
     switch self {
     case .hostDeath, .stop, .linkCut, .tracker: interval
-    case .script: max(interval, 1000)
+    // The kernel ends leases on whole seconds.
+    case .script, .kill, .restart: max(interval, 1000)
     }
   }
 
@@ -56,6 +62,9 @@ enum Fault: String, Sendable, CaseIterable, Codable, ExpressibleByArgument {
     case .tracker: skew...skew
     // The last check ran between 0 and 1 s before the fault. vipd does not wait for the next one.
     case .script: skew...1000 + skew
+    // The time from the end of the lease until a Backup has noticed it.
+    case .kill: 0...100
+    case .restart: 0...0
     }
   }
 }
@@ -108,8 +117,18 @@ struct FailoverSeries {
     try await Task.sleep(for: random.duration(upTo: .milliseconds(fault.longestCycle(interval: interval))))
     let begin = Instant.now()
     try happen(to: testbed["n1"], in: cluster)
-    try await client.waitForAnswer(from: "n2", for: .milliseconds(100), within: .seconds(15))
+    if fault == .restart {
+      // `RestartSec` in vipd.service. Afterward, the old lease ends.
+      try await Task.sleep(for: .milliseconds(200))
+      try cluster.startDaemon(on: testbed["n1"])
+      try await Task.sleep(for: .seconds(3))
+    } else {
+      try await client.waitForAnswer(from: "n2", for: .milliseconds(100), within: .seconds(15))
+    }
     let record = client.stop()
+    if fault == .restart, record.responders != ["n1"] {
+      throw TestbedError("restart", cause: "the address moved: \(record.responders)")
+    }
     result.longestStall = max(result.longestStall, record.longestStall.inMilliseconds)
     return record.longestOutage(since: begin)
   }
@@ -118,6 +137,7 @@ struct FailoverSeries {
     switch fault {
     case .hostDeath: try cluster.testbed.killHost(node)
     case .stop: cluster.daemons[node.name]?.terminate()
+    case .kill, .restart: cluster.daemons[node.name]?.kill()
     case .linkCut: try cluster.testbed.cutLink(of: node)
     case .tracker, .script: cluster.services[node.name]?.kill()
     }

@@ -32,9 +32,13 @@ struct Footprint: Sendable, Codable {
     case processorShare = "processor_share"
   }
 
+  /// Not counted: the nodes meet, and report each second until the cluster is steady.
+  static let start = Duration.seconds(15)
+
   static func measure(_ contender: Contender, interval: Int, for duration: Duration) async throws -> [Footprint] {
     let cluster = try await BenchmarkCluster(contender, .init(interval: interval))
     defer { cluster.testbed.close() }
+    try await Task.sleep(for: start)
     let shares = try await ProcessFamily.processorShares(of: cluster.daemons, during: duration)
     return [("n1", Role.active), ("n2", .backup)].compactMap { node, role in
       guard let daemon = cluster.daemons[node] else { return nil }

@@ -23,8 +23,7 @@ enum ReportCost {
     var daemons: [String: NodeProcess] = [:]
     for node in testbed.nodes { daemons[node.name] = try daemon.start(node) }
     try await eventually("n1 holds the address") { testbed.holders(of: "10.0.10.39").map(\.name) == ["n1"] }
-    // Roles and reports have settled.
-    try await Task.sleep(for: .seconds(3))
+    try await Task.sleep(for: Footprint.start)
     return try await ProcessFamily.processorShares(of: daemons, during: duration, threads: "NIO").values.max() ?? 0
   }
 }
