@@ -201,7 +201,10 @@ let package = Package(
     tests("KeepalivedConversionTests", ["KeepalivedConversion", "ClusterConfiguration", "VRRP", "NetworkTypes"]),
     tests(
       "FailoverSimulationTests",
-      ["SimulatedScenarios", "FailoverSimulation", "ClusterConfiguration", "VRRPWire", "VRRP", "NetworkTypes"],
+      [
+        "SimulatedScenarios", "FailoverSimulation", "FailoverNode", "ClusterConfiguration", "VRRPWire", "VRRP",
+        "NetworkTypes",
+      ],
       exclude: ["Scenarios"]),
     // The host, in namespaces of the tests' own.
     tests(

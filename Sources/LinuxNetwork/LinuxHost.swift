@@ -400,8 +400,12 @@ extension LinuxHost {
   }
 
   /// The next hello, or the next frame from a sample of those in which other hosts claim a watched address; nil if there is none.
-  public func nextFrame() -> ReceivedFrame? {
-    next(of: neighbors + [hellos], &neighborTurn) { $0.receive() }
-      .map { ReceivedFrame(bytes: Array($0.packet), interfaceIndex: Int($0.sender.sll_ifindex)) }
+  ///
+  /// - Parameter descriptor: one of `frameDescriptors` that is readable. If it is the one for hellos, only that one is read. Default:
+  ///   all are read.
+  public func nextFrame(from descriptor: CInt? = nil) -> ReceivedFrame? {
+    let frame =
+      descriptor == hellos.number ? hellos.receive() : next(of: neighbors + [hellos], &neighborTurn) { $0.receive() }
+    return frame.map { ReceivedFrame(bytes: Array($0.packet), interfaceIndex: Int($0.sender.sll_ifindex)) }
   }
 }

@@ -47,6 +47,16 @@ struct ClusterViewTests {
     return ClusterView.KnownReport(report: report, age: age, steady: steady)
   }
 
+  @Test("Hellos confirm only reports from the time in which nothing changed, and for at most 35 s")
+  func confirmedReports() {
+    var peer = Self.status().peers[0]
+    #expect(peer.confirmedAge(of: .seconds(10)) == nil)
+    peer.confirmed = .seconds(1) ... .seconds(20)
+    #expect([0, 10, 21].map { peer.confirmedAge(of: .seconds($0)) } == [nil, .seconds(1), nil])
+    peer.confirmed = .seconds(1) ... .seconds(3600)
+    #expect([35, 36].map { peer.confirmedAge(of: .seconds($0)) } == [.seconds(1), nil])
+  }
+
   struct Case: Sendable, CustomTestStringConvertible {
     var testDescription: String
     var status: NodeStatus = ClusterViewTests.status()

@@ -104,7 +104,7 @@ private struct FittestDaemon: ControlSource {
   let history = TransitionHistory()
   let events = EventBroadcaster()
 
-  func briefStatus() async -> BriefStatus { BriefStatus(await status()) }
+  func briefStatus(isUnsteady: Bool) async -> BriefStatus { BriefStatus(await status()) }
   func status() async -> NodeStatus {
     let text = #"""
       {"cluster": "c", "node": "n", "version": "v", "uptime_seconds": 1, "virtual_routers": [], "trackers": [], "peers": [],

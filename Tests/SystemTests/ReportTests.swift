@@ -40,6 +40,42 @@ struct ReportTests {
     }
   }
 
+  @Test("While nothing changes, reports are rare, and each node still knows the others")
+  func steady() async throws {
+    try await Cluster.with(ClusterFile(interval: "1s")) { cluster in
+      let rules = "table inet fw { chain c { type filter hook input priority 0; udp dport 9112 counter; }; }"
+      #expect(try cluster["n1"].run("nft", ["-f", "-"], input: rules).status.isSuccess)
+      var last = (counters: "", change: ContinuousClock.now)
+      try await cluster.wait(until: "n1 has received no report for 4 s, and knows that all is well") {
+        let now = ContinuousClock.now
+        let summary = try cluster.status("n1").summary
+        let counters = try cluster["n1"].run("nft", ["list", "table", "inet", "fw"]).output
+        if counters != last.counters { last = (counters, .now) }
+        return now - last.change > .seconds(4) && summary?.problems == [] && summary?.addresses.first?.isReady == true
+      }
+      let known = try cluster.daemon("n1").log.count
+      try cluster.daemon("n2").kill()
+      // Before the next of the rare reports.
+      try await cluster.wait(within: .seconds(9), until: "n1 logs the change") {
+        try cluster.daemon("n1").log.dropFirst(known).contains("n3 is next")
+      }
+    }
+  }
+
+  @Test("While a node receives no reports, the others send one each second")
+  func missingReports() async throws {
+    try await Cluster.with(ClusterFile(interval: "1s"), services: false, daemons: false) { cluster in
+      let rules = "table inet fw { chain c { type filter hook input priority 0; udp dport 9112 counter drop; }; }"
+      #expect(try cluster["n1"].run("nft", ["-f", "-"], input: rules).status.isSuccess)
+      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      // In a steady cluster, this would take more than a minute.
+      try await cluster.wait(within: .seconds(50), until: "44 reports were dropped") {
+        let counters = try cluster["n1"].run("nft", ["list", "table", "inet", "fw"]).output
+        return counters.firstMatch(of: /packets (\d+)/).flatMap { Int($0.1) } ?? 0 >= 44
+      }
+    }
+  }
+
   @Test("A node whose clock is wrong is named in the status and in the history")
   func wrongClock() async throws {
     try await Cluster.with(ClusterFile()) { cluster in

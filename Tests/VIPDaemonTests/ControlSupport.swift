@@ -43,7 +43,7 @@ final class FakeDaemon: ControlSource {
     return state.withLock { $0.status }
   }
 
-  func briefStatus() async -> BriefStatus { BriefStatus(state.withLock { $0.status }) }
+  func briefStatus(isUnsteady: Bool) async -> BriefStatus { BriefStatus(state.withLock { $0.status }) }
 
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {

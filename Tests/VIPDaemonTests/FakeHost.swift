@@ -208,7 +208,7 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
 
   func watchNeighbors(for addresses: [WatchedAddress]) { state.withLock { $0.watched.append(addresses) } }
 
-  func nextFrame() -> ReceivedFrame? {
+  func nextFrame(from descriptor: CInt?) -> ReceivedFrame? {
     var count: eventfd_t = 0
     eventfd_read(claims, &count)
     return state.withLock { $0.claims.isEmpty ? nil : $0.claims.removeFirst() }

@@ -244,7 +244,7 @@ private final class FakeSource: ControlSource {
   private let reloadTime = Mutex(Duration.zero)
   private let upgrades = Mutex(0)
 
-  func briefStatus() async -> BriefStatus { BriefStatus(await status()) }
+  func briefStatus(isUnsteady: Bool) async -> BriefStatus { BriefStatus(await status()) }
   func status() async -> NodeStatus {
     .failedOver
   }

@@ -154,7 +154,7 @@ extension NodeReport {
 /// A node of the cluster file, as far as this node knows.
 public struct ClusterNodeStatus: Codable, Sendable, Hashable {
   public var node: String
-  /// Time since its last report; nil (null in JSON) if there was none.
+  /// Time since its last report, or since a hello confirmed that; nil (null in JSON) if there was none.
   @OptionalSeconds public var lastReport: Duration?
   public var report: NodeReport?
   /// By how many seconds its clock is ahead of this host's, give or take 5; nil if it is right.

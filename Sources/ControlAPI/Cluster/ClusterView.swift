@@ -8,7 +8,7 @@ package struct ClusterView {
   /// What another node has reported.
   package struct KnownReport: Sendable {
     package var report: NodeReport
-    /// Time since the last one.
+    /// Time since the last one, or since a hello confirmed it.
     package var age: Duration
     /// For how long it has reported the same roles and cluster file.
     package var steady: Duration

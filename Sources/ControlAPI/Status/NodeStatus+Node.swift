@@ -130,13 +130,15 @@ private struct StatusReport {
       .filter { seen.insert($0.address).inserted }
       .map { peer in
         let heard = node.heard(from: peer.address)
+        let member = node.namedMembers.first { $0.node == peer.node }
         return PeerStatus(
           node: peer.node, address: peer.address.description, lastHeard: heard.map { now - $0.last },
-          sendsHellos: node.namedMembers.contains { $0.node == peer.node && $0.heard != nil },
+          sendsHellos: member?.heard != nil,
           checksum: heard?.checksums, priority: heard.map { Int($0.advertisement.priority.fieldValue) },
           advertisementsReceived: heard?.count, protocolVersion: heard.map { Int($0.advertisement.version.rawValue) },
           interval: heard?.advertisement.interval.duration, hopLimit: heard.map { Int($0.hopLimit) },
-          key: node.key(of: peer, at: now).map { Int($0) }, mismatches: node.problems(ofPeer: peer.address, at: now))
+          key: node.key(of: peer, at: now).map { Int($0) }, mismatches: node.problems(ofPeer: peer.address, at: now),
+          confirmed: member?.confirmed.map { now - $0.upperBound...now - $0.lowerBound })
       }
   }
 

@@ -61,6 +61,16 @@ public struct PeerStatus: Codable, Sendable, Hashable {
   public var key: Int?
   /// Differences from this node's configuration, and why its packets are discarded. One sentence for each.
   public var mismatches: [String] = []
+  /// The ages of the reports that its hellos confirm. The lower bound is the age of the last such hello. Not in JSON.
+  var confirmed: ClosedRange<Duration>?
+
+  /// One of the rare reports of a steady cluster may be lost. After that, the status shows that none arrive.
+  private static let longestConfirmation = Duration.seconds(35)
+
+  /// How long ago a hello last confirmed its report of this age; nil if none has.
+  package func confirmedAge(of age: Duration) -> Duration? {
+    confirmed.flatMap { $0.contains(age) && age - $0.lowerBound < Self.longestConfirmation ? $0.lowerBound : nil }
+  }
 
   enum CodingKeys: String, CodingKey {
     case node, address, checksum, priority, key, mismatches

@@ -51,6 +51,7 @@ package struct Member: Sendable {
   var reports: [VRID: Standing] = [:]
   var standings: [VRID: Standing] = [:]
   var networks: [Hello.Network] = []
+  var steady: SteadyPeriod?
 
   /// What it last said about a virtual router.
   struct Standing: Sendable {

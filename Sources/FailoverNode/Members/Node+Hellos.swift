@@ -66,6 +66,7 @@ extension Node {
     reviewNetworks(at: now)
     reviewMoved(at: now)
     reportOneWayLinks(at: now)
+    reviewSteadiness(at: now)
     var frames: [EthernetFrame] = []
     let networkReports = networkReports(at: now)
     for index in members.indices {
@@ -113,7 +114,8 @@ extension Node {
   private func hello(to member: Member, _ networks: [Hello.Network], isQuestion: Bool, at now: Instant) -> Hello {
     Hello(
       from: member.ownAddress, to: member.address, time: helloClock.time(at: now), echo: member.clock.latest,
-      isQuestion: isQuestion, interval: helloInterval, linkLocal: linkLocalSource, networks: networks,
+      isQuestion: isQuestion, isSteady: steadiness.isSteady, interval: helloInterval, linkLocal: linkLocalSource,
+      networks: networks,
       routers: reports(to: member, at: now))
   }
 

@@ -144,6 +144,7 @@ extension Node {
     if hello.isQuestion { answer(index, on: frame.interfaceIndex, echo: hello.time, at: now) }
     guard members[index].heard.map({ date >= $0 }) ?? true else { return }
     members[index].heard = date
+    members[index].note(isSteady: hello.isSteady, sentAt: date)
     members[index].key = key
     members[index].hasLeft = members[index].removed != nil && hello.routers.isEmpty
     members[index].clock.latest = hello.time

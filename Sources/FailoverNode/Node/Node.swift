@@ -12,6 +12,7 @@
 //     Member                    what this node knows about another one
 //     Node+Hellos               tells the others about this node
 //     Node+Members              what it believes of what they say
+//     Node+Steadiness           whether nothing changes, so that hellos can replace reports
 //     Node+Signing              keys in the cluster file
 //     Node+Networks             whether the networks of the addresses work
 //     Node+SilentHolder         asks for a holder before this node takes over
@@ -87,6 +88,7 @@ public struct Node: Sendable {
   /// When the host booted, as time since 1970 by its present clock. Only signatures depend on it.
   public var bootTime = Duration.zero
   var hellos = HelloSchedule()
+  var steadiness = Steadiness()
   /// The interfaces that carry virtual addresses.
   var carriers: [Int] = []
   /// When something was last received on each interface, and since when it has carried addresses.

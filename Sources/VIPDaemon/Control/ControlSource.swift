@@ -8,7 +8,9 @@ package protocol ControlSource: Sendable {
   nonisolated(nonsending) func status() async -> NodeStatus
 
   /// What reports to other nodes need.
-  nonisolated(nonsending) func briefStatus() async -> BriefStatus
+  ///
+  /// - Parameter isUnsteady: whether all nodes should report once a second, even if nothing changes.
+  nonisolated(nonsending) func briefStatus(isUnsteady: Bool) async -> BriefStatus
 
   /// - Returns: A message for the admin.
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> String
@@ -27,10 +29,13 @@ package struct BriefStatus: Sendable {
   /// The time by the clock of this node's hellos.
   var time: UInt64
   var members: [Member]
+  /// Whether nothing changes on any node.
+  var isSteady: Bool
 
-  package init(_ status: NodeStatus, time: UInt64 = 0, members: [Member] = []) {
+  package init(_ status: NodeStatus, time: UInt64 = 0, members: [Member] = [], isSteady: Bool = false) {
     self.status = status
     self.time = time
     self.members = members
+    self.isSteady = isSteady
   }
 }

@@ -36,10 +36,17 @@ package final class EventBroadcaster: Sendable {
 
   /// Publishes an event to all listeners. Never blocks for longer than it takes to append to an array.
   func publish(_ event: ControlEvent) {
-    let wakes = state.withLock { state in
+    state.withLock { state in
       if state.kept.count == capacity { state.kept.removeFirst() }
       state.kept.append((state.next, event))
       state.next += 1
+    }
+    wakeListeners()
+  }
+
+  /// Wakes all listeners, also after a change of the status that has no event.
+  func wakeListeners() {
+    let wakes = state.withLock { state in
       var wakes: [@Sendable () -> Void] = []
       for (id, listener) in state.listeners where !listener.isWoken {
         state.listeners[id]?.isWoken = true
@@ -75,7 +82,7 @@ package final class EventBroadcaster: Sendable {
     }
   }
 
-  /// Calls `wake` when there are new events: once, and again only after ``rearm(_:)``.
+  /// Calls `wake` when there may be new events: once, and again only after ``rearm(_:)``.
   ///
   /// - Parameter wake: Runs on the publisher's thread, so it must return immediately.
   func listen(_ wake: @escaping @Sendable () -> Void) -> UInt64 {

@@ -83,7 +83,9 @@ enum PrometheusMetrics {
       $0.isReady
     }
     let nodes = Series((status.nodes ?? []).filter { $0.node != status.node }) { ["peer": $0.node] }
-    page.add("node_last_report_seconds", "Time since the node's last report; absent if there was none.", nodes) {
+    page.add(
+      "node_last_report_seconds", "Time since the node sent or confirmed its report; absent if it sent none.", nodes
+    ) {
       $0.lastReport
     }
   }

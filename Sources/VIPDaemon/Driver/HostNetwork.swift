@@ -40,7 +40,9 @@ protocol HostNetwork: AnyObject, Sendable {
   /// Receives other hosts' claims to these addresses, and to no others.
   func watchNeighbors(for addresses: [WatchedAddress]) throws(HostNetworkFailure)
   /// The next hello, or the next frame from a sample of those with such claims; nil if there is none.
-  func nextFrame() -> ReceivedFrame?
+  ///
+  /// - Parameter descriptor: one of `frameDescriptors` that is readable; nil for all.
+  func nextFrame(from descriptor: CInt?) -> ReceivedFrame?
 
   // MARK: On the worker's thread
 

@@ -12,19 +12,31 @@ extension NodeDriver: ControlSource {
   package nonisolated(nonsending) func status() async -> NodeStatus { await wholeStatus() }
 
   /// Not on the control server's thread, which has other clients.
-  @concurrent private nonisolated func wholeStatus() async -> NodeStatus { await snapshot(isBrief: false).status }
+  @concurrent private nonisolated func wholeStatus() async -> NodeStatus { await wholeSnapshot().status }
 
   /// On the caller's thread: waking another one takes longer than this.
-  package nonisolated(nonsending) func briefStatus() async -> BriefStatus {
-    let snapshot = await snapshot(isBrief: true)
+  package nonisolated(nonsending) func briefStatus(isUnsteady: Bool) async -> BriefStatus {
+    let snapshot = await briefSnapshot(isUnsteady: isUnsteady)
     return BriefStatus(
-      snapshot.status, time: snapshot.node.helloTime(at: snapshot.now), members: snapshot.node.namedMembers)
+      snapshot.status, time: snapshot.node.helloTime(at: snapshot.now), members: snapshot.node.namedMembers,
+      isSteady: snapshot.node.isClusterSteady(at: snapshot.now))
   }
 
-  private func snapshot(isBrief: Bool) -> Snapshot {
+  private func wholeSnapshot() -> Snapshot {
     let now = Instant.now()
-    if !isBrief { countRejected(atMost: 512, at: now) }
-    return Snapshot(
+    countRejected(atMost: 512, at: now)
+    return snapshot(isBrief: false, at: now)
+  }
+
+  private func briefSnapshot(isUnsteady: Bool) -> Snapshot {
+    let now = Instant.now()
+    if isUnsteady { node.noteChange(at: now) }
+    areReportsRare = node.isClusterSteady(at: now)
+    return snapshot(isBrief: true, at: now)
+  }
+
+  private func snapshot(isBrief: Bool, at now: Instant) -> Snapshot {
+    Snapshot(
       setup: setup, configuration: configuration, node: node.snapshot(), trackers: trackers.running,
       followers: followers,
       startedAt: startedAt, loadedAt: loadedAt, digest: digest, rejected: lastRejection, absence: absence,

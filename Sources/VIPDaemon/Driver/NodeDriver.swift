@@ -77,7 +77,9 @@ actor NodeDriver {
   private var nextDeadline: Instant?
   /// When the next keep-alive to the service manager is due; nil before the first one.
   var nextFeed: Instant?
-  private var lastRejectedCount: Instant?
+  private var lastReview: Instant?
+  /// Whether the last brief status said that the cluster is steady. ``PeerReports`` must be woken when that ends.
+  var areReportsRare = false
 
   var isStopping = false
   /// Whether the loop has ended because of ``stop(because:)``.
@@ -126,12 +128,12 @@ extension NodeDriver {
   /// - Throws: If a descriptor cannot be watched, or the kernel rejects the packet filter or does not list its interfaces.
   func start() throws {
     for descriptor in host.receptionDescriptors {
-      try loop.watch(descriptor) { self.assumeIsolated { $0.datagramsArrived(on: descriptor) } }
+      try loop.watch(descriptor) { self.datagramsArrived(on: descriptor) }
     }
     for descriptor in host.frameDescriptors {
-      try loop.watch(descriptor) { self.assumeIsolated { $0.framesArrived() } }
+      try loop.watch(descriptor) { self.framesArrived(on: descriptor) }
     }
-    loop.onDeadline { self.assumeIsolated { $0.deadlineReached() } }
+    loop.onDeadline { self.deadlineReached() }
     try host.setReceptionFilter(node.receptionFilter())
 
     let interfaces = try host.interfaces()
@@ -211,7 +213,7 @@ extension NodeDriver {
 
   private func datagramsArrived(on descriptor: CInt) {
     receive(from: descriptor)
-    countRejected(at: .now())
+    reviewEachSecond(at: .now())
     watchClock()
     rearm()
   }
@@ -233,27 +235,36 @@ extension NodeDriver {
     handleAll { host.nextDatagram(from: descriptor).map(Node.Event.datagram) }
   }
 
-  /// Rejected packets show mistakes in a firewall or a migration. They are counted at most once a second, so that
-  /// a flood costs little.
-  private func countRejected(at now: Instant) {
-    guard lastRejectedCount.map({ now - $0 >= .seconds(1) }) ?? true else { return }
+  /// Work that does not justify a timer: hellos wake this thread once a second.
+  private func reviewEachSecond(at now: Instant) {
+    guard lastReview.map({ now - $0 >= .milliseconds(950) }) ?? true else { return }
+    lastReview = now
     countRejected(atMost: 32, at: now)
+    // Some problems begin without an event.
+    if areReportsRare, !(node.problems(at: now) + node.foreignProblems(at: now)).isEmpty { node.noteChange(at: now) }
+    wakeReports(at: now)
   }
 
+  private func wakeReports(at now: Instant) {
+    if areReportsRare, !node.isClusterSteady(at: now) { events.wakeListeners() }
+  }
+
+  /// Rejected packets show mistakes in a firewall or a migration. The limit keeps a flood cheap.
   func countRejected(atMost limit: Int, at now: Instant) {
-    lastRejectedCount = now
     for _ in 0..<limit {
       guard let datagram = host.nextRejectedDatagram() else { return }
       handle(.rejected(datagram), at: now)
     }
   }
 
-  private func framesArrived() {
-    receiveFrames()
+  private func framesArrived(on descriptor: CInt) {
+    receiveFrames(from: descriptor)
     rearm()
   }
 
-  private func receiveFrames() { handleAll { host.nextFrame().map(Node.Event.frame) } }
+  private func receiveFrames(from descriptor: CInt? = nil) {
+    handleAll { host.nextFrame(from: descriptor).map(Node.Event.frame) }
+  }
 
   private func deadlineReached() {
     let now = Instant.now()
@@ -268,7 +279,7 @@ extension NodeDriver {
     }
     handle(.deadline, at: isLate ? .now() : now)
     reviewFollowers(at: now)
-    countRejected(at: now)
+    reviewEachSecond(at: now)
     watchClock()
     rearm()
   }
@@ -297,7 +308,9 @@ extension NodeDriver {
     switch directive {
     case .send(let transmission) where !transmission.isAfterRelease:
       if let failure = host.send(transmission) { handle(failure, at: now) }
-    case .sendFrames(let frames, isAfterRelease: false): host.send(frames)
+    case .sendFrames(let frames, isAfterRelease: false):
+      host.send(frames)
+      wakeReports(at: now)
     case .renew(let change, _):
       waiting.append(directive)
       if change.leaseEnd != nil { limitFollowers(of: change.vrid) }
@@ -362,6 +375,7 @@ extension NodeDriver {
   }
 
   func publish(_ kind: ControlEvent.Kind, _ message: String, virtualRouter: String? = nil) {
+    node.noteChange(at: .now())
     events.publish(ControlEvent(kind: kind, message: message, virtualRouter: virtualRouter))
   }
 

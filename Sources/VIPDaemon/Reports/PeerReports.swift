@@ -1,5 +1,5 @@
 // Reports between nodes, so that each one can show the whole cluster: a small JSON object over UDP to every other node, once a second
-// and after each change.
+// and after each change. While nothing changes on any node, hellos confirm the last report, and reports are rare.
 //
 // Reports are for people. They never influence an election: lost reports cost knowledge, not addresses. A host without vipd ignores
 // them. They run on the control server's thread; the VRRP thread only fills in a short status.
@@ -18,9 +18,10 @@ import NetworkTypes
 import TextOutput
 
 actor PeerReports {
-  /// Time between reports while nothing changes, and the shortest time between two of them.
+  /// The usual time between two reports, the shortest one, and the time while the cluster is steady.
   private static let interval = TimeAmount.seconds(1)
   private static let leastDistance = TimeAmount.milliseconds(100)
+  private static let steadyInterval = TimeAmount.seconds(15)
   private static let mostTransitions = 200
 
   private let eventLoop: any EventLoop
@@ -28,10 +29,13 @@ actor PeerReports {
   private let history: TransitionHistory
   private let logger: Logger
   private let source: any ControlSource
-  private var timer: RepeatedTask?
+  /// The timer of the next report; nil before the start and after the end.
+  private var timer: Scheduled<Void>?
   private var listener: UInt64?
   private var isReportDue = false
   private var isAsking = false
+  /// Whether this node has a problem, or another node's report is missing or old.
+  private var isUnsteady = true
   /// The last report, and its text, which rarely changes.
   private var latest: (report: NodeReport, text: String)?
   /// When it was sent, by the clock of this node's hellos and by the host's.
@@ -84,13 +88,7 @@ actor PeerReports {
   }
 
   /// Starts to exchange reports.
-  nonisolated func start() { eventLoop.execute { self.assumeIsolated { $0.begin() } } }
-
-  private func begin() {
-    timer = eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: Self.interval) { _ in
-      self.assumeIsolated { $0.report() }
-    }
-  }
+  nonisolated func start() { eventLoop.execute { self.assumeIsolated { $0.report(in: .zero) } } }
 
   /// Call this on the event loop.
   nonisolated func stop(isUpgrade: Bool) { assumeIsolated { $0.end(isUpgrade: isUpgrade) } }
@@ -107,21 +105,27 @@ actor PeerReports {
   // MARK: Sending
 
   private func reportSoon() {
-    guard !isReportDue else { return }
+    guard timer != nil, !isReportDue else { return }
     isReportDue = true
-    eventLoop.scheduleTask(in: Self.leastDistance) { self.assumeIsolated { $0.report() } }
+    // If the VRRP thread hangs, there is one question at most.
+    if !isAsking { report(in: Self.leastDistance) }
+  }
+
+  private func report(in delay: TimeAmount) {
+    timer?.cancel()
+    timer = eventLoop.scheduleTask(in: delay) { self.assumeIsolated { $0.report() } }
   }
 
   private func report() {
-    isReportDue = false
+    (isReportDue, isAsking) = (false, true)
     if let listener { events.rearm(listener) }
-    // If the VRRP thread hangs, there is one question at most.
-    guard timer != nil, !isAsking else { return }
-    isAsking = true
     Task {
-      let brief = await source.briefStatus()
+      let brief = await source.briefStatus(isUnsteady: isUnsteady)
       isAsking = false
-      if timer != nil { send(brief) }
+      guard timer != nil else { return }
+      send(brief)
+      let interval = brief.isSteady && !isUnsteady ? Self.steadyInterval : Self.interval
+      report(in: isReportDue ? Self.leastDistance : interval)
     }
   }
 
@@ -129,6 +133,7 @@ actor PeerReports {
     updateMembers(brief)
     let status = complete(brief.status)
     if let summary = status.summary { note(summary) }
+    isUnsteady = !status.health.problems.isEmpty || status.nodes?.allSatisfy(\.isCurrent) != true
     guard let own = members.first?.ownAddress else { return }
     if listener == nil {
       listener = events.listen { self.eventLoop.execute { self.assumeIsolated { $0.reportSoon() } } }
@@ -235,6 +240,8 @@ actor PeerReports {
       report.transitions = nil
       let old = received[node]
       let isSteady = old?.report.roles == report.roles && old?.report.digest == report.digest
+      // The log must say if the next node is no longer ready.
+      if old?.report.health != report.health { reportSoon() }
       received[node] = Received(
         text: text, sent: sent, report: report, transitions: transitions, time: now,
         change: isSteady ? old?.change ?? now : now, began: Self.began(report, old, at: now),
@@ -305,13 +312,14 @@ actor PeerReports {
   func complete(_ status: NodeStatus) -> NodeStatus {
     guard status.addresses != nil else { return status }
     let now = Instant.now()
-    let view = ClusterView(
-      status,
-      reports: received.mapValues { known in
-        ClusterView.KnownReport(
-          report: known.report, age: now - known.time, steady: now - known.change,
-          since: known.began.mapValues { now - $0 }, clockError: known.clockError)
-      })
+    var reports: [String: ClusterView.KnownReport] = [:]
+    for (node, known) in received {
+      let age = status.peers.first { $0.node == node }?.confirmedAge(of: now - known.time) ?? now - known.time
+      reports[node] = ClusterView.KnownReport(
+        report: known.report, age: age, steady: now - known.change, since: known.began.mapValues { now - $0 },
+        clockError: known.clockError)
+    }
+    let view = ClusterView(status, reports: reports)
     var complete = status
     complete.nodes = view.nodes
     complete.summary = view.summary

@@ -19,6 +19,8 @@ public struct Hello: Sendable, Hashable {
   public var secret: Secret?
   /// Whether the receiver should answer immediately.
   public var isQuestion: Bool
+  /// Whether the sender has had neither a problem nor a change for 5 s.
+  public var isSteady: Bool
   /// Time until the sender's next hello, at most.
   public var interval: Duration
   /// The source of the sender's advertisements over IPv6 multicast, which the cluster file does not have.
@@ -30,7 +32,8 @@ public struct Hello: Sendable, Hashable {
 
   public init(
     from sender: IPAddress, to receiver: IPAddress, time: UInt64, echo: UInt64 = 0, secret: Secret? = nil,
-    isQuestion: Bool = false, interval: Duration = .seconds(1), linkLocal: IPAddress? = nil, networks: [Network] = [],
+    isQuestion: Bool = false, isSteady: Bool = false, interval: Duration = .seconds(1), linkLocal: IPAddress? = nil,
+    networks: [Network] = [],
     routers: [Router] = []
   ) {
     self.sender = sender
@@ -39,6 +42,7 @@ public struct Hello: Sendable, Hashable {
     self.echo = echo
     self.secret = secret
     self.isQuestion = isQuestion
+    self.isSteady = isSteady
     self.interval = interval
     self.linkLocal = linkLocal
     self.networks = networks
@@ -169,7 +173,8 @@ extension Hello {
     bytes.append(bigEndian: echo)
     bytes += secret?.bytes ?? Secret.none
     bytes.append(bigEndian: centiseconds(interval))
-    bytes += [(isQuestion ? 1 : 0) | (ballot == nil ? 0 : 2), UInt8(networks.count), 0]
+    let flags: UInt8 = (isQuestion ? 1 : 0) | (ballot == nil ? 0 : 2) | (isSteady ? 4 : 0)
+    bytes += [flags, UInt8(networks.count), 0]
     let routerCount = bytes.count - 1
     for network in networks {
       bytes.append(bigEndian: network.digest.rawValue)
@@ -248,7 +253,7 @@ extension Hello {
     else { return nil }
     self.init(
       from: sender, to: receiver, time: time, echo: echo, secret: Secret(bytes: Array(secret)),
-      isQuestion: flags & 1 != 0, interval: .milliseconds(10 * Int(interval)),
+      isQuestion: flags & 1 != 0, isSteady: flags & 4 != 0, interval: .milliseconds(10 * Int(interval)),
       linkLocal: linkLocal.isLinkLocal ? linkLocal : nil)
     for _ in 0..<networkCount {
       guard let digest = rest.takeNumber(4), let silence = rest.takeNumber(2) else { return nil }
