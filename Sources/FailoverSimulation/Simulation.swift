@@ -168,6 +168,7 @@ extension Simulation {
     case .unknownHost(let isThere):
       if isThere { unknownHosts.insert(interface) } else { unknownHosts.remove(interface) }
     case .attack(let packets, let duration):
+      precondition(attacker != nil, "an attack needs an attacker")
       let delays = attacker?.begin(packets, within: duration, on: interface, seed: random) ?? []
       for delay in delays { queue.add(.attack(interface: interface), at: now + delay) }
     case .on(let name, let incident): happen(incident, on: networks.interface(name))

@@ -78,11 +78,13 @@ struct HookTests {
     #expect(lines.contains("n2 (10.0.0.2) won the election with priority 250"))
     let notice = try #require(lines.first { $0.hasPrefix("{") && $0.contains("\"from\":\"active\"") })
     struct Notice: Decodable {
-      var cluster: String
+      var time, cluster, node, role, reason: String
+      var addresses: [String]
       var vrid: Int
       var to: StateName
       var peer: String?
     }
+    #expect(notice.contains(#""virtual_router":"ingress""#))
     let decoded = try JSON.decode(Notice.self, from: Array(notice.utf8))
     #expect(decoded.to == .backup && decoded.peer == "n2" && decoded.vrid == 12 && decoded.cluster == "bench")
   }
