@@ -167,6 +167,22 @@ struct HookTests {
     #expect(try open().transitions == history.transitions, "another daemon loads the same history")
   }
 
+  @Test("A state that was written, but not yet shortened, is loaded")
+  func interruptedSave() throws {
+    var template = Array("/tmp/vipd-state-XXXXXX".utf8CString)
+    let directory = String(cString: try #require(mkdtemp(&template)))
+    let file = try LastingFile("state.json", beside: "\(directory)/vipd.sock", owner: nil)
+    defer {
+      unlink(file.path)
+      rmdir(directory)
+    }
+    let state = StateFile(file)
+    state.save(SavedState(node: "web1")) { #expect($0 == nil) }
+    state.flush()
+    #expect(file.append(Array(#"old":"text"}"#.utf8)) == nil)
+    #expect(state.load()?.node == "web1")
+  }
+
   @Test("A transition of both families is one entry in the history")
   func families() async throws {
     var own = Bench.eth0

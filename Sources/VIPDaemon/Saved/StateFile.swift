@@ -47,13 +47,15 @@ final class StateFile: NodeMemory {
 
   init(_ file: LastingFile) { self.file = file }
 
-  func load() -> SavedState? { try? JSON.decode(SavedState.self, from: file.bytes) }
+  /// If vipd was killed while it saved a shorter state, the rest of the old one follows the first line.
+  func load() -> SavedState? { try? JSON.decode(SavedState.self, from: file.bytes.prefix { $0 != UInt8(ascii: "\n") }) }
 
   func save(_ state: SavedState, completion: @escaping @Sendable (ControlFailure?) -> Void) {
     queue.async { [file] in
       var state = state
       state.boot = BootIdentifier.current
-      completion(file.replace(with: Array(((try? JSON.line(state)) ?? "").utf8)))
+      guard let line = try? JSON.line(state) else { return completion(ControlFailure("\(file.path): cannot encode")) }
+      completion(file.replace(with: Array("\(line)\n".utf8)))
       // Lists of voters must survive a power failure.
       if state.members?.voters != nil { fsync(file.descriptor) }
     }
