@@ -43,6 +43,17 @@ struct CaptureTests {
   static let hardware: [UInt8] = [0x02, 0, 0, 0, 0, 0x31]
   static let groupHardware: [UInt8] = [0x01, 0, 0x5e, 0, 0, 0x12]
 
+  @Test("Of a flood of forged senders, only the latest are remembered")
+  func forgedSenders() {
+    var analyzer = CaptureAnalyzer()
+    for number in 0..<1100 {
+      let source = IPAddress("10.1.\(number / 256).\(number % 256)")!
+      _ = analyzer.analyze(Self.packet(from: source), at: .seconds(number * 10))
+    }
+    // A time that makes all of them Active.
+    #expect(analyzer.analyze(Self.packet(), at: .zero).problems.count == 1023)
+  }
+
   @Test("Ethernet with padding, a VLAN tag, both cooked formats, and raw packets")
   func frames() throws {
     let packet = Self.packet()

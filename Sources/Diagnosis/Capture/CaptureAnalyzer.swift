@@ -25,6 +25,8 @@ public struct CaptureAnalyzer: Sendable {
   private let configuration: ClusterConfiguration?
   /// The latest advertisement of each sender and VRID.
   private var latest: [(source: IPAddress, advertisement: Advertisement, at: Duration)] = []
+  /// Two for each VRID and family. Source addresses can be forged.
+  private static let mostSenders = 1024
 
   /// - Parameter configuration: the cluster file to compare the packets with.
   public init(configuration: ClusterConfiguration? = nil) { self.configuration = configuration }
@@ -69,6 +71,7 @@ public struct CaptureAnalyzer: Sendable {
     to advertisement: Advertisement, from source: IPAddress, at time: Duration
   ) -> [String] {
     latest.removeAll { $0.source == source && $0.advertisement.vrid == advertisement.vrid }
+    if latest.count == Self.mostSenders { latest.removeFirst() }
     defer { latest.append((source, advertisement, time)) }
     var problems: [String] = []
     let others = latest.filter { $0.source.family == source.family && $0.advertisement.vrid == advertisement.vrid }
