@@ -77,7 +77,9 @@ enum NetworkManagers {
       ["unmanaged-devices", "unmanaged-devices+"].compactMap { text.value(of: $0) }
     }
     return lists.contains { list in
-      list.split(whereSeparator: { ";,".contains($0) }).contains { $0 == "interface-name:\(name)" || $0 == "*" }
+      list.split(whereSeparator: { ";,".contains($0) }).contains {
+        $0 == "interface-name:\(name.lowercased())" || $0 == "*"
+      }
     }
   }
 
