@@ -20,6 +20,20 @@ struct ConnectionsTests {
     #expect(cluster.rules.allSatisfy { $0 == ConnectionRules(lease: .seconds(3)) } && cluster.tickles.isEmpty)
   }
 
+  @Test func anEmptyListIsRenewedHalfAsOften() {
+    var cluster = ListCluster(open: 1...1)
+    func framesInTenSeconds() -> Int {
+      let before = cluster.sent.count
+      cluster.run(for: .seconds(10))
+      return cluster.sent.count - before
+    }
+    #expect(framesInTenSeconds() == 40)
+    cluster.tell(0, .tracked(connection(1), isOpen: false))
+    #expect(framesInTenSeconds() == 20)
+    cluster.tell(0, .tracked(connection(2), isOpen: true))
+    #expect(framesInTenSeconds() == 40)
+  }
+
   @Test func aDeathResetsOnlyWhatNoNodeServes() {
     var cluster = ListCluster(open: 1...1)
     cluster.move(to: 1)

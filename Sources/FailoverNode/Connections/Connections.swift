@@ -85,6 +85,8 @@ public struct Connections: Sendable {
   private var forgotten: [ClientConnection] = []
   private var nextReview: Instant
   private var lastWork: Instant
+  /// How much later than `nextReview` this thread wakes up. Without any connection, it sleeps twice as long.
+  private var slack = Duration.zero
   private var nextDump: Instant?
   /// When this node last stood still, or had no link.
   private var interruption: Instant?
@@ -124,7 +126,7 @@ public struct Connections: Sendable {
     let isSuspended = suspensionEnd.map { now < $0 } ?? false
     let validity = isSuspended ? Self.pause : Self.validity
     let isReview = nextReview <= now
-    if now - lastWork > Self.renewal + Self.tick * 2 { interruption = now }
+    if now - lastWork > Self.renewal + slack + Self.tick * 2 { interruption = now }
     if isReview {
       review(isSuspended: isSuspended, at: now)
       work.rules = rules(lease: validity + .seconds(1), isSuspended: isSuspended, at: now)
@@ -136,13 +138,19 @@ public struct Connections: Sendable {
       isAlive: { [own, members] each in own[each] != nil || members.values.contains { $0.connections.contains(each) } },
       at: now)
     swap(&work.forgotten, &forgotten)
-    lastWork = now
+    (lastWork, slack) = (now, isIdle ? Self.renewal : .zero)
     return work
   }
 
   public var nextDeadline: Instant? {
     let isBusy = members.values.contains(where: \.isListDue)
-    return earliest(nextReview, isBusy ? lastWork + Self.tick : nil, lost.nextDeadline)
+    return earliest(nextReview + slack, isBusy ? lastWork + Self.tick : nil, lost.nextDeadline)
+  }
+
+  /// Whether no node has a connection, or keeps an address.
+  private var isIdle: Bool {
+    own.isEmpty && predecessors.isEmpty && services.values.allSatisfy(\.isHolder)
+      && members.values.allSatisfy { $0.connections.isEmpty && $0.standings.values.allSatisfy(\.isHolder) }
   }
 
   /// Whether ``Event/dumped(_:)`` is due. The kernel reports nothing about connections that began while no program listened.
