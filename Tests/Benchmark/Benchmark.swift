@@ -17,7 +17,7 @@ import Rehearsal
   @Option(help: "How often each failover is measured.") var runs = 20
   @Flag(inversion: .prefixedNo, help: "Measure keepalived too, side by side.") var keepalived = true
   @Option(help: "Advertisement intervals, in milliseconds.") var intervals = [1000, 80, 10]
-  @Option(help: "Which failovers: host-death, stop, link-cut, tracker, script. Default: all.")
+  @Option(help: "Which failovers: host-death, stop, link-cut, tracker, script, kill, restart. Default: all.")
   var faults: [Fault] = Fault.allCases
   @Option(help: "How often each row of the fault table is measured, at the first of the intervals; 0 leaves it out.")
   var faultCases = 0
