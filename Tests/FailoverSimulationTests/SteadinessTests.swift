@@ -74,6 +74,17 @@ struct SteadinessTests {
     #expect(try #require(cluster.confirmed).lowerBound > end - .seconds(3))
   }
 
+  @Test("In a steady cluster, hellos are sent with advertisements, and need no timer of their own")
+  func wakeUps() throws {
+    var cluster = try Cluster()
+    var deadlines: Set<Instant> = []
+    for _ in 0..<10_000 {
+      cluster.run(for: .milliseconds(1))
+      deadlines.insert(try #require(cluster.simulation.hosts[0].vipd?.nextDeadline))
+    }
+    #expect((125...126).contains(deadlines.count), "one for each advertisement")
+  }
+
   @Test("A node whose hellos do not arrive reports each second")
   func oneWay() throws {
     var cluster = try Cluster()

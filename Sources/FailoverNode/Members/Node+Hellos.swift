@@ -35,6 +35,9 @@ struct HelloSchedule: Sendable {
 
   mutating func send(at time: Instant) { next = next.map { min($0, time) } }
 
+  /// Whether a second since the last ones will have passed within about one default advertisement interval.
+  func isNearlyDue(at now: Instant) -> Bool { last.map { now - $0 > .milliseconds(910) } ?? false }
+
   /// For requests and their answers: until then, no node has the addresses.
   mutating func sendNow(asQuestions: Bool = false, at now: Instant) {
     areQuestions = areQuestions || asQuestions
@@ -56,6 +59,8 @@ struct HelloSchedule: Sendable {
 
 extension Node {
   mutating func sendDueHellos(at now: Instant) {
+    // A wake-up of their own would cost more than the hellos do. Usually, this event is an advertisement.
+    if hellos.isNearlyDue(at: now), isClusterSteady(at: now) { hellos.send(at: now) }
     guard let due = hellos.due, due <= now else { return }
     // A holder that stops must know whether any Backup will take over.
     let isStopping = !conditions.isStarted && isLeaving

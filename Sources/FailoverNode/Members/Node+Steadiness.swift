@@ -1,5 +1,6 @@
 // Finds out whether anything changes in the cluster. Most of the time nothing does, and then a flag in the hellos replaces the reports
-// that nodes send each other for the status (`VIPDaemon/Reports/PeerReports.swift`). It has no influence on any election.
+// that nodes send each other for the status (`VIPDaemon/Reports/PeerReports.swift`). For elections, it only matters
+// in that hellos may then be sent up to 90 ms early.
 
 import NetworkTypes
 import VRRP

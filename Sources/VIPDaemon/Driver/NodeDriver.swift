@@ -237,7 +237,7 @@ extension NodeDriver {
 
   /// Work that does not justify a timer: hellos wake this thread once a second.
   private func reviewEachSecond(at now: Instant) {
-    guard lastReview.map({ now - $0 >= .milliseconds(950) }) ?? true else { return }
+    guard lastReview.map({ now - $0 >= .milliseconds(900) }) ?? true else { return }
     lastReview = now
     countRejected(atMost: 32, at: now)
     // Some problems begin without an event.
