@@ -57,6 +57,16 @@ struct ClusterViewTests {
     #expect([35, 36].map { peer.confirmedAge(of: .seconds($0)) } == [.seconds(1), nil])
   }
 
+  @Test("If a node's hellos arrive, but not its reports, the problem names the port", arguments: [true, false])
+  func droppedReports(areHellosArriving: Bool) {
+    var status = Self.status()
+    status.peers[1].areHellosArriving = areHellosArriving
+    let reports = ["swarm2": Self.report(priority: 150), "swarm3": Self.report(priority: 100, age: .seconds(40))]
+    let problems = ClusterView(status, reports: reports).summary.problems
+    #expect(problems.map(\.kind) == [.silentNode])
+    #expect(problems.map { $0.text.contains("UDP port 9112") } == [areHellosArriving])
+  }
+
   struct Case: Sendable, CustomTestStringConvertible {
     var testDescription: String
     var status: NodeStatus = ClusterViewTests.status()

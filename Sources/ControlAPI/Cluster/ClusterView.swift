@@ -255,6 +255,14 @@ extension ClusterView {
   private func silence(of node: String) -> ClusterProblem? {
     if let known = reports[node] {
       let isStopped = known.report.isStopped == true
+      if !isStopped, known.age >= ClusterNodeStatus.validity,
+        status.peers.contains(where: { $0.node == node && $0.areHellosArriving })
+      {
+        return ClusterProblem(
+          kind: .silentNode, level: .warning, node: node,
+          text: "\(node): its vipd runs, but no report has arrived for \(known.age.ageInWords)"
+            + " (does a firewall, here or there, drop UDP port \(NodeReport.port)?)")
+      }
       return ClusterProblem(
         kind: isStopped ? .stoppedNode : .silentNode, level: .warning, node: node,
         text:

@@ -138,7 +138,8 @@ private struct StatusReport {
           advertisementsReceived: heard?.count, protocolVersion: heard.map { Int($0.advertisement.version.rawValue) },
           interval: heard?.advertisement.interval.duration, hopLimit: heard.map { Int($0.hopLimit) },
           key: node.key(of: peer, at: now).map { Int($0) }, mismatches: node.problems(ofPeer: peer.address, at: now),
-          confirmed: member?.confirmed.map { now - $0.upperBound...now - $0.lowerBound })
+          confirmed: member?.confirmed.map { now - $0.upperBound...now - $0.lowerBound },
+          areHellosArriving: member?.isHeard(at: now) ?? false)
       }
   }
 

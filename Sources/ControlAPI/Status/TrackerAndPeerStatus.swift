@@ -63,6 +63,8 @@ public struct PeerStatus: Codable, Sendable, Hashable {
   public var mismatches: [String] = []
   /// The ages of the reports that its hellos confirm. The lower bound is the age of the last such hello. Not in JSON.
   var confirmed: ClosedRange<Duration>?
+  /// Whether its hellos arrive now. Not in JSON.
+  var areHellosArriving = false
 
   /// One of the rare reports of a steady cluster may be lost. After that, the status shows that none arrive.
   private static let longestConfirmation = Duration.seconds(35)

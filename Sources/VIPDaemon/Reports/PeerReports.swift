@@ -22,6 +22,8 @@ actor PeerReports {
   private static let interval = TimeAmount.seconds(1)
   private static let leastDistance = TimeAmount.milliseconds(100)
   private static let steadyInterval = TimeAmount.seconds(15)
+  /// An older report means that one was lost.
+  private static let overdue = Duration.seconds(18)
   private static let mostTransitions = 200
 
   private let eventLoop: any EventLoop
@@ -36,6 +38,8 @@ actor PeerReports {
   private var isAsking = false
   /// Whether this node has a problem, or another node's report is missing or old.
   private var isUnsteady = true
+  /// Whether the timer is set to ``steadyInterval``.
+  private var areRare = false
   /// The last report, and its text, which rarely changes.
   private var latest: (report: NodeReport, text: String)?
   /// When it was sent, by the clock of this node's hellos and by the host's.
@@ -124,8 +128,8 @@ actor PeerReports {
       isAsking = false
       guard timer != nil else { return }
       send(brief)
-      let interval = brief.isSteady && !isUnsteady ? Self.steadyInterval : Self.interval
-      report(in: isReportDue ? Self.leastDistance : interval)
+      areRare = brief.isSteady && !isUnsteady
+      report(in: isReportDue ? Self.leastDistance : areRare ? Self.steadyInterval : Self.interval)
     }
   }
 
@@ -133,7 +137,9 @@ actor PeerReports {
     updateMembers(brief)
     let status = complete(brief.status)
     if let summary = status.summary { note(summary) }
-    isUnsteady = !status.health.problems.isEmpty || status.nodes?.allSatisfy(\.isCurrent) != true
+    isUnsteady =
+      !status.health.problems.isEmpty || status.nodes?.allSatisfy(\.isCurrent) != true
+      || received.values.contains { .now() - $0.time > Self.overdue }
     guard let own = members.first?.ownAddress else { return }
     if listener == nil {
       listener = events.listen { self.eventLoop.execute { self.assumeIsolated { $0.reportSoon() } } }
@@ -241,7 +247,7 @@ actor PeerReports {
       let old = received[node]
       let isSteady = old?.report.roles == report.roles && old?.report.digest == report.digest
       // The log must say if the next node is no longer ready.
-      if old?.report.health != report.health { reportSoon() }
+      if areRare, old?.report.health != report.health { reportSoon() }
       received[node] = Received(
         text: text, sent: sent, report: report, transitions: transitions, time: now,
         change: isSteady ? old?.change ?? now : now, began: Self.began(report, old, at: now),
