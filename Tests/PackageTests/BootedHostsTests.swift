@@ -259,6 +259,8 @@ struct BootedHostsTests {
     let warnings = try host.must("journalctl", "--unit", "vipd", "--output", "cat", "--priority", "warning")
     #expect(warnings.contains("watcher may not reload") && !warnings.contains("admin asked"), "\(warnings)")
     #expect(journal.split(separator: "\n").count { $0.hasPrefix("ingress: backup → active: ") } == 1)
+    let all = try host.must("journalctl", "--unit", "vipd*", "--output", "cat")
+    #expect(!all.contains("libdispatch"), "\(all)")
   }
 
   /// Stops and starts vipd on the holder. The address moves away and back without a failed request.

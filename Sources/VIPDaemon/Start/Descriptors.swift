@@ -15,6 +15,8 @@ extension Descriptors {
     // libdispatch opens an epoll and a timer descriptor for the first timer on the shared thread pool.
     let timer = DispatchSource.makeTimerSource(queue: .global())
     timer.schedule(deadline: .now() + .seconds(10 * 365 * 24 * 3600), leeway: .seconds(3600))
+    // Without a handler, libdispatch logs a warning.
+    timer.setEventHandler {}
     timer.activate()
     Self.timer = timer
   }
