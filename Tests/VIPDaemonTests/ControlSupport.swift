@@ -262,7 +262,10 @@ final class RawClient: Sendable {
   func close() async throws { try await channel.close().get() }
 
   /// Waits until the received text contains `text`, or the server closes the connection. Returns all of it.
-  func receive(until text: String) async throws -> String { try await received.text { $0.contains(text) } }
+  func receive(until text: String) async throws -> String {
+    // This runs after each read. With megabytes, `contains` would take seconds.
+    try await received.text { strstr($0, text) != nil }
+  }
 
   /// Waits until the server closes the connection. Returns everything that was received.
   func everything() async throws -> String { try await received.text { _ in false } }
