@@ -41,15 +41,7 @@ public struct KeepalivedConversion: Sendable {
     guard let index = findings.firstIndex(where: { $0.message == finding.message }) else {
       return findings.append(finding)
     }
-    findings[index].subjects = (findings[index].subjects + finding.subjects).distinct
+    findings[index].subjects = (findings[index].subjects + finding.subjects).uniqued
     findings[index].count += 1
-  }
-}
-
-extension Sequence where Element: Hashable {
-  /// Without repetitions, in the same order.
-  var distinct: [Element] {
-    var seen: Set<Element> = []
-    return filter { seen.insert($0).inserted }
   }
 }

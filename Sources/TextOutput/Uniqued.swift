@@ -1,8 +1,9 @@
-// Lists of names without repetitions.
+// Lists without repetitions.
 
-extension [String] {
+extension Sequence where Element: Hashable {
   /// Without repetitions, in the order of their first mention.
-  public var uniqued: [String] {
-    reduce(into: []) { result, element in if !result.contains(element) { result.append(element) } }
+  public var uniqued: [Element] {
+    var seen: Set<Element> = []
+    return filter { seen.insert($0).inserted }
   }
 }

@@ -57,8 +57,7 @@ package struct ClusterView {
       ClusterNodeStatus(
         node: $0, lastReport: all[$0]?.age, report: all[$0]?.report, clockError: all[$0]?.clockError)
     }
-    var known: Set<String> = []
-    routers = status.virtualRouters.map(\.name).filter { known.insert($0).inserted }
+    routers = status.virtualRouters.map(\.name).uniqued
   }
 
   package var summary: ClusterSummary {

@@ -77,16 +77,18 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
     return "\(counted(old, "connection")) left: \(examples.joined(separator: ", "))"
   }
 
+  /// Why connections were given up, if a reload since the status `last` explains it.
+  package func fileCause(since last: ConnectionsStatus?) -> String? {
+    ignored.allSatisfy((last?.ignored ?? []).contains) ? nil : "the new cluster file does not keep them"
+  }
+
   /// Lines for the log.
   package func news(since last: ConnectionsStatus) -> [String] {
     var lines: [String] = []
     if last.old == 0, old > 0 { lines.append("still serving \(counted(old, "old connection"))") }
     if abandoned > last.abandoned {
       let count = counted(abandoned - last.abandoned, "old connection")
-      let cause =
-        ignored.allSatisfy(last.ignored.contains)
-        ? "this node is unhealthy or was cut off, or no holder forwards their packets"
-        : "the new cluster file does not keep them"
+      let cause = fileCause(since: last) ?? "this node is unhealthy or was cut off, or no holder forwards their packets"
       lines.append("gave up \(count): \(cause)")
     } else if last.old > 0, old == 0 {
       lines.append("no old connections are left")

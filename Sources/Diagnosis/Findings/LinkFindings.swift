@@ -4,6 +4,7 @@
 import ClusterConfiguration
 import ControlAPI
 import NetworkTypes
+import TextOutput
 
 struct LinkFindings: Sendable {
   let context: DoctorContext
@@ -25,10 +26,7 @@ struct LinkFindings: Sendable {
 
   private static let risk = "only hellos show which node is Active; if they are lost too, two nodes hold the address"
 
-  private var links: [OneWayLinkStatus] {
-    var seen: Set<OneWayLinkStatus> = []
-    return status.virtualRouters.flatMap { $0.oneWayLinks ?? [] }.filter { seen.insert($0).inserted }
-  }
+  private var links: [OneWayLinkStatus] { status.virtualRouters.flatMap { $0.oneWayLinks ?? [] }.uniqued }
 
   // MARK: This host's firewall
 

@@ -85,7 +85,7 @@ public struct Connections: Sendable {
   private var forgotten: [ClientConnection] = []
   private var nextReview: Instant
   private var lastWork: Instant
-  /// How much later than `nextReview` this thread wakes up. Without any connection, it sleeps twice as long.
+  /// The time from `nextReview` until the next wake-up: 500 ms if no node has a connection, otherwise 0.
   private var slack = Duration.zero
   private var nextDump: Instant?
   /// When this node last stood still, or had no link.

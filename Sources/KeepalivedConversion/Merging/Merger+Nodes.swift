@@ -3,6 +3,7 @@
 
 import ClusterConfiguration
 import NetworkTypes
+import TextOutput
 import VRRP
 
 extension Merger {
@@ -12,7 +13,7 @@ extension Merger {
     for (name, addresses) in given.sorted(by: { $0.key < $1.key })
     where !hosts.contains(where: { $0.name.rawValue == name }) {
       let others = unknownPeers().first { !Set($0).isDisjoint(with: addresses) } ?? []
-      addHostWithoutFile(name, addresses: (addresses + others).distinct, like: model)
+      addHostWithoutFile(name, addresses: (addresses + others).uniqued, like: model)
     }
     let peers = unknownPeers()
     // Until each host with a file has an address, any peer may be one of them.
@@ -41,7 +42,7 @@ extension Merger {
       meaning.instances.flatMap { instance in
         instance.families.filter { !known.map(\.family).contains($0) }
           .map { "\(host)=\($0.label.uppercased())\(instance.interface.map { "_ON_\($0)" } ?? "")" }
-      }.distinct
+      }.uniqued
   }
 
   /// If the file has no source address, it is the only peer that other hosts name and this one does not.
@@ -55,7 +56,7 @@ extension Merger {
       let rest = Set(same.flatMap(\.peers)).subtracting(instance.peers + same.compactMap(\.source))
       return rest.count == 1 ? rest.first : nil
     }
-    return (named + found).distinct
+    return (named + found).uniqued
   }
 
   /// The addresses of each peer that is not a node. On several networks, the same place in the lists is taken for the same host.

@@ -2,6 +2,7 @@
 
 import ClusterConfiguration
 import NetworkTypes
+import TextOutput
 import VRRP
 
 extension Merger {
@@ -52,7 +53,7 @@ extension Merger {
     if fullest.family == .ipv6, fullest.addresses.first?.address.address.isLinkLocal != true {
       cannotShare(router, because: "IPv6 needs a link-local address first")
     }
-    guard fullest.held.isEmpty else { return fullest.allAddresses.map(\.address).distinct }
+    guard fullest.held.isEmpty else { return fullest.allAddresses.map(\.address).uniqued }
     say(
       .warning,
       "vipd cannot hold a virtual router without an address: it gets an unused one in 169.254.112.0/24, and the scripts follow that",

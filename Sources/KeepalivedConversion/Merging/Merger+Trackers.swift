@@ -2,6 +2,7 @@
 
 import ClusterConfiguration
 import NetworkTypes
+import TextOutput
 import VRRP
 
 extension Merger {
@@ -30,7 +31,7 @@ extension Merger {
   /// - Parameter values: those of each member.
   mutating func merged<Value: Hashable>(_ values: [[Value]], in router: Router, _ what: String) -> [(Value, [NodeName])]
   {
-    values.joined().distinct.map { value in
+    values.joined().uniqued.map { value in
       let owners = zip(router.members, values).filter { $1.contains(value) }.map(\.0)
       guard owners.count < values.count else { return (value, []) }
       say(

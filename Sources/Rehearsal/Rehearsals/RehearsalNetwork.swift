@@ -65,7 +65,7 @@ extension ClusterConfiguration {
     let own = interface == nodeInterface ? nodes.flatMap(\.addresses).compactMap(withPrefixLength) : []
     let held = own + virtualAddresses(on: interface)
     return held.reduce(into: []) { chosen, network in
-      guard network.prefixLength < network.family.addressBits, !network.address.isLinkLocal,
+      guard network.showsNetwork,
         !chosen.contains(where: { $0.network(contains: network.address) }),
         let free = network.highestFree(besides: (held + chosen).map(\.address))
       else { return }

@@ -235,11 +235,7 @@ extension Daemon {
   private func checkArguments(_ addresses: [InterfaceAddress]) throws {
     let own = try LinuxHost().interfaces().flatMap { $0.addresses.map(\.address) }
       .filter { !$0.address.isLoopback && !$0.address.isLinkLocal }
-    // A host address (/32) has no network.
-    let outsider = addresses.first { address in
-      !address.address.isLinkLocal && address.prefixLength < address.family.addressBits
-        && !address.sharesNetwork(with: own)
-    }
+    let outsider = addresses.first { $0.showsNetwork && !$0.sharesNetwork(with: own) }
     if let outsider {
       throw ConfigurationFailure(
         "\(outsider): this host has no address in that network (it has \(own.map(\.description).joined(separator: ", ")))"

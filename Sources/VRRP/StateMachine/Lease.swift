@@ -67,7 +67,7 @@ extension VirtualRouter {
     guard backup.expectation == .silence, let longestLease = configuration.longestLease else { return }
     // Until then, this node asks again, several times in case answers are lost. Skew_Time orders the Backups, as always.
     let pause = max(backup.activeAdverInterval.duration / 2, .milliseconds(120))
-    let end = min(now + pause, (activeRouter?.heard ?? backup.began) + longestLease)
+    let end = min(now + pause, (backup.activeRouter?.heard ?? backup.began) + longestLease)
     backup.activeDownTimer = max(backup.activeDownTimer, end + skewTime(backup.activeAdverInterval))
   }
 

@@ -11,7 +11,7 @@ extension VirtualRouter {
     }
     let reason: Transition.Reason =
       switch backup.expectation {
-      case .silence: activeRouter.map(Transition.Reason.silence) ?? .noAdvertisement
+      case .silence: backup.activeRouter.map(Transition.Reason.silence) ?? .noAdvertisement
       case .released(let predecessor): .released(predecessor)
       case .preemption(let predecessor): preemption(of: predecessor)
       }

@@ -89,8 +89,8 @@ struct DrainCommand: AsyncParsableCommand {
     let lost = connections.abandoned - (before.connections?.abandoned ?? 0)
     guard lost <= 0 else {
       let cause =
-        connections.ignored.allSatisfy((before.connections?.ignored ?? []).contains)
-        ? "the holder does not forward packets (run `vipctl doctor` there)" : "the new cluster file does not keep them"
+        connections.fileCause(since: before.connections)
+        ?? "the holder does not forward packets (run `vipctl doctor` there)"
       throw failure("\(counted(lost, "connection")) lost: \(cause)")
     }
     return nil
