@@ -272,6 +272,12 @@ extension LinuxHost {
     return Dictionary(counters.map { ($0.interfaceIndex, $0.count) }, uniquingKeysWith: max)
   }
 
+  /// Removes the neighbors that have not answered yet on these interfaces. Errors are ignored: the kernel asks again within a second.
+  public func forgetUnresolvedNeighbors(on interfaces: Set<Int>) {
+    let all = (try? route.dump(RouteRequest.listNeighbors, parse: { UnresolvedNeighbor($0) })) ?? []
+    _ = route.exchange(all.filter { interfaces.contains(Int($0.header.ndm_ifindex)) }.map(RouteRequest.remove))
+  }
+
   /// For messages. Both threads call this, so it does not use the `route` socket.
   private func name(of interfaceIndex: Int) -> String {
     if let known = lastAnswer?[interfaceIndex]?.name { return known }

@@ -25,8 +25,14 @@ struct InterfaceTests {
       try await expectInitialize("interface eth0 is down or has no carrier", on: "n1", in: cluster)
       #expect(!cluster["n1"].holds(Cluster.address))
       try await cluster.holder(is: "n2")
+      // The kernel asks for a neighbor while there is no link, and would not ask again for ten minutes.
+      let ask = "echo 600000 >/proc/sys/net/ipv4/neigh/eth0/retrans_time_ms; echo >/dev/udp/10.0.10.200/9"
+      #expect(try cluster["n1"].run("bash", ["-ec", ask]).status.isSuccess)
+      func neighbor() throws -> String { try cluster["n1"].run("ip", ["neigh", "show", "10.0.10.200"]).output }
+      #expect(try neighbor().contains("INCOMPLETE"))
       try cluster.testbed.restoreLink(of: cluster["n1"])
       try await cluster.holder(is: "n1")
+      #expect(try !neighbor().contains("INCOMPLETE"))
       _ = try await cluster.client()
     }
   }

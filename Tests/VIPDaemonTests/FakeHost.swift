@@ -216,6 +216,8 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
 
   func changeRoutes(removing old: [Route], installing new: [Route], lease: Duration?) -> [HostNetworkFailure] { [] }
 
+  func forgetUnresolvedNeighbors(on interfaces: Set<Int>) {}
+
   func isIPv6Router(interface: String) -> Bool { false }
 }
 

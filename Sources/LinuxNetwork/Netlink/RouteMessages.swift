@@ -1,4 +1,4 @@
-// Parses rtnetlink's messages about links and addresses. Dumps and notifications use the same messages.
+// Parses rtnetlink's messages about links, neighbors, and addresses. Dumps and notifications use the same messages.
 
 import CLibnl
 import Glibc
@@ -49,6 +49,22 @@ struct ReceivedPackets {
     interfaceIndex = Int(data.loadUnaligned(as: ifinfomsg.self).ifi_index)
     // `rx_packets` and `multicast` of `rtnl_link_stats64`. Some drivers do not count multicast.
     count = first.loadUnaligned(as: UInt64.self) &- first.loadUnaligned(fromByteOffset: 8 * 8, as: UInt64.self)
+  }
+}
+
+/// An entry in a neighbor table for which the kernel still waits for an answer.
+struct UnresolvedNeighbor {
+  var header: ndmsg
+  var address: [UInt8]
+
+  /// From RTM_NEWNEIGH. Nil for other entries.
+  init?(_ message: NetlinkSocket.Message) {
+    let headerSize = CInt(MemoryLayout<ndmsg>.size)
+    guard nlmsg_valid_hdr(message, headerSize) != 0, let header = nlmsg_data(message)?.loadUnaligned(as: ndmsg.self),
+      CInt(header.ndm_state) == NUD_INCOMPLETE, let destination = nlmsg_find_attr(message, headerSize, CInt(NDA_DST))
+    else { return nil }
+    self.header = header
+    address = bytes(of: destination)
   }
 }
 

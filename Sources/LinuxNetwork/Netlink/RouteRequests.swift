@@ -78,6 +78,15 @@ enum RouteRequest {
   /// All links with their statistics. Newer kernels omit even the basic counters from ``listLinks``.
   static let listLinkStatistics = message(RTM_GETLINK, NLM_F_DUMP, ifinfomsg()) { _ in }
 
+  /// The neighbor tables of both families.
+  static let listNeighbors = message(RTM_GETNEIGH, NLM_F_DUMP, ndmsg()) { _ in }
+
+  static func remove(_ neighbor: UnresolvedNeighbor) -> [UInt8] {
+    message(RTM_DELNEIGH, 0, neighbor.header) { message in
+      require(nla_put(message, CInt(NDA_DST), CInt(neighbor.address.count), neighbor.address))
+    }
+  }
+
   /// All addresses of both families.
   static let listAddresses = message(RTM_GETADDR, NLM_F_DUMP, ifaddrmsg()) { _ in }
 }

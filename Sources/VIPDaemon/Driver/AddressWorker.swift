@@ -34,6 +34,8 @@ actor AddressWorker {
   private var leases: [VRID: Instant] = [:]
   private var lastLook: Instant?
   private var nextLook: Instant?
+  /// The interfaces that had no link at the last look.
+  private var down: Set<Int> = []
 
   /// Container hosts change their links in bursts: the first change is read immediately, and the rest of a burst together.
   private static let burst = Duration.milliseconds(20)
@@ -318,12 +320,22 @@ extension AddressWorker {
     do throws(HostNetworkFailure) {
       let interfaces = try host.interfaces()
       nextLook = nil
+      noteLinks(interfaces)
       report(.interfaces(interfaces), changes)
     } catch {
       logger.error("\(error)")
       nextLook = now + .seconds(1)
     }
     loop.setDeadline(nextLook)
+  }
+
+  /// Without a link, the kernel still asks for neighbors, once a second. When the link is back, packets to them would wait for its
+  /// next question, although this node may take over within milliseconds. Containers' ports have only link-local addresses, and are skipped.
+  private func noteLinks(_ interfaces: [NetworkInterface]) {
+    let restored = down.intersection(
+      interfaces.filter { $0.isUp && $0.addresses.contains { !$0.address.address.isLinkLocal } }.map(\.index))
+    if !restored.isEmpty { host.forgetUnresolvedNeighbors(on: restored) }
+    down = Set(interfaces.filter { !$0.isUp }.map(\.index))
   }
 }
 

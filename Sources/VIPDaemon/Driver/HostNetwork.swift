@@ -50,6 +50,8 @@ protocol HostNetwork: AnyObject, Sendable {
   func interfaces() throws(HostNetworkFailure) -> [NetworkInterface]
   /// The number of packets that each interface has received since it exists.
   func receivedPackets() -> [Int: UInt64]
+  /// Makes the kernel ask again, with the next packet, for the neighbors that have not answered yet on these interfaces.
+  func forgetUnresolvedNeighbors(on interfaces: Set<Int>)
   /// Readable when links or addresses have changed.
   var changeDescriptor: CInt { get }
   /// Reads the waiting notifications, and returns whether any of them matters.
