@@ -59,6 +59,8 @@ package struct Member: Sendable {
     var time: Instant
     /// Since when it says that it is Active.
     var activeSince: Instant?
+    /// When the first of its requests for the addresses arrived.
+    var requestSince: Instant?
   }
 
   /// Any host can repeat a hello from its own hardware address, so only the first copy counts.

@@ -209,6 +209,7 @@ extension Node {
       let vrid = routers[index].vrid
       let known = members[member].standings[vrid]
       var standing = Member.Standing(report: report, time: date)
+      if report.isRequest { standing.requestSince = known?.requestSince ?? now }
       if case .active(.contending) = report.role {
         standing.activeSince = known?.activeSince ?? date
         routers[index].hasSuccessor = true
@@ -225,13 +226,15 @@ extension Node {
       compareChoices(index, with: report, at: now)
       if report.isOffer, now - date < .milliseconds(500) { choose(index, at: now) }
       let wasActive = routers[index].isActive
+      let isRequest =
+        report.isRequest && now - date < .milliseconds(500) && !awaitsBetterRequest(than: standing, in: vrid, at: now)
       pass(
         .member(
           MemberReport(
             address: address, role: report.role, healthyPriority: report.healthyPriority, interval: report.interval,
             advertised: date - report.silence, time: date, received: members[member].received,
             namesThisNode: report.namesReceiver, winsTies: winsTies(report, members[member], in: routers[index]),
-            isRequest: report.isRequest && now - date < .milliseconds(500), isConsent: report.isConsent)), to: index,
+            isRequest: isRequest, isConsent: report.isConsent)), to: index,
         at: now)
       if report.isConsent { noteYield(in: index, at: now) }
       guard wasActive, routers[index].isActive, case .active(.contending(let priority)) = report.role else { continue }
@@ -240,6 +243,22 @@ extension Node {
       answer(member, on: members[member].interfaceIndex ?? carriers.first ?? 0, at: now)
     }
     reviewMoved(at: now)
+  }
+
+  /// Whether a Backup's request must wait for its repetition. At short intervals, Skew_Times differ by only a few milliseconds. So a
+  /// better Backup may ask later, and the addresses would move twice.
+  private func awaitsBetterRequest(than asker: Member.Standing, in vrid: VRID, at now: Instant) -> Bool {
+    let interval = asker.report.interval.duration
+    guard interval <= .milliseconds(100), now - (asker.requestSince ?? now) < interval / 2,
+      case .backup(let priority) = asker.report.role
+    else { return false }
+    return members.contains { other in
+      guard let latest = other.standings[vrid], latest.time == other.heard, other.isHeard(at: now),
+        case .backup(let theirs) = latest.report.role
+      else { return false }
+      // An unhealthy one may have no right to ask.
+      return theirs > priority && theirs >= latest.report.healthyPriority
+    }
   }
 
   private mutating func noteNames(of index: Int, at now: Instant) {

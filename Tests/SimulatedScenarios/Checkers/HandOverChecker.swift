@@ -133,7 +133,13 @@ struct HandOverChecker: Checker {
     // The holder's next advertisement comes after 250/256 of an interval, and delays Backups whose priority is as low.
     case .word where priority <= 6: return interval * (configuration.preemption == .rfc ? 4 : 1) + skew
     // Without VRRP, a Backup asks first.
-    case .word: return picture.isIsolated(node, vrid) ? interval / 2 + skew : skew
+    case .word:
+      let first = picture.isIsolated(node, vrid) ? interval / 2 + skew : skew
+      // At short intervals, the holder waits for the second request if a better Backup may still ask.
+      let hasBetter = picture.nodes.contains {
+        $0.name != holder && picture.effectivePriority($0, vrid) ?? 0 > priority
+      }
+      return hasBetter && interval <= .milliseconds(100) ? first + interval : first
     }
   }
 }
