@@ -160,6 +160,7 @@ struct EngineTrackerTests {
   struct Service: Sendable, CustomTestStringConvertible {
     let containers: String
     var events = ""
+    var stopSignal = ""
     let isUp: Bool
     let detail: String
     var testDescription: String { detail }
@@ -197,12 +198,25 @@ struct EngineTrackerTests {
         containers: #"[{"Id":"a","State":"running","Status":"Up 1 second"}]"#,
         events: #"{"Action":"kill","Actor":{"ID":"a","Attributes":{"signal":"15"}}}"# + "\n"
           + #"{"Action":"start","Actor":{"ID":"a"}}"#, isUp: true, detail: "proxy runs here: Up 1 second"),
+      // HAProxy is stopped, and nginx opens its logs again.
+      Service(
+        containers: #"[{"Id":"a","State":"running","Status":"Up 1 hour"}]"#,
+        events: #"{"Actor":{"ID":"a","Attributes":{"signal":"10"}}}"#, stopSignal: "SIGUSR1", isUp: false,
+        detail: "proxy is being stopped here"),
+      Service(
+        containers: #"[{"Id":"a","State":"running","Status":"Up 1 day"}]"#,
+        events: #"{"Actor":{"ID":"a","Attributes":{"signal":"10"}}}"#, stopSignal: "SIGQUIT", isUp: true,
+        detail: "proxy runs here: Up 1 day"),
       Service(containers: "surprise", isUp: false, detail: "unexpected response from Docker"),
     ])
   func service(_ example: Service) async throws {
     let directory = try TemporaryDirectory()
-    let server = try await engine(directory) {
-      $0 == "/_ping" ? .answer(200, "OK") : .answer(200, $0.hasPrefix("/events") ? example.events : example.containers)
+    let server = try await engine(directory) { target in
+      switch target {
+      case "/_ping": .answer(200, "OK")
+      case "/containers/a/json": .answer(200, #"{"Config":{"StopSignal":"\#(example.stopSignal)"}}"#)
+      default: .answer(200, target.hasPrefix("/events") ? example.events : example.containers)
+      }
     }
     let report = try await firstReport(docker(directory, service: "proxy"))
     #expect(report.isUp == example.isUp)

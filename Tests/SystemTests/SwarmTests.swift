@@ -31,6 +31,11 @@ struct SwarmTests {
       try await expectAnElectionToMoveNothing(cluster)
       try await swarm.restart("n1")
       try await swarm.settled(cluster)
+
+      try await swarm.fault(cluster, says: ["engine": "proxy is being stopped here"]) {
+        let containers = try swarm["n1"].containers(of: "proxy")
+        for container in containers { try swarm["n1"].kill(container: container, signal: "WINCH") }
+      }
     }
   }
 

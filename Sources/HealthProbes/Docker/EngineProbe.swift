@@ -123,18 +123,26 @@ package struct Engine: Sendable {
     let events = try await get(target).split(separator: UInt8(ascii: "\n")).compactMap {
       try? JSON.decode(JSONTree.self, from: $0)
     }
-    // Other signals reload a configuration, for example.
-    let ends: Set = ["\(SIGTERM)", "\(SIGQUIT)", "\(SIGINT)", "\(SIGKILL)"]
-    var stopping: Set<String> = []
+    var signals: [String: Set<CInt>] = [:]
     for event in events {
-      let actor = event["Actor"]
-      if event["Action"].text == "start" {
-        stopping.remove(actor["ID"].text)
-      } else if event["Action"].text == "die" || ends.contains(actor["Attributes"]["signal"].text) {
-        stopping.insert(actor["ID"].text)
+      let (id, action) = (event["Actor"]["ID"].text, event["Action"].text)
+      if action == "start" {
+        signals[id] = nil
+      } else if let signal = action == "die" ? SIGKILL : CInt(event["Actor"]["Attributes"]["signal"].text) {
+        signals[id, default: []].insert(signal)
       }
     }
+    var stopping: Set<String> = []
+    for (id, received) in signals where await isEnded(id, by: received) { stopping.insert(id) }
     return stopping
+  }
+
+  /// An image can choose its own signal. SIGUSR1 stops HAProxy, but only makes nginx and Traefik open their logs again.
+  private func isEnded(_ container: String, by signals: Set<CInt>) async -> Bool {
+    guard signals.isDisjoint(with: [SIGTERM, SIGQUIT, SIGINT, SIGKILL]) else { return true }
+    guard let text = try? await ask("/containers/\(container)/json")["Config"]["StopSignal"].text else { return false }
+    let names = ["HUP": SIGHUP, "USR1": SIGUSR1, "USR2": SIGUSR2, "WINCH": SIGWINCH, "PWR": SIGPWR, "RTMIN+3": 37]
+    return (CInt(text) ?? names[String(text.uppercased().trimmingPrefix("SIG"))]).map(signals.contains) ?? false
   }
 
   /// After this time in seconds, a container that still runs has ignored the signal.

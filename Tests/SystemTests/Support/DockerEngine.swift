@@ -80,7 +80,9 @@ final class DockerEngine: Sendable {
     return try decode([Container].self, "/containers/json?filters=\(filters)").map(\.Id)
   }
 
-  func kill(container: String) throws { try ask("/containers/\(container)/kill", method: "POST") }
+  func kill(container: String, signal: String = "KILL") throws {
+    try ask("/containers/\(container)/kill?signal=\(signal)", method: "POST")
+  }
 
   // MARK: Swarm
 
@@ -111,7 +113,7 @@ final class DockerEngine: Sendable {
     try ask("/networks/create", method: "POST", #"{"Name":"\#(name)","Driver":"overlay","CheckDuplicate":true}"#)
   }
 
-  /// Creates a service with one container on each node.
+  /// Creates a service with one container on each node. It has the stop signal of Apache's image, which its programs ignore.
   func makeService(_ name: String, image: String, _ command: [String], network: String, port: Int? = nil) throws {
     let words = command.map { "\"\($0)\"" }.joined(separator: ",")
     let ports =
@@ -121,7 +123,7 @@ final class DockerEngine: Sendable {
       """
       {"Name":"\(name)","Mode":{"Global":{}},"EndpointSpec":{"Mode":"dnsrr","Ports":[\(ports)]},
        "TaskTemplate":{"ContainerSpec":{"Image":"\(image)","Command":[\(words)],"Env":["NODE={{.Node.Hostname}}"],
-                                        "StopGracePeriod":1000000000},
+                                        "StopSignal":"SIGWINCH","StopGracePeriod":1000000000},
                        "Networks":[{"Target":"\(network)"}],"RestartPolicy":{"Condition":"any","Delay":5000000000}}}
       """)
   }
