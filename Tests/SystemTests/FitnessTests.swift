@@ -48,9 +48,9 @@ struct FitnessTests {
     }
   }
 
-  @Test("docker with a service: the address moves if the node has no container of the service")
+  @Test("docker with a service: the address moves when the service's container ends, long before the next check")
   func service() async throws {
-    try await withEngines("docker: {service: proxy}, interval: 100ms, timeout: 5s") { cluster, _ in
+    try await withEngines("docker: {service: proxy}, interval: 10m, timeout: 5s") { cluster, _ in
       try cluster["n1"].setEngine(EngineState(container: nil))
       try await cluster.holder(is: "n2")
       #expect(try detail(cluster) == "proxy has no container here")

@@ -16,6 +16,8 @@ actor RehearsalCluster {
   private var daemons: [String: NodeProcess] = [:]
   private var stopping: [String: NodeProcess] = [:]
   private var stubs: [String: [RehearsalFault.Stub: [NodeProcess]]] = [:]
+  /// The nodes whose present daemon has seen a tracker or the link fail.
+  private var failed: Set<String> = []
   /// Notes for the reader of the report. Each node adds the same ones.
   private(set) var notes: [String] = []
 
@@ -79,6 +81,20 @@ actor RehearsalCluster {
     for process in processes { try await process.wait() }
   }
 
+  /// Restarts a vipd at its second failure. Each step is predicted as a first failure, and flap damping would delay the next ones
+  /// by minutes.
+  func forgetEarlierFailures(than fault: RehearsalFault, on name: NodeName, isHolder: Bool) async throws {
+    guard ![.stop, .host, .partition].contains(fault.keyword), daemon.name == "vipd" else { return }
+    if failed.contains(name.rawValue), !isHolder {
+      try await inject(.daemonStopped, on: name.rawValue)
+      try await repair(.daemonStopped, on: name.rawValue)
+      try await eventually(within: .seconds(60), "\(name) has checked each tracker") { @Sendable in
+        trackers()[name]?.allSatisfy { $0.pending != true } ?? false
+      }
+    }
+    failed.insert(name.rawValue)
+  }
+
   func repair(_ fault: RehearsalFault, on name: String) async throws {
     let node = testbed[name]
     switch fault {
@@ -98,6 +114,7 @@ actor RehearsalCluster {
 
   private func startDaemon(on node: TestbedNode) throws {
     daemons[node.name] = try daemon.start(node)
+    failed.remove(node.name)
   }
 
   /// Starts what the trackers check, and what the client asks.
@@ -127,8 +144,8 @@ actor RehearsalCluster {
     switch stub {
     case .service(let port): processes = [try await node.startHTTPService(port: port)]
     case .container:
-      try node.setEngine(EngineState())
       try await start(.service(port: ClusterConfiguration.standardPort), on: node)
+      try node.setEngine(EngineState())
     case .process(let name):
       for _ in 0..<requiredCount(of: name) { processes.append(try node.startProcess(named: name)) }
     case .engine(let socket):

@@ -52,6 +52,7 @@ struct RouterRehearsal {
         for isRepair in [false, true] {
           let words = isRepair ? fault.repair : fault.happening
           tell(.step(step + report.rows.count, of: steps, "\(router.name): \(words) on \(node)"))
+          if isRepair { try await cluster.forgetEarlierFailures(than: fault, on: name, isHolder: holder == node) }
           let prediction = simulated.predict(fault, on: name, isRepair: isRepair, interval: router.interval.duration)
           try await perform(fault, on: node, isRepair: isRepair, run: run, prediction)
         }

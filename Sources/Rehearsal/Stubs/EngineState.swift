@@ -2,6 +2,7 @@
 // wait if it is stopped.
 
 import Glibc
+import HostTools
 
 /// What the stub reports. A file holds it, with a line for each path.
 public struct EngineState: Sendable, Hashable {
@@ -28,9 +29,14 @@ public struct EngineState: Sendable, Hashable {
 
   fileprivate var text: String { answers.map { "\($0) \($1)\n" }.joined() }
 
-  static func answer(to path: String, in text: String) -> String {
-    let line = text.split(separator: "\n").first { $0.hasPrefix("\(path) ") }
-    return line.map { String($0.dropFirst(path.count + 1)) } ?? #"404 {"message":"page not found"}"#
+  /// Each new state is an event.
+  static func answer(to target: Substring, from file: String) -> StubServer.Answer {
+    let path = target.prefix { $0 != "?" }
+    if path == "/events", !target.contains("until="), let end = file.lastIndex(of: "/") {
+      return .changes(in: String(file[...end]))
+    }
+    let line = SmallFile.text(file)?.split(separator: "\n").first { $0.hasPrefix("\(path) ") }
+    return .whole(line.map { String($0.dropFirst(path.count + 1)) } ?? #"404 {"message":"page not found"}"#)
   }
 }
 

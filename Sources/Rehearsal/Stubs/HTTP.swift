@@ -16,7 +16,9 @@ package func httpAnswer(
   let kind = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
   let connection = try Descriptor(socket(server.family, kind, 0), for: subject)
   var timeout = timeval(tv_sec: limit, tv_usec: 0)
-  setsockopt(connection.number, SOL_SOCKET, SO_RCVTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
+  for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
+    setsockopt(connection.number, SOL_SOCKET, option, &timeout, socklen_t(MemoryLayout<timeval>.size))
+  }
   guard server.withPointer({ connect(connection.number, $0, $1) }) == 0,
     send(connection.number, request, request.utf8.count, Int32(MSG_NOSIGNAL)) == request.utf8.count
   else { throw TestbedError(subject, errno: errno) }
@@ -28,6 +30,13 @@ package func httpAnswer(
 
 /// A server that handles a thousand connections per second with little CPU time.
 struct StubServer {
+  enum Answer {
+    /// The status and the body, separated by a space.
+    case whole(String)
+    /// A response that never ends, with an empty JSON object for each file that is moved to this directory.
+    case changes(in: String)
+  }
+
   private let listener: Descriptor
 
   /// Listens on all addresses of the host.
@@ -62,8 +71,8 @@ struct StubServer {
     }
   }
 
-  /// - Parameter answer: the status and the body for a path, separated by a space.
-  func run(_ answer: @escaping @Sendable (_ path: String) -> String) -> Never {
+  /// - Parameter answer: gets the path and the query.
+  func run(_ answer: @escaping @Sendable (_ target: Substring) -> Answer) -> Never {
     _ = write(STDOUT_FILENO, "listens\n", 8)
     // So that other load on the machine does not look like an outage of the address.
     HostThread.becomeRealTime()
@@ -76,7 +85,7 @@ struct StubServer {
 
   /// Closing a connection before the whole request has arrived would reset it, and the response might be lost.
   private static func serve(
-    _ connection: Descriptor, _ part: [UInt8], waits: Bool, _ answer: @escaping @Sendable (String) -> String
+    _ connection: Descriptor, _ part: [UInt8], waits: Bool, _ answer: @escaping @Sendable (Substring) -> Answer
   ) {
     var request = part
     var chunk = [UInt8](repeating: 0, count: 4096)
@@ -91,8 +100,27 @@ struct StubServer {
       request += chunk[..<count]
     }
     let target = String(decoding: request, as: UTF8.self).split(separator: " ", maxSplits: 2).dropFirst().first ?? ""
-    let parts = answer(String(target.prefix { $0 != "?" })).split(separator: " ", maxSplits: 1)
-    let response = "HTTP/1.0 \(parts[0]) X\r\nContent-Length: \(parts[1].utf8.count)\r\n\r\n\(parts[1])"
-    send(connection.number, response, response.utf8.count, Int32(MSG_NOSIGNAL))
+    switch answer(target) {
+    case .whole(let text):
+      let parts = text.split(separator: " ", maxSplits: 1)
+      let response = "HTTP/1.0 \(parts[0]) X\r\nContent-Length: \(parts[1].utf8.count)\r\n\r\n\(parts[1])"
+      send(connection.number, response, response.utf8.count, Int32(MSG_NOSIGNAL))
+    case .changes(let directory): _ = HostThread(named: "vipd-changes") { stream(directory, to: connection) }
+    }
+  }
+
+  /// Returns when the client has closed the connection.
+  private static func stream(_ directory: String, to connection: Descriptor) {
+    guard let watch = try? Descriptor(inotify_init1(Int32(IN_CLOEXEC)), for: directory),
+      inotify_add_watch(watch.number, directory, UInt32(IN_MOVED_TO)) >= 0
+    else { return }
+    var text = "HTTP/1.0 200 X\r\n\r\n"
+    var events = [UInt8](repeating: 0, count: 4096)
+    var watched = [connection, watch].map { pollfd(fd: $0.number, events: Int16(POLLIN), revents: 0) }
+    while send(connection.number, text, text.utf8.count, Int32(MSG_NOSIGNAL)) > 0, poll(&watched, 2, -1) > 0,
+      watched[0].revents == 0, read(watch.number, &events, events.count) > 0
+    {
+      text = "{}\n"
+    }
   }
 }

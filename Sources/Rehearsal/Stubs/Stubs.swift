@@ -21,12 +21,12 @@ public enum Stubs {
       case "http":
         guard let port = option("--port").flatMap({ UInt16($0) }) else { return complain("stub: http needs --port N") }
         let name = option("--name") ?? "?"
-        try StubServer(port: port).run { _ in "200 \(name)\n" }
+        try StubServer(port: port).run { _ in .whole("200 \(name)\n") }
       case "engine":
         guard let socket = option("--socket"), let state = option("--state") else {
           return complain("stub: engine needs --socket PATH and --state FILE")
         }
-        try StubServer(path: socket).run { EngineState.answer(to: $0, in: SmallFile.text(state) ?? "") }
+        try StubServer(path: socket).run { EngineState.answer(to: $0, from: state) }
       case "process":
         while true { pause() }
       case let path? where path.hasPrefix("/"):

@@ -73,6 +73,19 @@ struct RehearseCommandTests {
     }
   }
 
+  @Test("Repeated failures of one node are not damped")
+  func repeated() async throws {
+    try await Testbed.with(.lan(nodes: 1)) { outer in
+      let file = try outer.client.write(Self.cluster, toRun: "cluster.yaml")
+      let script = "exec \"$0\" rehearse \"$1\" --only process --runs 4 --json --svg /run/out.svg > /run/out.json"
+      let command = try outer.client.spawn("sh", ["-c", script, try Programs.beside("vipctl"), file])
+      try await command.wait(within: .seconds(120))
+      let json = SmallFile.text("\(outer.client.runDirectory)/out.json") ?? ""
+      let rows = try JSONDecoder().decode(Report.self, from: Data(json.utf8)).virtual_routers.flatMap(\.rows)
+      #expect(rows.map(\.after) == (0..<8).map { [$0 % 2 == 0 ? "two" : "one"] }, "\(command.log)")
+    }
+  }
+
   @Test("Ctrl-C ends the rehearsal early, and nothing is left behind")
   func interrupted() async throws {
     try await Testbed.with(.lan(nodes: 1)) { outer in
