@@ -59,6 +59,13 @@ struct ReportTests {
       try await cluster.wait(within: .seconds(9), until: "n1 logs the change") {
         try cluster.daemon("n1").log.dropFirst(known).contains("n3 is next")
       }
+      try await cluster.wait(until: "n1 logs the cause") {
+        try cluster.daemon("n1").log.dropFirst(known).contains("warning n2: it stopped answering")
+      }
+      try cluster.start("n2")
+      try await cluster.wait(until: "n1 logs that n2 is back") {
+        try cluster.daemon("n1").log.contains("n2: it answers again")
+      }
     }
   }
 

@@ -60,6 +60,8 @@ actor PeerReports {
   private var rejected = 0
   private var received: [String: Received] = [:]
   private var summary: ClusterSummary?
+  /// The nodes that are silent or stopped.
+  private var absences: [String: (since: Instant, isLogged: Bool)] = [:]
   /// When addresses moved, as of the latest transitions.
   private var knownMoves: (latest: [ControlEvent?], moves: [AddressMove])?
   /// The latest transitions of the other nodes, in the order of their reports.
@@ -136,6 +138,7 @@ actor PeerReports {
   func send(_ brief: BriefStatus) {
     updateMembers(brief)
     let status = complete(brief.status)
+    noteAbsences(in: status)
     if let summary = status.summary { note(summary) }
     isUnsteady =
       !status.health.problems.isEmpty || status.nodes?.allSatisfy(\.isCurrent) != true
@@ -331,6 +334,25 @@ actor PeerReports {
     complete.summary = view.summary
     complete.strays?.unsigned = (status.strays?.unsigned ?? 0) + rejected + dropped
     return complete
+  }
+
+  /// Logs when another node stops answering, and when it answers again. Without that, a dead Backup would leave no trace.
+  private func noteAbsences(in status: NodeStatus) {
+    let problems = status.summary?.problems.filter { [.silentNode, .stoppedNode].contains($0.kind) } ?? []
+    absences = absences.filter { node, absence in
+      if problems.contains(where: { $0.node == node }) { return true }
+      guard absence.isLogged, let known = status.nodes?.first(where: { $0.node == node }) else { return false }
+      if known.isCurrent { logger.notice("\(node): it answers again") }
+      return !known.isCurrent
+    }
+    for problem in problems {
+      guard let node = problem.node, absences[node]?.isLogged != true else { continue }
+      let since = absences[node]?.since ?? .now()
+      // If this node was paused or had no link, the next reports of the others are still to come.
+      let isCertain = .now() - since > .milliseconds(1500)
+      absences[node] = (since, isCertain)
+      if isCertain { logger.log(level: problem.kind == .stoppedNode ? .notice : .warning, "\(problem.text)") }
+    }
   }
 
   /// Logs and publishes changes in which node is next, and whether it is ready.
