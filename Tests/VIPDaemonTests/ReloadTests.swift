@@ -104,6 +104,8 @@ import VRRP
     #expect(status.virtualRouters.first?.effectivePriority == 200)
     let advertised = bench.host.calls.contains(.sent(AdvertisedPriority(fieldValue: 50), to: IPAddress("10.0.0.2")!))
     #expect(!advertised, "the new tracker lowered the priority before its first check")
+    bench.rewriteFile(tracked.replacing("interval: 30s", with: "interval: 40s"))
+    #expect(await bench.agent.reload() == .success("tracker fine changed"))
     await bench.end()
   }
 

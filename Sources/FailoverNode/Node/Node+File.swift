@@ -166,7 +166,7 @@ extension [VirtualRouterConfiguration] {
   /// The differences between two files for one node, as text.
   ///
   /// - Parameter otherFollowers: the virtual routers whose programs or units have changed.
-  public func changes(since old: Self, otherFollowers: [VRID] = []) -> String {
+  public func changes(since old: Self, otherFollowers: [VRID] = [], otherTrackers: [String] = []) -> String {
     let predecessors = map { $0.predecessor(in: old, file: self) }
     let kept = zip(self, predecessors).compactMap { new, index in index.map { (old: old[$0], new: new) } }
     let added = zip(self, predecessors).filter { $0.1 == nil }.map { "\($0.0.name) added" }
@@ -174,7 +174,7 @@ extension [VirtualRouterConfiguration] {
     let changed = kept.filter { $0.old != $0.new || otherFollowers.contains($0.new.vrid) }.map {
       "\($0.new.name) changed"
     }
-    let all = added + removed + changed
+    let all = added + removed + changed + otherTrackers.map { "tracker \($0) changed" }
     let secrets = kept.filter { $0.old.password != $0.new.password }.map {
       "; until the other nodes have the new password of \($0.new.name), they and this node discard each other's packets"
     }

@@ -133,7 +133,9 @@ extension NodeDriver {
     let edited = configuration.virtualRouters.filter { new in
       old.virtualRouters.contains { $0.vrid == new.vrid && ($0.notify, $0.units) != (new.notify, new.units) }
     }
-    let change = node.configurations.changes(since: before, otherFollowers: edited.map(\.vrid))
+    let checks = configuration.trackers.filter { new in old.tracker(named: new.name).map { $0 != new } ?? false }
+    let change = node.configurations.changes(
+      since: before, otherFollowers: edited.map(\.vrid), otherTrackers: checks.map(\.name.rawValue))
     let message = change + (absence.map { "; " + $0 } ?? "") + control
     for warning in loaded.warnings { logger.warning("\(warning)") }
     logger.notice("\(setup.source.name) applied: \(message)")
