@@ -131,6 +131,7 @@ struct BootedHostsTests {
       try await eventually(within: .seconds(60), "a connection has started Docker, and the tracker is up") {
         try tracker()?.up == true
       }
+      #expect(try !host.must("journalctl", "--no-pager").contains("Failed to set thread priority"))
     }
   }
 
