@@ -36,6 +36,17 @@ struct ClusterShapeTests {
     #expect(cluster.virtualRouters[0].notify.map(\.nodes) == [[NodeName("b")!]])
   }
 
+  @Test("Hosts whose names differ only in characters that are not allowed stay apart")
+  func similarNames() {
+    let hosts = ["a+b", "a-b"].map { name in
+      let text = instance("eth0", "10.0.1.9/24").replacing(";", with: "\n")
+      return KeepalivedHost(
+        name: name, file: KeepalivedFile(reading: KeepalivedSource(file: name, text: text), configurationID: name))
+    }
+    let questions = KeepalivedConversion(of: hosts, cluster: "c", addresses: [:]).questions
+    #expect(questions.map { $0.prefix { $0 != "=" } } == ["a-b", "a-b-2"])
+  }
+
   @Test("Over IPv6 unicast, keepalived's low hop limit is accepted", arguments: [("", 1), ("unicast_ttl 255", 255)])
   func hopLimit(setting: String, minimum: Int) throws {
     let peers = "unicast_src_ip fd00::N;unicast_peer {;@a fd00::2;@b fd00::1;};"

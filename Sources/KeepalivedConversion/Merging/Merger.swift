@@ -46,7 +46,7 @@ struct Merger: FindingCollector {
     for file in files {
       let reader = KeepalivedReader(file.file)
       findings += reader.findings
-      hosts.append(Host(name: NodeName(cleaning: file.name), meaning: reader.meaning))
+      hosts.append(Host(name: NodeName(cleaning: file.name, unlike: hosts.map(\.name)), meaning: reader.meaning))
       if reader.meaning.instances.isEmpty {
         say(
           .error, "there is no vrrp_instance, so there is nothing for vipd to do",
