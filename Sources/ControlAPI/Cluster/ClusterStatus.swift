@@ -163,7 +163,7 @@ public struct ClusterNodeStatus: Codable, Sendable, Hashable {
   /// Why the times in its logs cannot be compared with this host's; nil if they can.
   public var clockProblem: String? {
     clockError.map { error in
-      "its clock is about \(Duration.seconds(abs(error)).inWords) \(error > 0 ? "ahead of" : "behind") this host's"
+      "its clock is about \(Duration.seconds(error.magnitude).inWords) \(error > 0 ? "ahead of" : "behind") this host's"
         + " (`timedatectl` on both)"
     }
   }

@@ -25,13 +25,14 @@ struct DoctorCommand: AsyncParsableCommand {
       """)
 
   @Option(
+    name: .shortAndLong,
     help: ArgumentHelp(
       "The cluster file.", discussion: "Default: the running vipd's, or \(ClusterFile.standardPath).",
       valueName: "file"),
     completion: .file(extensions: ["yaml", "yml"]))
   var config: String?
 
-  @Option(help: ArgumentHelp("The name of this host's node.", valueName: "name"))
+  @Option(name: .shortAndLong, help: ArgumentHelp("The name of this host's node.", valueName: "name"))
   var node: String?
 
   @Option(
