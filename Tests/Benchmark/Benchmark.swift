@@ -115,12 +115,12 @@ struct Program: Sendable {
       progress.say("vipd: the default interval under load")
       report.endurance = try await Endurance.measure(for: endurance)
     }
-    for contender in contenders where idle > .zero {
-      progress.say("\(contender.rawValue): footprint")
+    if idle > .zero {
       for interval in intervals {
-        report.footprints += try await Footprint.measure(contender, interval: interval, for: idle)
+        progress.say("footprint at \(interval) ms")
+        report.footprints += try await Footprint.measure(contenders, interval: interval, for: idle)
       }
-      if contender == .vipd { report.reportShare = try await ReportCost.measure(for: idle) }
+      report.reportShare = try await ReportCost.measure(for: min(idle, .seconds(30)))
     }
     for contender in contenders where routers > 0 {
       progress.say("\(contender.rawValue): \(routers) virtual routers at \(ScaleMeasurement.interval) ms")

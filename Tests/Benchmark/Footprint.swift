@@ -16,10 +16,12 @@ struct Footprint: Sendable, Codable {
   var residentKiB: Int
   /// Memory that no other process shares.
   var privateKiB: Int
-  /// Share of one core.
-  var processorShare: Double
+  /// Share of one core, in consecutive periods.
+  var processorShares: [Double]
 
-  enum Role: String, Sendable, Codable {
+  var processorShare: Double { processorShares.reduce(0, +) / Double(processorShares.count) }
+
+  enum Role: String, Sendable, Codable, CaseIterable {
     case active
     case backup
   }
@@ -29,25 +31,47 @@ struct Footprint: Sendable, Codable {
     case interval = "interval_ms"
     case residentKiB = "resident_kib"
     case privateKiB = "private_kib"
-    case processorShare = "processor_share"
+    case processorShares = "processor_shares"
   }
 
   /// Not counted: the nodes meet, and report each second until the cluster is steady.
   static let start = Duration.seconds(15)
 
-  static func measure(_ contender: Contender, interval: Int, for duration: Duration) async throws -> [Footprint] {
-    let cluster = try await BenchmarkCluster(contender, .init(interval: interval))
-    defer { cluster.testbed.close() }
-    try await Task.sleep(for: start)
-    let shares = try await ProcessFamily.processorShares(of: cluster.daemons, during: duration)
-    return [("n1", Role.active), ("n2", .backup)].compactMap { node, role in
-      guard let daemon = cluster.daemons[node] else { return nil }
-      let family = ProcessFamily(of: daemon.processIdentifier)
-      return Footprint(
-        contender: contender, interval: interval, role: role, processes: family.members.count, threads: family.threads,
-        residentKiB: family.sum("Rss:"), privateKiB: family.sum("Private_Clean:") + family.sum("Private_Dirty:"),
-        processorShare: shares[node] ?? 0)
+  /// The length of the periods in `processorShares`.
+  static let period = Duration.seconds(10)
+
+  /// All contenders run at the same time: on a virtual machine, the cost of waking a thread can double from one minute to the next.
+  static func measure(_ contenders: [Contender], interval: Int, for duration: Duration) async throws -> [Footprint] {
+    var clusters: [BenchmarkCluster] = []
+    defer { for cluster in clusters { cluster.testbed.close() } }
+    var daemons: [Daemon: NodeProcess] = [:]
+    for contender in contenders {
+      let cluster = try await BenchmarkCluster(contender, .init(interval: interval))
+      clusters.append(cluster)
+      daemons[Daemon(contender: contender, role: .active)] = cluster.daemons["n1"]
+      daemons[Daemon(contender: contender, role: .backup)] = cluster.daemons["n2"]
     }
+    try await Task.sleep(for: start)
+    var periods: [[Daemon: Double]] = []
+    for _ in 0..<Int((duration / period).rounded(.up)) {
+      periods.append(try await ProcessFamily.processorShares(of: daemons, during: period))
+    }
+    return contenders.flatMap { contender in
+      Role.allCases.compactMap { role in
+        let daemon = Daemon(contender: contender, role: role)
+        guard let family = daemons[daemon].map({ ProcessFamily(of: $0.processIdentifier) }) else { return nil }
+        return Footprint(
+          contender: contender, interval: interval, role: role, processes: family.members.count,
+          threads: family.threads, residentKiB: family.sum("Rss:"),
+          privateKiB: family.sum("Private_Clean:") + family.sum("Private_Dirty:"),
+          processorShares: periods.compactMap { $0[daemon] })
+      }
+    }
+  }
+
+  private struct Daemon: Hashable {
+    var contender: Contender
+    var role: Role
   }
 }
 
@@ -89,10 +113,10 @@ struct ProcessFamily {
   }
 
   /// The share of one core that each node's daemon uses during the next `duration`.
-  static func processorShares(
-    of daemons: [String: NodeProcess], during duration: Duration, threads: String = ""
-  ) async throws -> [String: Double] {
-    func times() -> [String: Duration] {
+  static func processorShares<Key>(
+    of daemons: [Key: NodeProcess], during duration: Duration, threads: String = ""
+  ) async throws -> [Key: Double] {
+    func times() -> [Key: Duration] {
       daemons.mapValues { Self(of: $0.processIdentifier).processorTime(ofThreads: threads) }
     }
     let begin = Instant.now()

@@ -232,13 +232,14 @@ extension Report {
     guard !footprints.isEmpty else { return nil }
     let titles = [
       "one virtual router", "interval", "role", "processes", "threads", "resident",
-      "private", "processor time",
+      "private", "CPU time", "least and most in \(Footprint.period.components.seconds) s",
     ]
     let rows = footprints.map {
       [
         title($0.contender), "\($0.interval) ms", $0.role.rawValue, "\($0.processes)", "\($0.threads)",
         Self.mebibytes($0.residentKiB),
         Self.mebibytes($0.privateKiB), Self.percent($0.processorShare),
+        [$0.processorShares.min(), $0.processorShares.max()].map { Self.percent($0 ?? 0) }.joined(separator: " – "),
       ]
     }
     return Self.table(titles, rows)
