@@ -176,20 +176,20 @@ extension Node {
     _ advertisement: Advertisement, to recipients: VirtualRouter.Recipients, isAfterRelease: Bool, of index: Int,
     at now: Instant
   ) {
-    let configuration = routers[index].core.configuration
     if recipients == .everyone { tellMembers(advertisement, of: index, at: now) }
-    guard let family = advertisement.addresses.first.flatMap({ configuration.family($0.family) }),
-      let interface = routers[index].placement?.speaking[family.family]
+    let wanted = advertisement.addresses.first?.family
+    guard let family = routers[index].core.configuration.families.first(where: { $0.family == wanted }),
+      let interface = routers[index].placement?.speaking[family.family]?.index
     else { return }
     let destinations =
-      switch (recipients, configuration.transport) {
+      switch (recipients, routers[index].core.configuration.transport) {
       case (.everyone, .unicast): family.peers.map(\.address)
       case (.everyone, .multicast): [family.family.vrrpGroup]
       case (.only(let peer), _): [peer]
       }
     guard !destinations.isEmpty else { return }
     var wire = advertisement
-    wire.vrid = configuration.advertisedVRID
+    wire.vrid = routers[index].core.configuration.advertisedVRID
     let signature = nextSignature(for: index, at: now)
     let datagrams = destinations.map { destination in
       let payload = wire.encode(
@@ -202,7 +202,7 @@ extension Node {
     output.append(
       .send(
         Transmission(
-          advertisement: advertisement, source: family.primaryAddress, interfaceIndex: interface.index,
+          advertisement: advertisement, source: family.primaryAddress, interfaceIndex: interface,
           datagrams: datagrams, isAfterRelease: isAfterRelease)))
   }
 
@@ -259,12 +259,17 @@ extension Node {
 extension Router {
   /// VRRP implementations compute the checksum over IPv4 in two ways. Each peer gets the form that it uses itself, and a
   /// group gets the last form received there.
+  @inline(__always)  // Otherwise Swift copies the virtual router for each call. A closure would have the same effect.
   func checksumForm(towards destination: IPAddress) -> ChecksumForm {
     switch (core.configuration.checksum, core.configuration.transport) {
-    case (.auto, .unicast): sender(at: destination)?.heard?.checksumForm ?? inheritedForms[destination] ?? .pseudoHeader
-    case (.auto, .multicast): groupForm ?? .pseudoHeader
-    case (.rfc9568, _): .rfc9568
-    case (.pseudoHeader, _): .pseudoHeader
+    case (.auto, .unicast):
+      for index in senders.indices where senders[index].address == destination {
+        if let form = senders[index].heard?.checksumForm { return form }
+      }
+      return inheritedForms[destination] ?? .pseudoHeader
+    case (.auto, .multicast): return groupForm ?? .pseudoHeader
+    case (.rfc9568, _): return .rfc9568
+    case (.pseudoHeader, _): return .pseudoHeader
     }
   }
 }

@@ -186,9 +186,12 @@ extension NodeDriver {
       worker.end { self.loop.execute { self.assumeIsolated { $0.end() } } }
       return
     }
-    nextDeadline = node.nextDeadline
+    nextDeadline = Self.nextDeadline(of: &node)
     loop.setDeadline(earliest(nextDeadline, nextFeed, nextFollowerReview))
   }
+
+  /// Without `inout`, Swift copies the whole node after each event.
+  @inline(never) private static func nextDeadline(of node: inout Node) -> Instant? { node.nextDeadline }
 
   private func end() {
     hasStopped = true

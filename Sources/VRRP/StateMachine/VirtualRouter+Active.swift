@@ -27,7 +27,7 @@ extension VirtualRouter {
       let due = active.adverTimer + configuration.interval.duration
       active.adverTimer = due > now ? due : nextAdvertisement(after: now)
       if active.lastAnswer != nil { active.lastAnswer = now }
-      actions += refresh(&active, at: now)
+      actions = refresh(&active, at: now)
     }
     if active.announcements.isDue(at: now) { actions.append(.announceAddresses(configuration.addresses)) }
     return actions

@@ -128,7 +128,9 @@ public struct VirtualRouter: Sendable, Hashable {
 
   /// Handles one event that happened at `now`. Returns what the caller must do, in order.
   public mutating func handle(_ event: Event, at now: Instant) -> [Action] {
-    fence(before: event, at: now) + react(to: event, at: now)
+    let release = fence(before: event, at: now)
+    let actions = react(to: event, at: now)
+    return release.isEmpty ? actions : release + actions
   }
 
   /// Handlers change a copy of the state's data. It is stored again unless they have left that state.
