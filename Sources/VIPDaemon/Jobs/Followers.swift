@@ -70,6 +70,8 @@ extension NodeDriver {
   /// Handles what has changed without a transition: the file has other programs, or a virtual router has not started.
   func updateFollowers(because reason: String, of isMeant: (ClusterConfiguration.VirtualRouter) -> Bool = { _ in true })
   {
+    // Programs that have already run for the stop are forgotten, and would run again.
+    guard !isStopping else { return }
     let states = node.states
     for (name, old) in followers where states[old.vrid] == .active && node.configuration(of: old.vrid)?.name != name {
       // It was renamed.
