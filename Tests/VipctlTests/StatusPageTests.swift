@@ -72,6 +72,17 @@ import TextOutput
         """)
   }
 
+  @Test("The overview says why a better node does not take over", arguments: [(150, true), (200, false)])
+  func waiting(holderPriority: Int, isShown: Bool) {
+    var status = NodeStatus.fine
+    status.virtualRouters[0].state = .backup
+    status.virtualRouters[0].reason = "it has failed 2 times"
+    status.virtualRouters[0].activeRouter = ActiveRouter(
+      node: "swarm2", address: "10.0.10.32", priority: holderPriority)
+    let text = OverviewPage(status: status, width: 80, style: .plain).text
+    #expect(text.contains("\ningress: it has failed 2 times\n") == isShown, "\(text)")
+  }
+
   @Test func interfaceMissing() {
     #expect(
       Self.page(.interfaceMissing) == """

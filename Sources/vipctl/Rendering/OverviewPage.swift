@@ -12,7 +12,7 @@ struct OverviewPage {
 
   /// Ends with a newline.
   var text: String {
-    [heading, addresses, votes, oldConnections, latestNews].filter { !$0.isEmpty }.joined(separator: "\n")
+    [heading, addresses, waiting, votes, oldConnections, latestNews].filter { !$0.isEmpty }.joined(separator: "\n")
   }
 
   private var heading: String {
@@ -28,6 +28,14 @@ struct OverviewPage {
       }
     }
     return text
+  }
+
+  /// Why this node does not take over from a holder with a lower priority.
+  private var waiting: String {
+    let routers = status.virtualRouters.filter { router in
+      router.state == .backup && router.activeRouter.map { $0.priority < router.effectivePriority } == true
+    }
+    return routers.map { "\($0.name): \($0.reason)" }.uniqued.map { style.paragraph($0, width: width) }.joined()
   }
 
   private var votes: String {
