@@ -79,9 +79,11 @@ extension Node {
   mutating func reviewNetworks(at now: Instant) {
     // Members send something once in this time.
     let interval = members.lazy.map(\.helloInterval).reduce(helloInterval, max)
+    // Two reviews, which may each be up to 90 ms early.
+    let limit = interval * 2 - .milliseconds(200)
     let suspects = Set(
       carriers.filter { carrier in
-        guard silence(on: carrier, at: now) >= interval * 2, now - (carrierSince[carrier] ?? now) >= interval * 2 else {
+        guard silence(on: carrier, at: now) >= limit, now - (carrierSince[carrier] ?? now) >= interval * 2 else {
           return false
         }
         let digests = digests(on: carrier)
