@@ -226,6 +226,12 @@ extension Cluster {
   func client(
     to address: String = Cluster.address, answeredBy holder: String = "n1", deadline: Duration = .seconds(10)
   ) async throws -> TrafficClient {
+    if testbed.holders(of: address).isEmpty {
+      // Requests from before the first election must not count: they fail if it is not over within ARP's 3 s.
+      let early = try TrafficClient(from: testbed.client, to: address, period: .milliseconds(10), deadline: deadline)
+      defer { early.stop() }
+      try await early.waitForAnswer(from: holder, for: .milliseconds(100))
+    }
     let client = try TrafficClient(
       from: testbed.client, to: address, period: .milliseconds(10), deadline: deadline)
     try await client.waitForAnswer(from: holder, for: .milliseconds(100))
