@@ -149,20 +149,20 @@ extension Simulation {
   }
 
   /// Asks which other host has an address. The kernel of that host responds.
-  mutating func probe(_ watched: WatchedAddress, from node: Int) {
-    let interface = watched.interfaceIndex
-    if unknownHosts.contains(interface), !hosts.contains(where: { $0.owns(watched.address) }) {
-      reply(claim(of: watched.address, at: .unknownHost), to: node, on: interface)
+  mutating func send(_ outgoing: OutgoingProbe, from node: Int) {
+    let (address, interface) = (outgoing.probe.address, outgoing.interfaceIndex)
+    if unknownHosts.contains(interface), !hosts.contains(where: { $0.owns(address) }) {
+      reply(claim(of: address, at: .unknownHost), to: node, on: interface)
     }
     for other in hosts.indices where other != node && hasLink(other, on: interface) {
-      guard hosts[other].holds(watched.address) || hosts[other].owns(watched.address),
-        hosts[node].watched.contains(watched.address)
+      guard hosts[other].holds(address) || hosts[other].owns(address),
+        hosts[node].watched.contains(address)
       else { continue }
       let (_, arrivals) = networks.segments[interface - 1].carry(
-        from: node, to: other, watched.address.family, at: now, &random)
+        from: node, to: other, address.family, at: now, &random)
       guard !arrivals.isEmpty else { continue }
-      let answer = claim(of: watched.address, at: hosts[other].hardwareAddresses[interface - 1])
-      carry(answer, watched.address.family, from: other, to: node, on: interface)
+      let answer = claim(of: address, at: hosts[other].hardwareAddresses[interface - 1])
+      carry(answer, address.family, from: other, to: node, on: interface)
     }
   }
 

@@ -342,7 +342,7 @@ extension Simulation {
       return true
     case .announce(let vrid, let announcements):
       for announcement in announcements { announce(announcement, of: vrid, from: node) }
-    case .probe(let addresses): for address in addresses { probe(address, from: node) }
+    case .probe(let probes): for outgoing in probes { send(outgoing, from: node) }
     case .watch(let addresses): hosts[node].watched = Set(addresses.map(\.address))
     case .upgrade:
       handle(.refresh, on: node)

@@ -50,35 +50,57 @@ public struct UnsolicitedNeighborAdvertisement: Sendable, Hashable {
   }
 }
 
-/// Asks whether another host has an address, without claiming it. Only such a host answers, with a ``NeighborClaim``. Hosts send
-/// probes before they use an address. RFC 5227 §2.1.1 (ARP probe), RFC 4862 §5.4.2 (duplicate address detection)
+/// Asks which host has an address. That host answers with a ``NeighborClaim``.
 public struct AddressProbe: Sendable, Hashable {
-  public var address: IPAddress
+  public let address: IPAddress
+  /// The sender's IP address; 0.0.0.0 or :: in an anonymous probe.
+  public let source: IPAddress
   /// The sending interface's hardware address.
-  public var hardwareAddress: MACAddress
+  public let hardwareAddress: MACAddress
 
-  public init(address: IPAddress, hardwareAddress: MACAddress) {
+  /// An ordinary request, as the kernel sends it before its first packet to a neighbor. RFC 826, RFC 4861 §7.2.2
+  ///
+  /// - Parameter sources: the usable addresses of the sending interface. One in the network of `address` is preferred.
+  /// - Returns: Nil if none of them can be the source.
+  public init?(for address: IPAddress, from sources: [InterfaceAddress], hardwareAddress: MACAddress) {
+    let candidates = sources.filter { $0.family == address.family && $0.address != address }
+    guard let source = candidates.first(where: { $0.network(contains: address) }) ?? candidates.first else {
+      return nil
+    }
     self.address = address
+    self.source = source.address
+    self.hardwareAddress = hardwareAddress
+  }
+
+  /// A request from 0.0.0.0 or ::. RFC 5227 §2.1.1, RFC 4862 §5.4.2
+  ///
+  /// A host that is checking this address for duplicates at the same moment gives it up. So this must never ask for an address that
+  /// belongs to another host.
+  public init(anonymouslyFor address: IPAddress, hardwareAddress: MACAddress) {
+    self.address = address
+    source = address.family == .ipv4 ? .v4(IPv4Address(rawValue: 0)) : .v6(IPv6Address(rawValue: 0))
     self.hardwareAddress = hardwareAddress
   }
 
   /// The whole frame.
   public var frame: [UInt8] {
-    switch address {
-    // Without a sender address, so that no neighbor table changes.
-    case .v4(let address):
-      arpRequest(from: (hardwareAddress, IPv4Address(rawValue: 0)), for: ([0, 0, 0, 0, 0, 0], address))
-    case .v6(let address): neighborSolicitation(address)
+    switch (source, address) {
+    case (.v4(let source), .v4(let target)):
+      arpRequest(from: (hardwareAddress, source), for: ([0, 0, 0, 0, 0, 0], target))
+    case (.v6(let source), .v6(let target)): neighborSolicitation(from: source, for: target)
+    default: preconditionFailure("both initializers choose a source of the address's family")
     }
   }
 
-  /// Sent from the unspecified address to the target's solicited-node group. RFC 4861 §4.3
-  private func neighborSolicitation(_ target: IPv6Address) -> [UInt8] {
+  /// Sent to the target's solicited-node group. RFC 4861 §4.3
+  private func neighborSolicitation(from source: IPv6Address, for target: IPv6Address) -> [UInt8] {
     // ff02::1:ff00:0/104 with the last 24 bits of the target. RFC 4291 §2.7.1
     let lastBits = target.rawValue & 0xff_ffff
     let group = IPv6Address(rawValue: 0xff02 << 112 | 0x1_ff00_0000 | lastBits)
-    let message: [UInt8] = [135, 0, 0, 0, 0, 0, 0, 0] + bigEndianBytes(of: target.rawValue)
-    return icmpv6Frame(message, from: IPv6Address(rawValue: 0), to: group, hardwareSource: hardwareAddress)
+    var message: [UInt8] = [135, 0, 0, 0, 0, 0, 0, 0] + bigEndianBytes(of: target.rawValue)
+    // The option for the source's link-layer address, 8 bytes. It is not allowed without a source.
+    if source.rawValue != 0 { message += [1, 1] + hardwareAddress.bytes }
+    return icmpv6Frame(message, from: source, to: group, hardwareSource: hardwareAddress)
   }
 }
 

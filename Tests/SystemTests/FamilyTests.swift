@@ -32,18 +32,10 @@ struct FamilyTests {
     }
   }
 
-  @Test("IPv6 only, with and without duplicate address detection", arguments: [false, true])
-  func alone(duplicateAddressDetection: Bool) async throws {
+  @Test("IPv6 only")
+  func alone() async throws {
     let file = ClusterFile(addresses: ["fd10::39/64", "fd10::40/64"])
-    try await Cluster.with(file, daemons: false) { cluster in
-      for node in cluster.testbed.nodes + [cluster.testbed.client] where duplicateAddressDetection {
-        // Takes effect for new interfaces. Then link-local addresses are unusable for more than a second, as on a real host.
-        let setting = try node.run("sysctl", ["-w", "net.ipv6.conf.default.accept_dad=1"])
-        try #require(setting.status.isSuccess, "\(setting.output)")
-        try cluster.testbed.unplug(node)
-        try cluster.testbed.plug(node)
-      }
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+    try await Cluster.with(file) { cluster in
       try await cluster.holder(is: "n1")
       let router = try cluster.router(on: "n1")
       #expect(router.family == .ipv6 && router.activeRouter?.address == "fd10::31")

@@ -62,5 +62,8 @@ extension Testbed {
   }
 
   /// Adds new interfaces with the same names and the node's own addresses.
-  public func plug(_ node: TestbedNode) throws(TestbedError) { try connect(node) }
+  public func plug(_ node: TestbedNode) throws(TestbedError) {
+    try connect(node)
+    try node.waitForAddresses()
+  }
 }

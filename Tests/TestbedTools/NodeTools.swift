@@ -26,6 +26,11 @@ extension TestbedNode {
   /// Whether the node has an address now, which is given without prefix length.
   public func holds(_ address: String) -> Bool { addresses.contains { $0.address == address } }
 
+  /// Runs shell commands that must all succeed.
+  public func perform(_ commands: String...) throws(TestbedError) {
+    try require("sh", ["-ec", commands.joined(separator: "\n")])
+  }
+
   /// Removes an address as another program would.
   public func deleteAddress(_ address: String, interface: String = "eth0") throws(TestbedError) {
     try require("ip", ["addr", "del", address, "dev", interface])

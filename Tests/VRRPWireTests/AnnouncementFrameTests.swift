@@ -64,7 +64,7 @@ struct AnnouncementFrameTests {
 
   @Test("ARP probe: RFC 5227 §2.1.1")
   func arpProbe() throws {
-    let frame = AddressProbe(address: ip("10.0.0.31"), hardwareAddress: try hardwareAddress()).frame
+    let frame = AddressProbe(anonymouslyFor: ip("10.0.0.31"), hardwareAddress: try hardwareAddress()).frame
     #expect(
       frame
         == bytes(
@@ -83,9 +83,19 @@ struct AnnouncementFrameTests {
     #expect(try NeighborClaim.decode(frame) == nil, "a probe is not a claim")
   }
 
-  @Test("Neighbor Solicitation for duplicate address detection: RFC 4862 §5.4.2, RFC 4861 §4.3")
+  @Test("An ordinary ARP request has a source in the target's network: RFC 826")
+  func arpRequest() throws {
+    let sources = ["192.0.2.1/24", "fd00::2/64", "10.0.0.2/24"].map { InterfaceAddress($0)! }
+    let probe = try #require(AddressProbe(for: ip("10.0.0.31"), from: sources, hardwareAddress: hardwareAddress()))
+    #expect(Array(probe.frame[22..<42]) == bytes("02 00 5e 10 00 01  0a 00 00 02  00 00 00 00 00 00  0a 00 00 1f"))
+    #expect(try AddressProbe(for: ip("10.0.0.31"), from: [sources[1]], hardwareAddress: hardwareAddress()) == nil)
+  }
+
+  @Test("An ordinary Neighbor Solicitation: RFC 4861 §4.3")
   func neighborSolicitation() throws {
-    let frame = AddressProbe(address: ip("fd00::a1:b2c3"), hardwareAddress: try hardwareAddress()).frame
+    let probe = try AddressProbe(
+      for: ip("fd00::a1:b2c3"), from: [InterfaceAddress("fd00::2/64")!], hardwareAddress: hardwareAddress())
+    let frame = try #require(probe).frame
     #expect(
       frame
         == bytes(
@@ -93,12 +103,13 @@ struct AnnouncementFrameTests {
           33 33 ff a1 b2 c3        # to the Ethernet group of
           02 00 5e 10 00 01        # from the interface
           86 dd                    # IPv6
-          60 00 00 00 00 18 3a ff  # 24 bytes of ICMPv6, hop limit 255
-          00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00  # from ::
+          60 00 00 00 00 20 3a ff  # 32 bytes of ICMPv6, hop limit 255
+          fd 00 00 00 00 00 00 00 00 00 00 00 00 00 00 02  # from fd00::2
           ff 02 00 00 00 00 00 00 00 00 00 01 ff a1 b2 c3  # to ff02::1:ffa1:b2c3
-          87 00 16 de              # Neighbor Solicitation, code 0, checksum
+          87 00 b8 c0              # Neighbor Solicitation, code 0, checksum
           00 00 00 00              # reserved
           fd 00 00 00 00 00 00 00 00 00 00 00 00 a1 b2 c3  # target: fd00::a1:b2c3
+          01 01 02 00 5e 10 00 01  # option: source link-layer address
           """))
     #expect(try NeighborClaim.decode(frame) == nil, "a probe is not a claim")
   }

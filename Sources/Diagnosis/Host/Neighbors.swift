@@ -62,12 +62,21 @@ struct Neighbors: Sendable {
   ) -> [IPAddress: MACAddress]? {
     guard let recording = try? PacketRecording(listeningOn: interface.name, for: ["arp or icmp6"]) else { return nil }
     let own = Set(context.interfaces.compactMap(\.hardwareAddress))
+    // A request from a virtual address would claim it.
+    let virtual = Set(context.routers.flatMap(\.addresses).map(\.address.address)).subtracting(context.node.addresses)
+    let sources = interface.addresses.filter { !virtual.contains($0.address) }
     var holders: [IPAddress: MACAddress] = [:]
     let clock = ContinuousClock()
     for round in 0..<Self.rounds {
       let missing = addresses.filter { holders[$0] == nil }
       guard round == 0 ? !missing.isEmpty : missing.contains(where: mustAnswer.contains) else { break }
-      for address in missing { recording.send(AddressProbe(address: address, hardwareAddress: hardware).frame) }
+      let probes = missing.compactMap { address in
+        // Proxy ARP answers ordinary requests for an address that no host has.
+        address.family == .ipv4 && !mustAnswer.contains(address)
+          ? AddressProbe(anonymouslyFor: address, hardwareAddress: hardware)
+          : AddressProbe(for: address, from: sources, hardwareAddress: hardware)
+      }
+      for probe in probes { recording.send(probe.frame) }
       let end = clock.now + Self.timeout
       while clock.now < end, addresses.contains(where: { holders[$0] == nil }) {
         guard case .frame(let frame)? = try? recording.next(), let claim = try? NeighborClaim.decode(frame.bytes),

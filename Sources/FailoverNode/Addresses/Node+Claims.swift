@@ -140,7 +140,34 @@ extension Node {
 
   private mutating func probe(at now: Instant) {
     claims.nextProbe = claims.own.isEmpty ? nil : now + AddressClaims.probeInterval
-    if !claims.own.isEmpty { output.append(.probe(sorted(claims.own))) }
+    ask(for: sorted(claims.own))
+  }
+
+  /// Asks which hosts have these addresses.
+  mutating func ask(for addresses: [WatchedAddress]) {
+    let probes = addresses.compactMap { watched in
+      request(for: watched).map { OutgoingProbe(probe: $0, interfaceIndex: watched.interfaceIndex) }
+    }
+    if !probes.isEmpty { output.append(.probe(probes)) }
+  }
+
+  /// A member's own address is asked for with an ordinary request. If the member is booting, it would take an anonymous one for a
+  /// conflict, and give up its address.
+  private func request(for watched: WatchedAddress) -> AddressProbe? {
+    let anonymous = AddressProbe(anonymouslyFor: watched.address, hardwareAddress: watched.hardwareAddress)
+    let isOfMember = members.contains { $0.address == watched.address }
+    // Proxy ARP answers ordinary requests for an address that no host has.
+    if watched.address.family == .ipv4, !isOfMember { return anonymous }
+    let sources = (interfaces.first { $0.index == watched.interfaceIndex }?.addresses ?? []).filter { held in
+      let source = held.address.address
+      return held.isUsable && source.family == watched.address.family
+        && (ownAddresses.contains(source) || !virtualAddresses.contains(source))
+    }
+    let ordinary = AddressProbe(
+      for: watched.address, from: sources.map(\.address), hardwareAddress: watched.hardwareAddress)
+    // No node checks a virtual address for duplicates.
+    let isVirtual = !isOfMember && !ownAddresses.contains(watched.address)
+    return ordinary ?? (isVirtual ? anonymous : nil)
   }
 
   mutating func receiveNeighborFrame(_ frame: ReceivedFrame, at now: Instant) {

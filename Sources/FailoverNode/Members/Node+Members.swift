@@ -109,7 +109,7 @@ extension Node {
 
   private func isOwn(_ address: IPAddress) -> Bool { interfaces.contains { $0.holds(address) } }
 
-  private var virtualAddresses: Set<IPAddress> {
+  var virtualAddresses: Set<IPAddress> {
     Set(routers.flatMap { $0.core.configuration.addresses.map(\.address.address) })
   }
 }
@@ -336,8 +336,7 @@ extension Node {
       members[index].interfaceIndex != nil && members[index].probed.map { now - $0 >= pause } ?? true
     }
     for index in due { members[index].probed = now }
-    let probes = due.compactMap { ownAddress(of: members[$0]) }
-    if !probes.isEmpty { output.append(.probe(probes)) }
+    ask(for: due.compactMap { ownAddress(of: members[$0]) })
   }
 
   /// A member's own address, on VRRP's own network.

@@ -23,8 +23,7 @@ extension Node {
     // During a flood of claims, this node does not see the answers.
     if claims.pause != nil, !suspects.isEmpty { return pass(.answered, to: index, at: now) }
     // The hosts' own addresses come first: an answer for a virtual address counts only after that.
-    let probes = suspects.compactMap(ownAddress) + questions(for: index)
-    if !probes.isEmpty { output.append(.probe(probes)) }
+    ask(for: suspects.compactMap(ownAddress) + questions(for: index))
   }
 
   /// One address on each interface that has addresses of this virtual router.
@@ -108,7 +107,7 @@ extension Node {
       return pass(.leaseEnded(delay: pause * 3 * betterBackups(in: index, at: now)), to: index, at: now)
     }
     (watch.asked, watch.next) = (now, now + pause)
-    output.append(.probe([own] + questions(for: index)))
+    ask(for: [own] + questions(for: index))
   }
 
   private func betterBackups(in index: Int, at now: Instant) -> Int {

@@ -2,6 +2,7 @@
 
 import NetworkTypes
 import VRRP
+import VRRPWire
 
 /// Performed in order, except that advertisements do not wait for address changes unless ``Transmission/isAfterRelease`` is set.
 public enum Directive: Sendable, Hashable {
@@ -27,7 +28,7 @@ public enum Directive: Sendable, Hashable {
   /// The addresses for which to receive other hosts' claims. Empty for a second after too many claims.
   case watch([WatchedAddress])
   /// Ask whether any other host has these addresses.
-  case probe([WatchedAddress])
+  case probe([OutgoingProbe])
   /// Send whole frames.
   ///
   /// - Parameter isAfterRelease: whether the addresses must be gone from this host before.
@@ -70,6 +71,12 @@ public struct Transmission: Sendable, Hashable {
 
 public struct EthernetFrame: Sendable, Hashable {
   public var bytes: [UInt8]
+  public var interfaceIndex: Int
+}
+
+/// A probe, and the interface on which it is sent.
+public struct OutgoingProbe: Sendable, Hashable {
+  public var probe: AddressProbe
   public var interfaceIndex: Int
 }
 

@@ -43,7 +43,8 @@ package final class Namespaces: Sendable {
     mount -n --make-rprivate /
     mount -n --bind "$1" /run
     mount -n -t proc proc /proc
-    for setting in all/accept_dad default/accept_dad default/accept_ra; do
+    # Duplicate address detection is on, as on any host, but begins without its random delay.
+    for setting in default/router_solicitation_delay default/accept_ra; do
       [ ! -e "/proc/sys/net/ipv6/conf/$setting" ] || echo 0 >"/proc/sys/net/ipv6/conf/$setting"
     done
     """

@@ -33,7 +33,11 @@ public final class Testbed: Sendable {
         networks.indices.flatMap {
           ["link add br\($0) type bridge stp_state 0 forward_delay 0 mcast_snooping 0", "link set br\($0) up"]
         })
-      for node in nodes + [client] { try bootHost(node) }
+      for node in nodes + [client] {
+        try node.powerOn()
+        try connect(node)
+      }
+      for node in nodes + [client] { try node.waitForAddresses() }
     } catch {
       close()
       throw error
@@ -78,9 +82,7 @@ public final class Testbed: Sendable {
         "link add \(port) type veth peer name \(interface.name) address \(hardwareAddress) netns \(process)",
         "link set \(port) master br\(network) up",
       ]
-      nodeCommands += interface.addresses.map {
-        "addr add \($0) dev \(interface.name)" + ($0.contains(":") ? " nodad" : "")
-      }
+      nodeCommands += interface.addresses.map { "addr add \($0) dev \(interface.name)" }
       nodeCommands.append("link set \(interface.name) up")
     }
     try onWire(wireCommands)
@@ -130,5 +132,22 @@ extension Testbed {
     guard !node.isAlive else { throw TestbedError(node.name, cause: "this host is already up") }
     try node.powerOn()
     try connect(node)
+    try node.waitForAddresses()
+  }
+}
+
+extension TestbedNode {
+  /// Blocks until duplicate address detection is over, as a host does before it starts its services. RFC 4862 §5.4
+  ///
+  /// - Throws: If an address has failed it.
+  package func waitForAddresses() throws(TestbedError) {
+    guard layout.interfaces.flatMap(\.addresses).contains(where: { $0.contains(":") }) else { return }
+    for _ in 0..<300 {
+      let pending = try run("ip", ["-oneline", "-6", "address", "show", "tentative"]).output
+      if pending.isEmpty { return }
+      if pending.contains("dadfailed") { throw TestbedError(name, cause: "has given up an address: \(pending)") }
+      usleep(200_000)
+    }
+    throw TestbedError(name, cause: "duplicate address detection does not end")
   }
 }

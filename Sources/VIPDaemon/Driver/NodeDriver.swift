@@ -323,12 +323,9 @@ extension NodeDriver {
     case .watch(let addresses):
       attempt(at: now) { () throws(HostNetworkFailure) in try host.watchNeighbors(for: addresses) }
     case .tap(let isOn): attempt(at: now) { () throws(HostNetworkFailure) in try host.tap(isOn) }
-    case .probe(let addresses):
-      for watched in addresses {
-        let probe = AddressProbe(address: watched.address, hardwareAddress: watched.hardwareAddress)
-        // If a probe cannot be sent (the link is down), the next one follows anyway.
-        try? host.sendFrame(probe.frame, interfaceIndex: watched.interfaceIndex)
-      }
+    case .probe(let probes):
+      // If a probe cannot be sent (the link is down), the next one follows anyway.
+      for outgoing in probes { try? host.sendFrame(outgoing.probe.frame, interfaceIndex: outgoing.interfaceIndex) }
     case .upgrade: Task { await prepareExec() }
     case .remember(let memory):
       saved.members = memory
