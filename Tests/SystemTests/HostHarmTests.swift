@@ -38,4 +38,47 @@ struct HostHarmTests {
       #expect(!capture.log.contains("tell 0.0.0.0"), "\(capture.log)")
     }
   }
+
+  @Test("If keepalived on a standby announces the address, the holder announces it again, and keepalived is named")
+  func keepalivedOnAStandby() async throws {
+    try await Cluster.with(ClusterFile()) { cluster in
+      try await cluster.holder(is: "n1")
+      // Alone in its election, it becomes Active.
+      var instance = KeepalivedInstance(priorities: [:], addresses: ["10.0.10.39/24"])
+      (instance.vrid, instance.interval, instance.isMulticast) = (99, "0.1", true)
+      let configuration = instance.configuration(for: cluster["n2"], among: cluster.testbed.nodes)
+      let announcements = try cluster["client"].spawn("tcpdump", ["-lnte", "-i", "eth0", "arp and broadcast"])
+      try await cluster.wait(until: "tcpdump listens") { announcements.log.contains("listening on") }
+      let keepalived = try DaemonUnderTest.keepalived { _ in configuration }.start(cluster["n2"])
+      try await cluster.wait(until: "n1 names n2 and keepalived") {
+        let problems = try cluster.status("n1").summary?.problems.map(\.text).joined() ?? ""
+        return problems.contains("is also claimed by the host of n2")
+          && problems.contains("n2: keepalived runs on this host, and has 10.0.10.39 too")
+      }
+      keepalived.terminate()
+      try await keepalived.wait()
+      try await cluster.wait(within: .seconds(30), until: "n1 has the last word") {
+        let last = announcements.log.split(separator: "\n").last { $0.contains("tell 10.0.10.39") }
+        return last?.hasPrefix("02:00:00:00:00:00") == true
+      }
+      _ = try await cluster.client()
+    }
+  }
+
+  @Test("An address that an admin has put in the place of vipd's keeps its lifetime, and stays after a move")
+  func replacedAddress() async throws {
+    try await Cluster.with(ClusterFile(), services: false) { cluster in
+      try await cluster.holder(is: "n1")
+      // A renewal may have been on its way.
+      try await cluster.wait(until: "vipd knows that the address is the admin's") {
+        if try cluster.status("n1").health.problems.joined().contains("was not added by vipd") { return true }
+        try cluster["n1"].perform("ip address replace 10.0.10.39/24 dev eth0")
+        return false
+      }
+      try cluster["n1"].perform("ip address replace 10.0.10.39/24 dev eth0")
+      try await cluster.stop("n1")
+      let addresses = try cluster["n1"].shell("ip -oneline address show permanent")
+      #expect(addresses.contains("10.0.10.39/24"), "\(addresses)")
+    }
+  }
 }

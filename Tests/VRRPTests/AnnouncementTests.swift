@@ -35,12 +35,13 @@ struct AnnouncementTests {
   }
 
   @Test(
-    "Another host claims the address: announced again immediately or after 1 s, at most three times in 10 s",
+    "Another host claims the address: announced again immediately, at most three times in 10 s, and always last",
     arguments: [
       // claims, announcements after the regular ones (both in ms, from 70 s on)
-      ([0], [0]),
-      ([0, 1, 2, 3, 4], [0, 1_000]),  // keepalived announces five times in a row, so the last announcement must be ours
-      ([0, 2_000, 4_000, 6_000, 8_000, 10_000], [0, 2_000, 4_000, 10_000]),
+      ([0], [0, 200]),
+      // keepalived announces five times in a row, and again after 5 s.
+      ([0, 1, 2, 3, 4, 5_000, 5_001, 5_002, 5_003, 5_004], [0, 200, 5_000, 5_200]),
+      ([0, 2_000, 4_000, 6_000, 8_000], [0, 200, 2_000, 2_200, 4_000, 4_200, 10_000]),
     ])
   func claims(claims: [Int], expected: [Int]) {
     var router = VirtualRouter(configuration: configuration(priority: 255, every: 4_095))

@@ -159,7 +159,7 @@ extension AddressConflictStatus {
   fileprivate init(_ claim: AddressClaim, _ sightings: AddressClaims.Sightings, at now: Instant) {
     self.init(
       address: claim.address.description, hardwareAddress: claim.hardwareAddress.description,
-      interface: claim.interface, since: now - sightings.first, lastHeard: now - sightings.last,
+      node: claim.node, interface: claim.interface, since: now - sightings.first, lastHeard: now - sightings.last,
       claims: sightings.count)
   }
 }

@@ -191,6 +191,8 @@ public struct AddressConflictStatus: Codable, Sendable, Hashable {
   public var address: String
   /// The other host's hardware address.
   public var hardwareAddress: String
+  /// The node whose host that is; nil for an unknown host.
+  public var node: String?
   /// The interface that received the claims.
   public var interface: String
   /// Time since the first claim.
@@ -201,7 +203,7 @@ public struct AddressConflictStatus: Codable, Sendable, Hashable {
   public var claims: Int
 
   enum CodingKeys: String, CodingKey {
-    case address, interface, claims
+    case address, node, interface, claims
     case hardwareAddress = "hardware_address"
     case since = "since_seconds"
     case lastHeard = "last_heard_seconds"

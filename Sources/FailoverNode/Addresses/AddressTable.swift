@@ -38,6 +38,12 @@ struct AddressTable: Sendable {
     entries[place.address.address]?.contains { $0.interfaceIndex == place.interfaceIndex && $0.held.isLeased } ?? false
   }
 
+  /// Whether the interface has the address, but not from vipd.
+  func isReplaced(_ place: AddressPlacement) -> Bool {
+    let there = entries[place.address.address]?.filter { $0.interfaceIndex == place.interfaceIndex } ?? []
+    return !there.isEmpty && !there.contains(where: \.held.isOurs)
+  }
+
   func holds(_ address: IPAddress, on interfaceIndex: Int) -> Bool {
     entries[address]?.contains { $0.interfaceIndex == interfaceIndex } ?? false
   }

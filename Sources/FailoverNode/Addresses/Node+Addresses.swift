@@ -239,6 +239,23 @@ extension Node {
     return "\(entry.held.address) is on \(entry.interface), but was not added by vipd, which will not remove it"
   }
 
+  /// The virtual addresses that this host has although vipd did not install them.
+  package var unmanagedAddresses: [IPAddress] {
+    routers.indices.flatMap { index in
+      let addresses = routers[index].core.configuration.addresses
+      return addresses.filter { unmanaged($0, routers[index]) != nil }.map(\.address.address)
+    }
+  }
+
+  /// Stops renewing addresses that another program has replaced with its own, and leaves them there when this node yields.
+  mutating func disownReplacedAddresses() {
+    for index in routers.indices {
+      let (present, installed) = (present, routers[index].installed)
+      let remaining = installed.filter { !present.isReplaced($0.place) }
+      if remaining.count < installed.count { routers[index].installed = remaining }
+    }
+  }
+
   /// Logs addresses that vipd did not install. A Backup with such an address is a second holder.
   mutating func warnOfUnmanagedAddresses(at now: Instant) {
     for index in routers.indices {

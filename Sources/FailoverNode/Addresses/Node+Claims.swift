@@ -13,9 +13,16 @@ package struct AddressClaim: Sendable, Hashable {
   package var interface: String
   /// The virtual router that has the address; nil for this node's own address.
   var virtualRouter: String?
+  /// The member whose host has that hardware address; nil for an unknown host.
+  package var node: String?
 
   /// The message for the status, the log, and events.
   package var text: String {
+    if let virtualRouter, let node {
+      return
+        "\(virtualRouter): \(address), which this node holds, is also claimed by the host of \(node), "
+        + "so clients may reach that one (run `vipctl doctor` on \(node))"
+    }
     if let virtualRouter {
       return
         "\(virtualRouter): \(address), which this node holds, is also claimed by \(hardwareAddress) on \(interface), "
@@ -207,13 +214,18 @@ extension Node {
     var claim = AddressClaim(
       address: received.address, hardwareAddress: received.hardwareAddress, interface: interface.name)
     if !ownAddresses.contains(received.address) {
-      // Members say themselves what they hold. The previous holder's kernel may answer for a moment.
-      if members.contains(where: { $0.has(received.hardwareAddress) && $0.isHeard(at: now) }) { return }
       guard let index = holder(of: received.address, at: now) else { return }
+      let member = members.first { $0.has(received.hardwareAddress) }
+      let standing = member?.isHeard(at: now) == true ? member?.standings[routers[index].vrid] : nil
+      // The successor's announcement may overtake its advertisement.
+      if let standing, routers[index].isLeaving || standing.requestSince != nil { return }
+      claim.node = member?.node
       claim.virtualRouter = routers[index].core.configuration.name
       pass(.addressConflict, to: index, at: now)
       // This node has stood still, and the claim is its successor's.
       guard routers[index].isActive, !routers[index].core.mayHaveSuccessor(at: now) else { return }
+      // Its vipd is Active too, which is reported as a split brain.
+      if let standing, standing.activeSince != nil || routers[index].splitBrain.present != nil { return }
     }
     guard claims.record(claim, at: now) else { return }
     if let next = claims.nextProbe { claims.nextProbe = min(next, now + AddressClaims.confirmation) }

@@ -31,7 +31,11 @@ extension Node {
   mutating func updateInterfaces(_ interfaces: [NetworkInterface], at now: Instant) {
     // First, a holder that did not run for too long releases its addresses.
     for index in routers.indices { pass(.awake, to: index, at: now) }
-    if look(at: interfaces) { relocate(at: now) }
+    let hasHostChanged = look(at: interfaces)
+    if hasHostChanged {
+      disownReplacedAddresses()
+      relocate(at: now)
+    }
     // After a change of addresses, another report follows.
     if !hasChangedAddresses { repairAddresses(at: now) }
     warnOfUnmanagedAddresses(at: now)

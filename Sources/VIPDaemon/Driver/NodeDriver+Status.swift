@@ -78,7 +78,20 @@ private struct Snapshot: Sendable {
     status.upgrades = setup.succession?.count ?? 0
     status.clock = clock
     status.connections = setup.connections?.status
+    status.health.problems += keepalivedProblems
     return status
+  }
+
+  /// Names keepalived if it has added a virtual address here. Files are read only while the host has such an address.
+  private var keepalivedProblems: [String] {
+    let unmanaged = node.unmanagedAddresses
+    guard !unmanaged.isEmpty else { return [] }
+    let files = RunningKeepalived.virtualAddresses()
+    return unmanaged.compactMap { address in
+      files[address].map { file in
+        "keepalived runs on this host, and has \(address) too (remove its vrrp_instance from \(file), or disable keepalived)"
+      }
+    }
   }
 
   private func status(of tracker: ClusterConfiguration.Tracker) -> TrackerStatus? {

@@ -18,7 +18,8 @@ public struct AnnouncementSchedule: Sendable, Hashable {
   /// Another Active Router may advertise every 10 ms, but neighbors do not need announcements that often.
   static let leastDistance: Duration = .milliseconds(50)
 
-  static let defenseDistance: Duration = .seconds(1)
+  /// Claims within this time are one burst: keepalived announces five times in a row.
+  static let burst: Duration = .milliseconds(200)
   static let defenseMemory: Duration = .seconds(10)
   static let mostDefenses = 3
 
@@ -36,18 +37,20 @@ public struct AnnouncementSchedule: Sendable, Hashable {
     return true
   }
 
-  /// Another host claimed the addresses without speaking VRRP. Returns whether to announce them now. If the last announcement was
-  /// less than a second ago, the next one is scheduled instead. Limited to 3 times in 10 s, because two hosts that answer each
-  /// other's claims would never stop. RFC 5227 §2.4
+  /// Another host claimed the addresses without speaking VRRP. Returns whether to announce them now.
+  ///
+  /// Neighbors believe the latest announcement, so another one follows when the burst is over. Only 3 bursts in 10 s are answered
+  /// immediately, because two hosts that answer each other's claims would never stop. RFC 5227 §2.4
   mutating func defend(at now: Instant) -> Bool {
     defenses.removeAll { now - $0 >= Self.defenseMemory }
-    guard defenses.count < Self.mostDefenses else { return false }
-    defenses.append(now)
-    guard now - last >= Self.defenseDistance else {
-      next = min(next, last + Self.defenseDistance)
+    if let latest = defenses.last, now - latest < Self.burst { return false }
+    guard defenses.count < Self.mostDefenses else {
+      next = min(next, defenses[0] + Self.defenseMemory)
       return false
     }
+    defenses.append(now)
     last = now
+    next = now + Self.burst
     return true
   }
 

@@ -1,0 +1,65 @@
+// Finds out whether a keepalived on this host has a virtual address. keepalived 2.2 does not mark its addresses in the kernel, so only
+// its configuration shows that. A keepalived that only balances load has none.
+
+import Glibc
+import NetworkTypes
+
+/// The keepalived processes of this host.
+package enum RunningKeepalived {
+  private static let standardFile = "/etc/keepalived/keepalived.conf"
+  /// A file may include itself.
+  private static let mostFiles = 64
+
+  /// The addresses in their `virtual_ipaddress` blocks, each with the path of its file. Files that cannot be read are skipped.
+  package static func virtualAddresses() -> [IPAddress: String] {
+    var addresses: [IPAddress: String] = [:]
+    var pending = mainFiles
+    for _ in 0..<mostFiles {
+      guard let path = pending.popLast() else { break }
+      let words = words(in: SmallFile.text(path) ?? "")
+      for address in virtualAddresses(in: words) { addresses[address] = path }
+      for (word, pattern) in zip(words, words.dropFirst()) where word == "include" {
+        pending += files(matching: pattern, beside: path)
+      }
+    }
+    return addresses
+  }
+
+  private static var mainFiles: [String] {
+    var files = Set(SmallFile.names(in: "/proc").compactMap(file(ofProcess:)))
+    // vipd's unit hides the processes of other users.
+    if files.isEmpty, access("/sys/fs/cgroup/system.slice/keepalived.service", F_OK) == 0 { files = [standardFile] }
+    return Array(files)
+  }
+
+  private static func file(ofProcess process: String) -> String? {
+    guard SmallFile.text("/proc/\(process)/comm") == "keepalived\n" else { return nil }
+    let arguments = (SmallFile.text("/proc/\(process)/cmdline") ?? "").split { $0 == "\0" || $0 == "=" }
+    // A zombie process has no command line.
+    guard !arguments.isEmpty else { return nil }
+    let option = arguments.drop { $0 != "-f" && $0 != "--use-file" }
+    return option.dropFirst().first.map(String.init) ?? standardFile
+  }
+
+  private static func words(in text: String) -> [Substring] {
+    text.split(whereSeparator: \.isNewline).flatMap { line in
+      let code = line.prefix { $0 != "#" && $0 != "!" }
+      return code.replacing("}", with: " } ").split { $0.isWhitespace || $0 == "{" }
+    }
+  }
+
+  private static func virtualAddresses(in words: [Substring]) -> [IPAddress] {
+    words.split(separator: "}").flatMap { block in
+      let entries = block.drop { !$0.hasPrefix("virtual_ipaddress") }
+      return entries.compactMap { word in IPAddress(word.prefix { $0 != "/" }) }
+    }
+  }
+
+  private static func files(matching pattern: Substring, beside path: String) -> [String] {
+    let directory = path.lastIndex(of: "/").map { path[...$0] } ?? ""
+    var found = glob_t()
+    defer { globfree(&found) }
+    guard glob(String(pattern.hasPrefix("/") ? pattern : directory + pattern), 0, nil, &found) == 0 else { return [] }
+    return (0..<Int(found.gl_pathc)).compactMap { index in found.gl_pathv[index].map { String(cString: $0) } }
+  }
+}
