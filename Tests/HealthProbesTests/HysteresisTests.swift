@@ -8,9 +8,9 @@ import Testing
   struct Row: Sendable, CustomTestStringConvertible {
     let rise: Int
     let fall: Int
-    /// `+` is a success, `-` a failure.
+    /// `+` is a success, `-` a failure, `t` a timeout.
     let results: String
-    /// `u` for up or `d` for down, after each result.
+    /// `u` for up, `d` for down, or `?` for unknown, after each result.
     let verdicts: String
     var testDescription: String { "rise \(rise), fall \(fall): \(results)" }
   }
@@ -24,14 +24,20 @@ import Testing
     Row(rise: 3, fall: 1, results: "-++-+++-", verdicts: "ddddddud"),
     Row(rise: 2, fall: 2, results: "+-+-+--+-++", verdicts: "uuuuuuddddu"),
     Row(rise: 2, fall: 1, results: "+-++-", verdicts: "uddud"),
+    // One timeout is not a failure, and two in a row are. Any other failure counts at once.
+    Row(rise: 1, fall: 1, results: "+t+tt+t-", verdicts: "uuuuduud"),
+    Row(rise: 1, fall: 1, results: "t+", verdicts: "?u"),
+    Row(rise: 1, fall: 3, results: "tt", verdicts: "?d"),
+    Row(rise: 1, fall: 3, results: "+ttt", verdicts: "uuud"),
   ])
   func verdicts(row: Row) {
     let tracker = processTracker("x", rise: row.rise, fall: row.fall)
     var report = TrackerReport(pending: tracker)
     var verdicts = ""
     for result in row.results {
-      report.record(CheckResult(result == "+" ? .success : .failure, ""), of: tracker, took: .zero)
-      verdicts += report.isUp == true ? "u" : "d"
+      let verdict: CheckResult.Verdict = result == "+" ? .success : result == "t" ? .timeout : .failure
+      report.record(CheckResult(verdict, ""), of: tracker, took: .zero)
+      verdicts += report.isUp.map { $0 ? "u" : "d" } ?? "?"
     }
     #expect(verdicts == row.verdicts)
   }

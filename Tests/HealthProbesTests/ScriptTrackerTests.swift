@@ -97,7 +97,7 @@ import Testing
     let directory = try TemporaryDirectory()
     let script = shell(line.replacing("DIRECTORY", with: directory.path))
     await withTracker(tracker(script, interval: .seconds(3600), timeout: .seconds(1))) { log in
-      await log.wait(for: "timeout") { $0.isUp == false && $0.timeouts == 1 }
+      await log.wait(for: "timeout") { $0.isUp == false && $0.timeouts == 2 }
       let detail = log.last?.detail ?? ""
       #expect(detail.hasPrefix("timed out after 1s, process group killed"))
       let duration = log.last?.lastCheckDuration ?? .zero

@@ -29,7 +29,8 @@ extension ClusterConfiguration.Tracker {
         tracker.interval == tracker.kind.standardInterval ? nil : tracker.interval.written
       },
       Key(
-        "timeout", example: "500ms", "Time limit for one check. Default: the interval, up to five seconds."
+        "timeout", example: "500ms",
+        "Time limit for one check. One timeout is not a failure, and two in a row are. Default: the interval, up to five seconds."
       ) { node, tracker in
         tracker.timeout = try time.read(node)
       } write: { tracker, _ in

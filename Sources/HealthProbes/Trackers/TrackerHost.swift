@@ -59,7 +59,9 @@ public struct TrackerHost: Sendable {
       if !isEarly || latest.contradicts(result) {
         latest.record(result, of: tracker, took: start.duration(to: .now()))
         report(latest)
-        nextCheck = start + tracker.interval
+        // The check that confirms a timeout does not wait for the interval, unless `fall` asks for several checks.
+        let isUrgent = latest.isInDoubt && (tracker.fall == 1 || latest.isUp == nil)
+        nextCheck = start + (isUrgent ? min(tracker.timeout, tracker.interval) : tracker.interval)
       } else if latest.update(with: result) {
         report(latest)
       }

@@ -7,7 +7,7 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   public var name: String
   /// The key of the cluster file: `process`, `script`, …
   public var kind: String
-  /// The state after `rise` and `fall`. Nil until the first check has finished.
+  /// The state after `rise` and `fall`. Nil until the first check has finished, or the second if the first has timed out.
   public var isUp: Bool?
   /// The latest check in one line of at most 200 characters, free of control characters: `pid 812`,
   /// `exit status 1: connection refused`, `timed out after 500ms, process group killed`.
@@ -25,6 +25,8 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   public var checks = 0
   /// The number of checks that timed out.
   public var timeouts = 0
+  /// That of the last check that was counted.
+  private var verdict: CheckResult.Verdict?
 
   /// The report before the first check.
   public init(pending tracker: ClusterConfiguration.Tracker) {
@@ -35,7 +37,7 @@ public struct TrackerReport: Codable, Sendable, Hashable {
 }
 
 struct CheckResult: Sendable, Hashable {
-  enum Verdict: Sendable, Hashable { case success, failure, timeout }
+  enum Verdict: Codable, Sendable, Hashable { case success, failure, timeout }
 
   let verdict: Verdict
   /// One clean line; see ``TrackerReport/detail``.
@@ -54,8 +56,11 @@ struct CheckResult: Sendable, Hashable {
 }
 
 extension TrackerReport {
-  /// Whether a result ends the streak of successes or failures.
-  func contradicts(_ result: CheckResult) -> Bool { (result.verdict == .success) != (successes > 0) }
+  /// Whether the last check has timed out, and the one before it has not failed.
+  var isInDoubt: Bool { verdict == .timeout && failures == 1 }
+
+  /// Whether a result differs from the last one that was counted.
+  func contradicts(_ result: CheckResult) -> Bool { result.verdict != verdict }
 
   /// Shows a result without counting it.
   ///
@@ -71,11 +76,15 @@ extension TrackerReport {
 
   /// Adds the result of a check. The first one decides alone. After that, `fall` consecutive failures mark the tracker as down, and
   /// `rise` consecutive successes mark it as up.
+  ///
+  /// A single timeout decides nothing: a busy or paused host causes one although its service works.
   mutating func record(_ result: CheckResult, of tracker: ClusterConfiguration.Tracker, took duration: Duration) {
     let isSuccess = result.verdict == .success
     successes = isSuccess ? successes + 1 : 0
     failures = isSuccess ? 0 : failures + 1
+    verdict = result.verdict
     switch isUp {
+    case _ where isInDoubt: break
     case nil: isUp = isSuccess
     case true?: if failures >= tracker.fall { isUp = false }
     case false?: if successes >= tracker.rise { isUp = true }

@@ -83,7 +83,7 @@ extension NodeDriver {
   private func take(_ report: TrackerReport, _ generation: Int) {
     if trackers.candidates[report.name]?.generation == generation {
       trackers.candidates[report.name]?.lastReport = report
-      if trackers.candidates.values.allSatisfy({ $0.lastReport != nil }) { trackers.wait?.cancel() }
+      if trackers.candidates.values.allSatisfy({ $0.lastReport?.isUp != nil }) { trackers.wait?.cancel() }
       return
     }
     guard let tracker = trackers.running[report.name], tracker.generation == generation, !isStopping else { return }
@@ -113,7 +113,8 @@ extension NodeDriver {
     for (name, check) in wantedTrackers(of: new) where trackers.running[name]?.check != check {
       trackers.candidates[name] = run(check)
     }
-    guard let longest = trackers.candidates.values.map(\.check.timeout).max() else { return }
+    // After a timeout, the second check decides.
+    guard let longest = trackers.candidates.values.map({ $0.check.timeout * 2 }).max() else { return }
     let wait = Task { try await Task.sleep(for: longest + .seconds(HelperLink.longestOutage)) }
     trackers.wait = wait
     _ = await wait.result
