@@ -2,6 +2,7 @@
 
 import ClusterConfiguration
 import Testing
+import TextOutput
 
 @testable import Diagnosis
 
@@ -16,29 +17,34 @@ struct SwarmFindingsTests {
       """
     let cluster = try ClusterFile.parse(text: text, fileName: "test").get()
     let context = DoctorContext(
-      configuration: cluster, file: ClusterFileText(path: "test", text: text, digest: ""), node: cluster.nodes[0],
+      configuration: cluster, file: .init(path: "test", digest: ""), node: cluster.nodes[0],
       interfaces: [], status: nil)
     return SwarmFindings(facts: facts, context: context).findings
   }
 
-  @Test(
-    "A virtual address as a node's address, an address pool that includes the network, and a port in the routing mesh")
+  private static func facts(node: String, subnet: String, mode: String) throws -> SwarmFacts {
+    func tree(_ text: String) throws -> JSONTree { try JSON.decode(JSONTree.self, from: text.utf8) }
+    return try SwarmFacts(
+      swarm: tree(#"{"NodeAddr":"\#(node)","Cluster":{"DefaultAddrPool":["10.0.0.0/8"]}}"#),
+      services: tree(
+        #"[{"Spec":{"Name":"proxy"},"Endpoint":{"Ports":[{"PublishMode":"\#(mode)","PublishedPort":80}]}}]"#),
+      networks: tree(#"[{"Name":"web","Driver":"overlay","IPAM":{"Config":[{"Subnet":"\#(subnet)"}]}}]"#))
+  }
+
+  @Test("A virtual address as a node's address, an overlay network that includes it, and a port in the routing mesh")
   func problems() throws {
-    let facts = SwarmFacts(
-      nodeAddresses: ["10.0.10.31", "10.0.10.39"], addressPools: ["10.0.0.0/8"],
-      meshPorts: [.init(service: "proxy", transport: "tcp", target: 8080, published: 80)])
-    let findings = try Self.findings(facts)
-    #expect(findings.map(\.severity) == [.error, .warning, .warning])
-    #expect(findings[0].seen.contains("10.0.10.39") && findings[1].seen.contains("10.0.0.0/8"))
+    let findings = try Self.findings(Self.facts(node: "10.0.10.39", subnet: "10.0.10.0/24", mode: "ingress"))
+    #expect(findings.map(\.severity) == [.error, .warning, .note])
+    #expect(findings[0].seen.contains("10.0.10.39") && findings[1].seen.contains("10.0.10.0/24"))
     #expect(
-      findings[2].fix == [
-        "docker service update --publish-rm 8080/tcp --publish-add mode=host,protocol=tcp,target=8080,published=80 proxy"
+      findings.flatMap(\.fix) == [
+        "docker info --format '{{json .Swarm.RemoteManagers}}'", "docker network inspect web",
+        "docker service inspect --pretty proxy",
       ])
   }
 
-  @Test("Nothing to report")
+  @Test("A LAN in Docker's default address pool is no problem while no overlay network uses it")
   func healthy() throws {
-    let facts = SwarmFacts(nodeAddresses: ["192.168.20.31"], addressPools: ["10.200.0.0/16"], meshPorts: [])
-    #expect(try Self.findings(facts).isEmpty)
+    #expect(try Self.findings(Self.facts(node: "10.0.10.31", subnet: "10.0.1.0/24", mode: "host")).isEmpty)
   }
 }

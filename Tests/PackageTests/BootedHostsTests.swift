@@ -173,6 +173,11 @@ struct BootedHostsTests {
     let found = try #require(try finding())
     #expect(try await removesOtherAddresses(), "networkd must remove the address before the fix")
     for command in found.fix { try host.must("sh", "-c", command) }
+    let dropIns = "/etc/systemd/network/10-lan.network.d"
+    #expect(found.advice?.hasSuffix("add `KeepConfiguration=yes` to [Network] in a file in \(dropIns)") == true)
+    try host.must("mkdir", dropIns)
+    try host.write("[Network]\nKeepConfiguration=yes\n", to: "\(dropIns)/vipd.conf")
+    try host.must("networkctl", "reload")
     try await configured()
     #expect(try finding() == nil)
     #expect(try await !removesOtherAddresses(), "networkd must not remove the address after the fix")
@@ -181,6 +186,7 @@ struct BootedHostsTests {
   /// A part of `vipctl doctor --json`.
   private struct Finding: Decodable, Equatable {
     var kind: String
+    var advice: String?
     var fix: [String]
   }
 

@@ -1,4 +1,4 @@
-// Causes each problem that `vipctl doctor` can find, runs the commands that it prints, and checks that the problem is gone.
+// Causes each problem that `vipctl doctor` can find, does what it says, and checks that the problem is gone.
 
 import Rehearsal
 import TestbedTools
@@ -49,7 +49,8 @@ struct DoctorTests {
 
       let container = ["setpriv", "--bounding-set", "-net_admin,-net_raw"]
       let confined = try #require(try doctor.examine("n1", arguments, as: container)["capabilities"].first)
-      #expect(confined.severity == "error" && confined.fix[0].contains("--cap-add NET_ADMIN --cap-add NET_RAW"))
+      #expect(
+        confined.severity == "error" && confined.advice?.contains("--cap-add NET_ADMIN --cap-add NET_RAW") == true)
     }
   }
 
@@ -66,7 +67,8 @@ struct DoctorTests {
     try await beforeSetUp(on: layout) { doctor, arguments in
       try doctor.makeConfigurationPrivate(on: "n1")
       try doctor.testbed["n1"].run("sysctl", ["-w", setting])
-      try await doctor.cure(kind, on: "n1", saying: words, arguments: arguments)
+      let loosen = { try doctor.testbed["n1"].perform("sysctl -qw net.ipv4.conf.eth0.rp_filter=2") }
+      try await doctor.cure(kind, on: "n1", saying: words, arguments: arguments, by: kind == "rp_filter" ? loosen : nil)
     }
   }
 
@@ -74,7 +76,9 @@ struct DoctorTests {
   func interfaceDown() async throws {
     try await beforeSetUp { doctor, arguments in
       try doctor.testbed["n1"].run("ip", ["link", "set", "eth0", "down"])
-      try await doctor.cure("interface", on: "n1", saying: "down", arguments: arguments)
+      try await doctor.cure("interface", on: "n1", saying: "down", arguments: arguments) {
+        try doctor.testbed["n1"].perform("ip link set eth0 up")
+      }
     }
   }
 
@@ -119,7 +123,10 @@ struct DoctorTests {
       let made = try cluster["n2"].run("sh", ["-c", route])
       try #require(made.status.isSuccess, "\(made.output)")
       let finding = try await cluster.doctor.cure("firewall", on: "n2", saying: "advertisements of n1 reach this host")
-      #expect(finding.fix == ["sysctl -w net.ipv4.conf.all.rp_filter=2"])
+      {
+        try cluster["n2"].perform("ip route del 10.0.10.31/32")
+      }
+      #expect(finding.fix == ["ip route"] && finding.advice?.hasPrefix("rp_filter is 1") == true)
     }
   }
 
@@ -174,8 +181,11 @@ struct DoctorTests {
       try node.write(
         "ADMIN_STATE=configured\nOPER_STATE=routable\nNETWORK_FILE=/etc/systemd/network/10-lan.network\n",
         toRun: "systemd/netif/links/\(index)")
-      try doctor.standIn("networkctl", on: "n1", "[ \"$*\" = reload ]")
-      try await doctor.cure("network_manager", on: "n1", saying: "systemd-networkd", arguments: arguments)
+      try await doctor.cure("network_manager", on: "n1", saying: "systemd-networkd", arguments: arguments) {
+        try node.perform(
+          "mkdir /etc/systemd/network/10-lan.network.d",
+          "printf '[Network]\\nKeepConfiguration=yes\\n' >/etc/systemd/network/10-lan.network.d/vipd.conf")
+      }
     }
   }
 
@@ -187,14 +197,16 @@ struct DoctorTests {
       try node.run("mkdir", ["-p", "/etc/NetworkManager/conf.d"])
       let index = try node.run("ip", ["-o", "link", "show", "eth0"]).output.prefix(while: \.isNumber)
       try node.write("[device]\nmanaged=true\n", toRun: "NetworkManager/devices/\(index)")
-      // Without NetworkManager, the interface would have no address. The doctor reports that, but prints no command to turn it
+      // Without NetworkManager, the interface would have no address. The doctor reports that, but does not advise to turn it
       // off.
       let alone = try #require(try doctor.examine("n1", arguments)["network_manager"].first)
-      #expect(alone.severity == "note" && !alone.fix.joined().contains("unmanaged"))
+      #expect(alone.severity == "note" && alone.advice == nil)
       try node.run(
         "sh", ["-c", "mkdir -p /etc/network && printf 'iface eth0 inet static\n' >>/etc/network/interfaces"])
-      try doctor.standIn("nmcli", on: "n1", "[ \"$*\" = 'general reload' ]")
-      try await doctor.cure("network_manager", on: "n1", saying: "also set up elsewhere", arguments: arguments)
+      try await doctor.cure("network_manager", on: "n1", saying: "also set up elsewhere", arguments: arguments) {
+        try node.perform(
+          "printf '[keyfile]\\nunmanaged-devices+=interface-name:eth0\\n' >/etc/NetworkManager/conf.d/vipd.conf")
+      }
     }
   }
 
@@ -213,8 +225,10 @@ struct DoctorTests {
           - {name: other, vrid: 12, addresses: [10.0.10.77/24], interval: 100ms}
         """
       let other = try DaemonUnderTest.vipd(file: otherCluster).start(client)
-      let finding = try await doctor.cure("foreign_vrid", on: "n1", saying: "VRID 12", arguments: arguments)
-      #expect(finding.fix.joined().contains("vrid: 13"))
+      let finding = try await doctor.cure("foreign_vrid", on: "n1", saying: "VRID 12", arguments: arguments) {
+        try doctor.testbed["n1"].perform("sed -i 's/vrid: 12/vrid: 13/' /run/vipd.yaml")
+      }
+      #expect(finding.advice?.contains("such as 13") == true)
       #expect(other.isRunning)
     }
   }
@@ -223,7 +237,9 @@ struct DoctorTests {
   func unreachable() async throws {
     try await beforeSetUp { doctor, arguments in
       try doctor.testbed["n3"].run("ip", ["link", "set", "eth0", "down"])
-      let finding = try await doctor.cure("peer_unreachable", on: "n1", saying: "ARP", arguments: arguments)
+      let finding = try await doctor.cure("peer_unreachable", on: "n1", saying: "ARP", arguments: arguments) {
+        try doctor.testbed["n3"].perform("ip link set eth0 up")
+      }
       #expect(finding.on == "n3" && finding.subject.contains("10.0.10."))
     }
   }
@@ -233,13 +249,9 @@ struct DoctorTests {
     try await Cluster.with(ClusterFile(), daemons: false) { cluster in
       try cluster.start("n2")
       try await cluster.wait(until: "n2 holds the address") { try cluster.router(on: "n2").state == .active }
-      // A stub for systemctl that starts vipd as the unit does.
-      let daemon = try "\(Programs.beside("vipd")) --config /run/rehearsal/vipd.yaml --control /run/vipd/vipd.sock"
-      try cluster["n1"].write(cluster.fileText, toRun: "rehearsal/vipd.yaml")
-      try cluster.doctor.standIn(
-        "systemctl", on: "n1",
-        "[ \"$*\" = 'start vipd' ] && mkdir -p /run/vipd && exec setsid \(daemon) >/run/vipd.log 2>&1 </dev/null &")
-      try await cluster.doctor.cure("peer_silent", on: "n2", saying: "sent no advertisement")
+      try await cluster.doctor.cure("peer_silent", on: "n2", saying: "sent no advertisement") {
+        try cluster.start("n1")
+      }
     }
   }
 
@@ -277,7 +289,11 @@ struct DoctorTests {
       let ours = ClusterFile(interval: difference.interval, more: difference.ours)
       _ = try DaemonUnderTest.vipd(file: theirs.text(for: layout)).start(testbed["n1"])
       _ = try DaemonUnderTest.vipd(file: ours.text(for: layout)).start(testbed["n2"])
-      try await cluster.doctor.cure(difference.kind, on: "n2", saying: difference.words)
+      let finding = try await cluster.doctor.cure(difference.kind, on: "n2", saying: difference.words) {
+        try testbed["n2"].write(theirs.text(for: layout), toRun: "rehearsal/vipd.yaml")
+        try testbed["n2"].require(Programs.beside("vipctl"), ["reload"])
+      }
+      #expect(finding.advice?.contains("set `\(difference.testDescription): ") == true, "\(finding)")
       // The nodes are one cluster again: only n1 holds the address.
       try await eventually(within: .seconds(20), "only n1 holds the address") {
         testbed.holders(of: Cluster.address).map(\.name) == ["n1"]
@@ -292,12 +308,10 @@ struct DoctorTests {
       let wrong = right + "# an edit that reached one node only\n"
       _ = try DaemonUnderTest.vipd(file: right).start(cluster["n1"])
       _ = try DaemonUnderTest.vipd(file: wrong).start(cluster["n2"])
-      // A stub for scp that copies the file from n1, because there is no SSH server.
-      try cluster.doctor.standIn(
-        "scp", on: "n2",
-        "case \"$1\" in \(cluster["n1"].layout.address):/run/rehearsal/vipd.yaml) cat >\"$2\" <<'E'\n\(right)E\n;; *) exit 1;; esac"
-      )
-      let finding = try await cluster.doctor.cure("files_differ", on: "n2", saying: "digest")
+      let finding = try await cluster.doctor.cure("files_differ", on: "n2", saying: "digest") {
+        try cluster["n2"].write(right, toRun: "rehearsal/vipd.yaml")
+        try cluster["n2"].require(Programs.beside("vipctl"), ["reload"])
+      }
       #expect(finding.subject == "n1")
       // The doctor also reports that n3 does not run.
       let examination = try cluster.doctor.examine("n2")
@@ -310,8 +324,9 @@ struct DoctorTests {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
       try cluster.testbed.client.run("ip", ["addr", "add", "\(Cluster.address)/24", "dev", "eth0"])
-      try await cluster.doctor.cure(
-        "address_conflict", on: "n1", saying: "also claims it", host: "client", within: .seconds(150))
+      try await cluster.doctor.cure("address_conflict", on: "n1", saying: "also claims it", within: .seconds(150)) {
+        try cluster.testbed.client.deleteAddress("\(Cluster.address)/24")
+      }
     }
   }
 
@@ -328,7 +343,20 @@ struct DoctorTests {
       }
       try await cluster.doctor.cure(
         "tracker", on: "n1", saying: isRunning ? "since vipd started" : "not executable",
-        arguments: isRunning ? [] : ["--config", "/run/vipd.yaml"])
+        arguments: isRunning ? [] : ["--config", "/run/vipd.yaml"]
+      ) { try cluster["n1"].perform("chmod 755 /run/check") }
+    }
+  }
+
+  @Test("A script that only root may read is right for a tracker with `root: true`")
+  func privateScript() async throws {
+    try await beforeSetUp(ClusterFile(trackers: ["database": "script: [/run/check], root: true"])) {
+      doctor, arguments in
+      try doctor.testbed["n1"].write("#!/bin/sh\nexit 0\n", toRun: "check")
+      try await doctor.cure("tracker", on: "n1", saying: "not executable for root", arguments: arguments) {
+        try doctor.testbed["n1"].perform("chmod 700 /run/check")
+      }
+      #expect(try doctor.examine("n1", arguments)["tracker"] == [])
     }
   }
 
@@ -351,7 +379,7 @@ struct DoctorTests {
       #expect(try cluster.doctor.examine("n1")["clock"].isEmpty)
       let transitions = try cluster.router(on: "n1").transitions
       try node.write("-3600", toRun: "rehearsal/offset")
-      try cluster.doctor.standIn("timedatectl", on: "n1", "[ \"$*\" = 'set-ntp true' ]")
+      try cluster.doctor.standIn("timedatectl", on: "n1", "[ $# = 0 ]")
       let finding = try await cluster.doctor.cure(
         "clock", on: "n1", saying: "set back by 1 h", afterwards: ["--memory", "0"])
       #expect(finding.severity == "note")
@@ -368,16 +396,20 @@ struct DoctorTests {
     }
   }
 
-  @Test("keepalived still runs on a node with vipd")
+  @Test("keepalived still has the address on a node with vipd; one that only balances load is no problem")
   func keepalived() async throws {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
       let node = cluster["n1"]
-      try node.run("sh", ["-c", "mkdir -p /run/bin && cp \"$(command -v sleep)\" /run/bin/keepalived"])
-      try node.spawn("/run/bin/keepalived", ["100000"])
-      try cluster.doctor.standIn(
-        "systemctl", on: "n1", "[ \"$*\" = 'disable --now keepalived' ] && pkill -x keepalived")
-      try await cluster.doctor.cure("keepalived", on: "n1", saying: "beside vipd")
+      let balancing = "virtual_server 10.0.10.39 80 {\n  real_server 10.0.10.50 80 {\n  }\n}\n"
+      try node.write(balancing + "include more/*.conf\n", toRun: "keepalived.conf")
+      try node.write("vrrp_instance a {\n  virtual_ipaddress { 10.0.10.39/24 dev eth0 }\n}\n", toRun: "more/a.conf")
+      try node.perform("mkdir -p /run/bin", "cp \"$(command -v tail)\" /run/bin/keepalived")
+      try node.spawn("/run/bin/keepalived", ["-f", "/run/keepalived.conf"])
+      let finding = try await cluster.doctor.cure("keepalived", on: "n1", saying: "beside vipd") {
+        try node.perform("rm /run/more/a.conf")
+      }
+      #expect(finding.advice?.contains("/run/more/a.conf") == true)
     }
   }
 
@@ -385,7 +417,9 @@ struct DoctorTests {
   func addressInUse() async throws {
     try await beforeSetUp { doctor, arguments in
       try doctor.testbed.client.run("ip", ["address", "add", "\(Cluster.address)/24", "dev", "eth0"])
-      try await doctor.cure("address_in_use", on: "n1", saying: "answers for it", arguments: arguments, host: "client")
+      try await doctor.cure("address_in_use", on: "n1", saying: "answers for it", arguments: arguments) {
+        try doctor.testbed.client.deleteAddress("\(Cluster.address)/24")
+      }
     }
   }
 
@@ -408,11 +442,10 @@ struct DoctorTests {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
       let frozen = try cluster.daemon("n2")
-      try cluster.doctor.standIn("systemctl", on: "n2", "[ \"$*\" = 'restart vipd' ]")
       frozen.suspend()
       let finding = try #require(
         try cluster.doctor.examine("n2", ["--config", "/run/rehearsal/vipd.yaml"])["daemon"].first)
-      #expect(finding.seen.contains("no response within 2 s") && finding.fix == ["systemctl restart vipd"])
+      #expect(finding.seen.contains("no response within 2 s") && finding.fix == ["systemctl status vipd"])
       frozen.kill()
       try await frozen.wait()
       let config = ["--config", "/run/rehearsal/vipd.yaml"]

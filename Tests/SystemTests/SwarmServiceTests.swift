@@ -37,8 +37,11 @@ struct SwarmServiceTests {
       }
       let doctor =
         "docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl doctor --listen 0 --memory 0 || test $? = 2"
-      #expect(
-        try swarm.run(doctor, on: "n1").contains("its overlay networks use 10.0.0.0/8, which includes 10.0.10.39"))
+      // Docker's address pool includes this LAN, which is a problem only when a network uses it.
+      let before = try swarm.run(doctor, on: "n1")
+      #expect(before.contains("vipd 10.0.10.39/24: ") && !before.contains("which includes"), "\(before)")
+      try swarm.run("docker network create --driver overlay --subnet 10.0.10.32/28 overlapping", on: "n1")
+      #expect(try swarm.run(doctor, on: "n1").contains("it uses 10.0.10.32/28, which includes 10.0.10.39"))
 
       // Mistakes that would otherwise look like a working service.
       let run =

@@ -43,9 +43,9 @@ struct DaemonFindings: Sendable {
           (
             context.routers.contains(where: \.needsMajority)
               ? "if another node fails too, there may be no majority" : "it cannot take over if the holder fails",
-            [startCommand]
+            [serviceCommand]
           )
-        case .drainedNode: ("it takes over only if no other node can", ["vipctl resume"])
+        case .drainedNode: ("it takes over only if no other node can", ["vipctl history"])
         default:
           (
             "it may not be able to take over, or to hold its addresses",
@@ -59,9 +59,9 @@ struct DaemonFindings: Sendable {
     }
   }
 
-  /// The fix for a peer whose vipd does not run. In the container of a vipd, the Swarm starts it.
-  private var startCommand: String {
-    SmallFile.text("/proc/1/comm") == "vipd\n" ? "docker service ps vipd" : "systemctl start vipd"
+  /// Shows why a peer's vipd does not run. An admin may have stopped it on purpose.
+  private var serviceCommand: String {
+    SmallFile.text("/proc/1/comm") == "vipd\n" ? "docker service ps vipd" : "systemctl status vipd"
   }
 
   private var file: Finding? {
@@ -83,10 +83,7 @@ struct DaemonFindings: Sendable {
     status.connections?.problem.map {
       Finding(
         .connections, .warning, "connections", seen: $0, why: ConnectionsStatus.consequence,
-        fix: [
-          $0.contains("libnftables1")
-            ? "apt-get install libnftables1 && systemctl restart vipd" : "vipctl explain connections"
-        ])
+        fix: ["vipctl explain connections"])
     }
   }
 
@@ -102,21 +99,19 @@ struct DaemonFindings: Sendable {
         + (clock.steps > 1 ? " (\(clock.steps) times since vipd started)" : ""),
       why:
         "elections do not depend on it, but the nodes' logs cannot be compared, and certificates may seem to be expired",
-      fix: ["timedatectl set-ntp true"])
+      advice: "let one time service adjust the clock", fix: ["timedatectl"])
   }
 
   private var addressConflicts: [Finding] {
     (status.addressConflicts ?? []).map { conflict in
-      let virtual = context.routers.flatMap(\.addresses).map(\.address).first { "\($0.address)" == conflict.address }
+      let isVirtual = context.virtualAddresses.contains { "\($0.address)" == conflict.address }
+      let host = conflict.node ?? conflict.hardwareAddress
       return Finding(
         .addressConflict, .error, conflict.address,
-        seen:
-          "\(conflict.hardwareAddress) on \(conflict.interface) also claims it, last seen \(conflict.lastHeard.inWords) ago",
-        why: virtual == nil
-          ? "two hosts have the same address, and packets to this node may reach the other one: change one address"
-          : "two hosts have the same address, and clients may reach either one",
-        fix: [virtual.map { "ip address del \($0) dev \(conflict.interface)" } ?? "ip -brief address"],
-        on: conflict.hardwareAddress)
+        seen: "\(host) on \(conflict.interface) also claims it, last seen \(conflict.lastHeard.inWords) ago",
+        why: "two hosts have the same address, and \(isVirtual ? "clients" : "other nodes") may reach either one",
+        advice: "remove the address from that host, or choose another one",
+        fix: [conflict.node == nil ? "ip -brief address show to \(conflict.address)" : "vipctl doctor"], on: host)
     }
   }
 
@@ -139,7 +134,7 @@ struct DaemonFindings: Sendable {
         why:
           "either its vipd is down or unhealthy, and cannot take over; or its advertisements do not arrive, and it also holds the "
           + "address",
-        fix: [startCommand], on: peer.name.rawValue)
+        fix: [serviceCommand], on: peer.name.rawValue)
     }
   }
 
@@ -156,7 +151,7 @@ struct DaemonFindings: Sendable {
           seen: "this node is Active, but the address is not on \(address.interface ?? "any interface")"
             + (address.problem.map { ": \($0)" } ?? ""),
           why: "no host answers for it",
-          fix: address.interface.map { ["ip link set dev \($0) up"] } ?? ["vipctl status"])
+          fix: ["ip -brief link"])
       }
     }
   }
@@ -176,23 +171,22 @@ struct DaemonFindings: Sendable {
         seen: "it has failed since vipd started (\(status.uptime.inWords)\(checks)): \(tracker.detail)",
         why:
           "the tracker cannot detect a failure, and this node does not take over from healthy nodes",
-        fix: fix(configured.kind, tracker.detail))
+        fix: commands(toExamine: configured))
     }
   }
 
-  private func fix(_ kind: ClusterConfiguration.TrackerKind, _ detail: String) -> [String] {
-    let isForbidden = detail.lowercased().contains("permission denied")
-    switch kind {
+  /// Commands that show why a tracker fails. None starts a service: a standby's may have to stay stopped.
+  private func commands(toExamine tracker: ClusterConfiguration.Tracker) -> [String] {
+    switch tracker.kind {
     case .process(let check):
       switch check.match {
-      case .name("dockerd"): return ["systemctl start docker"]
-      case .name(let name): return ["systemctl start \(name.shellWord)"]
+      case .name(let name): return ["pgrep -a \(name.shellWord)"]
       case .commandLine(let text): return ["pgrep -af \(text.shellWord)"]
       }
-    case .script(.program(let path, _)) where isForbidden: return ["chmod a+rx \(path.shellWord)"]
     case .script(.program(let path, let arguments)):
-      return [asUser(([path] + arguments).map(\.shellWord).joined(separator: " "))]
-    case .script(.shell(let text)): return [asUser("sh -c \(text.shellWord)")]
+      let line = ([path] + arguments).map(\.shellWord).joined(separator: " ")
+      return ["namei -l \(path.shellWord)", asUser(of: tracker, line)]
+    case .script(.shell(let text)): return [asUser(of: tracker, "sh -c \(text.shellWord)")]
     case .http(let check):
       let url = "\(check.isSecure ? "https" : "http")://\(check.service)\(check.target)"
       var words = ["curl", "-v", "-X", check.method.shellWord]
@@ -201,23 +195,18 @@ struct DaemonFindings: Sendable {
       if let socket = check.socket { words += ["--unix-socket", socket.shellWord] }
       return [(words + [url.shellWord]).joined(separator: " ")]
     case .tcp(let service): return ["nc -vz \(service.host.shellWord) \(service.port)"]
-    case .unit(let unit): return ["systemctl start \(unit.shellWord)"]
+    case .unit(let unit): return ["systemctl status \(unit.shellWord)"]
     case .file(let file): return ["ls -l \(file.path.shellWord)"]
-    case .interface(let name): return ["ip link set dev \(name.shellWord) up"]
-    case .docker, .swarm:
-      if isForbidden, let socket = kind.engineSocket?.shellWord {
-        return ["chgrp docker \(socket)", "chmod 0660 \(socket)"]
-      }
-      // Docker responds, so the service's name may be wrong, or its containers fail.
-      guard case .docker(let check) = kind, let service = check.service, detail.hasPrefix(service + " ") else {
-        return ["systemctl start docker"]
-      }
-      return ["docker service ls", "docker service ps --no-trunc \(service.shellWord)"]
+    case .interface(let name): return ["ip -brief link show dev \(name.shellWord)"]
+    case .docker(let check):
+      let tasks = check.service.map { ["docker service ls", "docker service ps --no-trunc \($0.shellWord)"] }
+      return ["ls -l \(check.socket.shellWord)"] + (tasks ?? ["docker info"])
+    case .swarm(let check): return ["ls -l \(check.socket.shellWord)", "docker node ls"]
     }
   }
 
-  /// Runs a command as the user of scripts, if this host has it.
-  private func asUser(_ command: String) -> String {
-    (getpwnam("vipd-checks") == nil ? "" : "sudo -u vipd-checks ") + command
+  /// Runs a command as vipd runs the tracker's script: as the user of scripts, if this host has it, or as root.
+  private func asUser(of tracker: ClusterConfiguration.Tracker, _ command: String) -> String {
+    (tracker.isRoot || getpwnam("vipd-checks") == nil ? "" : "sudo -u vipd-checks ") + command
   }
 }

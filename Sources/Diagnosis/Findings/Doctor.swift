@@ -33,7 +33,8 @@ public struct Doctor: Sendable {
     let capabilities = Capabilities()
     var findings = [capabilities?.finding].compactMap(\.self)
     findings += HostFindings.interfaces(of: context) + HostFindings.scripts(of: context)
-    findings += [HostFindings.keepalived(beside: context), HostFindings.stoppingClock(of: context)].compactMap(\.self)
+    findings += await [HostFindings.keepalived(beside: context), HostFindings.stoppingClock(of: context)].compactMap(
+      \.self)
     if let swarm { findings += SwarmFindings(facts: swarm, context: context).findings }
     findings += await ServiceState.findings(for: context)
     findings += KernelSettings(context: context).findings + NetworkManagers.findings(for: context)

@@ -7,15 +7,24 @@ import NetworkTypes
 import VRRP
 
 public struct DoctorContext: Sendable {
+  /// The cluster file that `configuration` was read from.
+  public struct File: Sendable {
+    var path: String
+    /// As in `ClusterFile.Outcome`.
+    var digest: String
+
+    public init(path: String, digest: String) { (self.path, self.digest) = (path, digest) }
+  }
+
   public var configuration: ClusterConfiguration
-  public var file: ClusterFileText
+  public var file: File
   public var node: ClusterConfiguration.Node
   public var interfaces: [HostInterface]
   /// Nil if vipd does not run.
   public var status: NodeStatus?
 
   public init(
-    configuration: ClusterConfiguration, file: ClusterFileText, node: ClusterConfiguration.Node,
+    configuration: ClusterConfiguration, file: File, node: ClusterConfiguration.Node,
     interfaces: [HostInterface], status: NodeStatus? = nil
   ) {
     self.configuration = configuration
@@ -64,15 +73,15 @@ public struct DoctorContext: Sendable {
     return interfaces.first { interface in own.map(interface.holds) ?? false }
   }
 
+  /// The virtual addresses of those virtual routers.
+  var virtualAddresses: [InterfaceAddress] { routers.flatMap(\.addresses).map(\.address) }
+
   /// The interfaces for virtual addresses, sorted by index.
   var carryingInterfaces: [HostInterface] {
     let carriers = Set(
       routers.flatMap { router in router.addresses.compactMap { interface(of: $0, in: router) } })
     return interfaces.filter(carriers.contains)
   }
-
-  /// The edit of the cluster file and, if vipd runs, a reload.
-  func commands(_ edit: String) -> [String] { status == nil ? [edit] : [edit, "vipctl reload"] }
 }
 
 /// An interface of this host.

@@ -1,4 +1,7 @@
-// A problem that `vipctl doctor` found: what was seen, why it matters, and the commands that fix it.
+// A problem that `vipctl doctor` found: what was seen, why it matters, and what to do.
+//
+// People paste the commands during an outage, and a diagnosis can be wrong. So a command only shows something, or adds something that
+// does no harm where it was not needed. Any other change, and each change of the cluster file, is described in words.
 
 public struct Finding: Codable, Sendable, Hashable {
   /// For scripts.
@@ -9,20 +12,23 @@ public struct Finding: Codable, Sendable, Hashable {
   public var seen: String
   /// Why it matters.
   public var why: String
-  /// Shell commands, to run in this order on the node `on`.
+  /// The change that solves it, if no harmless command can make it.
+  public var advice: String?
+  /// Harmless shell commands, to run in this order on the node `on`. With `advice`, they show whether that is right.
   public var fix: [String]
   /// Nil for this node.
   public var on: String?
 
   public init(
-    _ kind: Kind, _ severity: Severity, _ subject: String, seen: String, why: String, fix: [String],
-    on node: String? = nil
+    _ kind: Kind, _ severity: Severity, _ subject: String, seen: String, why: String, advice: String? = nil,
+    fix: [String], on node: String? = nil
   ) {
     self.kind = kind
     self.severity = severity
     self.subject = subject
     self.seen = seen
     self.why = why
+    self.advice = advice
     self.fix = fix
     self.on = node
   }

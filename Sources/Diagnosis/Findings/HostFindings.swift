@@ -1,4 +1,4 @@
-// Checks this host's interfaces and scripts, and that keepalived does not run.
+// Checks this host's interfaces and scripts, and that keepalived does not have the same addresses.
 
 import ClusterConfiguration
 import Glibc
@@ -26,35 +26,42 @@ enum HostFindings {
         Finding(
           .interface, .error, interface.name, seen: interface.isUp ? "it has no carrier" : "it is down",
           why: (interface.isUp ? "no cable is connected, and " : "") + "the virtual routers on it do not participate",
-          fix: [interface.isUp ? "ethtool \(interface.name)" : "ip link set dev \(interface.name) up"])
+          advice: interface.isUp ? nil : "set the interface up, unless it is down on purpose",
+          fix: [interface.isUp ? "ethtool \(interface.name)" : "ip -brief link show dev \(interface.name)"])
       }
   }
 
-  static func keepalived(beside context: DoctorContext) -> Finding? {
-    guard context.status != nil,
-      SmallFile.names(in: "/proc").contains(where: { process in
-        // A zombie process does not have a command line.
-        SmallFile.text("/proc/\(process)/comm") == "keepalived\n"
-          && SmallFile.text("/proc/\(process)/cmdline")?.isEmpty == false
-      })
+  /// A keepalived that has one of vipd's addresses: one that runs, or one that starts at the next boot.
+  static func keepalived(beside context: DoctorContext) async -> Finding? {
+    guard context.status != nil else { return nil }
+    let running = KeepalivedFiles.ofRunningProcesses
+    let isEnabled = await Programs.run("systemctl", ["is-enabled", "keepalived"])?.isSuccess == true
+    let files = KeepalivedFiles.virtualAddresses(
+      in: running.isEmpty && isEnabled ? [KeepalivedFiles.standard] : running)
+    guard let address = context.virtualAddresses.map(\.address).first(where: files.keys.contains),
+      let file = files[address]
     else { return nil }
     return Finding(
-      .keepalived, .warning, "keepalived", seen: "it runs on this host beside vipd",
-      why: "if both have the same virtual router, one of them removes the address while the other one holds it",
-      fix: ["systemctl disable --now keepalived"])
+      .keepalived, .warning, "keepalived",
+      seen:
+        "it \(running.isEmpty ? "starts at the next boot" : "runs on this host") beside vipd, and has \(address) too",
+      why: "keepalived takes the clients away from the holder when it announces the address",
+      advice: "remove that vrrp_instance from \(file); disable keepalived only if it has no other work",
+      fix: ["grep -n -e vrrp_instance -e virtual_server -e \(address) \(file.shellWord)"])
   }
 
   /// KVM's clock stops while the virtual machine is paused, and the lease with it.
   static func stoppingClock(of context: DoctorContext) -> Finding? {
-    let path = "/sys/devices/system/clocksource/clocksource0/current_clocksource"
+    let directory = "/sys/devices/system/clocksource/clocksource0"
     guard context.routers.contains(where: \.needsMajority), !context.node.isWitness,
-      SmallFile.text(path) == "kvm-clock\n"
+      SmallFile.text("\(directory)/current_clocksource") == "kvm-clock\n"
     else { return nil }
     return Finding(
       .clock, .note, "kvm-clock", seen: "this clock may stop while the virtual machine is paused",
       why:
         "after a pause or a snapshot with memory, two hosts may have the address for 3.3 s (or `vipctl drain` first)",
-      fix: ["echo tsc >\(path)"])
+      advice: "use the clock source tsc, if the hypervisor keeps that stable",
+      fix: ["cat \(directory)/available_clocksource"])
   }
 
   /// Scripts that vipd will not be able to start.
@@ -65,14 +72,17 @@ enum HostFindings {
       guard case .script(.program(let path, _)) = tracker.kind else { return nil }
       var file = stat()
       let isMissing = stat(path, &file) != 0
-      // Scripts run as an unprivileged user, so the file must be executable for others.
-      guard isMissing ? errno == ENOENT : file.st_mode & 0o001 == 0 else { return nil }
-      let name = path.split(separator: "/").last.map(String.init) ?? "script"
+      // Root needs any of the three bits. The unprivileged user needs the one for others.
+      let permission: mode_t = tracker.isRoot ? 0o111 : 0o001
+      guard isMissing ? errno == ENOENT : file.st_mode & permission == 0 else { return nil }
+      let user = tracker.isRoot ? "root" : "the user vipd-checks"
+      let alternative = tracker.isRoot ? "" : ", or give the tracker `root: true` if only root may read it"
       return Finding(
         .tracker, .error, tracker.name.rawValue,
-        seen: "\(path) is not \(isMissing ? "on this host" : "executable for the user that vipd runs as")",
+        seen: "\(path) is not \(isMissing ? "on this host" : "executable for \(user)")",
         why: "the tracker counts as failed, and this node does not take over from healthy nodes",
-        fix: [(isMissing ? "install -D -m 755 \(name.shellWord) " : "chmod a+rx ") + path.shellWord])
+        advice: isMissing ? "copy the script to this host" : "let \(user) execute it\(alternative)",
+        fix: ["namei -l \(path.shellWord)"])
     }
   }
 }

@@ -36,13 +36,13 @@ struct LinkFindings: Sendable {
     let tools = await FirewallTool.ofThisHost(hook, context.vrrpInterfaces)
     var commands = tools.flatMap { $0.commands(accepting: hosts(at: hook), at: hook) }
     // Also drops packets if the route to their sender uses another interface.
-    if hook == .input, KernelSettings(context: context).hasStrictReversePathFilter {
-      commands.append("sysctl -w net.ipv4.conf.all.rp_filter=2")
-    }
+    let isStrict = hook == .input && KernelSettings(context: context).hasStrictReversePathFilter
+    if isStrict { commands.append("ip route") }
+    let routeAdvice = "rp_filter is 1 (strict) here: the route to each other node must use the interface of VRRP"
     let hint = " (the commands last until the next boot: add them to the host's configuration)"
     return Finding(
       .firewall, .error, hook == .input ? "incoming VRRP" : "outgoing VRRP", seen: seen,
-      why: Self.risk + (tools.contains(where: \.isTemporary) ? hint : ""),
+      why: Self.risk + (tools.contains(where: \.isTemporary) ? hint : ""), advice: isStrict ? routeAdvice : nil,
       fix: commands.isEmpty ? ["nft list ruleset"] : commands)
   }
 
@@ -78,8 +78,8 @@ struct LinkFindings: Sendable {
       finding.fix = ["vipctl reload"]
     case .vrid:
       finding.seen += ": their cluster files have different VRIDs"
-      finding.fix = context.commands("${EDITOR:-vi} \(context.file.path.shellWord)   # vrid")
-      finding.on = status.node
+      finding.advice = "use the same cluster file on all nodes, and run `vipctl reload`"
+      finding.fix = ["grep -n vrid \(context.file.path.shellWord)"]
     case .firewall, nil: finding.why = "vipd on \(link.to) knows where they are lost; \(Self.risk)"
     }
     if finding.on == status.node { finding.on = nil }

@@ -28,15 +28,12 @@ struct PeerFindings: Sendable {
     // This node's path, not the peer's: a response over the network is not trusted.
     let path = context.file.path.shellWord
     let address = peer.addresses[0]
-    // For scp(1).
-    let host = address.family == .ipv6 ? "[\(address)]" : address.description
     return Finding(
       .filesDiffer, .error, peer.name.rawValue,
       seen: "its cluster file (digest \(theirs.digest)) differs from this node's (\(context.file.path), digest "
         + "\(context.file.digest))",
-      why:
-        "the nodes may disagree on the next holder or on the addresses. Compare the files first (`ssh \(address) cat \(path) | "
-        + "diff - \(path)`): the command copies the peer's file to this node, and keeps this node's as .old",
-      fix: context.commands("scp \(host):\(path) \(path).new && cp -p \(path) \(path).old && mv \(path).new \(path)"))
+      why: "the nodes may disagree on the next holder or on the addresses",
+      advice: "copy the right file to the other node, and run `vipctl reload` there",
+      fix: ["ssh \(address) cat \(path) | diff - \(path)"])
   }
 }

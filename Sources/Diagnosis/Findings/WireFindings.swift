@@ -12,7 +12,7 @@ struct WireFindings: Sendable {
   var findings: [Finding] {
     splitBrain
       + senders.flatMap { sender in
-        sender.node == nil ? [unknown(sender)] : known(sender).map { settled($0, with: sender) }
+        sender.node == nil ? [unknown(sender)] : known(sender)
       }
   }
 
@@ -96,8 +96,7 @@ struct WireFindings: Sendable {
     return Finding(
       .foreignVRID, isUnicast ? .warning : .error, sender.router.name.rawValue,
       seen: "\(sender.source), which is not a node in the file, also advertises VRID \(vrid)",
-      why: "\(reason); set an unused VRID\(suggestion) in every node's file",
-      fix: free.map { edit("vrid", "\($0)", sender.router) } ?? ["vipctl capture"])
+      why: reason, advice: "set an unused VRID\(suggestion) in every node's file", fix: ["vipctl capture"])
   }
 
   private func known(_ sender: Sender) -> [Finding] {
@@ -105,17 +104,17 @@ struct WireFindings: Sendable {
     let packet = sender.observation.packet
     var findings: [Finding] = []
     func report(
-      _ kind: Finding.Kind, _ severity: Finding.Severity = .error, seen: String, why: String, fix: [String],
-      on node: String? = nil
+      _ kind: Finding.Kind, _ severity: Finding.Severity = .error, seen: String, why: String, advice: String?,
+      fix: [String] = ["vipctl capture"], on node: String? = nil
     ) {
-      findings.append(Finding(kind, severity, sender.name, seen: seen, why: why, fix: fix, on: node))
+      findings.append(Finding(kind, severity, sender.name, seen: seen, why: why, advice: advice, fix: fix, on: node))
     }
     guard let advertisement = sender.observation.advertisement else {
       report(
         .peerUnreadable,
         seen: "its advertisements are discarded: \(sender.observation.problems.joined(separator: "; "))",
         why: "a node whose advertisements are discarded becomes Active next to another one",
-        fix: ["ssh \(sender.node?.name.rawValue ?? "\(sender.source)") vipctl doctor"], on: sender.node?.name.rawValue)
+        advice: nil, fix: ["vipctl doctor"], on: sender.node?.name.rawValue)
       return findings
     }
     let usesVersion2 = advertisement.version == .v2
@@ -125,7 +124,7 @@ struct WireFindings: Sendable {
         .peerVersion,
         seen: "it sends VRRP version \(theirs), and \(router.name) uses version \(router.version.rawValue)",
         why: "both discard each other's advertisements, and both hold the address",
-        fix: edit("version", "\(theirs)", router))
+        advice: change("version", "\(theirs)", router))
     }
 
     let mine = context.configuration.virtualRouters(for: context.node.name).first { $0.vrid == router.vrid }
@@ -138,7 +137,7 @@ struct WireFindings: Sendable {
           why: usesVersion2
             ? "version 2 discards advertisements with a different interval, and both hold the address"
             : "the duration of a failover depends on which node is Active",
-          fix: edit("interval", "\(theirs)", router))
+          advice: change("interval", "\(theirs)", router))
       case .addresses(let missingThere, let missingHere):
         let parts = [
           missingThere.isEmpty ? nil : "lacks \(missingThere.words)",
@@ -147,7 +146,7 @@ struct WireFindings: Sendable {
         report(
           .peerAddresses, seen: "it \(parts.compactMap(\.self).joined(separator: " and "))",
           why: "those addresses do not move with the others: after a failover no node holds them",
-          fix: edit("addresses", "[\(Self.list(advertisement.addresses, like: router))]", router))
+          advice: change("addresses", "[\(Self.list(advertisement.addresses, like: router))]", router))
       case .anotherCluster, .activeDespiteOwner, .secondOwner: break
       }
     }
@@ -158,7 +157,7 @@ struct WireFindings: Sendable {
         .peerUnreadable,
         seen: "it sends \(transport) (to \(packet.destination)), and \(router.name) uses \(router.transport)",
         why: "both discard each other's advertisements (RX-10), and both hold the address",
-        fix: edit("transport", "\(transport)", router))
+        advice: change("transport", "\(transport)", router))
     }
     // Only vipd can read a credential.
     let differs =
@@ -171,7 +170,7 @@ struct WireFindings: Sendable {
       report(
         .peerUnreadable, seen: "its password differs from the one in this node's file",
         why: "both discard each other's advertisements (RX-11), and both hold the address",
-        fix: ["${EDITOR:-vi} \(context.file.path.shellWord)   # password of \(router.name)"])
+        advice: "give \(router.name) the same password on all nodes")
     }
     let preferred: ChecksumForm? =
       switch router.checksum {
@@ -185,17 +184,15 @@ struct WireFindings: Sendable {
         seen:
           "its checksums are of the form \(theirs.rawValue), and this node's file has checksum: \(preferred.rawValue)",
         why: "vipd accepts both forms, but other software may discard one of them, and then both hold the address",
-        fix: edit("checksum", theirs.rawValue, router))
+        advice: change("checksum", theirs.rawValue, router))
     }
     if packet.hopLimit < router.minimumHopLimit {
       report(
         .peerUnreadable,
         seen: "its advertisements arrive with TTL \(packet.hopLimit), below \(router.minimumHopLimit)",
         why: "they are discarded (RX-1): they crossed a router, or the sender does not set 255",
-        fix: [
-          "sed -i '/^ *unicast_peer/i unicast_ttl 255' /etc/keepalived/keepalived.conf",
-          "systemctl reload keepalived",
-        ], on: sender.name)
+        advice:
+          "if keepalived runs there, add `unicast_ttl 255` to its vrrp_instance; behind a router, set `minimum_ttl`")
     }
     return findings
   }
@@ -212,21 +209,8 @@ struct WireFindings: Sendable {
     return (theirs + others).map { $0.contains(":") ? "\"\($0)\"" : $0 }.joined(separator: ", ")
   }
 
-  private func edit(_ key: String, _ value: String, _ router: ClusterConfiguration.VirtualRouter) -> [String] {
-    context.commands(context.file.command(setting: key, to: value, ofVRID: router.advertisedVRID.rawValue))
-  }
-
-  /// If two files differ, the node that comes first in the file is right, so that both nodes get the same advice.
-  private func settled(_ finding: Finding, with sender: Sender) -> Finding {
-    // A finding with `on` can be fixed only there.
-    guard finding.on == nil, let node = sender.node, let theirs = context.configuration.nodes.firstIndex(of: node),
-      let mine = context.configuration.nodes.firstIndex(of: context.node), mine < theirs
-    else { return finding }
-    var finding = finding
-    finding.fix = ["vipctl doctor"]
-    finding.on = node.name.rawValue
-    finding.why +=
-      "; \(context.node.name) comes first in the file, so its values count: run this on \(node.name)"
-    return finding
+  private func change(_ key: String, _ value: String, _ router: ClusterConfiguration.VirtualRouter) -> String {
+    let reload = context.status == nil ? "" : ", and run `vipctl reload`"
+    return "if the other node is right, set `\(key): \(value)` for \(router.name) in \(context.file.path)\(reload)"
   }
 }

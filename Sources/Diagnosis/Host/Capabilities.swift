@@ -29,7 +29,7 @@ struct Capabilities: Sendable {
         .capabilities, .error, "capabilities",
         seen: "CAP_\(withheld.joined(separator: " and CAP_")) is not available here, not even to root",
         why: "vipd needs NET_RAW for VRRP and NET_ADMIN to add addresses; a container gets them when it is started",
-        fix: ["docker run --network host \(withheld.map { "--cap-add \($0)" }.joined(separator: " ")) …"])
+        advice: "start the container with \(withheld.map { "--cap-add \($0)" }.joined(separator: " "))", fix: [])
     }
     let missing = Self.needed.filter { effective & (1 << $0.bit) == 0 }.map(\.name)
     guard !missing.isEmpty else { return nil }

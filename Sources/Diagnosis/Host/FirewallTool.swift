@@ -78,7 +78,8 @@ enum FirewallTool: Sendable, Hashable {
     switch self {
     case .firewalld(let interface):
       let zone = "\"$(firewall-cmd --get-zone-of-interface=\(interface))\""
-      return ["firewall-cmd --permanent --zone=\(zone) --add-protocol=vrrp && firewall-cmd --reload"]
+      // Not `--reload`, which drops the rules that are not permanent.
+      return ["", "--permanent "].map { "firewall-cmd \($0)--zone=\(zone) --add-protocol=vrrp" }
     case .ufw:
       // `ufw allow proto vrrp` needs ufw 0.36.2.
       return byFamily.map { family, hosts in

@@ -45,7 +45,7 @@ struct Neighbors: Sendable {
       seen: "it does not answer \(address.family == .ipv4 ? "ARP" : "neighbor discovery") on \(interface.name)",
       why:
         "the host or its link is down, it has a different address, or it is on a different network: it cannot take over",
-      fix: ["ip link set dev \(interface.name) up"], on: peer.name.rawValue)
+      fix: ["ip -brief address"], on: peer.name.rawValue)
   }
 
   private func inUse(_ virtual: InterfaceAddress, _ holder: MACAddress, _ interface: HostInterface) -> Finding {
@@ -53,7 +53,8 @@ struct Neighbors: Sendable {
       .addressInUse, .error, virtual.description,
       seen: "\(holder) answers for it on \(interface.name), but no router advertises it",
       why: "another host has the address: when a node also holds it, clients may reach either one",
-      fix: ["ip address del \(virtual) dev \(interface.name)"], on: holder.description)
+      advice: "choose another virtual address, or remove it from that host",
+      fix: ["ip -brief address show to \(virtual.address)"], on: holder.description)
   }
 
   /// - Returns: the MAC address of each address that answered; nil if the interface cannot be opened.
@@ -63,7 +64,7 @@ struct Neighbors: Sendable {
     guard let recording = try? PacketRecording(listeningOn: interface.name, for: ["arp or icmp6"]) else { return nil }
     let own = Set(context.interfaces.compactMap(\.hardwareAddress))
     // A request from a virtual address would claim it.
-    let virtual = Set(context.routers.flatMap(\.addresses).map(\.address.address)).subtracting(context.node.addresses)
+    let virtual = Set(context.virtualAddresses.map(\.address)).subtracting(context.node.addresses)
     let sources = interface.addresses.filter { !virtual.contains($0.address) }
     var holders: [IPAddress: MACAddress] = [:]
     let clock = ContinuousClock()

@@ -33,11 +33,8 @@ enum NetworkManagers {
       why:
         "when networkd starts or configures the interface again, it removes addresses that are not in its files. vipd restores "
         + "the virtual address, but after ten times in a minute it moves it to another node",
-      fix: [
-        "mkdir -p \(dropIn)",
-        "printf '[Network]\\nKeepConfiguration=yes\\n' >\(dropIn)/90-vipd.conf",
-        "networkctl reload",
-      ])
+      advice: "if the interface has a static address, add `KeepConfiguration=yes` to [Network] in a file in \(dropIn)",
+      fix: ["networkctl status \(interface.name)"])
   }
 
   private static func networkManager(_ interface: HostInterface) -> Finding? {
@@ -53,12 +50,10 @@ enum NetworkManagers {
         "when NetworkManager activates the connection again (`nmcli connection up`, a changed profile, a cable), it removes "
         + "addresses that are not in the profile. vipd restores the virtual address, but after ten times in a minute it moves it "
         + "to another node",
-      fix: mayUnmanage
-        ? [
-          "printf '[keyfile]\\nunmanaged-devices+=interface-name:\(interface.name)\\n' "
-            + ">/etc/NetworkManager/conf.d/90-vipd-\(interface.name).conf",
-          "nmcli general reload",
-        ] : ["nmcli --fields NAME,DEVICE connection show --active"])
+      advice: mayUnmanage
+        ? "if NetworkManager is not needed for it, add interface-name:\(interface.name) to its `unmanaged-devices`"
+        : nil,
+      fix: ["nmcli --fields NAME,DEVICE connection show --active"])
   }
 
   /// Whether ifupdown or networkd also configures it.

@@ -17,8 +17,8 @@ enum ServiceState {
     return [
       Finding(
         .daemon, state == "failed" ? .error : .warning, "vipd.service", seen: "it is enabled but \(state)",
-        why: "this node cannot hold or take over an address; `journalctl --unit vipd` shows why vipd ended",
-        fix: ["systemctl start vipd"])
+        why: "this node cannot hold or take over an address", advice: "start it, unless it was stopped on purpose",
+        fix: ["journalctl --unit vipd --lines 20"])
     ]
   }
 }

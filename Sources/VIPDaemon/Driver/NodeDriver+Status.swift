@@ -86,7 +86,7 @@ private struct Snapshot: Sendable {
   private var keepalivedProblems: [String] {
     let unmanaged = node.unmanagedAddresses
     guard !unmanaged.isEmpty else { return [] }
-    let files = RunningKeepalived.virtualAddresses()
+    let files = KeepalivedFiles.virtualAddresses(in: KeepalivedFiles.ofRunningProcesses)
     return unmanaged.compactMap { address in
       files[address].map { file in
         "keepalived runs on this host, and has \(address) too (remove its vrrp_instance from \(file), or disable keepalived)"

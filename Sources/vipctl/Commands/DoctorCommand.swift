@@ -1,4 +1,4 @@
-// vipctl doctor: finds problems on this host and its network, and prints the commands that fix them.
+// vipctl doctor: finds problems on this host and its network, and says what to do.
 
 import ArgumentParser
 import ClusterConfiguration
@@ -13,7 +13,7 @@ import TextOutput
 struct DoctorCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "doctor",
-    abstract: "Find problems that can break failover, and print the commands that fix them.",
+    abstract: "Find problems that can break failover, and say what to do about them.",
     discussion: """
       Checks capabilities, kernel settings, networkd and NetworkManager. Listens on the network for other routers with the cluster's \
       VRIDs, and for peers with different settings. Queries vipd, if it runs, which knows whether the firewall drops VRRP, and the \
@@ -85,7 +85,8 @@ struct DoctorCommand: AsyncParsableCommand {
         default:
           Finding(
             .daemon, .error, "vipd", seen: error.description,
-            why: "vipd may be hanging, and then its addresses move to another node", fix: ["systemctl restart vipd"])
+            why: "vipd may be hanging, and then its addresses move to another node",
+            advice: "restart vipd if it still does not respond", fix: ["systemctl status vipd"])
         }
       return (nil, [finding].compactMap(\.self))
     }
@@ -129,7 +130,7 @@ struct DoctorCommand: AsyncParsableCommand {
       return unusable("\(error)", "vipd does not start on a host that is not in its cluster file", "ip -brief address")
     }
     let context = DoctorContext(
-      configuration: configuration, file: ClusterFileText(path: path, text: text, digest: outcome.digest), node: found,
+      configuration: configuration, file: DoctorContext.File(path: path, digest: outcome.digest), node: found,
       interfaces: interfaces, status: status)
     let doctor = Doctor(
       context, memory: .seconds(Int64(memory * 3600)), listening: listen.map { .milliseconds(Int64($0 * 1000)) })
@@ -150,9 +151,10 @@ struct DoctorCommand: AsyncParsableCommand {
     let engine = Engine()
     let timeout = daemon.client.timeout
     guard let swarm = try? await engine.ask("/info", timeout: timeout)["Swarm"], swarm["ControlAvailable"].isTrue,
-      let services = try? await engine.ask("/services", timeout: timeout)
+      let services = try? await engine.ask("/services", timeout: timeout),
+      let networks = try? await engine.ask("/networks", timeout: timeout)
     else { return nil }
-    return SwarmFacts(swarm: swarm, services: services)
+    return SwarmFacts(swarm: swarm, services: services, networks: networks)
   }
 
   private func which(
@@ -184,11 +186,8 @@ struct DoctorCommand: AsyncParsableCommand {
     return answers
   }
 
-  /// The command must not overwrite a file.
   private static func fix(forUnreadable path: String) -> String {
-    if access(path, F_OK) != 0, errno == ENOENT {
-      return "cp -n /usr/share/doc/vipd/examples/swarm.yaml \(path.shellWord)"
-    }
+    if access(path, F_OK) != 0, errno == ENOENT { return "ls /usr/share/doc/vipd/examples" }
     return geteuid() == 0 ? "ls -l \(path.shellWord)" : "sudo vipctl doctor --config \(path.shellWord)"
   }
 }

@@ -1,4 +1,4 @@
-// Renders the findings of `vipctl doctor`, each with what was seen, why it matters, and the commands that fix it. Pure.
+// Renders the findings of `vipctl doctor`, each with what was seen, why it matters, and what to do. Pure.
 
 import Diagnosis
 import TextOutput
@@ -34,9 +34,10 @@ struct DoctorPage {
     let title = style("\(symbol) \(finding.severity.rawValue): \(printable(finding.subject))", tone(finding.severity))
     // Commands are not wrapped, so that they can be copied.
     let commands = finding.fix.map { style(printable($0), .bold) }
+    let advice = finding.advice.map { printable($0).wrapped(to: width - 8) } ?? []
     return title + "\n" + lines("seen", printable(finding.seen).wrapped(to: width - 8))
       + lines("why", printable(finding.why).wrapped(to: width - 8))
-      + lines(finding.on.map { "on \($0)" } ?? "fix", commands)
+      + lines("fix", advice) + lines(finding.on.map { "on \($0)" } ?? (advice.isEmpty ? "fix" : "see"), commands)
   }
 
   /// Lines below each other, with a label before the first one.

@@ -15,6 +15,7 @@ struct DoctorTestbed: Sendable {
     var subject: String
     var seen: String
     var why: String
+    var advice: String?
     var fix: [String]
     var on: String?
   }
@@ -33,28 +34,42 @@ struct DoctorTestbed: Sendable {
       throw TestbedError("vipctl doctor on \(node)", cause: result.output)
     }
     let findings = try JSONDecoder().decode([Finding].self, from: Data(result.output[begin...end].utf8))
+    for command in findings.flatMap(\.fix) {
+      #expect(Self.harmlessCommands.contains(where: command.hasPrefix), "not known to be harmless: \(command)")
+    }
     return Examination(status: result.status, findings: findings)
   }
 
+  /// How the commands begin that only show something, or add something that does no harm where it was not needed.
+  private static let harmlessCommands = [
+    "vipctl status", "vipctl trackers", "vipctl history", "vipctl doctor", "sudo vipctl doctor", "vipctl capture",
+    "vipctl check", "vipctl explain", "vipctl reload", "ip -brief", "ip route", "ethtool", "systemctl status",
+    "networkctl status", "nmcli --fields", "timedatectl", "journalctl", "ls ", "namei -l", "grep -n", "pgrep", "cat ",
+    "ssh 10.0.10.", "nft list", "nft insert rule", "iptables -I", "iptables-legacy -I", "ip6tables -I",
+    "ip6tables-legacy -I", "sysctl -w net.ipv4.ip_nonlocal_bind=1", "sysctl -w net.ipv6.ip_nonlocal_bind=1",
+    "sysctl -w net.ipv4.conf.eth0.promote_secondaries=1", "echo 'net.ipv", "/run/check", "sudo -u vipd-checks /run/",
+  ]
+
   /// Runs the finding's commands on the host that it names.
-  func fix(_ finding: Finding, foundOn node: String, host: String? = nil) throws {
+  func fix(_ finding: Finding, foundOn node: String) throws {
     let directory = try Programs.beside("vipctl").split(separator: "/").dropLast().map { "/\($0)" }.joined()
     for command in finding.fix {
       let line = "PATH=/run/bin:\(directory):$PATH; \(command)"
-      let result = try testbed[host ?? finding.on ?? node].run("sh", ["-c", line])
+      let result = try testbed[finding.on ?? node].run("sh", ["-c", line])
       try #require(result.status.isSuccess, "\(command): \(result.output)")
     }
   }
 
-  /// Waits for a finding, runs its commands, and waits until the finding is gone.
+  /// Waits for a finding, runs its commands or follows its advice, and waits until the finding is gone.
   ///
   /// - Parameters:
   ///   - words: a part of the finding's `seen`.
-  ///   - host: where to run the commands. Default: the host that the finding names.
+  ///   - change: what an admin does after reading the finding. Default: its commands solve the problem.
   @discardableResult
   func cure(
     _ kind: String, on node: String, saying words: String, arguments: [String] = [], afterwards: [String]? = nil,
-    host: String? = nil, within limit: Duration = .seconds(30), sourceLocation: SourceLocation = #_sourceLocation
+    within limit: Duration = .seconds(30), sourceLocation: SourceLocation = #_sourceLocation,
+    by change: (() throws -> Void)? = nil
   ) async throws -> Finding {
     var last: Examination?
     var found: Finding?
@@ -73,7 +88,7 @@ struct DoctorTestbed: Sendable {
       }
     #expect(codes.contains(try #require(last).status), sourceLocation: sourceLocation)
     #expect(!finding.why.isEmpty && !finding.fix.isEmpty, sourceLocation: sourceLocation)
-    try fix(finding, foundOn: node, host: host)
+    if let change { try change() } else { try fix(finding, foundOn: node) }
     try await eventually(within: limit, "\(kind) is gone on \(node), not \(last.map { "\($0)" } ?? "nothing")") {
       let examination = try examine(node, afterwards ?? arguments)
       last = examination

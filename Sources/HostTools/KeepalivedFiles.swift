@@ -4,20 +4,21 @@
 import Glibc
 import NetworkTypes
 
-/// The keepalived processes of this host.
-package enum RunningKeepalived {
-  private static let standardFile = "/etc/keepalived/keepalived.conf"
+/// The configuration files of keepalived on this host.
+package enum KeepalivedFiles {
+  package static let standard = "/etc/keepalived/keepalived.conf"
   /// A file may include itself.
   private static let mostFiles = 64
 
-  /// The addresses in their `virtual_ipaddress` blocks, each with the path of its file. Files that cannot be read are skipped.
-  package static func virtualAddresses() -> [IPAddress: String] {
+  /// The addresses in the `virtual_ipaddress` blocks of these files and of those that they include, each with the path of its file.
+  /// Files that cannot be read are skipped.
+  package static func virtualAddresses(in paths: [String]) -> [IPAddress: String] {
     var addresses: [IPAddress: String] = [:]
-    var pending = mainFiles
+    var pending = paths
     for _ in 0..<mostFiles {
       guard let path = pending.popLast() else { break }
       let words = words(in: SmallFile.text(path) ?? "")
-      for address in virtualAddresses(in: words) { addresses[address] = path }
+      for address in virtualAddresses(among: words) { addresses[address] = path }
       for (word, pattern) in zip(words, words.dropFirst()) where word == "include" {
         pending += files(matching: pattern, beside: path)
       }
@@ -25,10 +26,11 @@ package enum RunningKeepalived {
     return addresses
   }
 
-  private static var mainFiles: [String] {
+  /// Empty if keepalived does not run.
+  package static var ofRunningProcesses: [String] {
     var files = Set(SmallFile.names(in: "/proc").compactMap(file(ofProcess:)))
     // vipd's unit hides the processes of other users.
-    if files.isEmpty, access("/sys/fs/cgroup/system.slice/keepalived.service", F_OK) == 0 { files = [standardFile] }
+    if files.isEmpty, access("/sys/fs/cgroup/system.slice/keepalived.service", F_OK) == 0 { files = [standard] }
     return Array(files)
   }
 
@@ -38,7 +40,7 @@ package enum RunningKeepalived {
     // A zombie process has no command line.
     guard !arguments.isEmpty else { return nil }
     let option = arguments.drop { $0 != "-f" && $0 != "--use-file" }
-    return option.dropFirst().first.map(String.init) ?? standardFile
+    return option.dropFirst().first.map(String.init) ?? standard
   }
 
   private static func words(in text: String) -> [Substring] {
@@ -48,7 +50,7 @@ package enum RunningKeepalived {
     }
   }
 
-  private static func virtualAddresses(in words: [Substring]) -> [IPAddress] {
+  private static func virtualAddresses(among words: [Substring]) -> [IPAddress] {
     words.split(separator: "}").flatMap { block in
       let entries = block.drop { !$0.hasPrefix("virtual_ipaddress") }
       return entries.compactMap { word in IPAddress(word.prefix { $0 != "/" }) }
