@@ -53,7 +53,7 @@ struct HostHarmTests {
       try await cluster.wait(until: "n1 names n2 and keepalived") {
         let problems = try cluster.status("n1").summary?.problems.map(\.text).joined() ?? ""
         return problems.contains("is also claimed by the host of n2")
-          && problems.contains("n2: keepalived runs on this host, and has 10.0.10.39 too")
+          && problems.contains("n2: keepalived runs on this host, and may have added 10.0.10.39")
       }
       keepalived.terminate()
       try await keepalived.wait()

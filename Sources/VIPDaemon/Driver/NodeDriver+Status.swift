@@ -86,11 +86,13 @@ private struct Snapshot: Sendable {
   private var keepalivedProblems: [String] {
     let unmanaged = node.unmanagedAddresses
     guard !unmanaged.isEmpty else { return [] }
-    let files = KeepalivedFiles.virtualAddresses(in: KeepalivedFiles.ofRunningProcesses)
+    let running = KeepalivedFiles.ofRunningProcesses
+    let files = KeepalivedFiles.virtualAddresses(in: running)
+    // vipd may not be allowed to read keepalived's file.
+    let unread = running.first { SmallFile.head($0) == nil }
     return unmanaged.compactMap { address in
-      files[address].map { file in
-        "keepalived runs on this host, and has \(address) too (remove its vrrp_instance from \(file), or disable keepalived)"
-      }
+      guard let file = files[address] ?? unread else { return nil }
+      return "keepalived runs on this host, and may have added \(address) (remove its vrrp_instance from \(file))"
     }
   }
 
