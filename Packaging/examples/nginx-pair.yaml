@@ -24,6 +24,7 @@ virtual_routers:
     addresses: [192.168.20.10/24]
     interval: 500ms
     track: [nginx, site]
+    connections: keep               # open connections outlive a planned move
     # After a reboot, web1 must be healthy for 30 s before it takes the address back. Until then nginx can fill its caches, and a
     # host in a boot loop does not cause outages.
     preempt: {after: 30s}

@@ -26,5 +26,4 @@ virtual_routers:
       - {address: 203.0.113.9/28, interface: eth1}
       # On the private network, where the application's own servers reach the proxy; it moves together with the other.
       - 10.20.0.10/24
-    interval: 200ms                 # if a host fails, another takes over within 0.8 s
     track: [haproxy, port]

@@ -25,6 +25,15 @@ struct Vipd: ParsableCommand {
       valueName: "address"))
   var words: [String] = []
 
+  @Option(
+    help: ArgumentHelp(
+      "With addresses: the time between two advertisements (default: 300ms). A longer one tolerates longer pauses of a host.",
+      valueName: "time"))
+  var interval: String?
+
+  @Flag(help: "With addresses: let open TCP connections outlive a planned move. This is right for a web proxy.")
+  var keepConnections = false
+
   @Option(name: [.short, .long], help: "The cluster file, the same on every node.")
   var config = ClusterFile.standardPath
 
@@ -44,15 +53,20 @@ struct Vipd: ParsableCommand {
   @Option(help: .private)
   var helper: HelperKind?
 
+  private var swarmCommand: SwarmCommand? { SwarmCommand(words, interval: interval, keepsConnections: keepConnections) }
+
   /// The cluster file, or what the arguments say instead.
   var source: ClusterSource {
-    let arguments = (["vipd"] + words).joined(separator: " ")
-    return ClusterFile.swarmText(arguments: arguments).map { ClusterSource(name: arguments, text: $0) }
-      ?? ClusterSource(file: config)
+    swarmCommand.map { ClusterSource(name: $0.description, text: $0.fileText) } ?? ClusterSource(file: config)
   }
 
   func validate() throws {
-    guard !words.isEmpty, ClusterFile.swarmText(words) == nil else { return }
+    if words.isEmpty, interval != nil || keepConnections {
+      throw ValidationError(
+        "--interval and --keep-connections need addresses as arguments"
+          + " (in a cluster file, give the virtual router `interval: 1s` or `connections: keep`)")
+    }
+    guard !words.isEmpty, swarmCommand == nil else { return }
     throw ValidationError(
       "\(words.joined(separator: " ")): not addresses with their prefix lengths and then a service, such as 192.168.20.39/24 proxy"
         + " (the last number of the first address is the VRID, 1 to 255)")

@@ -20,7 +20,7 @@ struct MajorityFileTests {
     #expect(own.map(\.majority?.isWitness) == [true] && own[0].trackers.isEmpty)
     let others = cluster.virtualRouters(for: node("a"))
     #expect(others.map { $0.families[0].peers.map(\.node) } == [["w", "b"], ["b"]])
-    #expect(others.map(\.keepsConnections) == [false, true] && others[0].priority.rawValue == 250)
+    #expect(others.map(\.keepsConnections) == [false, false] && others[0].priority.rawValue == 250)
     let text = CheckReport(ClusterFile.parse(text: file(), fileName: "f")).text()
     #expect(
       text.contains("2 of 3 nodes agree") && text.contains("connections are not kept") && text.hasSuffix("f: good\n"))

@@ -154,7 +154,7 @@ import TextOutput
                     ]
                   }
                 ],
-                "interval_ms" : 80,
+                "interval_ms" : 300,
                 "name" : "web",
                 "vrid" : 12,
                 "when_cut_off" : "keep"

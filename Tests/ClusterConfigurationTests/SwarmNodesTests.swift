@@ -13,7 +13,7 @@ struct SwarmNodesTests {
   }
 
   private func nodes(of managers: [SwarmManager]) throws -> [String] {
-    let text = try #require(ClusterFile.swarmText(["192.168.20.39/24", "proxy"]))
+    let text = try #require(SwarmCommand(["192.168.20.39/24", "proxy"])?.fileText)
     let outcome = ClusterFile.parse(text: text, fileName: "test", managers: managers)
     #expect(outcome.followsSwarm)
     let cluster = try outcome.get()
@@ -35,7 +35,7 @@ struct SwarmNodesTests {
 
   @Test("The digest shows whether two nodes have the same managers")
   func digest() throws {
-    let text = try #require(ClusterFile.swarmText(["192.168.20.39/24"]))
+    let text = try #require(SwarmCommand(["192.168.20.39/24"])?.fileText)
     let all = [
       Self.manager("a", "swarm1", "192.168.20.31", day: 1), Self.manager("b", "swarm2", "192.168.20.32", day: 2),
     ]
@@ -67,15 +67,26 @@ struct SwarmNodesTests {
   @Test("Several addresses move together")
   func several() throws {
     let text = try #require(
-      ClusterFile.swarmText(arguments: "vipd 192.168.20.39/24 192.168.20.40/24 proxy"))
+      SwarmCommand(description: "vipd 192.168.20.39/24 192.168.20.40/24 proxy")?.fileText)
     let cluster = try ClusterFile.parse(text: text, fileName: "test").get()
     #expect(cluster.virtualRouters.map(\.vrid.rawValue) == [39])
     let addresses = cluster.virtualRouters[0].addresses.map(\.address).filter { !$0.address.isLinkLocal }
     #expect(addresses.map(\.description) == ["192.168.20.39/24", "192.168.20.40/24"])
-    #expect(ClusterFile.swarmText(["192.168.20.39/24", "proxy", "192.168.20.40/24"]) == nil)
-    let open = try #require(ClusterFile.swarmText(["192.168.20.39/24", "proxy", "0.0.0.0:9112"]))
+    #expect(SwarmCommand(["192.168.20.39/24", "proxy", "192.168.20.40/24"]) == nil)
+    let open = try #require(SwarmCommand(["192.168.20.39/24", "proxy", "0.0.0.0:9112"])?.fileText)
     #expect(try ClusterFile.parse(text: open, fileName: "test").get().control.listen?.description == "0.0.0.0:9112")
-    #expect(ClusterFile.swarmText(["0.0.0.0:9112"]) == nil)
+    #expect(SwarmCommand(["0.0.0.0:9112"]) == nil)
+  }
+
+  @Test(
+    "The options set the interval and keep connections, and the command line reads back",
+    arguments: [("", 30, false), (" --interval 1s", 100, false), (" --interval 80ms --keep-connections", 8, true)])
+  func options(_ options: String, centiseconds: Int, keepsConnections: Bool) throws {
+    let line = "vipd 192.168.20.39/24 proxy" + options
+    let command = try #require(SwarmCommand(description: line))
+    let router = try ClusterFile.parse(text: command.fileText, fileName: "test").get().virtualRouters[0]
+    #expect(router.interval.centiseconds == centiseconds && router.keepsConnections == keepsConnections)
+    #expect(command.description == line)
   }
 
   @Test(
@@ -83,7 +94,7 @@ struct SwarmNodesTests {
     arguments: [
       "192.168.20.39", "192.168.20.0/24", "192.168.20.39/0", "192.168.20.39/33", "host/24", "192.168.20.39/24/1",
     ])
-  func refused(address: String) { #expect(ClusterFile.swarmText([address]) == nil) }
+  func refused(address: String) { #expect(SwarmCommand([address]) == nil) }
 
   @Test(
     "Without a Swarm, a file is checked with three managers on its network that have none of the virtual addresses",

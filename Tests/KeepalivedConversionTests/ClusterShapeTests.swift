@@ -4,6 +4,7 @@ import ClusterConfiguration
 import KeepalivedConversion
 import NetworkTypes
 import Testing
+import VRRP
 
 @Suite("Shapes of keepalived clusters")
 struct ClusterShapeTests {
@@ -34,6 +35,15 @@ struct ClusterShapeTests {
     #expect(
       ["a", "b"].map { cluster.virtualRouters(for: NodeName($0)!)[0].trackers.map(\.tracker) } == [["c"], ["c-2"]])
     #expect(cluster.virtualRouters[0].notify.map(\.nodes) == [[NodeName("b")!]])
+  }
+
+  @Test(
+    "`preempt: true` is written only if a check makes one host take the address from a healthy one",
+    arguments: [("", false), ("@b", true)])
+  func immediatePreemption(hosts: String, isImmediate: Bool) throws {
+    let script = "vrrp_script c {;script /check;weight 20;};"
+    let (cluster, _) = try convert(script + instance("eth0", "10.0.1.9/24", "\(hosts) track_script { c }"))
+    #expect(cluster.virtualRouters[0].preemption == (isImmediate ? .immediate : .standard))
   }
 
   @Test("Hosts whose names differ only in characters that are not allowed stay apart")
@@ -107,6 +117,6 @@ struct ClusterShapeTests {
         "eth0", "10.0.1.9/24",
         "@a state MASTER;nopreempt;unicast_peer 10.0.1.2;authentication {;auth_type PASS;auth_pass x;}"))
     let router = cluster.virtualRouters[0]
-    #expect(router.preemption == .immediate && router.transport == .multicast && router.password == nil)
+    #expect(router.preemption == .standard && router.transport == .multicast && router.password == nil)
   }
 }

@@ -8,7 +8,7 @@ import Testing
 @Suite("Open connections", .runsClusters, .printsDaemonLogs)
 struct ConnectionTests {
   private static let addresses = [Cluster.address, "fd10::39"]
-  private static let file = ClusterFile(interval: "300ms", addresses: ["10.0.10.39/24", "fd10::39/64"])
+  private static let file = ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"], more: ["connections: keep"])
 
   @Test("Each connection stays whole while the address goes around three nodes", arguments: [false, true])
   func circle(isBehindNAT: Bool) async throws {
@@ -45,7 +45,7 @@ struct ConnectionTests {
   @Test("A reload turns it on, the next one moves the address, and a start without it removes the rules")
   func reloads() async throws {
     var ignoring = Self.file
-    ignoring.routers[0].more = ["connections: ignore"]
+    ignoring.routers[0].more = []
     var reordered = Self.file
     reordered.priorities = [150, 200, 100]
     try await Self.withCluster(ignoring) { cluster in

@@ -362,7 +362,7 @@ struct DoctorTests {
 
   @Test("The clock is set while vipd runs")
   func clock() async throws {
-    try await Cluster.with(ClusterFile(interval: "200ms"), services: false, daemons: false) { cluster in
+    try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
       let node = cluster["n1"]
       try node.write("0", toRun: "rehearsal/offset")
       try node.write(cluster.fileText, toRun: "rehearsal/vipd.yaml")
@@ -425,7 +425,7 @@ struct DoctorTests {
 
   @Test("Two holders, whose advertisements a third node receives")
   func twoHolders() async throws {
-    try await Cluster.with(ClusterFile(interval: "200ms", more: ["one_way: hold"]), services: false) { cluster in
+    try await Cluster.with(ClusterFile(more: ["one_way: hold"]), services: false) { cluster in
       try await cluster.holder(is: "n1")
       try cluster.testbed.separate(cluster["n1"], cluster["n2"])
       try await eventually(within: .seconds(30), "n3 receives advertisements from both") {

@@ -99,7 +99,7 @@ struct DrainTests {
 
   @Test("A node that is drained for a limited time returns by itself")
   func end() async throws {
-    try await Cluster.with(ClusterFile(interval: "200ms")) { cluster in
+    try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
       #expect(try command("drain?for=5", on: "n1", cluster).status == 200)
       try await cluster.holder(is: "n2")
@@ -111,7 +111,7 @@ struct DrainTests {
   @Test(
     "A drain for a limited time lasts as long, whatever happens to the clock and the host; others end when it boots")
   func clockStepsAndBoots() async throws {
-    try await Cluster.with(ClusterFile(interval: "200ms")) { cluster in
+    try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.stop("n1")
       let node = cluster["n1"]
       let settings = try "LD_PRELOAD=\(Programs.beside("libShiftedClock.so")) VIPD_CLOCK_OFFSET=/run/rehearsal/offset"
@@ -179,7 +179,7 @@ struct DrainTests {
 
   @Test("Draining the last node fails until another node takes over, and with `force` it releases the address")
   func lastNode() async throws {
-    try await Cluster.with(ClusterFile(interval: "200ms")) { cluster in
+    try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
       try await cluster.stop("n2")
       try await cluster.stop("n3")

@@ -10,7 +10,7 @@ struct FRRTests {
   private static let addresses = ["10.0.10.39/24", "fe80::39/64", "fd10::39/64"]
   /// FRR runs on n2 and needs a priority of its own.
   private static func file(priorities: [Int]) -> ClusterFile {
-    var file = ClusterFile(interval: "200ms", addresses: addresses, more: ["transport: multicast"])
+    var file = ClusterFile(addresses: addresses, more: ["transport: multicast"])
     file.priorities = priorities
     return file
   }

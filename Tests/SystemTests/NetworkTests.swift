@@ -28,7 +28,7 @@ struct NetworkTests {
     let text = """
       cluster: lan
       nodes: [{name: n1, address: 10.0.10.31}, {name: n2, address: 10.0.10.32}, {name: n3, address: 10.0.10.33}]
-      virtual_routers: [{name: ingress, vrid: 12, addresses: [10.0.10.39/24], interval: 200ms}]
+      virtual_routers: [{name: ingress, vrid: 12, addresses: [10.0.10.39/24]}]
 
       """
     try await Cluster.with(text: text, on: Self.twice, daemons: false) { cluster in
@@ -70,7 +70,7 @@ struct NetworkTests {
     let text = """
       cluster: route
       nodes: [{name: n1, address: "fd10::1"}, {name: n2, address: "fd10::2"}]
-      virtual_routers: [{name: ingress, vrid: 12, addresses: ["fd10::39/64"], interval: 200ms}]
+      virtual_routers: [{name: ingress, vrid: 12, addresses: ["fd10::39/64"]}]
 
       """
     try await Cluster.with(text: text, on: layout) { cluster in
@@ -100,8 +100,8 @@ struct NetworkTests {
     cluster: edge
     nodes: [{name: edge1, address: 10.20.0.1}, {name: edge2, address: 10.20.0.2}, {name: edge3, address: 10.20.0.3}]
     virtual_routers:
-      - {name: public, vrid: 51, addresses: [203.0.113.9/28], interval: 200ms}
-      - {name: both, vrid: 52, addresses: [10.20.0.10/24, 203.0.113.10/28], interval: 200ms}
+      - {name: public, vrid: 51, addresses: [203.0.113.9/28]}
+      - {name: both, vrid: 52, addresses: [10.20.0.10/24, 203.0.113.10/28]}
 
     """
 
@@ -156,8 +156,8 @@ struct NetworkTests {
         - {name: edge2, address: [10.20.0.2, 203.0.113.2]}
         - {name: edge3, address: [10.20.0.3, 203.0.113.3]}
       virtual_routers:
-        - {name: inner, vrid: 1, addresses: [10.20.0.10/24], interval: 200ms}
-        - {name: outer, vrid: 1, addresses: [203.0.113.10/28], interval: 200ms, nodes: [edge2, edge1, edge3]}
+        - {name: inner, vrid: 1, addresses: [10.20.0.10/24]}
+        - {name: outer, vrid: 1, addresses: [203.0.113.10/28], nodes: [edge2, edge1, edge3]}
 
       """
     try await Cluster.with(text: text, on: Self.two) { cluster in

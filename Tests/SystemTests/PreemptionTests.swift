@@ -12,7 +12,7 @@ import Testing
 struct PreemptionTests {
   /// Runs `body` with a cluster in which n1 is stopped and n2 holds the address.
   private func withoutTheBest(
-    interval: String = "200ms", trackers: KeyValuePairs<String, String> = [:], more: [String] = [],
+    interval: String? = nil, trackers: KeyValuePairs<String, String> = [:], more: [String] = [],
     _ body: (Cluster) async throws -> Void
   ) async throws {
     let file = ClusterFile(interval: interval, trackers: trackers, more: more)
@@ -37,12 +37,49 @@ struct PreemptionTests {
     }
   }
 
-  @Test("The node with the higher priority takes over, and the old holder serves until then")
+  @Test("By default, the node with the higher priority takes over when it has been healthy for 10 s")
+  func standard() async throws {
+    try await withoutTheBest(trackers: ["docker": "process: dockerd"]) { cluster in
+      try cluster["n1"].perform("pkill -KILL -x dockerd")
+      try cluster.start("n1")
+      try await hear(6, on: "n1", in: cluster)
+      let client = try await cluster.client(answeredBy: "n2")
+      let before = Instant.now()
+      try cluster["n1"].startProcess(named: "dockerd")
+      try await cluster.wait(until: "n1 reports that it waits") {
+        try cluster.router(on: "n1").reason.contains("but must stay healthy for another")
+      }
+      try await cluster.holder(is: "n1")
+      #expect(Instant.now() - before >= .seconds(10))
+      try await client.waitForAnswer(from: "n1", for: .milliseconds(300))
+      #expect(client.stop().responders == ["n2", "n1"])
+    }
+  }
+
+  @Test("Hosts that start together move the address once, even if the worst one is first")
+  func startTogether() async throws {
+    try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
+      try cluster.start("n3")
+      try await cluster.holder(is: "n3")
+      for node in ["n2", "n1"] {
+        try cluster.start(node)
+        try await hear(3, on: node, in: cluster)
+      }
+      try await cluster.holder(is: "n1")
+      #expect(try cluster.router(on: "n2").transitions == 1, "n2 has only become a Backup")
+    }
+  }
+
+  @Test("preempt: true takes over without a delay, and the old holder serves until then")
   func fast() async throws {
-    try await withoutTheBest(interval: "1s") { cluster in
+    try await withoutTheBest(interval: "1s", more: ["preempt: true"]) { cluster in
       let client = try await cluster.client(answeredBy: "n2")
       try cluster.start("n1")
-      try await cluster.holder(is: "n1")
+      try await cluster.wait(until: "n1 is Active") {
+        let router = try cluster.router(on: "n1")
+        #expect(!router.reason.contains("must stay healthy"))
+        return router.state == .active
+      }
       try await client.waitForAnswer(from: "n1", for: .milliseconds(300))
       #expect(client.stop().responders == ["n2", "n1"])
       #expect(try cluster.daemon("n2").log.contains("n1 (10.0.10.31) won the election with priority 200"))
@@ -97,7 +134,7 @@ struct PreemptionTests {
       let before = Instant.now()
       try cluster.start("n1")
       try await cluster.wait(until: "n1 reports that it waits") {
-        try cluster.router(on: "n1").reason.contains("preempt waits another")
+        try cluster.router(on: "n1").reason.contains("must stay healthy for another")
       }
       try await cluster.holder(is: "n1")
       #expect(Instant.now() - before >= .seconds(3))

@@ -10,7 +10,7 @@ import Testing
 struct SplitBrainTests {
   @Test("When a partition heals, the winner immediately announces the address, and logs the split brain")
   func heal() async throws {
-    try await Cluster.with(ClusterFile(interval: "200ms")) { cluster in
+    try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
       // The client is on the side of n2 and n3.
       try cluster.testbed.partition(cluster["n1"])
@@ -33,7 +33,7 @@ struct SplitBrainTests {
 
   @Test("A one-way link: the node that still receives yields and reports the link, and takes over again later")
   func oneWayLink() async throws {
-    try await Cluster.with(ClusterFile(interval: "200ms")) { cluster in
+    try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
       let client = try await cluster.client()
       let before = try cluster.router(on: "n1").transitions
@@ -62,7 +62,7 @@ struct SplitBrainTests {
 
   @Test("one_way: hold keeps the address on the holder, and reports the link")
   func oneWayLinkHeld() async throws {
-    try await Cluster.with(ClusterFile(interval: "200ms", more: ["one_way: hold"])) { cluster in
+    try await Cluster.with(ClusterFile(more: ["one_way: hold"])) { cluster in
       try await cluster.holder(is: "n1")
       try cluster.testbed.block(from: cluster["n1"], to: cluster["n2"])
       try await cluster.wait(until: "n1 reports the link") {
@@ -79,7 +79,7 @@ struct SplitBrainTests {
 
   @Test("vipd reports another host with the virtual address, and its hardware address")
   func stranger() async throws {
-    try await Cluster.with(ClusterFile(interval: "200ms"), daemons: false) { cluster in
+    try await Cluster.with(ClusterFile(), daemons: false) { cluster in
       #expect(
         try cluster["n3"].run("ip", ["address", "add", "\(Cluster.address)/24", "dev", "eth0"]).status.isSuccess)
       try cluster.start("n1")

@@ -28,7 +28,6 @@ struct TopologyTests {
       - name: public
         vrid: 51
         addresses: [{address: 203.0.113.9/28, interface: eth1}, 10.20.0.10/24]
-        interval: 200ms
 
     """
 
@@ -130,8 +129,8 @@ struct TopologyTests {
         - {name: n2, address: [10.0.10.32, "fd10::32"]}
         - {name: n3, address: [10.0.10.33, "fd10::33"]}
       virtual_routers:
-        - {name: red, vrid: 31, addresses: [10.0.10.101/24, "fd10::101/64"], nodes: [n1, n2, n3], interval: 200ms}
-        - {name: blue, vrid: 32, addresses: [10.0.10.102/24, "fd10::102/64"], nodes: [n2, n1, n3], interval: 200ms}
+        - {name: red, vrid: 31, addresses: [10.0.10.101/24, "fd10::101/64"], nodes: [n1, n2, n3]}
+        - {name: blue, vrid: 32, addresses: [10.0.10.102/24, "fd10::102/64"], nodes: [n2, n1, n3]}
 
       """
     try await Cluster.with(text: text) { cluster in
@@ -157,8 +156,8 @@ struct TopologyTests {
       cluster: zones
       nodes: [{name: n1, address: 10.0.10.31}, {name: n2, address: 10.0.10.32}, {name: n3, address: 10.0.10.33}]
       virtual_routers:
-        - {name: east, vrid: 31, addresses: [10.0.10.101/24], nodes: [n2, n1], interval: 200ms}
-        - {name: all, vrid: 32, addresses: [10.0.10.102/24], interval: 200ms}
+        - {name: east, vrid: 31, addresses: [10.0.10.101/24], nodes: [n2, n1]}
+        - {name: all, vrid: 32, addresses: [10.0.10.102/24]}
 
       """
     try await Cluster.with(text: text, services: false) { cluster in

@@ -12,8 +12,8 @@ struct VerdictTests {
     nodes: [{name: web1, address: 10.0.10.31}, {name: web2, address: 10.0.10.32}, {name: web3, address: 10.0.10.33}]
     trackers: {proxy: {tcp: 80, interval: 200ms, timeout: 10s}}
     virtual_routers:
-      - {name: ingress, vrid: 12, addresses: [10.0.10.39/24], track: [proxy], interval: 300ms}
-      - {name: mail, vrid: 13, addresses: [10.0.10.40/24], interval: 300ms}
+      - {name: ingress, vrid: 12, addresses: [10.0.10.39/24], track: [proxy]}
+      - {name: mail, vrid: 13, addresses: [10.0.10.40/24]}
 
     """
 

@@ -199,7 +199,9 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
 
   func sendFrame(_ frame: [UInt8], interfaceIndex: Int) {
     if SealedHello(frame) != nil { return }
-    let claims = (try? NeighborClaim.decode(frame)) != nil
+    // An ordinary ARP request claims its source too, but asks for another address.
+    let isRequest = frame[12...13] == [8, 6] && frame[28..<32] != frame[38..<42]
+    let claims = (try? NeighborClaim.decode(frame)) != nil && !isRequest
     guard claims else { return state.withLock { $0.probes += 1 } }
     state.withLock { $0.calls.append(.frame(on: interfaceIndex)) }
   }
@@ -255,6 +257,8 @@ final class Bench: Sendable {
         vrid: 12
         addresses: \(addresses)
         interval: \(interval)
+        # No other host answers here, so the node would otherwise advertise priority 1.
+        preempt: true
     \(keys.map { "    \($0)" }.joined(separator: "\n"))
     \(more)
     """

@@ -219,52 +219,25 @@ struct PreemptionTests {
       """)
   }
 
-  @Test("after: a holder with a lower priority is replaced after the delay and Skew_Time")
-  func after() {
-    expectTranscript(
-      of: configuration(priority: 200, preempt: .after(.seconds(2))),
-      """
-      0s startup
-        initialize → backup: startup
-        = backup, Active_Down_Timer 3.21875s at 1s
-      1s hear 150 from high                          # until 3 s
-        = backup, Active_Down_Timer 4.21875s at 1s
-      2s hear 150 from high
-        = backup, Active_Down_Timer 5.21875s at 1s
-      3s hear 150 from high
-        = backup, Active_Down_Timer 3.21875s at 1s, will preempt high
-      """)
-  }
-
-  @Test("after: an advertisement with a higher priority restarts the delay")
-  func afterAnew() {
-    expectTranscript(
-      of: configuration(priority: 200, preempt: .after(.seconds(2))),
-      """
-      0s startup
-        initialize → backup: startup
-        = backup, Active_Down_Timer 3.21875s at 1s
-      1s hear 150 from high
-        = backup, Active_Down_Timer 4.21875s at 1s
-      2s hear 210 from low
-        = backup, Active_Down_Timer 5.21875s at 1s
-      3s hear 150 from high                          # until 5 s
-        = backup, Active_Down_Timer 6.21875s at 1s
-      4s hear 150 from high
-        = backup, Active_Down_Timer 7.21875s at 1s
-      5s hear 150 from high
-        = backup, Active_Down_Timer 5.21875s at 1s, will preempt high
-      """)
+  @Test("after: a healthy holder with a lower priority is replaced when the damping is over", arguments: [1, 2])
+  func after(secondsUntilAdvertisement seconds: Int) {
+    var router = VirtualRouter(configuration: configuration(priority: 200, preempt: .after(.seconds(2))))
+    router.dampedUntil = at(.seconds(2))
+    _ = router.handle(.startup, at: at(.zero))
+    _ = router.handle(.advertisement(advertisement(150)), at: at(.seconds(seconds)))
+    let skewTime = Duration.microseconds(218_750)
+    #expect(router.nextDeadline == at(.seconds(seconds) + skewTime + (seconds < 2 ? .seconds(3) : .zero)))
   }
 }
 
 @Suite("A holder whose priority changes")
 struct HolderPriorityTests {
   @Test(
-    "immediate and rfc: it advertises the new priority immediately and stays Active", arguments: ["immediate", "rfc"])
-  func advertises(mode: String) {
+    "immediate, after, and rfc: it advertises the new priority immediately and stays Active",
+    arguments: [Preemption.immediate, .standard, .rfc])
+  func advertises(mode: Preemption) {
     expectTranscript(
-      of: configuration(preempt: mode == "rfc" ? .rfc : .immediate),
+      of: configuration(preempt: mode),
       active
         + """
         4s priority 40
@@ -276,12 +249,10 @@ struct HolderPriorityTests {
         """)
   }
 
-  @Test(
-    "never and after: it sends priority 0, and continues after Skew_Time if no node takes over",
-    arguments: [true, false])
-  func resigns(isNever: Bool) {
+  @Test("never: it sends priority 0, and continues after Skew_Time if no node takes over")
+  func resigns() {
     expectTranscript(
-      of: configuration(preempt: isNever ? .never : .after(.seconds(30))),
+      of: configuration(preempt: .never),
       active
         + """
         3.809375s deadline

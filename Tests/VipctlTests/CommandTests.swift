@@ -104,7 +104,7 @@ import TextOutput
     let path = directory.path + "/vipd.yaml"
     defer { unlink(directory.path + "/vipd.yaml") }
     let file = try #require(fopen(path, "w"))
-    fputs(ClusterFile.swarmText(["192.0.2.39/24"]) ?? "", file)
+    fputs(SwarmCommand(["192.0.2.39/24"])?.fileText ?? "", file)
     fclose(file)
     let run = try await vipctl("doctor", "--listen", "0", "--config", path, "--control", "/nonexistent/vipd.sock")
     #expect(!run.output.isEmpty && !run.output.contains("vipd rejects it"), "\(run)")

@@ -41,7 +41,7 @@ extension ClusterChecks {
         hint: "remove 'lease: off'")
     }
     if router.interval > .oneSecond { problems.error("\(mode) needs an interval of at most 1s", at: node["interval"]) }
-    if router.keepsConnections, node["connections"] != nil {
+    if router.keepsConnections {
       problems.error(
         "\(mode) cannot keep connections: the old holder would continue to write", at: node["connections"],
         hint: "remove 'connections'")

@@ -287,7 +287,9 @@ struct ClusterChecks {
       problems.error(
         "multicast with IPv4 and IPv6 addresses needs a different priority for each node", at: node["transport"])
     }
-    if router.preemption != .immediate, let owner = members.first(where: { $0.priority == .addressOwner }) {
+    if ![.immediate, .standard].contains(router.preemption),
+      let owner = members.first(where: { $0.priority == .addressOwner })
+    {
       problems.warn(
         "'preempt' does not apply to '\(owner.name)': a node with priority 255 always takes over", at: node["preempt"],
         hint: "give it 254 or less (RFC 9568 §6.1, Preempt_Mode)")

@@ -32,7 +32,7 @@ extension ClusterConfiguration {
         isLeased: router.isLeased,
         backsOff: router.backsOff,
         releasesWhenUnhealthy: router.releasesWhenUnhealthy,
-        keepsConnections: router.keepsConnections && majority == nil,
+        keepsConnections: router.keepsConnections,
         routes: router.routes.map(router.withSource),
         followTimeout: router.notify.isEmpty && router.units.isEmpty ? nil : router.timeout,
         signing: signing?.signing(interval: router.interval),

@@ -23,7 +23,7 @@ extension ClusterConfiguration {
     public var trackers: [TrackedBy] = []
     /// The interface that VRRP uses; nil for the one that has the node's address.
     public var interface: String?
-    public var preemption = Preemption.immediate
+    public var preemption = Preemption.standard
     public var version = VRRPVersion.v3
     /// VRRPv2's simple password, in clear text on the wire.
     public var password: Password?
@@ -34,7 +34,7 @@ extension ClusterConfiguration {
     /// Whether the kernel removes the addresses if vipd does not renew them.
     public var isLeased = true
     /// Whether clients' connections are kept in a planned move, and reset after a failure.
-    public var keepsConnections = true
+    public var keepsConnections = false
     /// Whether an Active Router leaves the addresses to another one that does not receive its advertisements.
     public var backsOff = true
     /// Whether no node holds the addresses while every node is unhealthy. Otherwise, the best one does.

@@ -22,9 +22,9 @@ extension ClusterConfiguration.VirtualRouter {
         example: "[10.0.10.39/24]",
         "The virtual addresses, with prefix lengths. Each is a text, or a mapping if it belongs on another interface."),
       Key(
-        "interval", \.chosenInterval, .optional(intervalFormat), example: "300ms",
+        "interval", \.chosenInterval, .optional(intervalFormat), example: "1s",
         "Time from one advertisement to the next, `10ms` to `40.95s`. After a bit more than three of them without an "
-          + "advertisement, another node takes over. Default: `80ms`, or `1s` with `version: 2`."),
+          + "advertisement, another node takes over. Default: `300ms`, or `1s` with `version: 2`."),
       Key(
         "track", \.trackers, .list(of: trackerFormat, mayBeEmpty: true), example: "[docker, proxy]",
         "The trackers that count for this virtual router."),
@@ -37,8 +37,9 @@ extension ClusterConfiguration.VirtualRouter {
       Key(
         "preempt", \.preemption, .words(["true": .immediate, "false": .never, "rfc": .rfc]).or(Preemption.keys),
         example: "{after: 30s}",
-        "Whether a node with a higher priority takes over from the current holder: `true` (default), `false`, `rfc` (only after "
-          + "Active_Down_Interval, as in RFC 9568), or a mapping. An unhealthy holder is always replaced."),
+        "When a node with a higher priority takes over from a healthy holder. Default: when it has been healthy for 10 s, which is "
+          + "`{after: 10s}`. `true`: immediately. `false`: never. `rfc`: after Active_Down_Interval, as in RFC 9568. Except with "
+          + "`rfc`, repeated failures make a node wait longer. An unhealthy holder is always replaced."),
       Key(
         "version", \.version, .words(["3": .v3, "2": .v2]), example: "3",
         "The VRRP version: 3 (default), or 2 for routers that do not support version 3."),
@@ -61,9 +62,10 @@ extension ClusterConfiguration.VirtualRouter {
         "`on` (default): if vipd crashes or hangs, the kernel removes the addresses before another node takes over. `off`: they "
           + "stay."),
       Key(
-        "connections", \.keepsConnections, .words(["keep": true, "ignore": false]), example: "ignore",
-        "`keep` (default): open connections continue after a planned move, and their clients get a reset after a failure. This "
-          + "turns on the kernel's connection tracking. `ignore`: only the addresses move."),
+        "connections", \.keepsConnections, .words(["keep": true, "ignore": false]), example: "keep",
+        "`ignore` (default): only the addresses move. `keep`: open TCP connections continue on the old holder after a planned "
+          + "move, and their clients get a reset after a failure. This is right for web proxies, and wrong for databases. It "
+          + "turns on the kernel's connection tracking."),
       Key(
         "one_way", \.backsOff, .words(["yield": true, "hold": false]), example: "hold",
         "If another node stays Active because it does not receive this node's advertisements: `yield` (default) lets it have the "

@@ -126,7 +126,9 @@ struct DaemonFindings: Sendable {
         else { return false }
         return theirs > mine && router.preemption != .never && holds(router)
       }
-      guard let router = ahead.first, status.uptime > router.interval.duration * 4 else { return nil }
+      guard let router = ahead.first, status.uptime > router.interval.duration * 4 + router.preemption.delay else {
+        return nil
+      }
       return Finding(
         .peerSilent, .warning, peer.name.rawValue,
         seen: "it has a higher priority in \(router.name), which this node holds, and sent no advertisement for "

@@ -227,7 +227,7 @@ extension Node {
       if report.isOffer, now - date < .milliseconds(500) { choose(index, at: now) }
       let wasActive = routers[index].isActive
       let isRequest =
-        report.isRequest && now - date < .milliseconds(500) && !awaitsBetterRequest(than: standing, in: vrid, at: now)
+        report.isRequest && now - date < .milliseconds(500) && !awaitsBetterRequest(than: standing, in: index, at: now)
       pass(
         .member(
           MemberReport(
@@ -245,13 +245,16 @@ extension Node {
     reviewMoved(at: now)
   }
 
-  /// Whether a Backup's request must wait for its repetition. At short intervals, Skew_Times differ by only a few milliseconds. So a
-  /// better Backup may ask later, and the addresses would move twice.
-  private func awaitsBetterRequest(than asker: Member.Standing, in vrid: VRID, at now: Instant) -> Bool {
-    let interval = asker.report.interval.duration
-    guard interval <= .milliseconds(100), now - (asker.requestSince ?? now) < interval / 2,
-      case .backup(let priority) = asker.report.role
-    else { return false }
+  /// Whether a Backup's request must wait, because a better Backup will ask soon, and the addresses would move twice.
+  ///
+  /// At short intervals, Skew_Times differ by only a few milliseconds. And a better Backup that has started a moment later ends its
+  /// delay a moment later. Only a healthy holder waits for that.
+  private func awaitsBetterRequest(than asker: Member.Standing, in index: Int, at now: Instant) -> Bool {
+    let (vrid, interval) = (routers[index].vrid, asker.report.interval.duration)
+    guard let since = asker.requestSince, case .backup(let priority) = asker.report.role else { return false }
+    let forSkewTime = interval <= .milliseconds(100) ? interval / 2 : .zero
+    let forDelay = routers[index].isFit ? routers[index].configuration.preemption.delay : .zero
+    guard now - since < max(forSkewTime, forDelay) else { return false }
     return members.contains { other in
       guard let latest = other.standings[vrid], latest.time == other.heard, other.isHeard(at: now),
         case .backup(let theirs) = latest.report.role

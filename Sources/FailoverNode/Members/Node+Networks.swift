@@ -47,16 +47,21 @@ extension Node {
 
   // MARK: Taking over without having received anything
 
-  /// With `preempt: false`, a holder that has just booted must not win against the one that it could not hear: its switch port may
+  /// Unless the file has `preempt: true`, a holder that has just booted must not win against the one that it could not hear: its switch port may
   /// forward only seconds after the link is up. So it advertises priority 1 until it has received something for four intervals.
   mutating func checkBlindness(of index: Int) {
-    guard routers[index].core.configuration.preemption.protectsLowerPriority,
+    guard routers[index].core.configuration.preemption.protectsLowerPriority, members.contains(where: isNeighbor),
       let interfaces = routers[index].placement?.speaking.values, !interfaces.isEmpty
     else { return }
     let isBlind = interfaces.allSatisfy { interface in
       traffic[interface.index].map { heard in linkedSince.map { heard < $0 } ?? true } ?? true
     }
     if routers[index].core.isBlind != isBlind { routers[index].core.isBlind = isBlind }
+  }
+
+  /// Whether a member's kernel would answer this node's probes. Otherwise silence is normal.
+  private func isNeighbor(_ member: Member) -> Bool {
+    interfaces.contains { $0.hardwareAddress != nil && $0.hostAddress(covering: member.address) != nil }
   }
 
   mutating func noteTraffic(on interface: Int, at now: Instant) {

@@ -93,7 +93,7 @@ public struct MessageFormatter {
     let blindness =
       !router.isBlind
       ? ""
-      : "; nothing had arrived when it took over, so it advertises priority 1 until the nodes have met (preempt: false)"
+      : "; nothing had arrived when it took over, so it advertises priority 1 until the nodes have met"
     return protocolStanding(of: router) + blindness + (failure ?? "")
   }
 
@@ -149,15 +149,11 @@ public struct MessageFormatter {
     if !router.core.isElectable { return "but cannot get a majority now" }
     if configuration.preemption == .rfc { return soon }
     if configuration.preemption == .never { return "but preempt is false" }
-    if let end = router.damping.end, end > now {
-      return
-        "but has failed \(router.damping.failures) times, so it must stay healthy for another \((end - now).inWords)"
-        + " before it takes over from a healthy node"
+    if let end = router.core.dampedUntil, end > now {
+      let cause = router.damping.failures > 1 ? "has failed \(router.damping.failures) times, so it " : ""
+      return "but \(cause)must stay healthy for another \((end - now).inWords) before it takes over from a healthy node"
     }
-    if backup.awaitsFile { return "but waits until both have the same cluster file" }
-    guard case .after(let delay) = configuration.preemption else { return soon }
-    let rest = backup.preemptionAllowed.map { max($0 - now, .zero) } ?? delay
-    return "but preempt waits another \(rest.inWords)"
+    return backup.awaitsFile ? "but waits until both have the same cluster file" : soon
   }
 
   /// `80 (200 − 120 docker)`, or only the number.

@@ -21,7 +21,7 @@
 //     Router                    one virtual router: the protocol's state machine, and what the node knows about it
 //     Router+Participation      whether this node participates in it, and with which priority
 //     Sender                    the senders of advertisements, and configuration mismatches
-//     FlapDamping               a node that keeps failing
+//     FlapDamping               a node that has just become healthy
 //     Node+Followers            programs and units that follow the addresses
 //     Node+Majority             the vote of `when_cut_off: release`
 //     SplitBrain                another Active Router beside this node
@@ -220,11 +220,11 @@ public struct Node: Sendable {
 
   package var drain: Drain? { conditions.drain }
 
-  /// Until when this node leaves addresses to a healthy holder, because it has failed repeatedly.
+  /// Until when this node leaves addresses to a healthy holder, because it has not been healthy for long.
   public var damped: [VRID: Instant] {
     var ends: [VRID: Instant] = [:]
     for index in routers.indices {
-      if let end = routers[index].damping.end { ends[routers[index].vrid] = end }
+      if let end = routers[index].core.dampedUntil { ends[routers[index].vrid] = end }
     }
     return ends
   }

@@ -1,40 +1,55 @@
-// Keeps the addresses away from a node that keeps failing. Without this, they would return to a preferred node whose proxy crashes
-// every few seconds, or whose link flaps, and be lost there each time. Routers do the same for routes: flap damping, RFC 2439.
+// Keeps the addresses away from a node that has just become healthy. Without this, they would return to a proxy that has not loaded
+// its routes yet, or to a node whose link flaps, and be lost there each time. Routers do the same for routes: flap damping, RFC 2439.
 
 import NetworkTypes
 
-/// How often a node's trackers, or its link, failed.
+/// How long a node has been healthy, and how often its trackers or its link have failed.
 ///
-/// After the first failure, the node takes over as soon as it is healthy. If it fails again, nothing may fail for some time, and
-/// for twice as long after each further failure. Until then, the node replaces only an unhealthy or missing holder.
+/// After its start and after a failure, nothing may change on the node for the delay of `preempt`. Each further failure doubles that
+/// time. Until it is over, the node replaces only an unhealthy or missing holder.
 struct FlapDamping: Sendable {
   /// Failures without an hour in between.
   private(set) var failures = 0
-  /// What is down, and since when.
-  private var down: Set<String> = []
-  private var changed = Instant(sinceBoot: .zero)
-  /// Whether anything went up since the last failure. One fault often concerns several trackers.
-  private var hasRecovered = true
+  /// What is down; nil until each tracker was checked. What is down at the start has not failed.
+  private var down: Set<String>?
+  /// When `down` last changed.
+  private var changed: Instant
+  /// One fault often concerns several trackers, so all that go down before anything recovers count once.
+  private var outage: Outage?
+
+  private enum Outage { case counted, uncounted }
 
   /// Stands for this host's network among the trackers. No tracker has such a name.
   static let link = "(link)"
 
-  private static let first = Duration.seconds(10)
+  /// The time after the second failure, if the first one has a short delay or none.
+  private static let leastSecondStep = Duration.seconds(10)
   private static let longest = Duration.seconds(600)
   private static let memory = Duration.seconds(3600)
 
-  mutating func note(down now: Set<String>, at time: Instant) {
-    guard now != down else { return }
-    if !now.isSubset(of: down), hasRecovered {
-      failures = time - changed < Self.memory ? failures + 1 : 1
-      hasRecovered = false
+  init(since start: Instant) { changed = start }
+
+  /// - Parameter isPlanned: whether the node is drained, or its service is being stopped. That is not a failure.
+  mutating func note(down new: Set<String>, isPlanned: Bool, at now: Instant) {
+    if let old = down, outage == nil, !new.isSubset(of: old) {
+      failures = now - changed < Self.memory ? failures + 1 : 1
+      outage = .counted
     }
-    if !down.isSubset(of: now) { hasRecovered = true }
-    (down, changed) = (now, time)
+    // Another tracker may notice a planned stop before the one that knows its cause.
+    if isPlanned, outage == .counted {
+      failures -= 1
+      outage = .uncounted
+    }
+    if let old = down, !old.isSubset(of: new) { outage = nil }
+    if new != down { (down, changed) = (new, now) }
   }
 
   /// When this node may preempt a healthy holder; nil if it always may.
-  var end: Instant? {
-    failures > 1 ? changed + min(Self.first * (1 << min(failures - 2, 6)), Self.longest) : nil
+  ///
+  /// - Parameter firstStep: the delay of `preempt`.
+  func end(firstStep: Duration) -> Instant? {
+    guard failures > 1 else { return firstStep > .zero ? changed + firstStep : nil }
+    let doubled = max(firstStep * 2, Self.leastSecondStep) * (1 << min(failures - 2, 6))
+    return changed + max(firstStep, min(doubled, Self.longest))
   }
 }

@@ -58,9 +58,11 @@ extension Router {
     if unchecked.isEmpty {
       isResuming = false
       let link = hostBlocker?.isCutOff == true ? [FlapDamping.link] : []
-      damping.note(down: Set(configuration.trackers.map(\.tracker).filter { trackers[$0] == false } + link), at: now)
-      if core.dampedUntil != damping.end { core.dampedUntil = damping.end }
+      let failed = configuration.trackers.map(\.tracker).filter { trackers[$0] == false }
+      damping.note(down: Set(failed + link), isPlanned: node.drain != nil, at: now)
     }
+    let dampingEnd = damping.end(firstStep: configuration.preemption.delay)
+    if core.dampedUntil != dampingEnd { core.dampedUntil = dampingEnd }
     health = EffectivePriority(of: configuration, trackers: trackers, dynamicWeights: node.weights)
   }
 

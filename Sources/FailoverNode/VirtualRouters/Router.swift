@@ -12,7 +12,7 @@ package struct Router: Sendable {
   // MARK: Participation
 
   package internal(set) var health: EffectivePriority
-  var damping = FlapDamping()
+  var damping: FlapDamping
   /// The network problem that keeps this node from participating.
   var hostBlocker: Blocker?
   var drain: Drain?
@@ -103,6 +103,7 @@ package struct Router: Sendable {
     core = VirtualRouter(configuration: configuration)
     vrid = configuration.vrid
     health = EffectivePriority(of: configuration, trackers: [:])
+    damping = FlapDamping(since: now)
     statistics = RouterStatistics(since: now)
   }
 

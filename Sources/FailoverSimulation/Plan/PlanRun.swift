@@ -63,8 +63,7 @@ struct PlanRun: Sendable {
   /// not the best takes over and advertises (one interval). After the delay of `preempt: {after: …}`, it advertises again (one
   /// interval), and the best node replaces it after Skew_Time (less than one interval).
   mutating func settle() {
-    var delay = Duration.zero
-    if case .after(let time) = router.preemption { delay = time }
+    var delay = router.preemption.delay
     // After its link is back, a Backup waits 3 s for the advertisement of a holder whose addresses are on another link.
     if router.addresses.contains(where: { $0.interface != nil }) { delay = max(delay, .seconds(3)) }
     if let term = router.term { delay += term + .seconds(2) }

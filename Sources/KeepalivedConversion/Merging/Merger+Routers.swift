@@ -17,9 +17,10 @@ extension Merger {
     setProtocol(of: &entry, router)
     setNetwork(of: &entry, router)
     separate(&entry, router)
-    entry.preemption = preemption(of: router)
+    let preemption = preemption(of: router)
     entry.routes = routes(of: router)
     entry.trackers = trackers(of: router)
+    entry.preemption = preemption == .immediate && !hasTakeoverTrigger(entry) ? .standard : preemption
     entry.notify = programs(of: router)
     // keepalived has no limit.
     if !entry.notify.isEmpty { entry.timeout = .seconds(120) }
@@ -214,6 +215,15 @@ extension Merger {
         about: "\(member.host.name)", at: member.instance.place)
     }
     return best.preemption
+  }
+
+  /// Whether a check on only some hosts raises their priority, to take the address from a healthy holder. That must not wait. In
+  /// all other cases, vipd's default only delays the failback.
+  private func hasTakeoverTrigger(_ entry: Entry) -> Bool {
+    entry.trackers.contains { tracked in
+      guard let tracker = cluster.tracker(named: tracked.tracker) else { return false }
+      return !tracker.nodes.isEmpty && (tracker.weight ?? 0) > 0
+    }
   }
 
   /// vipd has one set of keys for the cluster.

@@ -128,7 +128,7 @@ extension VirtualRouter {
     let isLower = new < priority
     priority = new
     guard active.pendingRelease == nil else { return [] }  // Priority 0 was the last advertisement.
-    guard isLower, configuration.preemption.protectsLowerPriority, new < configuration.healthyPriority else {
+    guard isLower, configuration.preemption == .never, new < configuration.healthyPriority else {
       return refreshNow(&active, at: now)
     }
     active.adverTimer = now + skewTime(configuration.interval)

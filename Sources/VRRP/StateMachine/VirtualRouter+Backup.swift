@@ -76,7 +76,6 @@ extension VirtualRouter {
       next.request = nil
     // The latest choice of an admin counts, so one chosen node takes over from another.
     case .contending(let theirs) where theirs >= priority && !(isChosen && theirs == priority):  // FSM-6
-      next.preemptionAllowed = nil
       next.request = nil
       adopt(sighting, into: &next)
     case .contending(let theirs):
@@ -150,13 +149,9 @@ extension VirtualRouter {
     backup.awaitsFile = hasAnotherFile(sighting)
     switch configuration.preemption {
     case .rfc: return true
-    case .immediate: return isUnhealthy || !isDamped && !backup.awaitsFile
     case .never: return isUnhealthy
     case .after where mayBeBlind: return false
-    case .after(let delay):
-      let allowed = backup.preemptionAllowed ?? now + delay
-      backup.preemptionAllowed = allowed
-      return isUnhealthy || now >= allowed && !isDamped && !backup.awaitsFile
+    case .immediate, .after: return isUnhealthy || !isDamped && !backup.awaitsFile
     }
   }
 

@@ -99,7 +99,7 @@ public struct VirtualRouter: Sendable, Hashable {
   /// Whether an admin wants the addresses on this node. It preempts any holder of lower priority.
   public var isChosen = false
 
-  /// Until then, this node preempts only unhealthy holders, because it has failed repeatedly.
+  /// Until then, this node preempts only unhealthy holders, because it has not been healthy for long.
   public var dampedUntil: Instant?
 
   /// Whether this node has received nothing since VRRP's network has had link. With Preempt_Mode false, it then takes over with

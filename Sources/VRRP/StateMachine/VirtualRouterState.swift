@@ -14,8 +14,6 @@ public struct BackupState: Sendable, Hashable {
   public var expectation: Expectation
   /// The sender of the last advertisement that counted; nil if there was none since this node became a Backup.
   public var activeRouter: ActiveRouter?
-  /// With ``Preemption/after(_:)``: when this node may take over from an Active Router of lower priority.
-  public var preemptionAllowed: Instant?
   /// Whether the Active Router has a lower priority, but another cluster file. This node then does not preempt it.
   public var awaitsFile = false
   /// Set while the Active Router has a lower priority, and its vipd can be asked.

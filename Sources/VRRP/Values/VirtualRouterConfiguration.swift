@@ -157,8 +157,15 @@ public enum Preemption: Sendable, Hashable {
   case rfc
   /// Preempt_Mode false. This never blocks a failover, because a holder that becomes unhealthy asks for a successor.
   case never
-  /// Like `never` until the lower priority has been received for this time, then like `immediate`.
+  /// Like `immediate`, but a healthy Active Router is replaced only when this node has been healthy for this time. The caller counts
+  /// that time, and sets ``VirtualRouter/dampedUntil``.
   case after(Duration)
+
+  /// vipd's default. A proxy that has just started passes its health check before it has loaded its routes.
+  public static let standard = Preemption.after(.seconds(10))
+
+  /// How long a node must be healthy before it takes over from a healthy one, after its start or a single failure.
+  public var delay: Duration { if case .after(let delay) = self { delay } else { .zero } }
 }
 
 public enum Transport: Sendable, Hashable {

@@ -98,7 +98,7 @@ struct DoctorCommand: AsyncParsableCommand {
     }
     let text: String
     do throws(UnreadableFile) {
-      let made = ClusterFile.swarmText(arguments: path)
+      let made = SwarmCommand(description: path)?.fileText
       text = if let made { made } else { try ClusterFile.text(ofFileAt: path) }
     } catch {
       return unusable(

@@ -10,6 +10,10 @@ struct StabilityChecker: Checker {
   private var activations: [Place: Int] = [:]
   /// When each node became a Backup Router with its current file.
   private var backups: [Place: Instant] = [:]
+  /// When each node last started, or one of its trackers recovered.
+  private var recoveries: [String: Instant] = [:]
+  /// Each with its node.
+  private var failedTrackers: Set<[String]> = []
 
   mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
     if step.trace.contains(where: \.isSpinning) { return ["a router's next deadline is in the past"] }
@@ -45,13 +49,19 @@ struct StabilityChecker: Checker {
     var complaints: [String] = []
     for event in step.trace {
       switch event {
+      case .noticed(let name, .started): recoveries[name] = step.time
+      case .noticed(let name, .tracker(let tracker, let isUp)):
+        let isTrackedByAll = picture[name]?.virtualRouters.allSatisfy { $0.trackers.contains { $0.tracker == tracker } }
+        let wasDown = failedTrackers.remove([name, tracker]) != nil
+        if !isUp { failedTrackers.insert([name, tracker]) }
+        if isUp, wasDown, isTrackedByAll == true { recoveries[name] = step.time }
       case .noticed(let name, .reloaded): backups = backups.filter { $0.key.node != name }
       case .transition(let name, let vrid, let transition):
         let place = Place(node: name, vrid: vrid)
         let since = backups[place]
         backups[place] = transition.to == .backup ? step.time : nil
         // An address owner always takes over. RFC 9568 §6.1, Preempt_Mode
-        guard case .preemption = transition.reason, let since, let node = picture[name],
+        guard case .preemption = transition.reason, since != nil, let node = picture[name],
           picture.effectivePriority(node, vrid) != 255, let preemption = node.configuration(of: vrid)?.preemption,
           isHealthy(vrid, except: name, picture),
           // A holder whose network does not work is unhealthy, and a forged advertisement can say that of any holder.
@@ -61,8 +71,8 @@ struct StabilityChecker: Checker {
         if preemption == .never {
           complaints.append("\(name), VRID \(vrid): preempts, although its file has 'preempt: false'")
         }
-        if case .after(let delay) = preemption, step.time < since + delay {
-          complaints.append("\(name), VRID \(vrid): preempts after \(step.time - since), not \(delay)")
+        if let healthy = recoveries[name], step.time < healthy + preemption.delay {
+          complaints.append("\(name), VRID \(vrid): preempts after \(step.time - healthy), not \(preemption.delay)")
         }
       case .incident, .noticed, .sent, .agreed, .discarded, .installed, .removed, .expired,
         .taken, .announced,

@@ -13,7 +13,8 @@ struct ClusterFile: Sendable {
     var name = "ingress"
     var vrid = 12
     var addresses = ["10.0.10.39/24"]
-    var interval = "200ms"
+    /// Nil for the default.
+    var interval: String?
     var track: [String] = []
     /// More keys, for example `preempt: false`.
     var more: [String] = []
@@ -21,9 +22,9 @@ struct ClusterFile: Sendable {
     fileprivate var line: String {
       let keys = [
         "name: \(name)", "vrid: \(vrid)", "addresses: [\(addresses.map(Self.quoted).joined(separator: ", "))]",
-        "interval: \(interval)", "track: [\(track.joined(separator: ", "))]",
+        interval.map { "interval: \($0)" }, "track: [\(track.joined(separator: ", "))]",
       ]
-      return "  - {\((keys + more).joined(separator: ", "))}"
+      return "  - {\((keys.compactMap(\.self) + more).joined(separator: ", "))}"
     }
 
     /// IPv6 addresses need quotes in YAML because of their colons. Mappings must not have any.
@@ -32,7 +33,7 @@ struct ClusterFile: Sendable {
 
   /// - Parameter trackers: for each name, the key of its kind and a weight.
   init(
-    interval: String = "200ms", addresses: [String] = ["10.0.10.39/24"], trackers: KeyValuePairs<String, String> = [:],
+    interval: String? = nil, addresses: [String] = ["10.0.10.39/24"], trackers: KeyValuePairs<String, String> = [:],
     more: [String] = []
   ) {
     self.trackers = trackers.map { "\($0.key): {\($0.value)}" }

@@ -1,0 +1,66 @@
+// The arguments with which vipd runs in a Docker Swarm without a cluster file: `vipd 192.168.20.39/24 proxy`. They stand for a file
+// with the defaults for a Swarm.
+
+import NetworkTypes
+
+/// `vipd ADDRESS… [SERVICE] [LISTEN] [--interval TIME] [--keep-connections]`
+public struct SwarmCommand: Sendable, Hashable, CustomStringConvertible {
+  /// They move together. The last byte of the first one is the VRID.
+  private let addresses: [InterfaceAddress]
+  /// The reverse proxy, if the addresses should only be on a host with one of its containers.
+  private let service: String?
+  /// Where other hosts find the live page and the metrics, such as `0.0.0.0:9112`.
+  private let listen: String?
+  /// As the cluster file has it, which also checks it.
+  private let interval: String?
+  private let keepsConnections: Bool
+
+  /// - Parameter words: the arguments that are not options.
+  /// - Returns: Nil if they are not addresses with their prefix lengths, then a service, and then an address with a port.
+  public init?(_ words: [String], interval: String? = nil, keepsConnections: Bool = false) {
+    var words = words[...]
+    listen = words.last.map { $0.contains(":") && !$0.contains("/") } == true ? words.popLast() : nil
+    service = words.last?.contains("/") == false ? words.popLast() : nil
+    addresses = words.compactMap { InterfaceAddress($0) }
+    self.interval = interval
+    self.keepsConnections = keepsConnections
+    let areUsable = addresses.allSatisfy { $0.prefixLength > 0 && $0.address.bytes.last != 0 }
+    guard !addresses.isEmpty, Set(addresses).count == words.count, areUsable else { return nil }
+  }
+
+  /// Reads a ``description``, which the status has in place of a file's path. Nil for a path.
+  public init?(description: String) {
+    let all = description.split(separator: " ").map(String.init)
+    guard all.first == "vipd" else { return nil }
+    self.init(
+      Array(all.dropFirst().prefix { !$0.hasPrefix("--") }),
+      interval: all.drop { $0 != "--interval" }.dropFirst().first,
+      keepsConnections: all.contains("--keep-connections"))
+  }
+
+  /// The command line.
+  public var description: String {
+    let rest = [service, listen, interval.map { "--interval \($0)" }, keepsConnections ? "--keep-connections" : nil]
+    return (["vipd"] + addresses.map(\.description) + rest.compactMap(\.self)).joined(separator: " ")
+  }
+
+  /// The cluster file that it stands for.
+  public var fileText: String {
+    let lines: [String?] = [
+      "cluster: swarm",
+      "nodes: swarm",
+      listen.map { "control: {listen: \($0.yaml)}" },
+      "trackers:",
+      service.map { "  proxy: {docker: {service: \($0.yaml)}}" },
+      "  swarm: {swarm: on}",
+      "virtual_routers:",
+      "  - name: ingress",
+      "    vrid: \(addresses[0].address.bytes.last ?? 0)",
+      "    addresses: [\(addresses.map(\.description.yaml).joined(separator: ", "))]",
+      "    track: [\(service == nil ? "" : "proxy, ")swarm]",
+      interval.map { "    interval: \($0.yaml)" },
+      keepsConnections ? "    connections: keep" : nil,
+    ]
+    return lines.compactMap(\.self).joined(separator: "\n") + "\n"
+  }
+}
