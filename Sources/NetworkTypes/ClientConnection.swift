@@ -1,23 +1,34 @@
 // Connections to virtual addresses, and what the kernel does with their packets after a move.
 
-/// A TCP connection or a UDP conversation, as the client's packets name it before any NAT on this host.
+/// A TCP connection, as the client's packets name it before any NAT on this host.
 public struct ClientConnection: Sendable, Hashable {
-  public enum Transport: UInt8, Sendable {
-    case tcp = 6
-    case udp = 17
-  }
-
   /// The virtual address.
   public var address: IPAddress
   public var client: IPAddress
   public var port: UInt16
   public var clientPort: UInt16
-  public var transport: Transport
 
-  public init(_ transport: Transport, from client: (IPAddress, UInt16), to server: (IPAddress, UInt16)) {
-    self.transport = transport
+  public init(from client: (IPAddress, UInt16), to server: (IPAddress, UInt16)) {
     (self.client, clientPort) = client
     (address, port) = server
+  }
+}
+
+/// Which connections this host can keep.
+public struct ConnectionScope: Sendable, Hashable {
+  /// The virtual addresses whose connections are tracked.
+  public var addresses: Set<IPAddress>
+  /// This host's addresses, and the networks of its containers. A connection that NAT passes to any other address ends on another
+  /// host, whose answers would pass the new holder.
+  public var localNetworks: Set<InterfaceAddress>
+
+  public init(addresses: Set<IPAddress> = [], localNetworks: Set<InterfaceAddress> = []) {
+    (self.addresses, self.localNetworks) = (addresses, localNetworks)
+  }
+
+  /// Whether a target of destination NAT is on this host.
+  public func isLocal(_ target: IPAddress) -> Bool {
+    addresses.contains(target) || localNetworks.contains { $0.network(contains: target) }
   }
 }
 
@@ -33,6 +44,10 @@ public struct ConnectionRules: Sendable, Hashable {
   public var keepers: [IPAddress: IPAddress] = [:]
   /// Just after a move: where to send TCP segments that belong to no known connection.
   public var predecessors: [IPAddress: IPAddress] = [:]
+  /// The name of each virtual address's interface, on which its clients arrive. Empty while nothing is kept or forwarded.
+  public var interfaces: [IPAddress: String] = [:]
+  /// This host's own addresses on those interfaces, from which its programs and containers connect.
+  public var ownAddresses: Set<IPAddress> = []
   /// False just after the start, when the rules of the previous vipd may have more.
   public var isComplete = true
   /// The rules have no effect after this time, unless they are renewed.

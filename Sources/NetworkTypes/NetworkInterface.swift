@@ -11,6 +11,8 @@ public struct NetworkInterface: Sendable, Hashable {
   /// after carrier returns, while the kernel still drops everything that is sent.
   public var isUp: Bool
   public var addresses: [HeldAddress]
+  /// Whether it belongs to a VRF, which has routing tables of its own.
+  public var isInVRF = false
 
   public init(index: Int, name: String, hardwareAddress: MACAddress?, isUp: Bool, addresses: [HeldAddress] = []) {
     self.index = index
@@ -18,6 +20,14 @@ public struct NetworkInterface: Sendable, Hashable {
     self.hardwareAddress = hardwareAddress
     self.isUp = isUp
     self.addresses = addresses
+  }
+
+  /// Whether an interface with this name connects containers or virtual machines on this host.
+  public static func isForContainers(_ name: String) -> Bool {
+    let prefixes = ["docker", "veth", "virbr", "cni", "flannel", "cali", "lxc", "lxd", "incus", "podman"]
+    // Docker's other networks. A gateway's bridge may be called br-lan.
+    let hasNetworkID = name.hasPrefix("br-") && name.count == 15 && name.dropFirst(3).allSatisfy(\.isHexDigit)
+    return hasNetworkID || prefixes.contains(where: name.hasPrefix)
   }
 
   /// Whether the interface has the address and can use it.

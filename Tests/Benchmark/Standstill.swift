@@ -44,6 +44,6 @@ struct Standstill: Sendable, Codable {
     let record = client.stop()
     hasMoved = record.responders != ["n1"]
     outage = record.longestOutage(since: begin).inMilliseconds
-    connection = request?.finish()
+    connection = try await request?.finish()
   }
 }

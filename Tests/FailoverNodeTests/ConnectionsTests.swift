@@ -14,10 +14,10 @@ struct ConnectionsTests {
     #expect(cluster.rules[1].predecessors == [virtual: host(0)])
     cluster.run(for: .seconds(600))
     #expect(cluster.rules[1].elsewhere == [connection(1): host(0), connection(2): host(0)])
-    #expect(cluster.rules[2] == cluster.rules[1] && cluster.rules[0].kept.count == 1)
+    #expect(cluster.rules[2].elsewhere == cluster.rules[1].elsewhere && cluster.rules[0].kept.count == 1)
     for port in 1...2 { cluster.tell(0, .tracked(connection(port), isOpen: false)) }
     cluster.run(for: .seconds(1))
-    #expect(cluster.rules.allSatisfy { $0 == ConnectionRules(lease: .seconds(3)) } && cluster.tickles.isEmpty)
+    #expect(cluster.rules.allSatisfy { $0 == ConnectionRules(lease: .seconds(4)) } && cluster.tickles.isEmpty)
   }
 
   @Test func anEmptyListIsRenewedHalfAsOften() {
@@ -38,7 +38,9 @@ struct ConnectionsTests {
     var cluster = ListCluster(open: 1...1)
     cluster.move(to: 1)
     cluster.tell(1, .tracked(connection(2), isOpen: true))
+    cluster.run(for: .seconds(1))
     cluster.nodes[1] = nil
+    cluster.run(for: .seconds(4))
     cluster.tell(2, .willInstall([virtual]))
     #expect(cluster.tickles.isEmpty, "the answers would go to the dead host")
     cluster.tell(2, .installed)
@@ -60,18 +62,48 @@ struct ConnectionsTests {
     case "cannot keep": cluster.tell(0, .checked(works: false))
     default: cluster.tell(1, .checked(works: false))
     }
-    cluster.run(for: .seconds(2.5))
+    cluster.run(for: .seconds(4))
     #expect(cluster.tickles.first == Tickle(connection(1), .ack) && cluster.rules[1].elsewhere.isEmpty)
   }
 
-  @Test func aDrainedNodeWhoseServiceHasFailedKeepsOnlyTCP() {
+  @Test(
+    "A silent holder gets its packets forwarded, and its connections are reset only after 3 s",
+    arguments: [0, 250, 499], [(3000, false), (4100, true)])
+  func pause(phase: Int, _ pause: (milliseconds: Int, isReset: Bool)) {
     var cluster = ListCluster(open: 1...1)
-    cluster.tell(0, .tracked(connection(2, .udp), isOpen: true))
-    cluster.move(to: 1)
-    #expect(cluster.rules[1].elsewhere.count == 2)
-    cluster.tell(0, .settings(settings(0, .tcp)))
+    cluster.run(for: .milliseconds(phase))
+    let paused = cluster.nodes[0].take()
+    cluster.run(for: .milliseconds(900))
+    cluster.takeOver(by: 1)
+    #expect(
+      cluster.rules[1].elsewhere == [connection(1): host(0)] && cluster.rules[1].predecessors == [virtual: host(0)])
+    cluster.run(for: .milliseconds(pause.milliseconds - 901))
+    #expect(cluster.tickles.isEmpty != pause.isReset)
+    cluster.nodes[0] = paused
+    cluster.tell(0, .willRemove([virtual]))
     cluster.run(for: .seconds(10))
-    #expect(cluster.rules[1].elsewhere == [connection(1): host(0)])
+    #expect(cluster.tickles.isEmpty != pause.isReset && cluster.rules[1].elsewhere.isEmpty == pause.isReset)
+  }
+
+  @Test func aStandbyThatHasYieldedResetsNothing() {
+    var cluster = ListCluster(open: 1...1)
+    cluster.loss = 1
+    cluster.takeOver(by: 1)
+    cluster.run(for: .seconds(1))
+    cluster.tell(1, .willHandOver([virtual]), .willRemove([virtual]))
+    cluster.run(for: .seconds(10))
+    #expect(cluster.tickles.isEmpty)
+  }
+
+  @Test func anAddressInAVRFIsNotKept() {
+    var cluster = ListCluster(open: 1...1)
+    var inVRF = settings(0)
+    inVRF.addresses[virtual]?.obstacle = .vrf(virtual, interface: "eth0")
+    cluster.tell(0, .settings(inVRF))
+    cluster.move(to: 1)
+    let summary = cluster.nodes[0]?.summary
+    #expect(
+      summary?.obstacle == .vrf(virtual, interface: "eth0") && summary?.old == nil && cluster.rules[0].kept.isEmpty)
   }
 
   @Test(arguments: [10, 20]) func aKeeperRestarts(afterSeconds seconds: Int) {
@@ -90,8 +122,8 @@ struct ConnectionsTests {
     var cluster = ListCluster(open: 1...1)
     let frozen = hasStoodStill ? cluster.nodes[0].take() : nil
     cluster.loss = 1
-    cluster.tell(1, .willInstall([virtual]), .installed)
-    cluster.run(for: .seconds(1))
+    cluster.takeOver(by: 1)
+    cluster.run(for: .seconds(4))
     cluster.nodes[0] = frozen ?? cluster.nodes[0]
     cluster.loss = 0
     cluster.run(for: .seconds(2))
@@ -127,15 +159,6 @@ struct ConnectionsTests {
     let frames = cluster.sent.count
     cluster.tell(0, .tracked(connection(2), isOpen: true), .tracked(connection(2), isOpen: false))
     #expect(cluster.sent.count == frames)
-  }
-
-  @Test func datagramsLeaveRoomForTCP() {
-    var node = Connections(seed: 1, at: Instant(sinceBoot: .zero))
-    let flood = (0..<Connections.capacity).map { Connections.Event.tracked(connection($0, .udp), isOpen: true) }
-    for event in [.settings(settings(0)), .willInstall([virtual])] + flood + [.tracked(connection(1), isOpen: true)] {
-      node.handle(event, at: node.start)
-    }
-    #expect(node.own[connection(1)] != nil)
   }
 
   @Test func forgedAndRepeatedFramesChangeNoList() {
@@ -178,11 +201,11 @@ private let virtual = IPAddress("10.0.0.39")!
 
 private func host(_ node: Int) -> IPAddress { .v4(IPv4Address(rawValue: 0x0a00_0001 + UInt32(node))) }
 
-private func connection(_ port: Int, _ transport: ClientConnection.Transport = .tcp) -> ClientConnection {
-  ClientConnection(transport, from: (host(79), UInt16(port)), to: (virtual, 443))
+private func connection(_ port: Int) -> ClientConnection {
+  ClientConnection(from: (host(79), UInt16(port)), to: (virtual, 443))
 }
 
-private func settings(_ node: Int, _ keeping: ConnectionSettings.Keeping = .all) -> ConnectionSettings {
+private func settings(_ node: Int, _ keeping: ConnectionSettings.Keeping = .untilTheyEnd) -> ConnectionSettings {
   func hardware(_ node: Int) -> MACAddress { MACAddress(bytes: [2, 0, 0, 0, 0, UInt8(node)])! }
   func secret(_ from: Int, _ to: Int) -> Secret { TestNode.memory.key.derived(for: host(from * 3 + to)) }
   let own = HeldAddress(address: InterfaceAddress(address: host(node), prefixLength: 24)!, isOurs: false)
@@ -223,9 +246,14 @@ private struct ListCluster {
     tell(node, .settings(settings(node)), .resumed(kept), .dumped(open))
   }
 
-  mutating func move(to successor: Int) {
+  /// The holder does not know of it.
+  mutating func takeOver(by successor: Int) {
     tell(successor, .willInherit(virtual, from: "\(holder)", at: nil), .willInstall([virtual]))
     tell(successor, .installed)
+  }
+
+  mutating func move(to successor: Int) {
+    takeOver(by: successor)
     tell(holder, .willHandOver([virtual]), .willRemove([virtual]))
     holder = successor
   }

@@ -20,7 +20,7 @@ struct BootedHostsTests {
     trackers:
       service: {unit: web.service}
     virtual_routers:
-      - {name: ingress, vrid: 12, addresses: [10.0.10.39/24], interval: 2s, track: [service]}
+      - {name: ingress, vrid: 12, addresses: [10.0.10.39/24], interval: 2s, track: [service], connections: keep}
     control: {listen: "127.0.0.1:9112"}
 
     """

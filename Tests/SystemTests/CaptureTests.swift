@@ -75,7 +75,7 @@ struct CaptureCommandTests {
 
       let vipctl = try Programs.beside("vipctl")
       let page = try cluster["n2"].run("sh", ["-c", "cat /run/capture/*.pcap | \(vipctl) capture --read -"]).output
-      #expect(page.contains("  v3 VRID 12 priority 200 every 200ms  10.0.10.39  pseudo_header"))
+      #expect(page.contains("  v3 VRID 12 priority 200 every 300ms  10.0.10.39  pseudo_header"))
       let wrong = try cluster["n2"].run("sh", ["-c", "\(vipctl) capture --wrong --read /run/capture/*.pcap"]).output
       let problems = wrong.split(separator: "\n")
       #expect(!problems.isEmpty && problems.allSatisfy { $0.contains("is also Active, with priority 200") }, "\(wrong)")

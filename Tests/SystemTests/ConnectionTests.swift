@@ -7,8 +7,10 @@ import Testing
 
 @Suite("Open connections", .runsClusters, .printsDaemonLogs)
 struct ConnectionTests {
-  private static let addresses = [Cluster.address, "fd10::39"]
-  private static let file = ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"], more: ["connections: keep"])
+  static let addresses = [Cluster.address, "fd10::39"]
+  static let file = ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"]).keepingConnections
+  /// After this time, the holder forwards only what is in a list.
+  static let forwardingOfUnknownSegments = Duration.seconds(4)
 
   @Test("Each connection stays whole while the address goes around three nodes", arguments: [false, true])
   func circle(isBehindNAT: Bool) async throws {
@@ -18,14 +20,11 @@ struct ConnectionTests {
         try await cluster.holder(is: holder)
         for address in Self.addresses {
           let containers = address == Cluster.address && !isBehindNAT ? ["c1", "c2"] : []
-          let new =
-            try (["client", "n1", "n2"] + containers).flatMap { try cluster[$0].converse(with: address) }
-            + cluster["client"].converse(with: address, isUDP: true)
+          let new = try (["client", "n1", "n2"] + containers).flatMap { try cluster[$0].converse(with: address) }
           try #require(new.filter { $0.server.last != holder.last }.isEmpty)
           all += new
         }
-        // Longer than unknown segments are forwarded.
-        try await Task.sleep(for: .seconds(3))
+        try await Task.sleep(for: Self.forwardingOfUnknownSegments)
         try cluster["client"].require("ip", ["neighbor", "flush", "dev", "eth0"])
         try #require(all.first { !$0.isWhole } == nil, "while \(holder) holds the address")
       }
@@ -58,8 +57,7 @@ struct ConnectionTests {
       try await cluster.waitForList(of: 1)
       try reload(reordered)
       try await cluster.holder(is: "n2")
-      // Longer than unknown segments are forwarded.
-      try await Task.sleep(for: .seconds(3))
+      try await Task.sleep(for: Self.forwardingOfUnknownSegments)
       #expect(open[0].isWhole)
 
       try cluster.daemon("n1").kill()
@@ -198,7 +196,7 @@ struct ConnectionTests {
   /// Three nodes, each with a container behind NAT as Docker makes it: c1, c2, and c3.
   ///
   /// - Parameter isBehindNAT: whether the containers have the service.
-  private static func withCluster(
+  static func withCluster(
     _ file: ClusterFile = file, isBehindNAT: Bool = false, _ body: (Cluster) async throws -> Void
   ) async throws {
     var layout = TestbedLayout.lan()
@@ -237,21 +235,21 @@ struct ConnectionTests {
 }
 
 extension Cluster {
-  fileprivate func command(_ words: String..., on node: String) throws {
+  func command(_ words: String..., on node: String) throws {
     try self[node].require(Programs.beside("vipctl"), words)
   }
 
-  fileprivate func filter(_ hook: String, _ rule: String, on node: String) throws {
+  func filter(_ hook: String, _ rule: String, on node: String) throws {
     try self[node].require(
       "nft", ["table inet firewall { chain a { type filter hook \(hook) priority 0; \(rule); }; }"])
   }
 
   /// A node sends its list before it updates its status.
-  fileprivate func waitForList(of count: Int) async throws {
+  func waitForList(of count: Int) async throws {
     try await wait(until: "n1 lists \(count) connections") { try status("n1").connections?.open == count }
   }
 
-  fileprivate func waitForNoRules(on node: String) async throws {
+  func waitForNoRules(on node: String) async throws {
     let script = "nft list tables; ip address show lo; for v in 4 6; do ip -$v rule; ip -$v route show table 9112; done"
     try await wait(until: "\(node) has removed its rules") {
       try !self[node].run("sh", ["-c", script]).output.contains(/vipd-system-test|10\.39|::39/)

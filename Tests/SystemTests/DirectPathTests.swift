@@ -11,7 +11,7 @@ import Testing
 struct DirectPathTests {
   @Test("A Backup's firewall drops VRRP: nothing moves, both nodes report it, and a planned move still works")
   func standbyFirewall() async throws {
-    try await Cluster.with(ClusterFile(interval: "200ms")) { cluster in
+    try await Cluster.with(ClusterFile().keepingConnections) { cluster in
       try await cluster.holder(is: "n1")
       let client = try await cluster.client()
       try Self.blockVRRP(on: cluster["n2"], "input")

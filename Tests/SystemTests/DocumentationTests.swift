@@ -160,7 +160,7 @@ private struct PageReader {
         - {name: swarm2, address: 192.168.20.32}
         - {name: swarm3, address: 192.168.20.33}
       virtual_routers:
-        - {name: ingress, vrid: 12, addresses: [192.168.20.39/24]}
+        - {name: ingress, vrid: 12, addresses: [192.168.20.39/24], connections: keep}
 
       """
     for node in testbed.nodes {

@@ -15,7 +15,7 @@ struct DrainTests {
 
   @Test("A drained holder hands over without an outage, stays drained after a restart, and returns after a resume")
   func drain() async throws {
-    try await Cluster.with(ClusterFile(interval: "1s")) { cluster in
+    try await Cluster.with(ClusterFile(interval: "1s").keepingConnections) { cluster in
       try await cluster.holder(is: "n1")
       try await cluster.expectMove(losesNothing: true) {
         let answer = try command("drain", on: "n1", cluster)
@@ -67,7 +67,7 @@ struct DrainTests {
 
   @Test("An admin moves the address to a node, which keeps it until it fails or until a resume, also after a restart")
   func move() async throws {
-    try await Cluster.with(ClusterFile(interval: "1s")) { cluster in
+    try await Cluster.with(ClusterFile(interval: "1s").keepingConnections) { cluster in
       try await cluster.holder(is: "n1")
       try await cluster.wait(until: "n2 has heard the others") {
         try cluster.status("n2").peers.allSatisfy { $0.sendsHellos == true }

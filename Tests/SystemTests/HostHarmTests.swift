@@ -81,4 +81,43 @@ struct HostHarmTests {
       #expect(addresses.contains("10.0.10.39/24"), "\(addresses)")
     }
   }
+
+  @Test("A planned move leaves an admin's copy of the address on lo as it is", arguments: ["ignore", "keep"])
+  func addressOnLoopback(connections: String) async throws {
+    let file = ClusterFile(addresses: ["10.0.10.39/24"], more: ["connections: \(connections)"])
+    try await Cluster.with(file, services: false, daemons: false) { cluster in
+      let listing = "ip -oneline address show lo; ip route show table local dev lo"
+      for node in cluster.testbed.nodes {
+        // As for LVS with direct routing.
+        try node.perform("sysctl -qw net.ipv4.conf.all.arp_ignore=1", "ip address add 10.0.10.39/32 dev lo")
+        try cluster.start(node.name)
+      }
+      let before = try cluster["n1"].shell(listing)
+      try await cluster.wait(until: "n1 is Active") { try cluster.router(on: "n1").state == .active }
+      try cluster.command("drain", on: "n1")
+      try await cluster.wait(until: "n1 keeps nothing") { try cluster.status("n1").connections?.isKeeping == false }
+      #expect(try cluster["n1"].shell(listing) == before && before.contains("10.0.10.39/32"))
+      let problems = try cluster.status("n1").health.problems.joined()
+      #expect(problems.contains("10.0.10.39 is also on lo") == (connections == "keep"), "\(problems)")
+    }
+  }
+
+  @Test("A move with a default file adds no nftables table, routing rule, address on lo, or tracked connection")
+  func nothingButTheAddress() async throws {
+    try await Cluster.with(ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"]), daemons: false) { cluster in
+      let hosts = [cluster["n1"], cluster["n2"]]
+      let monitors = try hosts.flatMap { host in
+        try [host.spawn("nft", ["monitor"]), host.spawn("ip", ["monitor", "rule", "address", "dev", "lo"])]
+      }
+      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.holder(is: "n1")
+      let refusal = try cluster["n1"].run(Programs.beside("vipctl"), ["drain", "--wait"])
+      #expect(refusal.status == .exited(1) && refusal.output.contains("--wait needs `connections: keep`"), "\(refusal)")
+      try await cluster.expectMove { try cluster.command("drain", on: "n1") }
+      for host in hosts {
+        #expect(try host.shell("nft list ruleset; cat /proc/sys/net/netfilter/nf_conntrack_count") == "0\n")
+      }
+      #expect(monitors.filter(\.isRunning).map(\.log) == ["", "", "", ""])
+    }
+  }
 }

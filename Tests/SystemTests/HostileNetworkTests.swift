@@ -220,7 +220,7 @@ struct DuplicateAddressTests {
   func silentRival(address: String) async throws {
     let file = ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"])
     try await Cluster.with(file, daemons: false) { cluster in
-      try cluster.testbed.client.run("ip", ["address", "add", address, "dev", "eth0"])
+      try cluster.testbed.client.run("ip", ["address", "add", address, "dev", "eth0", "nodad"])
       try cluster.start("n1")
       let conflict =
         "\(address.prefix { $0 != "/" }), this node's address, is also claimed by 02:00:00:00:03:00 on eth0"

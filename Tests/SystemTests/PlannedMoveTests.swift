@@ -9,7 +9,7 @@ import Testing
 struct PlannedMoveTests {
   @Test("Planned moves there and back while clients connect: no connection is refused or lost")
   func moves() async throws {
-    try await Cluster.with(ClusterFile(interval: "1s")) { cluster in
+    try await Cluster.with(ClusterFile(interval: "1s").keepingConnections) { cluster in
       try await cluster.holder(is: "n1")
       let client = try await cluster.client()
       for _ in 0..<3 {
@@ -24,7 +24,7 @@ struct PlannedMoveTests {
 
   @Test("A vipd that stops without open connections leaves nothing behind")
   func stop() async throws {
-    try await Cluster.with(ClusterFile(interval: "1s")) { cluster in
+    try await Cluster.with(ClusterFile(interval: "1s").keepingConnections) { cluster in
       try await cluster.holder(is: "n1")
       try await cluster.stop("n1")
       let rest = try cluster["n1"].run("sh", ["-c", "nft list tables; ip address; ip rule; ip route show table all"])

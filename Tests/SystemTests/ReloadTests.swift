@@ -144,13 +144,13 @@ struct ReloadTests {
   @Test(
     "One node is drained and the holder removed from the file: the third node holds the address until the drain ends")
   func removedDuringDrain() async throws {
-    try await Cluster.with(ClusterFile()) { cluster in
+    try await Cluster.with(ClusterFile().keepingConnections) { cluster in
       try await cluster.holder(is: "n1")
       let client = try await cluster.client()
       #expect(try cluster["n1"].run(Programs.beside("vipctl"), ["drain"]).status.isSuccess)
       try await cluster.holder(is: "n2")
       let watch = try HolderWatch(cluster.testbed)
-      try cluster.write(text: text(without: "n2", ClusterFile()))
+      try cluster.write(text: text(without: "n2", ClusterFile().keepingConnections))
       for node in ["n1", "n3", "n2"] {
         #expect(try cluster[node].run(Programs.beside("vipctl"), ["reload"]).status.isSuccess)
       }
@@ -181,11 +181,14 @@ struct ReloadTests {
       let watch = try HolderWatch(cluster.testbed)
       try cluster.write(new)
       try await vipctl("reload", on: "n3")
-      #expect(try cluster.status("n3").health.problems.contains { $0.contains("uses VRID 12") } == true)
+      try await cluster.wait(until: "n3 reports the difference") {
+        try cluster.status("n3").health.problems.contains { $0.contains("uses VRID 12") }
+      }
       try await vipctl("drain", on: "n1")
       try await vipctl("reload", on: "n2")
       try await vipctl("resume", on: "n1")
       try await vipctl("reload", on: "n1")
+      try await cluster.holder(is: "n1")
       #expect(watch.holdings(of: Cluster.address).map(\.node) == ["n1", "n2", "n1"])
       try await cluster.wait(until: "no problem is left") { try cluster.status("n1").health.problems == [] }
       try await vipctl("drain", on: "n1")
@@ -196,12 +199,12 @@ struct ReloadTests {
   @Test(
     "A node is removed from the file and reloads it last: there is always exactly one holder", arguments: ["n1", "n3"])
   func removedNode(name: String) async throws {
-    try await Cluster.with(ClusterFile()) { cluster in
+    try await Cluster.with(ClusterFile().keepingConnections) { cluster in
       try await cluster.holder(is: "n1")
       let client = try await cluster.client()
       let watch = try HolderWatch(cluster.testbed)
       let transitions = try cluster.router(on: name).transitions
-      try cluster.write(text: text(without: name, ClusterFile()))
+      try cluster.write(text: text(without: name, ClusterFile().keepingConnections))
       for node in ["n2", "n1", "n3"] where node != name {
         #expect(try cluster[node].run(Programs.beside("vipctl"), ["reload"]).status.isSuccess)
         // Long enough for the other nodes to miss a node that has stopped.
@@ -227,7 +230,7 @@ struct ReloadTests {
 
       // The removed node can be upgraded, and participates again when the file has it again.
       #expect(try cluster[name].run(Programs.beside("vipctl"), ["upgrade"]).status.isSuccess)
-      try cluster.write(ClusterFile())
+      try cluster.write(ClusterFile().keepingConnections)
       try await reload(cluster)
       try await cluster.holder(is: "n1")
     }
@@ -253,7 +256,7 @@ struct ReloadTests {
       let digest = try cluster.status("n1").configuration?.digest
       let client = try await cluster.client()
       let transitions = try cluster.router(on: "n1").transitions
-      try cluster.write(text: ClusterFile().text(for: .lan()).replacing("interval:", with: "intervall:"))
+      try cluster.write(text: ClusterFile(interval: "1s").text(for: .lan()).replacing("interval:", with: "intervall:"))
       switch way {
       case .signal:
         try cluster.daemon("n1").send(SIGHUP)

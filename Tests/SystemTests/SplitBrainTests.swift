@@ -80,12 +80,11 @@ struct SplitBrainTests {
   @Test("vipd reports another host with the virtual address, and its hardware address")
   func stranger() async throws {
     try await Cluster.with(ClusterFile(), daemons: false) { cluster in
-      #expect(
-        try cluster["n3"].run("ip", ["address", "add", "\(Cluster.address)/24", "dev", "eth0"]).status.isSuccess)
+      try cluster.testbed.client.shell("ip address add \(Cluster.address)/24 dev eth0")
       try cluster.start("n1")
       // n1 sends an ARP probe for each address that it holds.
       try await cluster.wait(until: "n1 reports the address conflict") {
-        try cluster.status("n1").health.problems.contains { $0.contains("is also claimed by 02:00:00:00:02:00") }
+        try cluster.status("n1").health.problems.contains { $0.contains("is also claimed by 02:00:00:00:03:00") }
           == true
       }
     }

@@ -10,7 +10,7 @@ import Testing
 struct StopTests {
   @Test("SIGTERM: the holder serves until the successor has the address, and no request is lost")
   func nothingIsLost() async throws {
-    try await Cluster.with(ClusterFile(interval: "1s")) { cluster in
+    try await Cluster.with(ClusterFile(interval: "1s").keepingConnections) { cluster in
       try await cluster.holder(is: "n1")
       try await cluster.expectMove(losesNothing: true) { try cluster.daemon("n1").terminate() }
       #expect(try cluster.router(on: "n2").reason.contains("n1 (10.0.10.31) released the role"))

@@ -11,7 +11,8 @@ struct SwarmServiceTests {
   /// As in the tutorial.
   private static let command = """
     docker service create --detach --name vipd --mode global --constraint node.role==manager --network host \
-    --cap-add NET_ADMIN --mount type=bind,src=/var/run/docker.sock,dst=/var/run/docker.sock vipd 10.0.10.39/24
+    --cap-add NET_ADMIN --mount type=bind,src=/var/run/docker.sock,dst=/var/run/docker.sock \
+    vipd --keep-connections 10.0.10.39/24
     """
 
   /// From the page about the service. They include the volume for the history.
@@ -39,7 +40,8 @@ struct SwarmServiceTests {
         "docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl doctor --listen 0 --memory 0 || test $? = 2"
       // Docker's address pool includes this LAN, which is a problem only when a network uses it.
       let before = try swarm.run(doctor, on: "n1")
-      #expect(before.contains("vipd 10.0.10.39/24: ") && !before.contains("which includes"), "\(before)")
+      #expect(
+        before.contains("vipd 10.0.10.39/24 --keep-connections: ") && !before.contains("which includes"), "\(before)")
       try swarm.run("docker network create --driver overlay --subnet 10.0.10.32/28 overlapping", on: "n1")
       #expect(try swarm.run(doctor, on: "n1").contains("it uses 10.0.10.32/28, which includes 10.0.10.39"))
 
@@ -130,9 +132,11 @@ struct SwarmServiceTests {
     do {
       for node in all { try await swarm.join(node) }
       try swarm.run(
-        Self.command.replacing("--cap-add NET_ADMIN", with: Self.strictOptions()) + " 10.0.10.40/24", on: "n1")
+        Self.command.replacing("--cap-add NET_ADMIN", with: Self.strictOptions()) + " 10.0.10.40/24 --interval 500ms",
+        on: "n1")
       try await swarm.holds("n1", nodes: all)
       #expect(testbed.holders(of: "10.0.10.40").map(\.name) == ["n1"])
+      #expect(try swarm.status("n1").virtualRouters.first?.interval == .milliseconds(500))
 
       try await keepsConnection(swarm)
 

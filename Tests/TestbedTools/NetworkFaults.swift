@@ -22,6 +22,15 @@ extension Testbed {
     try change("delete", Self.directions(from: one, to: other) + Self.directions(from: other, to: one))
   }
 
+  /// Stops a whole host while `body` runs, as a hypervisor does: its processes stand still, and its frames are lost.
+  public func pause(_ node: TestbedNode, while body: () async throws -> Void) async throws {
+    try await node.freeze()
+    try partition(node)
+    try await body()
+    try heal(node)
+    try node.thaw()
+  }
+
   /// Drops this percentage of all advertisements, at random.
   public func loseAdvertisements(percent: Int) throws(TestbedError) {
     let chance = percent < 100 ? "numgen random mod 100 < \(percent) " : ""

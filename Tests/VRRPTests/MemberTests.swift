@@ -160,7 +160,7 @@ struct DecisionTableTests {
       state: "Active", input: "A member is Active whose cluster file does not name this node",
       events: ["0s resume", "1s told active 50 by low unnamed"], explanation: "it would stay Active"),
     Row(
-      state: "Active", input: "An unknown host claims the addresses", events: ["0s resume", "2s contest"],
+      state: "Active", input: "Any host claims the addresses without VRRP", events: ["0s resume", "2s contest"],
       explanation: "announces them again, and warns"),
   ]
 

@@ -20,15 +20,15 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
   public var resets = 0
   /// Why this node cannot keep or forward connections; nil if it can.
   public var problem: String?
-  /// The addresses with `connections: ignore`.
+  /// Set while the kernel's table for connection tracking is nearly full.
+  public var trackingWarning: String?
+  /// The addresses without `connections: keep`.
   public var ignored: [IPAddress] = []
 
   /// What follows from a problem.
   package static let consequence = "open connections end when an address moves"
 
   public struct Connection: Codable, Sendable, Hashable {
-    /// `tcp` or `udp`.
-    public var transport: String
     /// Addresses with ports.
     public var client: String
     public var server: String
@@ -36,7 +36,7 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
     @Seconds public var age: Duration
 
     enum CodingKeys: String, CodingKey {
-      case transport, client, server
+      case client, server
       case age = "age_seconds"
     }
   }
@@ -44,6 +44,7 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
   enum CodingKeys: String, CodingKey {
     case open, old, oldest, abandoned, resets, problem, ignored
     case isKeeping = "keeping"
+    case trackingWarning = "tracking_warning"
     case oldElsewhere = "old_elsewhere"
   }
 
@@ -56,19 +57,39 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
     (open, old, isKeeping) = (summary.open, summary.old?.count ?? 0, summary.old != nil)
     (oldElsewhere, abandoned, resets) = (summary.oldOfMembers, summary.abandoned, summary.resets)
     oldest = (summary.old ?? []).prefix(100).map { each, since in
-      Connection(
-        transport: "\(each.transport)", client: text(each.client, each.clientPort),
-        server: text(each.address, each.port), age: now - since)
+      Connection(client: text(each.client, each.clientPort), server: text(each.address, each.port), age: now - since)
     }
     ignored = summary.ignored
     if let failure {
       problem = "\(failure)"
-    } else if let address = summary.unreachable.first {
-      problem =
-        "\(address): this host has no address of its own on that interface (add one, or set `connections: ignore`)"
+    } else if let obstacle = summary.obstacle {
+      problem = Self.text(for: obstacle)
     } else if open >= Connections.capacity {
       problem = "connections: more than \(Connections.capacity) are open, and the others are not listed"
     }
+  }
+
+  private static func text(for obstacle: ConnectionSettings.Obstacle) -> String {
+    switch obstacle {
+    case .noOwnAddress(let address):
+      "\(address): this host has no address of its own on that interface (add one, or remove `connections: keep`)"
+    case .foreignCopy(let address, let interface):
+      "\(address) is also on \(interface), and vipd does not change that one (remove `connections: keep`)"
+    case .vrf(let address, let interface):
+      "\(address): \(interface) is in a VRF, where vipd cannot see or keep connections (remove `connections: keep`)"
+    }
+  }
+
+  /// Warns if a table with this many entries is nearly full. When it is full, the kernel drops new connections.
+  package mutating func noteTrackingTable(entries: Int, limit: Int) {
+    guard limit > 0, entries >= limit / 5 * 4 else { return }
+    trackingWarning =
+      "new clients may be refused: the conntrack table is at least 80 % full (raise net.netfilter.nf_conntrack_max, now \(limit))"
+  }
+
+  /// For the node's status.
+  package var problems: [String] {
+    [problem.map { "connections are not kept: \($0)" }, trackingWarning].compactMap(\.self)
   }
 
   /// `2 connections left: 10.0.10.80:51234 for 14 min`
@@ -85,6 +106,7 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
   /// Lines for the log.
   package func news(since last: ConnectionsStatus) -> [String] {
     var lines: [String] = []
+    if last.trackingWarning == nil, let trackingWarning { lines.append(trackingWarning) }
     if last.old == 0, old > 0 { lines.append("still serving \(counted(old, "old connection"))") }
     if abandoned > last.abandoned {
       let count = counted(abandoned - last.abandoned, "old connection")

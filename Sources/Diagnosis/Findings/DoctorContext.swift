@@ -96,11 +96,6 @@ public struct HostInterface: Sendable, Hashable {
 
   var isLoopback: Bool { name == "lo" }
 
-  /// Whether it connects containers on this host, judging by its name.
-  var isForContainers: Bool {
-    ["docker", "br-", "veth", "virbr", "cni", "flannel", "cali", "lxc", "podman"].contains { name.hasPrefix($0) }
-  }
-
   func holds(_ address: IPAddress) -> Bool { addresses.contains { $0.address == address } }
 }
 

@@ -44,6 +44,11 @@ struct AddressTable: Sendable {
     return !there.isEmpty && !there.contains(where: \.held.isOurs)
   }
 
+  /// The name of another interface on which the address is, but not from vipd.
+  func foreignCopy(of address: IPAddress, besides interfaceIndex: Int) -> String? {
+    entries[address]?.first { $0.interfaceIndex != interfaceIndex && !$0.held.isOurs }?.interface
+  }
+
   func holds(_ address: IPAddress, on interfaceIndex: Int) -> Bool {
     entries[address]?.contains { $0.interfaceIndex == interfaceIndex } ?? false
   }

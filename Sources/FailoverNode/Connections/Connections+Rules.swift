@@ -28,13 +28,19 @@ extension Connections {
         if !canWait(connection, on: node) { rules.elsewhere[connection] = nextHop }
       }
     }
+    guard !rules.kept.isEmpty || !rules.keepers.isEmpty else { return rules }
+    for address in settings.addresses.keys where isTracked(address) {
+      guard let interface = interface(of: address) else { continue }
+      rules.interfaces[address] = interface.name
+      rules.ownAddresses.formUnion(interface.addresses.map(\.address.address))
+    }
     return rules
   }
 
   /// Thousands of rules would delay a move. Until it is over, the rule for unknown segments does their work.
   private func canWait(_ connection: ClientConnection, on node: String) -> Bool {
     services[connection.address]?.wasKeeper != nil && predecessors[connection.address]?.node == node
-      && connection.transport == .tcp && !isNearby(connection)
+      && !isNearby(connection)
   }
 
   /// Nil unless this member keeps connections to the address, or is about to.
@@ -73,8 +79,8 @@ extension Connections {
 // MARK: - For the driver
 
 extension Connections {
-  /// The addresses whose connections the kernel must report.
-  public var addresses: Set<IPAddress> { Set(settings.addresses.keys.filter(isTracked)) }
+  /// The connections that the kernel must report.
+  public var scope: ConnectionScope { settings.scope }
 
   /// The cluster file's addresses whose connections are not tracked.
   public var ignored: Set<IPAddress> { Set(settings.addresses.keys.filter { !isTracked($0) }) }
@@ -86,7 +92,7 @@ extension Connections {
   public var firewallProbe: Tickle? {
     // The discard port. RFC 863
     settings.partners.first.map {
-      Tickle(ClientConnection(.tcp, from: ($0.address, 9), to: ($0.ownAddress, 9)), .reset)
+      Tickle(ClientConnection(from: ($0.address, 9), to: ($0.ownAddress, 9)), .reset)
     }
   }
 
@@ -100,9 +106,9 @@ extension Connections {
     /// Since the start: old connections that this node has given up, and lost ones that it has reset as the holder.
     public var abandoned: Int
     public var resets: Int
-    /// Addresses in whose networks this host has no address of its own.
-    public var unreachable: [IPAddress]
-    /// Those whose connections are not tracked.
+    /// Why this host cannot keep connections that the file asks for; nil if it can.
+    public var obstacle: ConnectionSettings.Obstacle?
+    /// The addresses for which the file does not ask for it.
     public var ignored: [IPAddress]
   }
 
@@ -116,7 +122,14 @@ extension Connections {
       old: services.values.allSatisfy(\.isHolder)
         ? nil : own.lazy.filter { services[$0.key.address]?.isHolder == false }.sorted { $0.value < $1.value },
       oldOfMembers: counts.filter { $0.value > 0 }, abandoned: abandoned, resets: lost.resets,
-      unreachable: addresses.filter { works && interface(of: $0)?.isUp == true && carrier(of: $0) == nil }.sorted(),
-      ignored: ignored.sorted())
+      obstacle: obstacle, ignored: settings.addresses.filter { $0.value.keeping == .never }.keys.sorted())
+  }
+
+  private var obstacle: ConnectionSettings.Obstacle? {
+    let wanted = settings.addresses.filter { $0.value.keeping != .never }.sorted { $0.key < $1.key }
+    return wanted.lazy.compactMap { address, setting in
+      let isUnreachable = works && interface(of: address)?.isUp == true && carrier(of: address) == nil
+      return setting.obstacle ?? (isUnreachable ? .noOwnAddress(beside: address) : nil)
+    }.first
   }
 }

@@ -1,8 +1,8 @@
-// Decides what becomes of clients' connections when an address moves. Connections.md explains it with a picture.
+// Decides what becomes of clients' TCP connections when an address moves. Connections.md explains it with a picture.
 //
 // Each node sends the others a list of the connections that it serves. Three rules follow from the lists:
 // - A node that loses an address *keeps* its connections, until the last one has ended.
-// - The holder *forwards* the packets of connections that another node keeps.
+// - The holder *forwards* the packets of connections that another node keeps. That includes a silent predecessor, which may only be paused.
 // - If a list expires or is abandoned, the holder *resets* what was in it.
 //
 // A value without a clock or I/O, like `Node`. It has a thread of its own, and no influence on any election.
@@ -13,7 +13,7 @@ import VRRPWire
 public struct Connections: Sendable {
   public enum Event: Sendable, Hashable {
     case settings(ConnectionSettings)
-    /// The next installation is a planned move. If the predecessor has sent no list, its address in the file is used.
+    /// The next installation replaces a holder that may still serve. If that has sent no list, its address in the file is used.
     case willInherit(IPAddress, from: String?, at: IPAddress?)
     /// The next removal is a planned move.
     case willHandOver([IPAddress])
@@ -43,15 +43,18 @@ public struct Connections: Sendable {
     public var forgotten: [ClientConnection] = []
   }
 
-  /// The most connections in one node's list. Others are not kept, and not reset. Forged datagrams can begin UDP conversations, so
-  /// these get only the first half.
+  /// The most connections in one node's list. Others are not kept, and not reset.
   public static let capacity = 65_536
   /// How long an old holder serves in any case: enough for an intercontinental handshake and a short request.
   static let overlap = Duration.seconds(1)
   /// Time between two readings of the kernel's reports. A node that dies has not listed younger connections.
   public static let tick = Duration.milliseconds(50)
   static let renewal = Duration.milliseconds(500)
-  static let validity = Duration.seconds(2)
+  /// How long a node may be silent before its connections are reset. Virtual machines stand still for up to this time, and keepalived
+  /// waits as long.
+  static let validity = Duration.seconds(3)
+  /// The same, counted from its last message.
+  static let longestGap = renewal + validity
   static let pause = Duration.seconds(15)
 
   /// An address that this node holds, or whose old connections it keeps.
@@ -103,7 +106,7 @@ public struct Connections: Sendable {
     case .dumped(let connections): return compare(with: connections, at: now)
     case .settings(let new): apply(new, at: now)
     case .willInherit(let address, let node, let nextHop):
-      if isTracked(address) { predecessors[address] = (node, nextHop, now + Self.overlap * 2) }
+      if isTracked(address) { predecessors[address] = (node, nextHop, now + Self.longestGap) }
     case .willHandOver(let addresses): handovers.formUnion(addresses)
     case .willInstall(let addresses):
       held.formUnion(addresses)
@@ -160,7 +163,7 @@ public struct Connections: Sendable {
 // MARK: - Addresses
 
 extension Connections {
-  func isTracked(_ address: IPAddress) -> Bool { (settings.addresses[address]?.keeping ?? .never) != .never }
+  func isTracked(_ address: IPAddress) -> Bool { settings.addresses[address]?.isTracked ?? false }
 
   private mutating func apply(_ new: ConnectionSettings, at now: Instant) {
     let old = settings.addresses
@@ -183,11 +186,6 @@ extension Connections {
     services[address] = Service(isHolder: true, since: now, useful: now, wasKeeper: services[address] != nil)
     // It would delay the move, and find the connections of this host's programs to the old holder.
     nextDump = nextDump.map { max($0, now + .seconds(10)) }
-    guard predecessors[address] == nil else { return }
-    // A holder that has not handed the address over is dead.
-    for node in Array(members.keys) where members[node]?.standings[address]?.isHolder == true {
-      lost.add(members[node]?.giveUp([address], at: now) ?? [], at: now)
-    }
   }
 
   /// Also after a stall or a lost link: this node may hold the address again in a moment.
@@ -234,11 +232,6 @@ extension Connections {
         abandon(address, at: now)
         continue
       }
-      if !service.isHolder, settings.addresses[address]?.keeping == .tcp {
-        let conversations = open[address, default: []].filter { $0.transport == .udp }
-        for conversation in conversations { remove(conversation) }
-        forgotten += conversations
-      }
       let standing = ListMessage.Standing(isHolder: service.isHolder, nextHop: carrier(of: address)?.ownAddress)
       if standing != service.told { changes.append(.serves(address, standing)) }
       services[address]?.told = standing
@@ -248,7 +241,7 @@ extension Connections {
   /// Whether old connections can still get their packets, and answers from a service that works.
   private mutating func mayKeep(_ address: IPAddress, at now: Instant) -> Bool {
     // After a longer stall, the holder has reset them.
-    guard works, now - lastWork < Self.validity else { return false }
+    guard works, now - lastWork < Self.longestGap else { return false }
     let holders = members.values.compactMap { $0.standings[address] }.filter(\.isHolder)
     let isHealthy = settings.addresses[address]?.keeping != .briefly
     let isForwarded = carrier(of: address) != nil && holders.contains { $0.nextHop != nil }
@@ -265,8 +258,7 @@ extension Connections {
 extension Connections {
   /// The kernel also tracks connections of this host's programs to another holder.
   private mutating func add(_ connection: ClientConnection, isResumed: Bool = false, at now: Instant) {
-    let limit = connection.transport == .tcp ? Self.capacity : Self.capacity / 2
-    guard let service = services[connection.address], own[connection] == nil, own.count < limit else { return }
+    guard let service = services[connection.address], own[connection] == nil, own.count < Self.capacity else { return }
     // A handshake that began before the move may end seconds later.
     guard service.isHolder || isResumed || !isNearby(connection) && now - service.since < Self.overlap * 5,
       !isListed(connection) || !isNearby(connection)

@@ -62,7 +62,9 @@ extension ListExchange {
       return nil
     }
     if message.sequence > incoming.sequence { (hasGap, unconfirmed) = (true, nil) }
-    (wantedStream, incoming.sequence, end) = (message.wantedStream, message.sequence &+ 1, now + message.validity)
+    (wantedStream, incoming.sequence) = (message.wantedStream, message.sequence &+ 1)
+    // The member's silence begins when its next message is due.
+    end = now + Connections.renewal + message.validity
     resets += givenUp.filter(\.value).map { .reset($0.key) }
     givenUp = [:]
     let abandoned = message.entries.flatMap { apply($0) }
@@ -71,7 +73,7 @@ extension ListExchange {
   }
 
   /// Takes the connections to these addresses out of the list. If the member is alive after all, it sends them again.
-  mutating func giveUp(_ addresses: Set<IPAddress>, at now: Instant) -> [ClientConnection] {
+  private mutating func giveUp(_ addresses: Set<IPAddress>, at now: Instant) -> [ClientConnection] {
     for address in addresses { givenUp[address] = false }
     defer { requestList(at: now) }
     return remove(addresses)

@@ -23,8 +23,7 @@ struct LostConnections: Sendable {
   mutating func add(_ connections: [ClientConnection], at now: Instant) {
     guard !connections.isEmpty else { return }
     let room = Connections.capacity - waiting.values.reduce(0) { $0 + $1.connections.count }
-    for (address, new) in Dictionary(grouping: connections.filter { $0.transport == .tcp }.prefix(room), by: \.address)
-    {
+    for (address, new) in Dictionary(grouping: connections.prefix(room), by: \.address) {
       waiting[address] = (Set(new).union(waiting[address]?.connections ?? []), now)
     }
   }

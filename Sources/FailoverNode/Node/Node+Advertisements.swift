@@ -149,6 +149,10 @@ extension Node {
       case .sendAdvertisement(let advertisement, let recipients):
         send(advertisement, to: recipients, isAfterRelease: hasReleased, of: index, at: now)
       case .installAddresses(let addresses):
+        // A silent holder may only be paused. Until that is known, this host's kernel must not refuse its connections.
+        if case .transition(let transition)? = actions.last, case .silence(let holder) = transition.reason {
+          forwardConnections(to: addresses, predecessor: holder.address, of: index)
+        }
         install(addresses, of: index, at: now)
         routers[index].handoverEnd = nil
       case .renewAddresses where routers[index].isActive: renewal = now

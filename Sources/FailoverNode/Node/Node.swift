@@ -105,7 +105,7 @@ public struct Node: Sendable {
   package internal(set) var unsignedHellos = 0
   var tap = Tap()
   /// What ``Connections`` was last told, and whether that may have changed.
-  var connectionSettings: ConnectionSettings?
+  package internal(set) var connectionSettings: ConnectionSettings?
   var areConnectionSettingsOld = true
 
   /// Discarded packets that belong to no virtual router of this node.

@@ -6,6 +6,7 @@
 
 import CLinux
 import Glibc
+import HostTools
 import NetworkTypes
 
 public final class ConnectionHost {
@@ -39,21 +40,32 @@ public final class ConnectionHost {
     tableName = "vipd-" + cluster
   }
 
-  /// Reports connections to these addresses, and receives the frames that start with these marks.
-  public func watch(_ addresses: Set<IPAddress>, marks: [UInt32]) {
+  /// Reports the connections in this scope, and receives the frames that start with these marks.
+  public func watch(_ scope: ConnectionScope, marks: [UInt32]) {
     // An earlier vipd may have left its routing rule.
-    for address in addresses.subtracting(tracking.addresses) where kept[address] == nil { kept[address] = .some(nil) }
-    tracking.addresses = addresses
+    for address in scope.addresses.subtracting(tracking.scope.addresses) where kept[address] == nil {
+      kept[address] = .some(nil)
+    }
+    tracking.scope = scope
     try? lists.attach(FilterProgram(marks: marks, at: [14]))
   }
 
-  /// Turns on connection tracking, and tries everything that a move will need.
+  /// How full the kernel's table for connection tracking is; nil if that cannot be read.
+  public var trackingTable: (entries: Int, limit: Int)? {
+    func read(_ name: String) -> Int? {
+      SmallFile.text("/proc/sys/net/netfilter/nf_conntrack_\(name)").flatMap { Int($0.prefix(while: \.isNumber)) }
+    }
+    guard let entries = read("count"), let limit = read("max") else { return nil }
+    return (entries, limit)
+  }
+
+  /// Turns on connection tracking, unless the scope is empty, and tries everything that a move will need.
   public func prepare() throws(HostNetworkFailure) {
-    let families = Set(tracking.addresses.map(\.family))
+    let families = Set(tracking.scope.addresses.map(\.family))
     for family in families where senders[family] == nil {
       let socket = try SocketDescriptor(
         family == .ipv4 ? AF_INET : AF_INET6, SOCK_RAW, CInt(IPPROTO_RAW), for: .openRawSocket, subject: "connections")
-      _ = setIntegerOption(socket.number, SOL_SOCKET, SO_MARK, CInt(RuleScript.mark))
+      _ = setIntegerOption(socket.number, SOL_SOCKET, SO_MARK, CInt(RuleScript.tickleMark))
       _ = setIntegerOption(socket.number, SOL_SOCKET, SO_SNDBUFFORCE, 8 << 20)
       senders[family] = socket
     }
@@ -67,7 +79,7 @@ public final class ConnectionHost {
     }
     while let trial = untried.last {
       try run(trial.definition + trial.removal)
-      if let address = tracking.addresses.first(where: { $0.family == trial.family }) {
+      if let address = tracking.scope.addresses.first(where: { $0.family == trial.family }) {
         try require(KeptAddress(address, on: nil).trial)
       }
       untried.removeLast()
@@ -119,21 +131,29 @@ extension ConnectionHost {
   public func removeLeftovers(of ignored: Set<IPAddress>, keeping tracked: Set<IPAddress>) {
     for address in ignored { _ = route.exchange(KeptAddress(address, on: nil).removal) }
     for family in IPFamily.allCases where !tracked.contains(where: { $0.family == family }) {
-      try? run(RuleScript(family: family, name: tableName).deletion)
+      try? run(RuleScript(family: family, name: tableName).removal)
     }
   }
 
   /// The addresses that an earlier vipd has kept, and whose lease has not ended.
   public func resumeKeeping() -> [IPAddress] {
-    let all = (try? route.dump(RouteRequest.listAddresses) { ReportedAddress($0) }) ?? []
-    resumed = Set(all.filter(\.isKept).map(\.held.address.address))
+    resumed = markedAddresses()
     return Array(resumed)
+  }
+
+  /// The addresses that vipd has put on the loopback interface.
+  private func markedAddresses() -> Set<IPAddress> {
+    let all = (try? route.dump(RouteRequest.listAddresses) { ReportedAddress($0) }) ?? []
+    return Set(all.filter(\.isKept).map(\.held.address.address))
   }
 
   /// Puts these rules in force, or renews their lease.
   public func apply(_ rules: ConnectionRules) throws(HostNetworkFailure) {
+    lazy var marked = markedAddresses()
     for (address, carrier) in kept where rules.kept[address] == nil {
-      _ = route.exchange(KeptAddress(address, on: carrier).removal)
+      let old = KeptAddress(address, on: carrier)
+      // Without a carrier, an earlier vipd has kept it, and its lease ends it.
+      _ = route.exchange(old.removal + (carrier != nil && marked.contains(address) ? [old.addressRemoval] : []))
       kept[address] = nil
     }
     for family in prepared.union(written.keys) { try write(rules, RuleScript(family: family, name: tableName)) }

@@ -1,20 +1,25 @@
-// Reads the connections to virtual addresses from the kernel's connection tracking. Unlike the list of sockets, it also has those
+// Reads the TCP connections to virtual addresses from the kernel's connection tracking. Unlike the list of sockets, it also has those
 // that NAT passes to a container, and it reports changes.
 
 import CLibnl
 import CLinux
 import Glibc
-import HostTools
 import NetworkTypes
 
 final class ConnectionTracking {
   private let requests: NetlinkSocket
   private let reports: NetlinkSocket
 
-  var addresses: Set<IPAddress> = [] {
+  var scope = ConnectionScope() {
     didSet {
+      // A listener makes the kernel load connection tracking, and report each change.
+      let membership = scope.addresses.isEmpty ? NETLINK_DROP_MEMBERSHIP : NETLINK_ADD_MEMBERSHIP
+      // Not the group for new entries: a connection counts from its first answer.
+      for group in [clibnl_group_conntrack_update, clibnl_group_conntrack_destroy] {
+        _ = setIntegerOption(reports.descriptor, SOL_NETLINK, membership, CInt(group))
+      }
       // The last four bytes of the source and the destination, for IPv4 and for IPv6. With too many addresses, everything passes.
-      let ends = addresses.map { $0.bytes.suffix(4).reduce(0) { $0 << 8 | UInt32($1) } }
+      let ends = scope.addresses.map { $0.bytes.suffix(4).reduce(0) { $0 << 8 | UInt32($1) } }
       let program =
         FilterProgram.withoutPassingStates.instructions + FilterProgram(marks: ends, at: [32, 40, 44, 64]).instructions
       if FilterProgram(instructions: program).attach(to: reports.descriptor) != 0 {
@@ -25,9 +30,7 @@ final class ConnectionTracking {
 
   init() throws(HostNetworkFailure) {
     requests = try NetlinkSocket(NETLINK_NETFILTER, queueBytes: 1 << 20)
-    // Not the group for new entries: a connection counts from its first answer.
-    reports = try NetlinkSocket(
-      NETLINK_NETFILTER, groups: [clibnl_group_conntrack_update, clibnl_group_conntrack_destroy], queueBytes: 8 << 20)
+    reports = try NetlinkSocket(NETLINK_NETFILTER, queueBytes: 8 << 20)
   }
 
   var descriptor: CInt { reports.descriptor }
@@ -36,7 +39,10 @@ final class ConnectionTracking {
     var isComplete = true
     let limit = 32_768
     for count in 0..<limit {
-      switch reports.read({ if let entry = Entry($0, to: addresses) { body(entry.connection, entry.isOpen) } }) {
+      let reading = reports.read { message in
+        if let entry = TrackedConnection(message, in: scope), entry.endsHere { body(entry.connection, entry.isOpen) }
+      }
+      switch reading {
       case .messages: continue
       case .overrun: isComplete = false
       case .drained, .failed: return (count, isComplete)
@@ -46,26 +52,19 @@ final class ConnectionTracking {
   }
 
   func openConnections() throws(HostNetworkFailure) -> Set<ClientConnection> {
-    // A client that keeps sending would keep its conversation with a service that has stopped.
-    lazy var udpPorts = Self.udpPorts
-    let request = RouteRequest.message(Self.type(IPCTNL_MSG_CT_GET), NLM_F_DUMP, nfgenmsg()) { _ in }
-    return Set(
-      try requests.dump(request, for: .readConnections) { message in
-        guard let entry = Entry(message, to: addresses), entry.isOpen,
-          entry.connection.transport == .tcp || entry.isTranslated || udpPorts.contains(entry.connection.port)
-        else { return nil }
-        return entry.connection
-      })
+    Set(try Self.list(scope, on: requests).lazy.filter(\.endsHere).map(\.connection))
+  }
+
+  /// All open connections to the scope's addresses, also those that NAT passes to other hosts.
+  static func list(_ scope: ConnectionScope, on socket: NetlinkSocket) throws(HostNetworkFailure) -> [TrackedConnection]
+  {
+    let request = RouteRequest.message(type(IPCTNL_MSG_CT_GET), NLM_F_DUMP, nfgenmsg()) { _ in }
+    return try socket.dump(request, for: .readConnections) { message in
+      TrackedConnection(message, in: scope).flatMap { $0.isOpen ? $0 : nil }
+    }
   }
 
   func forget(_ connections: [ClientConnection]) { _ = requests.exchange(connections.map(Self.deletion)) }
-
-  private static var udpPorts: Set<UInt16> {
-    // "  12: 00000000:01BB 00000000:0000 07 …"
-    let lines = ["udp", "udp6"].flatMap { SmallFile.text("/proc/net/\($0)")?.split(separator: "\n") ?? [] }
-    return Set(
-      lines.compactMap { $0.split(separator: ":").dropFirst(2).first.flatMap { UInt16($0.prefix(4), radix: 16) } })
-  }
 
   fileprivate static func type(_ kind: cntl_msg_types) -> Int { Int(NFNL_SUBSYS_CTNETLINK) << 8 | Int(kind.rawValue) }
 
@@ -85,7 +84,7 @@ final class ConnectionTracking {
           put((isIPv4 ? CTA_IP_V4_DST : CTA_IP_V6_DST).rawValue, connection.address.bytes)
         }
         nest(CTA_TUPLE_PROTO.rawValue) {
-          put(CTA_PROTO_NUM.rawValue, [connection.transport.rawValue])
+          put(CTA_PROTO_NUM.rawValue, [UInt8(IPPROTO_TCP)])
           put(CTA_PROTO_SRC_PORT.rawValue, bigEndianBytes(of: connection.clientPort))
           put(CTA_PROTO_DST_PORT.rawValue, bigEndianBytes(of: connection.port))
         }
@@ -124,32 +123,32 @@ extension FilterProgram {
   }
 }
 
-private struct Entry {
+/// An entry of the kernel's connection tracking.
+struct TrackedConnection {
   let connection: ClientConnection
   let isOpen: Bool
-  /// Whether NAT passes it to another address, such as a container's.
-  let isTranslated: Bool
+  /// False if NAT passes it to another host.
+  let endsHere: Bool
 
-  /// DNS and NTP have single questions, not conversations.
-  private static let statelessPorts: [UInt16] = [53, 123]
-
-  /// Nil unless this host may serve the connection at one of these addresses.
-  init?(_ message: NetlinkSocket.Message, to addresses: Set<IPAddress>) {
+  /// Nil unless it is a TCP connection to one of the scope's addresses.
+  init?(_ message: NetlinkSocket.Message, in scope: ConnectionScope) {
     func attribute(_ type: ctattr_type) -> Attribute? {
       nlmsg_find_attr(message, CInt(MemoryLayout<nfgenmsg>.size), CInt(type.rawValue)).map(Attribute.init)
     }
     let status = attribute(CTA_STATUS)?.number(UInt32.self) ?? 0
-    isTranslated = status & IPS_DST_NAT.rawValue != 0
+    let isTranslated = status & IPS_DST_NAT.rawValue != 0
     // With source NAT alone, it has left this host.
     guard isTranslated || status & IPS_SRC_NAT.rawValue == 0, let first = attribute(CTA_TUPLE_ORIG)?.connection else {
       return nil
     }
+    let reply = attribute(CTA_TUPLE_REPLY)?.connection
     // The first packet that the kernel has seen may have been the server's.
-    guard let connection = addresses.contains(first.address) ? first : attribute(CTA_TUPLE_REPLY)?.connection,
-      addresses.contains(connection.address),
-      connection.transport == .tcp || !Self.statelessPorts.contains(connection.port)
+    guard let connection = scope.addresses.contains(first.address) ? first : reply,
+      scope.addresses.contains(connection.address)
     else { return nil }
     self.connection = connection
+    // Replies come from the target of NAT.
+    endsHere = !isTranslated || connection != first || reply.map { scope.isLocal($0.client) } == true
     let state = attribute(CTA_PROTOINFO)?[CTA_PROTOINFO_TCP.rawValue]?[CTA_PROTOINFO_TCP_STATE.rawValue]?.number(
       UInt8.self)
     let open = TCP_CONNTRACK_ESTABLISHED.rawValue...TCP_CONNTRACK_LAST_ACK.rawValue
@@ -172,16 +171,16 @@ private struct Attribute {
     nla_len(pointer) == MemoryLayout<Number>.size ? Number(bigEndian: nla_data(pointer).loadUnaligned(as: type)) : nil
   }
 
-  /// A tuple, with its source as the client.
+  /// A TCP tuple, with its source as the client.
   var connection: ClientConnection? {
     guard let hosts = self[CTA_TUPLE_IP.rawValue], let ports = self[CTA_TUPLE_PROTO.rawValue],
-      let transport = ports[CTA_PROTO_NUM.rawValue]?.number(UInt8.self).flatMap(ClientConnection.Transport.init),
+      ports[CTA_PROTO_NUM.rawValue]?.number(UInt8.self) == UInt8(IPPROTO_TCP),
       let source = hosts.address(CTA_IP_V4_SRC, CTA_IP_V6_SRC),
       let target = hosts.address(CTA_IP_V4_DST, CTA_IP_V6_DST),
       let sourcePort = ports[CTA_PROTO_SRC_PORT.rawValue]?.number(UInt16.self),
       let targetPort = ports[CTA_PROTO_DST_PORT.rawValue]?.number(UInt16.self)
     else { return nil }
-    return ClientConnection(transport, from: (source, sourcePort), to: (target, targetPort))
+    return ClientConnection(from: (source, sourcePort), to: (target, targetPort))
   }
 
   private func address(_ ipv4: ctattr_ip, _ ipv6: ctattr_ip) -> IPAddress? {

@@ -1,8 +1,8 @@
 // The rtnetlink requests for an address whose old connections this host keeps. As commands, they are:
 //
-//     ip address add ADDRESS dev lo valid_lft 3
+//     ip address add ADDRESS dev lo valid_lft 4
 //     ip route add local ADDRESS dev lo table 9112
-//     ip rule add pref 112 to ADDRESS fwmark 0x76000070 lookup 9112
+//     ip rule add pref 112 to ADDRESS fwmark 0x40000000/0x40000000 lookup 9112
 //     ip route del local ADDRESS dev lo table local
 
 import CLibnl
@@ -39,13 +39,14 @@ struct KeptAddress {
     [sourceRoute.map { RouteRequest.add($0, lifetime: lease) }, isNew ? neighborRemoval : nil].compactMap(\.self)
   }
 
-  /// Without a carrier, the address is left to its lease: one on the loopback interface may be an admin's.
+  /// Of the routing rule and the routes.
   var removal: [[UInt8]] {
-    [
-      rule(RTM_DELRULE, 0), localRoute(RTM_DELROUTE, 0, in: Self.table),
-      carrier.map { _ in RouteRequest.remove(place) }, sourceRoute.map(RouteRequest.remove),
-    ].compactMap(\.self)
+    [rule(RTM_DELRULE, 0), localRoute(RTM_DELROUTE, 0, in: Self.table), sourceRoute.map(RouteRequest.remove)]
+      .compactMap(\.self)
   }
+
+  /// Only for an address that has vipd's mark: one on the loopback interface may be an admin's.
+  var addressRemoval: [UInt8] { RouteRequest.remove(place) }
 
   private var place: AddressPlacement { AddressPlacement(address: host, interfaceIndex: RouteRequest.loopback) }
   private var family: UInt8 { UInt8(host.family == .ipv4 ? AF_INET : AF_INET6) }
@@ -80,7 +81,10 @@ struct KeptAddress {
     (header.family, header.dst_len, header.action) = (family, UInt8(host.prefixLength), UInt8(FR_ACT_TO_TBL))
     return message(
       type, flags, header, address: FRA_DST,
-      [FRA_PRIORITY: priority, FRA_FWMARK: RuleScript.mark, FRA_TABLE: Self.table])
+      [
+        FRA_PRIORITY: priority, FRA_FWMARK: RuleScript.deliveryBit, FRA_FWMASK: RuleScript.deliveryBit,
+        FRA_TABLE: Self.table,
+      ])
   }
 
   private func message(

@@ -2,13 +2,19 @@
 //
 // Whether the kernel has the address decides between forwarding and keeping, so the rules can be in place before it moves. Each rule
 // depends on an element with a timeout. So the table outlives a restart of vipd, but has no effect after the lease.
+//
+// `dup` sends a packet without showing it to this host's input and forward chains. So each use must lead only where the sender could
+// have sent the packet itself, or belong to a connection that a firewall has accepted. A comment at each one says which.
 
 import NetworkTypes
 
 /// The table of one cluster and one address family.
 struct RuleScript {
-  /// Marks tickles, and the packets that a routing rule delivers to this host although it no longer holds their address.
-  static let mark: UInt32 = 0x7600_0070
+  /// The packet mark of tickles.
+  static let tickleMark: UInt32 = 0x3600_0070
+  /// The bit of the packet mark with which a routing rule delivers a packet to this host, although it no longer holds the address. A
+  /// firewall may use the mark too. So the bit is set after all its rules before routing, and cleared before all its rules after that.
+  static let deliveryBit: UInt32 = 0x4000_0000
 
   let family: IPFamily
   let name: String
@@ -16,10 +22,14 @@ struct RuleScript {
   private var ip: String { family == .ipv4 ? "ip" : "ip6" }
   private var table: String { "\(ip) \(name)" }
   private var address: String { "\(family.rawValue)_addr" }
-  private var key: String { "\(ip) daddr . th dport . \(ip) saddr . th sport . meta l4proto" }
-  private var keyType: String { "\(address) . inet_service . \(address) . inet_service . inet_proto" }
+  private var key: String { "\(ip) daddr . tcp dport . \(ip) saddr . tcp sport" }
+  private var keyType: String { "\(address) . inet_service . \(address) . inet_service" }
   /// `dup` lowers the TTL, but does not check it. Two nodes may send a packet to each other for a moment.
   private var send: String { (family == .ipv4 ? "ip ttl" : "ip6 hoplimit") + " > 1 dup to" }
+  /// Whether a packet has arrived on the interface of its virtual address.
+  private var isOnCarrier: String { "\(ip) daddr . iifname @carriers" }
+  private let deliver = "meta mark set meta mark | \(Self.deliveryBit)"
+  private let clearDelivery = "meta mark set meta mark & \(~Self.deliveryBit)"
   private let isSYN = "tcp flags & (syn | ack) == syn"
   private let isNotSYN = "tcp flags & (syn | ack) != syn"
 
@@ -40,6 +50,7 @@ struct RuleScript {
       set reused { type \(keyType); flags dynamic, timeout; timeout 5s; size 4096; }
       set kept { type \(address); flags timeout; }
       set carriers { type \(address) . ifname; flags timeout; }
+      set own { type \(address); }
       set here { type \(keyType); }
     \(holderChains)
     \(keeperChains)
@@ -48,11 +59,6 @@ struct RuleScript {
         \(ip) daddr @forwarded fib daddr type local goto as_holder
         \(ip) daddr @kept fib daddr type != local goto as_keeper
       }
-      chain after_nat {
-        type filter hook prerouting priority -90
-        \(ip) daddr @kept ct direction reply meta mark set \(Self.mark)
-        \(family == .ipv4 ? "ip saddr @forwarded iiftype != loopback ct direction reply fib saddr type local goto from_keeper" : "")
-      }
     }
 
     """
@@ -60,6 +66,7 @@ struct RuleScript {
 
   private var holderChains: String {
     """
+      # The keeper's firewall has accepted this connection, and sees the packet.
       chain to_keeper {
         # The client has begun a new connection from the same port.
         \(isSYN) add @reused { \(key) } accept
@@ -71,20 +78,41 @@ struct RuleScript {
         \(send) \(ip) daddr map @predecessors
         drop
       }
-      chain as_holder {
+      # These packets stay on the network that they came from, or this host has sent them.
+      chain from_carrier {
         \(key) @elsewhere goto to_keeper
         \(ip) daddr @predecessors \(isNotSYN) ct state new, invalid goto to_predecessor
         \(family == .ipv4 ? "icmp type destination-unreachable" : "icmpv6 type packet-too-big") ct state invalid \(send) \(ip) daddr map @keepers
+      }
+      chain as_holder {
+        \(isOnCarrier) goto from_carrier
+        iiftype loopback goto from_carrier
+        # From another network, only listed connections, and only if their client is in that direction.
+        \(key) @elsewhere fib saddr . iif oif exists goto to_keeper
       }
       # This host's containers have the address that the keeper knows only after source NAT.
       chain from_containers {
         type filter hook input priority 150
         \(ip) daddr @forwarded \(key) @elsewhere goto to_keeper
       }
-      # Answers to this host's programs. IPv4's routing would drop them, because their source is an address of this host.
+    \(family == .ipv4 ? ownClientChains : "")
+    """
+  }
+
+  /// A keeper's answers to this host's programs and containers. IPv4's routing would drop them, because their source is an address
+  /// of this host.
+  private var ownClientChains: String {
+    """
+      # Any host can forge both directions of a connection. But if its answers go to this host's own address, this host has begun it,
+      # or has let it pass its forward chain and source NAT.
       chain from_keeper {
-        \(send) \(ip) daddr
+        ct reply ip daddr != @own accept
+        \(send) ip daddr
         drop
+      }
+      chain after_nat {
+        type filter hook prerouting priority -90
+        ip saddr @forwarded ip saddr . iifname @carriers ip protocol tcp ct direction reply fib saddr type local goto from_keeper
       }
     """
   }
@@ -92,22 +120,41 @@ struct RuleScript {
   private var keeperChains: String {
     """
       chain as_keeper {
-        \(isNotSYN) \(key) @here meta mark set \(Self.mark) accept
-        meta l4proto udp \(key) @here meta mark set \(Self.mark) accept
+        \(isNotSYN) \(key) @here accept
         \(ip) daddr . iifname != @carriers accept
-        ct state established, related meta mark set \(Self.mark) accept
+        meta l4proto tcp ct state established accept
+        ct state related accept
         # Another node may have this connection, so it must not get a reset.
         \(isNotSYN) drop
-        # A new client that has not noticed the move yet.
-        ct state new \(send) \(ip) daddr
+        # A client that has not noticed the move yet. Its packet goes to the holder, on the network that it came from.
+        ct state new, established fib daddr . iif oif exists \(send) \(ip) daddr
         drop
       }
-      chain from_programs {
-        type route hook output priority -90
+      chain before_routing {
+        type filter hook prerouting priority 1000
         \(ip) daddr != @kept accept
+        meta l4proto udp accept
+        \(isNotSYN) \(key) @here \(deliver)
+        \(isOnCarrier) ct state established, related \(deliver)
+        ct direction reply \(deliver)
+      }
+      chain from_programs {
+        type route hook output priority 1000
+        # The address is on the loopback interface only for TCP. A tunnel must not continue to use it.
+        \(ip) saddr @kept meta l4proto udp fib saddr type != local drop
+        \(ip) daddr != @kept accept
+        meta l4proto udp accept
         \(isSYN) accept
-        \(key) @here meta mark set \(Self.mark)
-        ct direction reply meta mark set \(Self.mark)
+        \(key) @here \(deliver)
+        ct direction reply \(deliver)
+      }
+      chain after_routing {
+        type filter hook input priority -1000
+        \(ip) daddr @kept \(clearDelivery)
+      }
+      chain after_own_routing {
+        type filter hook postrouting priority -1000
+        \(ip) daddr @kept \(clearDelivery)
       }
     """
   }
@@ -122,13 +169,14 @@ struct RuleScript {
       chain tracking { ct state new; }
       chain outgoing {
         type filter hook output priority -300
-        meta mark \(Self.mark) oiftype != loopback notrack update @tickled { \(ip) saddr . th sport . \(ip) daddr . th dport . meta l4proto }
+        meta mark \(Self.tickleMark) oiftype != loopback notrack update @tickled { \(ip) saddr . tcp sport . \(ip) daddr . tcp dport }
       }
       chain incoming {
         type filter hook prerouting priority -310
         \(key) != @tickled accept
         \(isSYN) delete @tickled { \(key) } accept
-        tcp flags & ack == ack reject with tcp reset
+        # Not after this host has yielded the address.
+        tcp flags & ack == ack fib daddr type local reject with tcp reset
       }
     }
 
@@ -153,7 +201,8 @@ struct RuleScript {
       replace("map", "keepers", own(new.keepers).map { "\($0) \(lease) : \($1)" }),
       replace("map", "predecessors", own(new.predecessors).map { "\($0) \(lease) : \($1)" }),
       replace("set", "kept", own(new.kept).map { "\($0.key) \(lease)" }),
-      replace("set", "carriers", own(new.kept).map { "\($0) . \"\($1.name)\" \(lease)" }),
+      replace("set", "carriers", own(new.interfaces).map { "\($0) . \"\($1)\" \(lease)" }),
+      replace("set", "own", new.ownAddresses.filter { $0.family == family }.map(\.description)),
       edit("delete", "here", here.subtracting(new.here).compactMap(element)),
       edit("add", "here", new.here.subtracting(here).compactMap(element)),
       edit("delete", "elsewhere", elsewhere.filter { new.elsewhere[$0] != $1 }.keys.compactMap(element)),
@@ -167,7 +216,7 @@ struct RuleScript {
 
   private func element(_ each: ClientConnection) -> String? {
     guard each.address.family == family else { return nil }
-    return "\(each.address) . \(each.port) . \(each.client) . \(each.clientPort) . \(each.transport.rawValue)"
+    return "\(each.address) . \(each.port) . \(each.client) . \(each.clientPort)"
   }
 
   private func edit(_ verb: String, _ set: String, _ elements: [String]) -> String {

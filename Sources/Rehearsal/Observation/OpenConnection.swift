@@ -62,7 +62,10 @@ package struct SlowRequest: Sendable {
     try await Task.sleep(for: .milliseconds(150))
   }
 
-  package func finish() -> Outcome {
+  /// - Parameter expectsReset: whether to wait for a reset first. A holder's connections get one when it has been silent for 3 s.
+  package func finish(expectsReset: Bool = false) async throws -> Outcome {
+    let end = ContinuousClock.now + (expectsReset ? .seconds(5) : .zero)
+    while !connection.hasEnded, .now < end { try await Task.sleep(for: .milliseconds(20)) }
     if connection.hasEnded { return .ended }
     return connection.exchange(Array("\r\n".utf8), expecting: 4).isEmpty ? .hung : .continued
   }

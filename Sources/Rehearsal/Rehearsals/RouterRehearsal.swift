@@ -105,12 +105,13 @@ struct RouterRehearsal {
     let moves = moves(since: moment)
     let outage = longestOutage(since: moment, fault, on: node)
     let movedAfter = moves.last.map { $0.from - moment }
+    let twoHolders = report.addresses.map { cluster.watch.timeWithTwoHolders(of: $0, from: moment, to: .now()) }.max()
+    let isLost = !isRepair && [.host, .link].contains(fault.keyword)
+    let connection = try await request?.finish(expectsReset: isLost && router.keepsConnections)
     let row = RehearsalReport.Row(
       number: report.rows.count + 1, run: run, fault: fault, isRepair: isRepair, node: node, moment: moment,
       before: [before].compactMap(\.self), after: holders, movedAfter: movedAfter, outage: outage,
-      twoHolders: report.addresses.map { cluster.watch.timeWithTwoHolders(of: $0, from: moment, to: .now()) }.max()
-        ?? .zero,
-      connection: request?.finish(), prediction: prediction,
+      twoHolders: twoHolders ?? .zero, connection: connection, prediction: prediction,
       complaints: RehearsalReport.Row.complaints(
         after: holders, movedAfter: movedAfter, outage: outage, moves: moves.count, beforeWas: before, prediction))
     report.rows.append(row)

@@ -3,8 +3,10 @@
 // happens to the host and its clock, or with `vipctl resume`, or, if it has no time, with the host's next boot.
 
 import ControlAPI
+import Dispatch
 import FailoverNode
 import HostTools
+import LinuxNetwork
 import NetworkTypes
 import TextOutput
 import VRRP
@@ -43,6 +45,10 @@ extension NodeDriver {
   }
 
   func drain(_ request: DrainRequest) async throws(ControlFailure) -> String {
+    if request.waits, let cause = await obstacleToWaiting() {
+      throw ControlFailure(
+        "\(setup.node) was not drained: \(cause). To drain it anyway, run `vipctl drain` without --wait")
+    }
     guard !isStopping else { throw ControlFailure("vipd is stopping") }
     if !request.isForced, let obstacle = node.drainObstacle(at: .now()) {
       throw ControlFailure(
@@ -86,6 +92,29 @@ extension NodeDriver {
     let takesNone = request.isForced || node.routers.allSatisfy(\.isWitness)
     let rest = takesNone ? "it takes no address" : "it takes an address only if no other node can"
     return "\(setup.node) is drained \(end): \(handover), and \(rest)\(await saveWarning)"
+  }
+
+  /// Why connections would break that `vipctl drain --wait` cannot wait for; nil if there are none.
+  private func obstacleToWaiting() async -> String? {
+    // With a majority, it waits until the other nodes have one.
+    let withoutKey = node.configurations.filter { !$0.keepsConnections && $0.majority == nil }
+    let concerned =
+      withoutKey.count == node.configurations.count ? withoutKey : withoutKey.filter { node.isActive($0.vrid) }
+    guard concerned.isEmpty else {
+      let key =
+        setup.source.path == nil
+        ? "--keep-connections in vipd's command" : "`connections: keep` for \(names(concerned))"
+      return "--wait needs \(key)"
+    }
+    if let problem = setup.connections?.status.problem { return "its connections would break: \(problem)" }
+    guard let scope = node.connectionSettings?.scope, !scope.addresses.isEmpty else { return nil }
+    let survey = await withCheckedContinuation { continuation in
+      DispatchQueue.global().async { continuation.resume(returning: Result { try UnkeptConnections(in: scope) }) }
+    }
+    switch survey {
+    case .success(let unkept): return unkept.text
+    case .failure(let error): return "\(error)"
+    }
   }
 
   func resume() async -> String {
@@ -155,5 +184,18 @@ extension NodeDriver {
       memory.save(saved) { continuation.resume(returning: $0) }
     }
     return failure.map { "; \(consequence): \($0)" } ?? ""
+  }
+}
+
+extension UnkeptConnections {
+  /// Nil if there are none.
+  fileprivate var text: String? {
+    let kinds = [
+      (untracked, "that connection tracking does not know (is there a `notrack` rule?)"),
+      (balanced, "that IPVS balances"), (passedOn, "that NAT passes to another host"),
+    ]
+    let present = kinds.filter { count, _ in count > 0 }.map { count, kind in "\(counted(count, "connection")) \(kind)"
+    }
+    return present.isEmpty ? nil : "vipd cannot see or keep \(present.joined(separator: ", and "))"
   }
 }

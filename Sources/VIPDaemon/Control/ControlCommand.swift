@@ -38,6 +38,8 @@ package struct DrainRequest: Sendable, Hashable {
   var duration: Duration?
   /// Whether the node releases its addresses even if no other node takes over.
   var isForced = false
+  /// Whether the admin wants to wait for the open connections. Then the drain is refused if it would break any.
+  var waits = false
 }
 
 // MARK: - Queries
@@ -46,7 +48,7 @@ extension ControlCommand {
   /// One year, in seconds.
   private static let longestDrain = 365 * 24 * 3600
 
-  /// `for=1800&force=true`, both optional.
+  /// `for=1800&force=true&wait=true`, all optional.
   static func drain(query: Substring) throws(ControlFailure) -> ControlCommand {
     var request = DrainRequest()
     for option in query.split(separator: "&") {
@@ -58,6 +60,7 @@ extension ControlCommand {
         request.duration = .seconds(seconds)
       case ("force", "true")?: request.isForced = true
       case ("force", "false")?: request.isForced = false
+      case ("wait", "true")?: request.waits = true
       default: throw ControlFailure("\(option.prefix(40)): unknown option (use for=SECONDS or force=true)")
       }
     }

@@ -157,7 +157,7 @@ extension AddressWorker {
     }
   }
 
-  /// The rules for connections must be in place before an address moves. The replacement of a dead holder does not wait for them.
+  /// The rules for connections must be in place before an address moves.
   private func prepareConnections(for directives: [Directive]) {
     var events: [Connections.Event] = []
     var waits = false

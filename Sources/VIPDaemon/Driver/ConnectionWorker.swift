@@ -12,17 +12,19 @@ import Synchronization
 import VRRPWire
 
 actor ConnectionWorker {
-  /// Nil if its sockets could not be opened.
-  private let host: ConnectionHost?
+  /// A failure if its sockets could not be opened.
+  private let opened: Result<ConnectionHost, HostNetworkFailure>
   private let logger: Logger
   private let loop: VRRPLoop
   private let shared = Mutex(Shared())
   private var connections = Connections(seed: .random(in: 1 ... .max), at: .now())
-  private var watched: (addresses: Set<IPAddress>, marks: [UInt32])?
+  private var watched: (scope: ConnectionScope, marks: [UInt32])?
   /// Nil while the thread waits for the kernel's next report.
   private var nextReading: Instant? = .now()
   private var hasLostChanges = false
   private var failure: HostNetworkFailure?
+  /// As of the last check; nil while no connections are tracked.
+  private var trackingTable: (entries: Int, limit: Int)?
   private var nextCheck = Instant.now()
 
   private struct Shared {
@@ -40,12 +42,9 @@ actor ConnectionWorker {
   init(cluster: String, logger: Logger) throws {
     self.logger = logger
     loop = try VRRPLoop()
-    let opened = Result { try ConnectionHost(cluster: cluster, etherType: ListKey.etherType) }
-    if case .failure(let error) = opened {
-      logger.warning("\(error); \(ConnectionsStatus.consequence)")
-      shared.withLock { $0.status.problem = "\(error)" }
+    opened = Result { () throws(HostNetworkFailure) in
+      try ConnectionHost(cluster: cluster, etherType: ListKey.etherType)
     }
-    host = try? opened.get()
     // Below the VRRP thread, which it must not delay.
     startThread(named: "connections", priority: 1) { [loop] in loop.run() }
   }
@@ -84,7 +83,23 @@ actor ConnectionWorker {
 extension ConnectionWorker {
   /// What has arrived comes before the events: a move needs the latest lists.
   private func step(_ events: [Connections.Event] = []) {
-    guard let host else { return }
+    switch opened {
+    case .success(let host): step(events, on: host)
+    case .failure(let failure): report(failure, after: events)
+    }
+  }
+
+  /// Without sockets, nothing is kept. That is a problem only if the file asks for it.
+  private func report(_ failure: HostNetworkFailure, after events: [Connections.Event]) {
+    let now = Instant.now()
+    for case .settings(let settings) in events { connections.handle(.settings(settings), at: now) }
+    publish(
+      ConnectionsStatus(connections.summary, failure: connections.scope.addresses.isEmpty ? nil : failure, at: now))
+    loop.onDeadline { self.step() }
+    loop.setDeadline(now + Self.checkInterval / 2)
+  }
+
+  private func step(_ events: [Connections.Event], on host: ConnectionHost) {
     let now = Instant.now()
     for _ in 0..<4096 {
       guard let frame = host.nextFrame() else { break }
@@ -115,7 +130,7 @@ extension ConnectionWorker {
   }
 
   private func start(_ host: ConnectionHost, at now: Instant) {
-    host.removeLeftovers(of: connections.ignored, keeping: connections.addresses)
+    host.removeLeftovers(of: connections.ignored, keeping: connections.scope.addresses)
     connections.handle(.resumed(host.resumeKeeping()), at: now)
     loop.onDeadline { self.step() }
     // If this fails, frames are read at the deadlines.
@@ -123,7 +138,7 @@ extension ConnectionWorker {
   }
 
   private func watch(_ host: ConnectionHost, at now: Instant) {
-    let wanted = (connections.addresses, connections.marks)
+    let wanted = (connections.scope, connections.marks)
     guard watched.map({ $0 != wanted }) ?? true else { return }
     watched = wanted
     host.watch(wanted.0, marks: wanted.1)
@@ -132,6 +147,7 @@ extension ConnectionWorker {
 
   private func check(_ host: ConnectionHost, at now: Instant) {
     nextCheck = now + Self.checkInterval
+    trackingTable = connections.scope.addresses.isEmpty ? nil : host.trackingTable
     let hadFailed = failure.take() != nil
     attempt { () throws(HostNetworkFailure) in
       try host.prepare()
@@ -143,7 +159,9 @@ extension ConnectionWorker {
 
   private func dump(_ host: ConnectionHost, at now: Instant) {
     var open: Set<ClientConnection>?
-    if !connections.addresses.isEmpty { attempt { () throws(HostNetworkFailure) in open = try host.openConnections() } }
+    if !connections.scope.addresses.isEmpty {
+      attempt { () throws(HostNetworkFailure) in open = try host.openConnections() }
+    }
     connections.handle(.dumped(open), at: now)
     hasLostChanges = false
   }
@@ -152,7 +170,9 @@ extension ConnectionWorker {
     for frame in work.frames { host.sendFrame(frame.bytes, interfaceIndex: frame.interfaceIndex) }
     if let rules = work.rules {
       attempt { () throws(HostNetworkFailure) in try host.apply(rules) }
-      publish(ConnectionsStatus(connections.summary, failure: failure, at: now))
+      var status = ConnectionsStatus(connections.summary, failure: failure, at: now)
+      if let trackingTable { status.noteTrackingTable(entries: trackingTable.entries, limit: trackingTable.limit) }
+      publish(status)
     }
     host.forget(work.forgotten)
     // After the rules, which would forward the answers of this host's programs.

@@ -78,7 +78,7 @@ private struct Snapshot: Sendable {
     status.upgrades = setup.succession?.count ?? 0
     status.clock = clock
     status.connections = setup.connections?.status
-    status.health.problems += keepalivedProblems
+    status.health.problems += keepalivedProblems + (status.connections?.problems ?? [])
     return status
   }
 

@@ -244,7 +244,10 @@ extension NodeDriver {
     lastReview = now
     countRejected(atMost: 32, at: now)
     // Some problems begin without an event.
-    if areReportsRare, !(node.problems(at: now) + node.foreignProblems(at: now)).isEmpty { node.noteChange(at: now) }
+    if areReportsRare {
+      let connections = setup.connections?.status.problems ?? []
+      if !(node.problems(at: now) + node.foreignProblems(at: now) + connections).isEmpty { node.noteChange(at: now) }
+    }
     wakeReports(at: now)
   }
 

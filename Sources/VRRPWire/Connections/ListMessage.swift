@@ -12,7 +12,7 @@ public struct ListMessage: Sendable, Hashable {
   public var wantedStream: UInt64
   /// Counted from 0 in each stream.
   public var sequence: UInt64
-  /// The connections are lost unless another message follows within this time. Whole seconds.
+  /// The connections are lost if the next message is this late. Whole seconds.
   public var validity: Duration
   public var entries: [Entry]
 
@@ -114,7 +114,7 @@ extension ListMessage.Entry {
       bytes.append(bigEndian: connection.client.mapped)
       bytes.append(bigEndian: connection.port)
       bytes.append(bigEndian: connection.clientPort)
-      bytes.append(connection.transport.rawValue)
+      bytes.append(6)  // TCP
     case .complete: break
     }
   }
@@ -131,10 +131,9 @@ extension ListMessage.Entry {
       self = kind == .reset ? .reset(address) : .abandoned(address)
     case .began, .ended:
       guard let address = rest.takeAddress(), let client = rest.takeAddress(), client.family == address.family,
-        let port = rest.takeNumber(2), let clientPort = rest.takeNumber(2),
-        let transport = rest.takeNumber(1).flatMap({ ClientConnection.Transport(rawValue: UInt8($0)) })
+        let port = rest.takeNumber(2), let clientPort = rest.takeNumber(2), rest.takeNumber(1) != nil
       else { return nil }
-      let connection = ClientConnection(transport, from: (client, UInt16(clientPort)), to: (address, UInt16(port)))
+      let connection = ClientConnection(from: (client, UInt16(clientPort)), to: (address, UInt16(port)))
       self = kind == .began ? .began(connection) : .ended(connection)
     case .complete: self = .complete
     }

@@ -29,8 +29,9 @@ struct ControlClient: Sendable {
   }
 
   /// - Returns: a message with the new holders.
-  func drain(for duration: Duration?, force: Bool) async throws(ClientFailure) -> String {
-    let query = [duration.map { "for=\($0.components.seconds)" }, force ? "force=true" : nil].compactMap(\.self)
+  func drain(for duration: Duration?, force: Bool, wait: Bool) async throws(ClientFailure) -> String {
+    let end = duration.map { "for=\($0.components.seconds)" }
+    let query = [end, force ? "force=true" : nil, wait ? "wait=true" : nil].compactMap(\.self)
     return try await withLongTimeout.command("drain" + (query.isEmpty ? "" : "?" + query.joined(separator: "&")))
   }
 

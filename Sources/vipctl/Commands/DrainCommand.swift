@@ -12,7 +12,8 @@ struct DrainCommand: AsyncParsableCommand {
       This node serves until another one takes over. If none does, this node keeps the addresses until one does, and \
       this command fails. A drain outlives a restart of vipd. Without --for, it ends when the host boots.
 
-      Open connections continue here. `vipctl drain --wait && reboot` breaks none of them, unless the file has `connections: ignore`.
+      With `connections: keep` in the cluster file, open TCP connections continue here, and `vipctl drain --wait && reboot` breaks \
+      none of them. Without that key, or if vipd cannot see some connections, --wait says so and does not drain the node.
 
       Exit codes: 0 other nodes hold the addresses; 1 no other node took over, connections were left or lost with --wait, or \
       the command failed.
@@ -34,7 +35,8 @@ struct DrainCommand: AsyncParsableCommand {
   func run() async throws {
     let before = try await daemon.client.status()
     for line in before.successors { Terminal.tell(line) }
-    Terminal.write(printable(try await daemon.client.drain(for: duration?.duration, force: force)) + "\n")
+    let answer = try await daemon.client.drain(for: duration?.duration, force: force, wait: wait != nil)
+    Terminal.write(printable(answer) + "\n")
     if let wait { try await waitForConnections(atMost: wait.duration, after: before) }
   }
 
@@ -43,9 +45,9 @@ struct DrainCommand: AsyncParsableCommand {
     var told: (count: Int, time: ContinuousClock.Instant)?
     while let connections = try await oldConnections(after: before) {
       guard .now < end else {
-        var table = TextTable("CLIENT", "TO", "PROTOCOL", "OPEN FOR")
+        var table = TextTable("CLIENT", "TO", "OPEN FOR")
         for each in connections.oldest {
-          table.addRow(.init(each.client), .init(each.server), .init(each.transport), .init(each.age.ageInWords))
+          table.addRow(.init(each.client), .init(each.server), .init(each.age.ageInWords))
         }
         Terminal.write(table.rendered(width: 1000, style: .plain))
         throw failure(
@@ -58,9 +60,9 @@ struct DrainCommand: AsyncParsableCommand {
       }
       try await Task.sleep(for: .milliseconds(200))
     }
-    let wasHolder = before.virtualRouters.contains { $0.state == .active }
-    for address in before.connections?.ignored ?? [] where wasHolder {
-      Terminal.tell("\(address): its connections were not kept (`connections: ignore`, or `when_cut_off: release`)")
+    let withMajority = before.virtualRouters.filter { $0.state == .active && $0.majority != nil }
+    for name in withMajority.map(\.name).uniqued {
+      Terminal.tell(printable("\(name): its connections were not kept (`when_cut_off: release`)"))
     }
     Terminal.write("no connections are left on \(printable(before.node))\n")
     // The votes still count a node that has failed a moment ago.

@@ -245,6 +245,7 @@ extension Cluster {
     of address: String = Cluster.address, from holder: String = "n1", to successor: String = "n2",
     losesNothing: Bool = false, sourceLocation: SourceLocation = #_sourceLocation, when happens: () async throws -> Void
   ) async throws {
+    try #require(!losesNothing || fileText.contains("connections: keep"), sourceLocation: sourceLocation)
     let client = try await client(
       to: address, answeredBy: holder, deadline: losesNothing ? .seconds(10) : .milliseconds(500))
     try await happens()

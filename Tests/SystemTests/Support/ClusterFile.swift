@@ -43,6 +43,13 @@ struct ClusterFile: Sendable {
     routers[0].more = more
   }
 
+  /// The same with `connections: keep`. Without that, a request can break if it is under way during a planned move.
+  var keepingConnections: ClusterFile {
+    var file = self
+    for index in routers.indices { file.routers[index].more.append("connections: keep") }
+    return file
+  }
+
   /// The text of the file. Each node uses the first address of each family on its first interface.
   func text(for layout: TestbedLayout) -> String {
     var lines = ["cluster: system-test", "nodes:"]
