@@ -36,6 +36,16 @@ extension TestbedNode {
     try Files.write("0", to: hierarchy + (try reserveControlGroup("frozen")) + "/cgroup.freeze")
   }
 
+  /// Starts a process that does nothing, in a control group with this text in its name, as in a container.
+  public func startProcess(inControlGroup purpose: String) async throws -> NodeProcess {
+    guard let hierarchy = ControlGroups.unified else { throw TestbedError(name, cause: "needs cgroup2") }
+    let group = hierarchy + (try reserveControlGroup(purpose))
+    try Files.makeDirectory(group)
+    let process = try spawn("sh", ["-c", "echo $$ >$0/cgroup.procs && echo moved && exec sleep infinity", group])
+    try await eventually("the process is in its group") { process.log.contains("moved") }
+    return process
+  }
+
   /// Reserves a control group, in every hierarchy. The caller creates the group, and the test bed removes it at the end.
   ///
   /// - Returns: its path below the hierarchies' mount points.

@@ -158,6 +158,18 @@ extension EngineState {
     return state
   }
 
+  /// The service's container runs, and has this ID.
+  ///
+  /// - Parameter signal: the number of a signal that Docker has sent to it.
+  public static func running(container: String, signal: Int? = nil) -> EngineState {
+    var state = EngineState()
+    state.answers["/containers/json"] = #"200 [{"Id":"\#(container)","State":"running","Status":"Up 3 minutes"}]"#
+    state.answers["/events"] = signal.map {
+      #"200 {"Action":"kill","Actor":{"ID":"\#(container)","Attributes":{"signal":"\#($0)"}}}"#
+    }
+    return state
+  }
+
   /// Requests that need the Swarm's quorum fail.
   public static var withoutQuorum: EngineState {
     let error = "rpc error: The swarm does not have a leader."

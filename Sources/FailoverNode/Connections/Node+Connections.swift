@@ -86,7 +86,7 @@ extension Node {
     guard configuration.keepsConnections, !members.isEmpty else { return .never }
     let hasFailed = configuration.trackers.contains { conditions.trackers[$0.tracker] == false }
     // A service that is being stopped may still finish its transfers.
-    return hasFailed && conditions.drain == nil ? .briefly : .untilTheyEnd
+    return hasFailed && !conditions.isInMaintenance(for: configuration) ? .briefly : .untilTheyEnd
   }
 
   private func obstacle(toKeeping address: IPAddress, on carrier: NetworkInterface) -> ConnectionSettings.Obstacle? {

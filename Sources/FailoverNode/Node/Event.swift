@@ -27,8 +27,10 @@ extension Node {
     case interfaces([NetworkInterface])
     /// A tracker was checked for the first time, or its result changed.
     ///
-    /// - Parameter weight: a priority adjustment that replaces the weight in the file while the tracker is up.
-    case tracker(String, isUp: Bool, weight: Int? = nil)
+    /// - Parameters:
+    ///   - weight: a priority adjustment that replaces the weight in the file while the tracker is up.
+    ///   - isStopping: whether its service is being stopped on purpose.
+    case tracker(String, isUp: Bool, weight: Int? = nil, isStopping: Bool = false)
     /// The cluster file was read again. New trackers have already been checked.
     case file([VirtualRouterConfiguration], trackers: [String: Bool] = [:], weights: [String: Int] = [:])
     /// An admin drains this node, or wants it to participate like the others again (nil).

@@ -101,6 +101,7 @@ extension Node {
     let tracked = Set(routers.flatMap { $0.core.configuration.trackers.map(\.tracker) })
     conditions.trackers = conditions.trackers.filter { tracked.contains($0.key) }
     conditions.weights = conditions.weights.filter { tracked.contains($0.key) }
+    conditions.stopping = conditions.stopping.filter { conditions.trackers[$0.key] == false }
     place()
     for index in routers.indices {
       if !routers[index].isRemoved, routers[index].core.state == .initialize {

@@ -149,7 +149,8 @@ public struct Node: Sendable {
       conditions.isStarted = false
       settleAll(at: now)
     case .interfaces(let interfaces): updateInterfaces(interfaces, at: now)
-    case .tracker(let tracker, let isUp, let weight):
+    case .tracker(let tracker, let isUp, let weight, let isStopping):
+      conditions.stopping[tracker] = isStopping
       conditions.trackers[tracker] = isUp
       conditions.weights[tracker] = weight
       settleAll(at: now)
@@ -244,6 +245,13 @@ extension Node {
     var trackers: [String: Bool] = [:]
     /// Priority adjustments that trackers report, in place of their weights in the file.
     var weights: [String: Int] = [:]
+    /// Whether each tracker's service is being stopped on purpose.
+    var stopping: [String: Bool] = [:]
+
+    /// Whether a virtual router's trackers are expected to fail: the node is drained, or its service is being stopped.
+    func isInMaintenance(for configuration: VirtualRouterConfiguration) -> Bool {
+      drain != nil || configuration.trackers.contains { stopping[$0.tracker] == true }
+    }
   }
 }
 

@@ -59,7 +59,7 @@ extension Router {
       isResuming = false
       let link = hostBlocker?.isCutOff == true ? [FlapDamping.link] : []
       let failed = configuration.trackers.map(\.tracker).filter { trackers[$0] == false }
-      damping.note(down: Set(failed + link), isPlanned: node.drain != nil, at: now)
+      damping.note(down: Set(failed + link), isPlanned: node.isInMaintenance(for: configuration), at: now)
     }
     let dampingEnd = damping.end(firstStep: configuration.preemption.delay)
     if core.dampedUntil != dampingEnd { core.dampedUntil = dampingEnd }

@@ -14,26 +14,43 @@ struct DockerProbe: Probe {
   private let engine: Engine
   private var question: OpenQuestion<CheckResult>
   private var events: EngineEvents
-
-  var changes: ChangeWatch? { events.watch }
+  private let container = ContainerProcess()
+  /// The last result in which Docker has responded.
+  private var last: CheckResult?
 
   init(_ check: ClusterConfiguration.DockerCheck, timeout: Duration) {
     let engine = Engine(socket: check.socket)
     self.engine = engine
     events = EngineEvents(of: engine, service: check.service)
     // A stopped dockerd queues every request, and 4095 of them fill the queue.
-    question = OpenQuestion(timeout: timeout) { Run { await Self.check(engine, service: check.service) } }
+    question = OpenQuestion(timeout: timeout) { [container] in
+      Run { await Self.check(engine, service: check.service, container) }
+    }
   }
 
   mutating func check() async -> CheckResult {
-    let result = await question.answer() ?? CheckResult(.timeout, engine.silence(for: question.age))
+    var result = await question.answer() ?? CheckResult(.timeout, engine.silence(for: question.age))
+    // The Swarm also stops a container because it has failed.
+    if result.isStopping, last?.verdict != .success, last?.isStopping != true {
+      result = CheckResult(.failure, result.detail)
+    }
+    if result.verdict != .timeout { last = result }
     events.renew(isHealthy: result.verdict == .success)
     return result
   }
 
+  func rest(until nextCheck: Instant, _ descriptors: any DescriptorWaiting) async {
+    // A process that has ended would end each rest immediately.
+    let process = last?.verdict == .success ? container.watched : nil
+    let watched = [process?.descriptor, events.watch?.descriptor].compactMap(\.self).filter { $0 >= 0 }
+    _ = await descriptors.untilReadable(watched, or: nextCheck)
+    _ = events.watch?.readNotifications()
+    withExtendedLifetime(process) {}
+  }
+
   mutating func stop() async { question.cancel() }
 
-  private static func check(_ engine: Engine, service: String?) async -> CheckResult {
+  private static func check(_ engine: Engine, service: String?, _ process: ContainerProcess) async -> CheckResult {
     do throws(ConnectionFailure) {
       _ = try await engine.get("/_ping")
       guard let service else { return CheckResult(.success, "Docker responds") }
@@ -44,13 +61,16 @@ struct DockerProbe: Probe {
         return CheckResult(.failure, "\(service) is not running here: \(last.status)")
       }
       // A proxy for Docker's socket may not allow this question.
-      let stopping = (try? await engine.stoppingContainers(of: service)) ?? []
-      if let good = running.first(where: { $0.isHealthy && !stopping.contains($0.id) }) {
+      let ends = (try? await engine.endingContainers(of: service)) ?? [:]
+      let healthy = running.filter(\.isHealthy)
+      if let good = healthy.first(where: { ends[$0.id] == nil && !process.hasEnded($0.id) }) {
         return CheckResult(.success, "\(service) runs here: \(good.status)")
       }
-      let isStopping = running.contains { stopping.contains($0.id) }
+      if running.contains(where: { ends[$0.id] == .stopping }) {
+        return CheckResult(.failure, "\(service) is being stopped here", isStopping: true)
+      }
       return CheckResult(
-        .failure, isStopping ? "\(service) is being stopped here" : "\(service) is not healthy here: \(first.status)")
+        .failure, healthy.isEmpty ? "\(service) is not healthy here: \(first.status)" : "\(service) has ended here")
     } catch {
       return CheckResult(.failure, error.reason)
     }
@@ -112,9 +132,16 @@ package struct Engine: Sendable {
     }
   }
 
-  /// Containers that Docker has told to stop. A good proxy still serves for a few seconds then, which is the time to move the addresses.
-  /// Only Docker's events show it. They also show the end of a container sooner than its list does.
-  func stoppingContainers(of service: String) async throws(ConnectionFailure) -> Set<String> {
+  /// How a container ends.
+  enum End {
+    /// Docker has told it to stop. A good proxy still serves for a few seconds then, which is the time to move the addresses.
+    case stopping
+    /// It was killed, or has ended by itself.
+    case died
+  }
+
+  /// By their IDs. Only Docker's events show a stop. They also show the end of a container sooner than its list does.
+  func endingContainers(of service: String) async throws(ConnectionFailure) -> [String: End] {
     var now = timespec()
     clock_gettime(CLOCK_REALTIME, &now)
     let until = "\(now.tv_sec).\(String(1_000_000_000 + now.tv_nsec).dropFirst())"
@@ -132,14 +159,21 @@ package struct Engine: Sendable {
         signals[id, default: []].insert(signal)
       }
     }
-    var stopping: Set<String> = []
-    for (id, received) in signals where await isEnded(id, by: received) { stopping.insert(id) }
-    return stopping
+    var ends: [String: End] = [:]
+    for (id, received) in signals {
+      if await isStopped(id, by: received.subtracting([SIGKILL])) {
+        ends[id] = .stopping
+      } else if received.contains(SIGKILL) {
+        ends[id] = .died
+      }
+    }
+    return ends
   }
 
   /// An image can choose its own signal. SIGUSR1 stops HAProxy, but only makes nginx and Traefik open their logs again.
-  private func isEnded(_ container: String, by signals: Set<CInt>) async -> Bool {
-    guard signals.isDisjoint(with: [SIGTERM, SIGQUIT, SIGINT, SIGKILL]) else { return true }
+  private func isStopped(_ container: String, by signals: Set<CInt>) async -> Bool {
+    guard signals.isDisjoint(with: [SIGTERM, SIGQUIT, SIGINT]) else { return true }
+    guard !signals.isEmpty else { return false }
     guard let text = try? await ask("/containers/\(container)/json")["Config"]["StopSignal"].text else { return false }
     let names = ["HUP": SIGHUP, "USR1": SIGUSR1, "USR2": SIGUSR2, "WINCH": SIGWINCH, "PWR": SIGPWR, "RTMIN+3": 37]
     return (CInt(text) ?? names[String(text.uppercased().trimmingPrefix("SIG"))]).map(signals.contains) ?? false

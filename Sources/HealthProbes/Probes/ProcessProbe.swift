@@ -118,7 +118,7 @@ struct ProcessProbe: Probe {
 }
 
 /// A process and its pidfd, which reports the end of the process.
-private final class WatchedProcess: Sendable {
+final class WatchedProcess: Sendable {
   let status: ProcessStatus
   /// Negative if `blocker` is set.
   let descriptor: CInt
@@ -134,4 +134,10 @@ private final class WatchedProcess: Sendable {
   }
 
   deinit { close(descriptor) }
+
+  /// False if its end cannot be watched.
+  var hasEnded: Bool {
+    var state = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+    return poll(&state, 1, 0) > 0
+  }
 }

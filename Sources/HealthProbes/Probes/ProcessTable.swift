@@ -102,6 +102,16 @@ struct ProcessTable: Sendable {
     return found.sorted { ($0.startTime, $0.pid) < ($1.startTime, $1.pid) }
   }
 
+  /// The oldest living process whose control group has this text in its path. Reads a small file for every process of the host.
+  func oldestProcess(inControlGroup name: String) -> ProcessStatus? {
+    let members = SmallFile.names(in: path).compactMap { pid_t($0) }.filter { pid in
+      SmallFile.text("\(path)/\(pid)/cgroup")?.contains(name) == true
+    }
+    return members.compactMap(status).filter { $0.state != .zombie }.min {
+      ($0.startTime, $0.pid) < ($1.startTime, $1.pid)
+    }
+  }
+
   /// Nil if there is no such process.
   func status(of pid: pid_t) -> ProcessStatus? {
     SmallFile.head("\(path)/\(pid)/stat").flatMap { ProcessStatus(pid: pid, stat: $0) }

@@ -8,7 +8,7 @@ import Synchronization
 
 /// Nil instead of a watch means that the host has none left, or that there is nothing to watch.
 final class ChangeWatch: Sendable {
-  private let descriptor: CInt
+  let descriptor: CInt
   /// The only file that matters in a directory. Nil if every notification matters.
   private let name: [UInt8]?
   private let isAtEnd = Atomic(false)
@@ -67,14 +67,14 @@ final class ChangeWatch: Sendable {
 
   /// Returns at a change, or at `deadline`.
   func untilChange(or deadline: Instant, _ descriptors: any DescriptorWaiting) async {
-    while await descriptors.untilReadable([descriptor], or: deadline), !hasChanged() {
+    while await descriptors.untilReadable([descriptor], or: deadline), !readNotifications() {
       // Other files in the directory may change all the time.
       await sleep(until: min(deadline, .now() + TrackerHost.shortestPause))
     }
   }
 
-  /// Reads all notifications.
-  private func hasChanged() -> Bool {
+  /// Reads all notifications, and returns whether one of them matters.
+  func readNotifications() -> Bool {
     var hasChanged = false
     var bytes = [UInt8](repeating: 0, count: 8192)
     while case let count = read(descriptor, &bytes, bytes.count), count >= 0 {

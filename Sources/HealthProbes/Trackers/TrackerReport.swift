@@ -12,6 +12,8 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   /// The latest check in one line of at most 200 characters, free of control characters: `pid 812`,
   /// `exit status 1: connection refused`, `timed out after 500ms, process group killed`.
   public var detail: String
+  /// Whether the service is being stopped on purpose, and may still finish its open connections.
+  public var isStopping = false
   /// The number in a file, which is added to the priority while the tracker is up; nil for other trackers.
   public var dynamicWeight: Int?
   /// The end of a script's output, without control characters and cut like the detail, but longer; nil if there was none.
@@ -46,8 +48,12 @@ struct CheckResult: Sendable, Hashable {
   let dynamicWeight: Int?
   /// See ``TrackerReport/output``.
   let output: String?
+  /// See ``TrackerReport/isStopping``.
+  let isStopping: Bool
 
-  init(_ verdict: Verdict, _ detail: String, dynamicWeight: Int? = nil, output: String? = nil) {
+  init(_ verdict: Verdict, _ detail: String, dynamicWeight: Int? = nil, output: String? = nil, isStopping: Bool = false)
+  {
+    self.isStopping = isStopping
     self.verdict = verdict
     self.detail = oneLine(detail)
     self.dynamicWeight = dynamicWeight
@@ -69,6 +75,7 @@ extension TrackerReport {
     let last = self
     detail = result.detail
     output = result.output
+    isStopping = result.isStopping
     // A failed check has none. The last one applies as long as the tracker is up.
     if result.verdict == .success { dynamicWeight = result.dynamicWeight }
     return self != last

@@ -90,10 +90,13 @@ extension NodeDriver {
     trackers.running[report.name]?.lastReport = report
     guard let isUp = report.isUp else { return }
     let hasChanged = tracker.lastReport?.isUp != isUp
-    guard hasChanged || tracker.lastReport?.dynamicWeight != report.dynamicWeight else { return }
+    let last = tracker.lastReport
+    guard hasChanged || last?.dynamicWeight != report.dynamicWeight || last?.isStopping != report.isStopping else {
+      return
+    }
     if hasChanged { trackers.running[report.name]?.since = .now() }
     // The failover comes before the messages.
-    handle(.tracker(report.name, isUp: isUp, weight: report.dynamicWeight))
+    handle(.tracker(report.name, isUp: isUp, weight: report.dynamicWeight, isStopping: report.isStopping))
     rearm()
     // The old version of vipd has reported it already.
     let isNews = tracker.lastReport?.isUp != nil || setup.succession?.trackers[report.name] != isUp
