@@ -61,10 +61,10 @@ struct SwarmTests {
   }
 
   /// - Parameter gracePeriod: how long the swarm tracker waits for a quorum.
-  private func withSwarm(gracePeriod: String, _ body: (Cluster, Swarm) async throws -> Void) async throws {
+  private func withSwarm(gracePeriod: String, _ body: (Cluster, ProxySwarm) async throws -> Void) async throws {
     let file = Self.file(gracePeriod: gracePeriod)
     try await Cluster.with(file, on: .lanAndSwarmNetwork(), services: false, daemons: false) { cluster in
-      let swarm = try await Swarm(on: cluster.testbed.nodes)
+      let swarm = try await ProxySwarm(on: cluster.testbed.nodes)
       for node in cluster.testbed.nodes { try cluster.start(node.name) }
       try await swarm.settled(cluster)
       try await body(cluster, swarm)
@@ -104,7 +104,7 @@ struct SwarmTests {
   }
 
   /// Two of three managers stop. No node has a quorum, so every node is unhealthy, and the last working one keeps the address.
-  private func withoutQuorum(_ cluster: Cluster, _ swarm: Swarm) async throws {
+  private func withoutQuorum(_ cluster: Cluster, _ swarm: ProxySwarm) async throws {
     let client = try await cluster.client()
     for name in ["n2", "n3"] { swarm[name].process.terminate() }
     try await cluster.wait(within: DockerEngine.patience, until: "the trackers are down") {
@@ -118,38 +118,11 @@ struct SwarmTests {
   }
 }
 
-/// Docker on each node of a Swarm.
-private final class Swarm {
-  private var engines: [String: DockerEngine] = [:]
-
-  subscript(_ node: String) -> DockerEngine { engines[node]! }
-
-  init(on nodes: [TestbedNode]) async throws {
-    for node in nodes {
-      engines[node.name] = try await DockerEngine.start(on: node)
-      try self[node.name].load(Self.makeImage(on: node), as: "image")
-    }
-    let addresses = nodes.map { String($0.layout.interfaces[1].addresses[0].prefix { $0 != "/" }) }
-    let first = self[nodes[0].name]
-    let token = try first.beginSwarm(at: addresses[0])
-    for (node, address) in zip(nodes, addresses).dropFirst() {
-      try self[node.name].joinSwarm(of: addresses[0], token: token, at: address)
-    }
-    try first.makeOverlay("inside")
-    try first.makeService("web", image: "image", ["/bin/sh", "/web.sh"], network: "inside")
-    try first.makeService("proxy", image: "image", ["/haproxy", "-f", "/proxy.cfg"], network: "inside", port: 80)
-  }
-
-  /// Starts dockerd again after it has ended.
-  func restart(_ name: String) async throws {
-    try await self[name].process.wait()
-    engines[name] = try await DockerEngine.start(on: self[name].node)
-  }
-
+extension ProxySwarm {
   /// Waits until every node is healthy and the best one has the address.
   ///
   /// Also waits for the Swarm: when a node returns, the Swarm replaces the containers that it had given up there.
-  func settled(_ cluster: Cluster) async throws {
+  fileprivate func settled(_ cluster: Cluster) async throws {
     try await cluster.wait(within: DockerEngine.patience, until: "the Swarm has started all containers of the proxy") {
       let wanted = (try? self["n2"].runningContainersWanted(of: "proxy")) ?? []
       let running = cluster.testbed.nodes.flatMap { (try? self[$0.name].containers(of: "proxy")) ?? [] }
@@ -169,7 +142,7 @@ private final class Swarm {
   /// - Parameters:
   ///   - lasts: false if the Swarm repairs the fault after a few seconds. On a busy machine, that may be before this test looks.
   ///   - words: a part of each tracker's message. Alternatives are separated by `|`.
-  func fault(
+  fileprivate func fault(
     _ cluster: Cluster, lasts: Bool = true, says words: [String: String], when happens: () async throws -> Void
   ) async throws {
     let client = try await cluster.client(deadline: .seconds(5))
@@ -189,61 +162,5 @@ private final class Swarm {
       }
     }
     if lasts { #expect(try cluster.router(on: "n1").adjustments.isEmpty == false) }
-  }
-
-  /// Makes an image with HAProxy, its libraries, and busybox.
-  private static func makeImage(on node: TestbedNode) throws -> String {
-    try node.write(proxyConfiguration, toRun: "image/proxy.cfg")
-    try node.write(
-      "/bin/busybox mkdir /www; echo \"web on $NODE\" >/www/behind\nexec /bin/busybox httpd -f -p 8080 -h /www\n",
-      toRun: "image/web.sh")
-    let script = """
-      set -e
-      cd /run/image
-      mkdir -p bin tmp etc
-      echo root:x:0:0::/:/bin/sh >etc/passwd
-      cp "$(command -v busybox)" bin/busybox
-      ln -s busybox bin/sh
-      haproxy=$(command -v haproxy)
-      cp "$haproxy" haproxy
-      ldd "$haproxy" | grep -o '/[^ ]*' | xargs cp -L --parents -t .
-      tar -cf /run/image.tar .
-      """
-    let result = try node.run("sh", ["-c", script])
-    guard result.status.isSuccess else { throw TestbedError("cannot make an image", cause: result.output) }
-    return "/run/image.tar"
-  }
-
-  /// `/ready` succeeds while the service behind the proxy works.
-  private static let proxyConfiguration = """
-    defaults
-      mode http
-      timeout connect 1s
-      timeout check 4s
-      timeout client 5s
-      timeout server 5s
-    resolvers engine
-      nameserver dns 127.0.0.11:53
-      hold valid 1s
-    frontend public
-      bind :80
-      monitor-uri /ready
-      monitor fail if { nbsrv(web) eq 0 }
-      http-request return status 200 content-type text/plain string "${NODE}" if { path / }
-      default_backend web
-    backend web
-      server-template web 3 tasks.web:8080 check inter 500ms resolvers engine init-addr none
-
-    """
-}
-
-extension TestbedLayout {
-  /// Nodes with a separate network for the Swarm's managers, on eth1.
-  static func lanAndSwarmNetwork(nodes: Int = 3) -> TestbedLayout {
-    var layout = TestbedLayout.lan(nodes: nodes)
-    for index in layout.nodes.indices {
-      layout.nodes[index].interfaces.append(.init("eth1", network: "swarm", addresses: ["192.0.2.\(index + 1)/24"]))
-    }
-    return layout
   }
 }

@@ -3,16 +3,14 @@
 
 import FoundationEssentials
 import Rehearsal
-import TestbedTools
-import Testing
 
-final class DockerEngine: Sendable {
-  let node: TestbedNode
-  let process: NodeProcess
+package final class DockerEngine: Sendable {
+  package let node: TestbedNode
+  package let process: NodeProcess
 
   private static let socket = "/run/docker.sock"
   /// How long dockerd may take to start, and how long a Swarm may take to apply a change.
-  static let patience = Duration.seconds(300)
+  package static let patience = Duration.seconds(300)
 
   private init(on node: TestbedNode, _ process: NodeProcess) {
     self.node = node
@@ -21,7 +19,7 @@ final class DockerEngine: Sendable {
 
   /// The command that starts dockerd in a node. It copies the small image instead of using an overlay file system, which does not
   /// work on every machine. TMPDIR is set because a containerd that ends late writes its stacks there.
-  static func command(on node: TestbedNode) throws -> [String] {
+  package static func command(on node: TestbedNode) throws -> [String] {
     [
       "env", "TMPDIR=/run", "dockerd", "--data-root", "/run/docker-data", "--exec-root", "/run/docker",
       "--pidfile", "/run/docker.pid",
@@ -31,7 +29,7 @@ final class DockerEngine: Sendable {
   }
 
   /// Starts dockerd, for the first time or after it has died.
-  static func start(on node: TestbedNode) async throws -> DockerEngine {
+  package static func start(on node: TestbedNode) async throws -> DockerEngine {
     let command = try command(on: node)
     let engine = DockerEngine(on: node, try node.spawn(command[0], Array(command.dropFirst())))
     try await eventually(within: patience, "dockerd answers on \(node.name)") {
@@ -46,7 +44,7 @@ final class DockerEngine: Sendable {
   /// Sends a request that must succeed.
   /// - Returns: the body of the response.
   @discardableResult
-  func ask(_ path: String, method: String = "GET", _ body: String? = nil, file: String? = nil) throws -> Data {
+  package func ask(_ path: String, method: String = "GET", _ body: String? = nil, file: String? = nil) throws -> Data {
     let answer = "/run/answer"
     var arguments = [
       "--silent", "--show-error", "--max-time", "25", "--unix-socket", Self.socket, "--request", method,
@@ -62,25 +60,25 @@ final class DockerEngine: Sendable {
     return Data(text.utf8)
   }
 
-  func decode<Value: Decodable>(_ type: Value.Type, _ path: String) throws -> Value {
+  package func decode<Value: Decodable>(_ type: Value.Type, _ path: String) throws -> Value {
     try JSONDecoder().decode(type, from: ask(path))
   }
 
   // MARK: Images and containers
 
   /// Makes an image from a tar file in the node's `/run`.
-  func load(_ file: String, as image: String) throws {
+  package func load(_ file: String, as image: String) throws {
     try ask("/images/create?fromSrc=-&repo=\(image)", method: "POST", file: file)
   }
 
   /// The service's containers that run on this node.
-  func containers(of service: String) throws -> [String] {
+  package func containers(of service: String) throws -> [String] {
     struct Container: Decodable { var Id: String }
     let filters = "%7B%22label%22%3A%5B%22com.docker.swarm.service.name%3D\(service)%22%5D%7D"
     return try decode([Container].self, "/containers/json?filters=\(filters)").map(\.Id)
   }
 
-  func kill(container: String, signal: String = "KILL") throws {
+  package func kill(container: String, signal: String = "KILL") throws {
     try ask("/containers/\(container)/kill?signal=\(signal)", method: "POST")
   }
 
@@ -89,7 +87,7 @@ final class DockerEngine: Sendable {
   /// Creates a Swarm. On a busy machine, nodes may send no heartbeat for 15 s. Docker then replaces their containers, vipd's too,
   /// so here it waits for three minutes.
   /// - Returns: the token that other managers need to join.
-  func beginSwarm(at address: String) throws -> String {
+  package func beginSwarm(at address: String) throws -> String {
     try ask(
       "/swarm/init", method: "POST",
       #"{"ListenAddr":"\#(address):2377","AdvertiseAddr":"\#(address)","DataPathAddr":"\#(address)","#
@@ -101,7 +99,7 @@ final class DockerEngine: Sendable {
     return try decode(Swarm.self, "/swarm").JoinTokens.Manager
   }
 
-  func joinSwarm(of leader: String, token: String, at address: String) throws {
+  package func joinSwarm(of leader: String, token: String, at address: String) throws {
     try ask(
       "/swarm/join", method: "POST",
       #"{"ListenAddr":"\#(address):2377","AdvertiseAddr":"\#(address)","DataPathAddr":"\#(address)","#
@@ -109,12 +107,13 @@ final class DockerEngine: Sendable {
   }
 
   /// Creates a network that containers on all nodes share.
-  func makeOverlay(_ name: String) throws {
+  package func makeOverlay(_ name: String) throws {
     try ask("/networks/create", method: "POST", #"{"Name":"\#(name)","Driver":"overlay","CheckDuplicate":true}"#)
   }
 
   /// Creates a service with one container on each node. It has the stop signal of Apache's image, which its programs ignore.
-  func makeService(_ name: String, image: String, _ command: [String], network: String, port: Int? = nil) throws {
+  package func makeService(_ name: String, image: String, _ command: [String], network: String, port: Int? = nil) throws
+  {
     let words = command.map { "\"\($0)\"" }.joined(separator: ",")
     let ports =
       port.map { #"{"Protocol":"tcp","PublishMode":"host","TargetPort":\#($0),"PublishedPort":\#($0)}"# } ?? ""
@@ -129,7 +128,7 @@ final class DockerEngine: Sendable {
   }
 
   /// The service's containers on all nodes that should run and do run, according to the Swarm. Sorted.
-  func runningContainersWanted(of service: String) throws -> [String] {
+  package func runningContainersWanted(of service: String) throws -> [String] {
     struct Task: Decodable {
       var Status: Status
       struct Status: Decodable {
@@ -144,7 +143,7 @@ final class DockerEngine: Sendable {
   }
 
   /// Sets a node to `active`, `pause`, or `drain`. Any manager can do this.
-  func setAvailability(_ availability: String, of host: TestbedNode) throws {
+  package func setAvailability(_ availability: String, of host: TestbedNode) throws {
     struct Node: Decodable {
       var ID: String
       var Version: Index
@@ -154,7 +153,9 @@ final class DockerEngine: Sendable {
     }
     // The Swarm accepts a change only for the current version of the node, and updates nodes itself at any time.
     while true {
-      let node = try #require(decode([Node].self, "/nodes").first { $0.Description.Hostname == host.name })
+      guard let node = try decode([Node].self, "/nodes").first(where: { $0.Description.Hostname == host.name }) else {
+        throw TestbedError(host.name, cause: "not a node of the Swarm")
+      }
       do {
         try ask(
           "/nodes/\(node.ID)/update?version=\(node.Version.Index)", method: "POST",
