@@ -16,8 +16,8 @@ import Rehearsal
 
   @Option(help: "How often each failover is measured.") var runs = 20
   @Flag(inversion: .prefixedNo, help: "Measure keepalived too, side by side.") var keepalived = true
-  @Option(help: "Advertisement intervals, in milliseconds.") var intervals = [1000, 80, 10]
-  @Option(help: "Which failovers: host-death, stop, link-cut, tracker, script, kill, restart. Default: all.")
+  @Option(help: "Advertisement intervals, in milliseconds.") var intervals = [1000, 300, 10]
+  @Option(help: "Which failovers: host-death, stop, link-cut, tracker, script, container, kill, restart. Default: all.")
   var faults: [Fault] = Fault.allCases
   @Option(help: "How often each row of the fault table is measured, at the first of the intervals; 0 leaves it out.")
   var faultCases = 0
@@ -31,12 +31,15 @@ import Rehearsal
   @Option(help: "With how many open connections a reboot and a death are measured; 0 leaves that out.")
   var connections = 10_000
   @Flag(inversion: .prefixedNo, help: "Measure a holder that stands still.") var standstills = true
+  @Option(help: "How often each pause and slow link is measured with the defaults; 0 leaves that out.")
+  var falseAlarms = 5
   @Option(help: "Of the random phases at which things happen.") var seed: UInt64 = 9568
   @Flag(help: "Print JSON instead of tables.") var json = false
   @Option(help: "Also write the JSON to this file.") var output: String?
 
   func validate() throws {
     guard runs >= 0, faultCases >= 0, splitBrain >= 0, stability >= 0, endurance >= 0, idle >= 0, connections >= 0,
+      falseAlarms >= 0,
       (0...250).contains(routers)
     else {
       throw ValidationError("a number must not be negative, and --routers not above 250")
@@ -53,7 +56,7 @@ import Rehearsal
       faultCases: faultCases, splitBrain: .seconds(splitBrain),
       stability: .seconds(stability), endurance: .seconds(endurance), idle: .seconds(idle), routers: routers,
       connections: connections,
-      standstills: standstills, seed: seed)
+      standstills: standstills, falseAlarms: falseAlarms, seed: seed)
     let report: Report
     do {
       report = try await Interruption.cancelling { try await program.perform() }
@@ -78,6 +81,7 @@ struct Program: Sendable {
   var routers: Int
   var connections: Int
   var standstills: Bool
+  var falseAlarms: Int
   var seed: UInt64
 
   func perform() async throws -> Report {
@@ -99,6 +103,7 @@ struct Program: Sendable {
     }
     try await measureFaultCases(&report)
     try await measureConnections(&report, progress)
+    try await measureFalseAlarms(&report, progress)
     for cause in SplitBrainMeasurement.Cause.allCases where splitBrain > .zero {
       for contender in contenders {
         progress.say("\(contender.rawValue): \(cause.rawValue)")
@@ -141,6 +146,17 @@ struct Program: Sendable {
     for interval in Standstill.intervals where standstills {
       progress.say("a holder stands still, at \(interval) ms")
       report.standstills += try await Standstill.measure(interval: interval)
+    }
+  }
+
+  private func measureFalseAlarms(_ report: inout Report, _ progress: Progress) async throws {
+    for cause in FalseAlarm.Cause.allCases where falseAlarms > 0 {
+      for contender in contenders {
+        progress.say("\(contender.rawValue): \(cause.rawValue)")
+        for keeps in contender == .vipd ? [false, true] : [false] {
+          report.falseAlarms.append(try await FalseAlarm(cause, contender, keepsConnections: keeps, runs: falseAlarms))
+        }
+      }
     }
   }
 

@@ -14,6 +14,8 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     /// With more than one, their addresses begin at 10.0.10.101.
     var virtualRouters = 1
     var check = Check.none
+    /// Whether vipd's file has `connections: keep`.
+    var keepsConnections = false
     /// Whether vipd may use real-time scheduling.
     var isRealTime = true
 
@@ -24,12 +26,17 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       case process
       /// A script sends a request every second.
       case script
+      /// vipd has the trackers of the README's example, which ask Docker. keepalived has the script.
+      case docker
     }
 
-    static let defaultInterval = 80
+    /// The priorities of n1, n2, and n3: vipd's defaults.
+    static let priorities = [250, 240, 230]
 
-    /// The priorities of n1, n2, and n3.
-    static let priorities = [200, 150, 100]
+    /// The README's example.
+    static func example(interval: Int = Contender.vipd.defaultInterval) -> Setup {
+      Setup(interval: interval, check: .docker, keepsConnections: true)
+    }
 
     /// The Skew_Time of n2, in milliseconds. RFC 9568 §6.1
     static func skewTime(interval: Int) -> Double { Double(interval * (256 - priorities[1])) / 256 }
@@ -47,6 +54,9 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       }
     }
   }
+
+  /// In milliseconds.
+  var defaultInterval: Int { self == .vipd ? 300 : 1000 }
 
   func daemon(_ setup: Setup, for nodes: [TestbedNode]) -> DaemonUnderTest {
     switch self {
@@ -83,11 +93,12 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       case .process: "trackers: {proxy: {process: \(Setup.serviceProcess), weight: -120}}\n"
       case .script:
         "trackers: {proxy: {script: [\(Setup.checkCommand.map { "\"\($0)\"" }.joined(separator: ", "))], weight: -120}}\n"
+      case .docker: "trackers: {proxy: {docker: {service: proxy}}, swarm: {swarm: on}}\n"
       }
-    let track = tracker.isEmpty ? "[]" : "[proxy]"
+    let track = tracker.isEmpty ? "[]" : setup.check == .docker ? "[proxy, swarm]" : "[proxy]"
     let routers = (0..<setup.virtualRouters).map { number in
       "  - {name: router\(number), vrid: \(number + 1), addresses: [\(setup.address(number))/24], "
-        + "interval: \(setup.interval)ms, track: \(track)}"
+        + "interval: \(setup.interval)ms, track: \(track), connections: \(setup.keepsConnections ? "keep" : "ignore")}"
     }
     return """
       cluster: benchmark
@@ -111,7 +122,7 @@ enum Contender: String, Sendable, CaseIterable, Codable {
         "\(setup.interval / 1000).\(setup.interval % 1000 / 10 < 10 ? "0" : "")\(setup.interval % 1000 / 10)"
       switch setup.check {
       case .none: break
-      case .process, .script:
+      case .process, .script, .docker:
         instance.scripts = [
           KeepalivedInstance.Script(
             name: "proxy", command: Setup.checkCommand.joined(separator: " "), interval: "1", weight: -120)

@@ -14,6 +14,7 @@ enum Fault: String, Sendable, CaseIterable, Codable, ExpressibleByArgument {
   case linkCut = "link-cut"
   case tracker
   case script
+  case container
   case kill
   case restart
 
@@ -24,17 +25,18 @@ enum Fault: String, Sendable, CaseIterable, Codable, ExpressibleByArgument {
     case .linkCut: "link cut"
     case .tracker: "service dies, process tracker"
     case .script: "service dies, script every 1 s"
+    case .container: "container dies, real Docker"
     case .kill: "daemon killed"
     case .restart: "daemon killed and restarted"
     }
   }
 
-  var check: Contender.Setup.Check {
-    switch self {
-    case .hostDeath, .stop, .linkCut, .kill, .restart: .none
-    case .tracker: .process
-    case .script: .script
-    }
+  /// The README's example, unless the fault needs another check.
+  func setup(interval: Int) -> Contender.Setup {
+    var setup = Contender.Setup.example(interval: interval)
+    if self == .tracker { setup.check = .process }
+    if self == .script { setup.check = .script }
+    return setup
   }
 
   /// Whether this daemon supports the fault. keepalived's process tracking works only in the initial namespaces, and a killed keepalived
@@ -47,7 +49,7 @@ enum Fault: String, Sendable, CaseIterable, Codable, ExpressibleByArgument {
     switch self {
     case .hostDeath, .stop, .linkCut, .tracker: interval
     // The kernel ends leases on whole seconds.
-    case .script, .kill, .restart: max(interval, 1000)
+    case .script, .container, .kill, .restart: max(interval, 1000)
     }
   }
 
@@ -61,7 +63,7 @@ enum Fault: String, Sendable, CaseIterable, Codable, ExpressibleByArgument {
     case .stop: 0...skew
     case .tracker: skew...skew
     // The last check ran between 0 and 1 s before the fault. vipd does not wait for the next one.
-    case .script: skew...1000 + skew
+    case .script, .container: skew...1000 + skew
     // The time from the end of the lease until a Backup has noticed it.
     case .kill: 0...100
     case .restart: 0...0
@@ -89,12 +91,15 @@ struct FailoverSeries {
 
   mutating func measure(runs: Int, progress: Progress) async throws {
     guard fault.isKnown(to: contender) else { return progress.advance(by: runs) }
+    let swarm = fault == .container ? try await BenchmarkSwarm() : nil
+    defer { swarm?.testbed.close() }
     for run in 1...runs {
       progress.say("\(contender.rawValue): \(fault.words) at \(interval) ms, run \(run) of \(runs)")
       do {
-        // A new one for each run: vipd keeps the address away from a node that fails repeatedly.
-        let cluster = try await BenchmarkCluster(contender, .init(interval: interval, check: fault.check))
-        defer { cluster.testbed.close() }
+        // New daemons for each run: vipd keeps the address away from a node that fails repeatedly.
+        try await swarm?.waitForProxies()
+        let cluster = try await BenchmarkCluster(contender, fault.setup(interval: interval), on: swarm?.testbed)
+        defer { cluster.close() }
         // Until the Backups have run their checks.
         try await Task.sleep(for: .seconds(1))
         var outage = Duration.zero
@@ -139,6 +144,7 @@ struct FailoverSeries {
     case .stop: cluster.daemons[node.name]?.terminate()
     case .kill, .restart: cluster.daemons[node.name]?.kill()
     case .linkCut: try cluster.testbed.cutLink(of: node)
+    case .container: try node.perform("pkill -KILL -x haproxy")
     case .tracker, .script: cluster.services[node.name]?.kill()
     }
   }

@@ -19,7 +19,7 @@ struct ConnectionMeasurement: Sendable, Codable {
   /// The shares of a core on the holder and on a Backup, with the idle clients and 500 requests a second.
   var shares: [Double] = []
 
-  private static let setup = Contender.Setup(interval: Contender.Setup.defaultInterval)
+  private static let setup = Contender.Setup(interval: Contender.vipd.defaultInterval, keepsConnections: true)
 
   init(_ contender: Contender, clients: Int) async throws {
     (self.contender, idle) = (contender, clients)
@@ -65,7 +65,7 @@ struct ConnectionMeasurement: Sendable, Codable {
     let limit = Instant.now() + .seconds(10)
     var takeover = Instant.now()
     while case let now = Instant.now(), now < limit, !testbed["n2"].holds(address) { takeover = now }
-    let ends = clients.ends(within: .seconds(5)).map { ($0 - takeover).inMilliseconds }
+    let ends = clients.ends(within: .seconds(8)).map { ($0 - takeover).inMilliseconds }
     told = ends.count
     delays = ends.isEmpty ? [] : [ends[told / 2], ends[told - 1]]
   }

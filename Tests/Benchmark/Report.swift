@@ -18,6 +18,7 @@ struct Report: Sendable, Codable {
   var endurance: [Endurance] = []
   var connections: [ConnectionMeasurement] = []
   var standstills: [Standstill] = []
+  var falseAlarms: [FalseAlarm] = []
   var footprints: [Footprint] = []
   /// The share of one core that the reports between nodes use, with ``ReportCost/nodes`` nodes.
   var reportShare: Double?
@@ -70,6 +71,7 @@ struct Report: Sendable, Codable {
   enum CodingKeys: String, CodingKey {
     case seed, runs, versions, failovers, faultCases, stability, endurance, connections, standstills, footprints, scale,
       failures
+    case falseAlarms = "false_alarms"
     case splitBrains = "split_brains"
     case reportShare = "report_share"
     case stabilitySeconds = "stability_seconds"
@@ -95,7 +97,8 @@ struct Report: Sendable, Codable {
 extension Report {
   var text: String {
     [
-      failoverTable, faultCaseTable, connectionTables, standstillTable, splitBrainTable, stabilityTable, enduranceTable,
+      failoverTable, faultCaseTable, connectionTables, falseAlarmTable, standstillTable, splitBrainTable,
+      stabilityTable, enduranceTable,
       footprintTable,
       reportLine,
       scaleTable,
@@ -122,6 +125,19 @@ extension Report {
             $0.shares.map(Self.percent).joined(separator: " / "),
           ]
         })
+  }
+
+  private var falseAlarmTable: String? {
+    guard !falseAlarms.isEmpty else { return nil }
+    let rows = falseAlarms.map { alarm in
+      let (runs, sorted) = (alarm.outages.count, alarm.outages.sorted())
+      return [
+        alarm.cause.rawValue, title(alarm.contender) + (alarm.keepsConnections ? ", keep" : ""),
+        "\(alarm.takeovers) of \(runs)", "\(Self.number(sorted[runs / 2])) / \(Self.number(sorted[runs - 1]))",
+        "\(alarm.broken) of \(runs * FalseAlarm.connectionsPerRun)",
+      ]
+    }
+    return Self.table(["nothing has failed", "with its defaults", "takeovers", "outage: median / max", "broken"], rows)
   }
 
   private var standstillTable: String? {
@@ -156,7 +172,7 @@ extension Report {
       rows.append(row)
     }
     let stall = failovers.map(\.longestStall).max() ?? 0
-    return "Outage as a client sees it, in ms, \(runs) runs each; priorities 200, 150, 100; seed \(seed)\n\n"
+    return "Outage as a client sees it, in ms, \(runs) runs each; priorities 250, 240, 230; seed \(seed)\n\n"
       + Self.table(titles, rows) + "\nThe client asked every millisecond (every half at intervals below 100 ms), and "
       + "was itself kept from asking for \(Self.number(stall)) ms at worst.\n"
   }

@@ -15,8 +15,8 @@ struct Standstill: Sendable, Codable {
   var outage: Double
   var connection: SlowRequest.Outcome?
 
-  static let intervals = [30, 50, 80, 100, 300]
-  static let pauses = [50, 100, 200, 500, 1000, 5000]
+  static let intervals = [80, 300, 1000]
+  static let pauses = [200, 500, 1000, 5000]
 
   static func measure(interval: Int) async throws -> [Standstill] {
     let cluster = try await BenchmarkCluster(.vipd, .init(interval: interval))

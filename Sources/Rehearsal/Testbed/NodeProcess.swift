@@ -55,7 +55,7 @@ public final class NodeProcess: Sendable {
 
   /// Waits until it ends, without a timeout. Only for processes that got SIGKILL or are about to end.
   @discardableResult
-  func waitBlocking() -> ExitStatus { collect(0) ?? .exited(-1) }
+  package func waitBlocking() -> ExitStatus { collect(0) ?? .exited(-1) }
 
   /// Blocks until it ends. Kills it after ten minutes.
   func result() -> CommandResult {
