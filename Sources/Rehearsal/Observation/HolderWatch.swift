@@ -18,6 +18,8 @@ public final class HolderWatch: Sendable {
 
   /// By address.
   private let holdings = Mutex<[String: [Holding]]>([:])
+  /// The time of the latest look at any node, and where to look.
+  private let looks = Mutex((latest: Instant.now(), living: [String: Namespaces]()))
   /// One for each node.
   private let threads = Mutex<[HostThread]>([])
   /// Readable when the threads must end.
@@ -66,6 +68,7 @@ public final class HolderWatch: Sendable {
         changes.number, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &group, socklen_t(MemoryLayout.size(ofValue: group)))
     }
     record(Set(node.addresses.map(\.address)), of: name, at: .now())
+    looks.withLock { $0.living[name] = namespaces }
     let thread = try startThread(named: "vipd-watch") { [self] in
       guard namespaces.enterNetwork() == 0 else { return }
       // Times are taken when this thread wakes up.
@@ -79,11 +82,29 @@ public final class HolderWatch: Sendable {
         let now = Instant.now()
         // The reports only say that something has changed, so it does not matter if the kernel drops some.
         while recv(changes.number, &buffer, buffer.count, 0) > 0 || errno == ENOBUFS {}
-        let isDead = waiting[2].revents != 0
-        record(isDead ? [] : Set(NodeAddress.all().map(\.address)), of: name, at: now)
+        look(at: name, in: waiting[2].revents == 0 ? namespaces : nil, woken: now)
       }
     }
     threads.withLock { $0.append(thread) }
+  }
+
+  /// Records a change on a node, from its own thread. `namespaces` is nil if the node has died.
+  ///
+  /// Threads do not always wake up in the order of the changes. So before an address counts as held twice, the other holder is
+  /// looked at again.
+  private func look(at node: String, in namespaces: Namespaces?, woken: Instant) {
+    looks.withLock { looks in
+      let held = namespaces == nil ? [] : Set(NodeAddress.all().map(\.address))
+      let moment = max(woken, looks.latest)
+      looks.latest = moment
+      looks.living[node] = namespaces
+      let holders = held.map { Set(holdings(of: $0).filter { $0.to == nil }.map(\.node)) }
+      for other in Set(holders.filter { !$0.contains(node) }.joined()) {
+        guard let theirs = try? looks.living[other]?.inNetwork({ NodeAddress.all() }) else { continue }
+        record(Set(theirs.map(\.address)), of: other, at: moment)
+      }
+      record(held, of: node, at: moment)
+    }
   }
 
   /// Records the addresses that a node has now.
