@@ -157,7 +157,7 @@ extension Merger {
     where cluster.nodes.allSatisfy({ Int($0.priority.rawValue) + (tracker.weight ?? 0) < 1 }) {
       say(
         .note,
-        "if it fails on all nodes, one keeps the address, as with keepalived (for a database, add `when_all_fail: release`)",
+        "if it fails on all nodes, one keeps the address, as with keepalived (`when_all_fail: release` removes it)",
         about: tracker.name.rawValue, at: places[tracker.name] ?? routers[0].first.place)
     }
   }
