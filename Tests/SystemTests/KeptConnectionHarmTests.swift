@@ -121,6 +121,22 @@ struct KeptConnectionHarmTests {
     }
   }
 
+  @Test("A reset does not leave before the IPv6 address has its local route, because the client would be cut off")
+  func missingLocalRoute() async throws {
+    try await ConnectionTests.withCluster { cluster in
+      let open = try cluster["client"].converse(with: "fd10::39")
+      try await cluster.waitForList(of: open.count)
+      try cluster.testbed.killHost(cluster["n1"])
+      // The kernel's own gap is too short to be hit each time.
+      try await cluster.wait(until: "the route is removed") {
+        try cluster["n2"].run("ip", ["-6", "route", "delete", "local", "fd10::39", "table", "local"]).status.isSuccess
+      }
+      try await cluster.wait(until: "the reset is due") { try cluster.status("n2").connections?.resets == 1 }
+      let neighbors = try cluster["n2"].shell("ip -6 neighbor show fd10::250")
+      #expect(!neighbors.contains("INCOMPLETE") && !neighbors.contains("FAILED"), "\(neighbors)")
+    }
+  }
+
   @Test("A standby whose link is slow takes over and yields, and resets nothing")
   func slowStandby() async throws {
     try await ConnectionTests.withCluster { cluster in

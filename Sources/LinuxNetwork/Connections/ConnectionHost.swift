@@ -112,6 +112,11 @@ extension ConnectionHost {
     _ = withPacketAddress(lists.etherType, interfaceIndex) { sendto(lists.number, frame, frame.count, 0, $0, $1) }
   }
 
+  /// Whether packets to the address are delivered to this host. For a new IPv6 address, the kernel adds that route a moment later.
+  public func receivesPackets(to address: IPAddress) -> Bool {
+    KeptAddress(address, on: nil).isRoutedLocally(asking: route)
+  }
+
   /// Sends a whole IP packet to a connection's client.
   ///
   /// - Throws: Only if this host's firewall has dropped it.

@@ -176,7 +176,16 @@ extension ConnectionWorker {
     }
     host.forget(work.forgotten)
     // After the rules, which would forward the answers of this host's programs.
-    for tickle in work.tickles { try? host.send(tickle.packet, for: tickle.connection) }
+    send(work.tickles, on: host)
+  }
+
+  /// A tickle may make the kernel ask for the client's hardware address, with the virtual address as the source. If the answer is not
+  /// delivered, all packets to that client or router wait a second for the next question. So such tickles are left to the next round.
+  private func send(_ tickles: [Tickle], on host: ConnectionHost) {
+    let sources = Set(tickles.map(\.connection.address)).filter(host.receivesPackets)
+    for tickle in tickles where sources.contains(tickle.connection.address) {
+      try? host.send(tickle.packet, for: tickle.connection)
+    }
   }
 
   /// After a failure, connections are not kept until the next check succeeds.
