@@ -153,7 +153,7 @@ struct ConnectionTests {
     }
   }
 
-  @Test("If a firewall prevents forwarding, vipd and doctor say so, and the address still moves")
+  @Test("If a firewall prevents forwarding, vipd, doctor, and drain --wait say so")
   func firewall() async throws {
     try await Self.withCluster { cluster in
       try await cluster.stop("n2")
@@ -165,8 +165,22 @@ struct ConnectionTests {
         Programs.beside("vipctl"), ["doctor", "--config", "/run/rehearsal/vipd.yaml", "--listen", "0", "--json"])
       #expect(doctor.output.contains(words))
       let open = try cluster["client"].converse(with: Cluster.address)
-      let drain = try cluster["n1"].run(Programs.beside("vipctl"), ["drain", "--wait", "1m"])
-      #expect(drain.status == .exited(1) && drain.output.contains("1 connection lost"), "\(drain)")
+      func isKnownToHolder() throws -> Bool {
+        try cluster.status("n1").summary?.problems.contains { $0.text.contains(words) } == true
+      }
+      try await cluster.wait(until: "n1 knows it") { try isKnownToHolder() }
+      let refusal = try cluster["n1"].run(Programs.beside("vipctl"), ["drain", "--wait", "1m"])
+      #expect(refusal.status == .exited(1) && refusal.output.contains("n1 was not drained: n2"), "\(refusal)")
+      #expect(open[0].isWhole)
+
+      // The same rule comes back during a drain.
+      try cluster["n2"].perform("nft delete table inet firewall")
+      try await cluster.wait(until: "n2 can forward again") { try !isKnownToHolder() }
+      let drain = try cluster["n1"].spawn(Programs.beside("vipctl"), ["drain", "--wait", "1m"])
+      try await cluster.holder(is: "n2")
+      try cluster.filter("output", "ct state untracked meta l4proto tcp drop", on: "n2")
+      let status = try await drain.wait(within: .seconds(60))
+      #expect(status == .exited(1) && drain.log.contains("1 connection lost"), "\(drain.log)")
       #expect(try cluster["client"].converse(with: Cluster.address)[0].server == "n2" && !open[0].isWhole)
     }
   }

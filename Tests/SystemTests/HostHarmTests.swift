@@ -76,6 +76,8 @@ struct HostHarmTests {
         return false
       }
       try cluster["n1"].perform("ip address replace 10.0.10.39/24 dev eth0")
+      let drain = try cluster["n1"].run(Programs.beside("vipctl"), ["drain"]).output
+      #expect(drain.contains("it has 10.0.10.39, which vipd did not add"), "\(drain)")
       try await cluster.stop("n1")
       let addresses = try cluster["n1"].shell("ip -oneline address show permanent")
       #expect(addresses.contains("10.0.10.39/24"), "\(addresses)")

@@ -22,6 +22,18 @@ struct NetworkTests {
     ]
   }
 
+  @Test("An address of a second network on VRRP's link moves, although only the holder has an address of its own there")
+  func secondNetwork() async throws {
+    try await Cluster.with(ClusterFile(addresses: ["10.0.20.39/24"]), services: false, daemons: false) { cluster in
+      try run(cluster["n1"], "ip address add 10.0.20.5/24 dev eth0")
+      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.holder(is: "n1")
+      try cluster.testbed.killHost(cluster["n1"])
+      try await cluster.holder(is: "n2")
+      #expect(holds(cluster["n2"], "10.0.20.39", on: "eth0"))
+    }
+  }
+
   @Test(
     "The address is also on a dummy interface, a second interface is in the same LAN, and the hardware address changes")
   func oneLAN() async throws {

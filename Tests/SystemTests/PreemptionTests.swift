@@ -56,6 +56,22 @@ struct PreemptionTests {
     }
   }
 
+  @Test("A node whose switch port forwards late yields to the holder, and its history says why")
+  func latePort() async throws {
+    try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
+      try cluster.testbed.partition(cluster["n1"])
+      for node in ["n2", "n3"] { try cluster.start(node) }
+      try await cluster.holder(is: "n2")
+      try cluster.start("n1")
+      try await cluster.wait(until: "both hold the address") { cluster.testbed.holders(of: Cluster.address).count == 2 }
+      try cluster.testbed.heal(cluster["n1"])
+      try await cluster.wait(until: "n1 has yielded") {
+        try cluster["n1"].run(Programs.beside("vipctl"), ["history", "--details", "--json"]).output
+          .contains("n2 held it too, and n1 had not heard it")
+      }
+    }
+  }
+
   @Test("Hosts that start together move the address once, even if the worst one is first")
   func startTogether() async throws {
     try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in

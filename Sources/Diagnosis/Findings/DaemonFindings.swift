@@ -49,7 +49,7 @@ struct DaemonFindings: Sendable {
         default:
           (
             "it may not be able to take over, or to hold its addresses",
-            [isElsewhere ? "vipctl doctor" : "vipctl trackers"]
+            [isElsewhere ? "vipctl doctor" : "vipctl status --details"]
           )
         }
       return Finding(

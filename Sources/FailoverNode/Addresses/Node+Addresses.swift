@@ -237,6 +237,7 @@ extension Node {
       !entry.held.isOurs
     else { return nil }
     return "\(entry.held.address) is on \(entry.interface), but was not added by vipd, which will not remove it"
+      + " (if it is a leftover, remove it)"
   }
 
   /// The virtual addresses that this host has although vipd did not install them.

@@ -11,6 +11,7 @@ extension Node {
     var reports: [Hello.Network] = []
     for index in routers.indices where !routers[index].isRemoved {
       for (address, interface) in routers[index].placement?.carrying ?? [:] where isHome(interface, of: address) {
+        guard !isSecondNetwork(address, on: interface, of: index) else { continue }
         let digest = AddressDigest(address.address.network)
         guard !reports.contains(where: { $0.digest == digest }), reports.count < Self.mostNetworks else { continue }
         reports.append(Hello.Network(digest: digest, silence: silence(on: interface.index, at: now)))
@@ -20,6 +21,12 @@ extension Node {
   }
 
   private static let mostNetworks = 32
+
+  /// Whether an address is in another network on VRRP's own link. Members can serve it there without an address of their own in it.
+  private func isSecondNetwork(_ address: VirtualAddress, on interface: NetworkInterface, of index: Int) -> Bool {
+    routers[index].core.configuration.families.contains { interface.holds($0.localAddress) }
+      && !routers[index].core.configuration.families.contains { address.address.network(contains: $0.localAddress) }
+  }
 
   /// Whether an address belongs to an interface because of the host's own address there, or because of the file.
   private func isHome(_ interface: NetworkInterface, of address: VirtualAddress) -> Bool {

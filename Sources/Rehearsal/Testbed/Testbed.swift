@@ -29,6 +29,8 @@ public final class Testbed: Sendable {
     wire = hosts[nodes.count + 1]
     do throws(TestbedError) {
       try wire.powerOn()
+      // A switch's ports send nothing of their own.
+      try wire.require("sh", ["-c", "s=/proc/sys/net/ipv6/conf/default/disable_ipv6; [ ! -e $s ] || echo 1 >$s"])
       try onWire(
         networks.indices.flatMap {
           ["link add br\($0) type bridge stp_state 0 forward_delay 0 mcast_snooping 0", "link set br\($0) up"]

@@ -91,7 +91,13 @@ extension NodeDriver {
     let end = request.duration.map { "for \($0.inWords)" } ?? "until `vipctl resume`"
     let takesNone = request.isForced || node.routers.allSatisfy(\.isWitness)
     let rest = takesNone ? "it takes no address" : "it takes an address only if no other node can"
-    return "\(setup.node) is drained \(end): \(handover), and \(rest)\(await saveWarning)"
+    return "\(setup.node) is drained \(end): \(handover), and \(rest)\(leftoverWarning)\(await saveWarning)"
+  }
+
+  private var leftoverWarning: String {
+    let addresses = node.unmanagedAddresses.map(\.description).joined(separator: ", ")
+    return addresses.isEmpty
+      ? "" : "; but clients may still reach this host: it has \(addresses), which vipd did not add"
   }
 
   /// Why connections would break that `vipctl drain --wait` cannot wait for; nil if there are none.

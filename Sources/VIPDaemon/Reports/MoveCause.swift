@@ -39,7 +39,12 @@ extension NodeDriver {
   private func preference(
     of successor: VRRP.ActiveRouter, _ name: String, _ configuration: VirtualRouterConfiguration
   ) -> String {
-    configuration.isChosen(successor) ? "an admin moved it to \(name)" : "\(name) is ready, and has the higher priority"
+    if configuration.isChosen(successor) { return "an admin moved it to \(name)" }
+    // A node that takes over without having received anything advertises the lowest priority.
+    if case .contending(let theirs) = successor.priority, theirs < configuration.healthyPriority {
+      return "\(name) held it too, and \(self.name) had not heard it"
+    }
+    return "\(name) is ready, and has the higher priority"
   }
 
   private func cause(of blocker: Blocker, _ configuration: VirtualRouterConfiguration) -> String {

@@ -34,10 +34,22 @@ struct DrainCommand: AsyncParsableCommand {
 
   func run() async throws {
     let before = try await daemon.client.status()
+    if wait != nil { try requireForwarding(after: before) }
     for line in before.successors { Terminal.tell(line) }
     let answer = try await daemon.client.drain(for: duration?.duration, force: force, wait: wait != nil)
     Terminal.write(printable(answer) + "\n")
     if let wait { try await waitForConnections(atMost: wait.duration, after: before) }
+  }
+
+  /// Old connections need the next holder to forward their packets.
+  private func requireForwarding(after before: NodeStatus) throws {
+    let summary = before.clusterSummary
+    let successors = summary.addresses.filter { $0.holders == [before.node] }.map(\.next)
+    for problem in summary.problems
+    where successors.contains(problem.node) && problem.text.contains(ConnectionsStatus.notKept) {
+      throw failure(
+        "\(before.node) was not drained: \(problem.text). To drain it anyway, run `vipctl drain` without --wait")
+    }
   }
 
   private func waitForConnections(atMost limit: Duration, after before: NodeStatus) async throws {
