@@ -41,7 +41,8 @@ struct FalseAlarm: Sendable, Codable {
     for node in testbed.nodes { try node.startEchoService() }
     let idle = try testbed.client.converse(with: address, count: Self.connectionsPerRun / 2)
     let busy = try idle.map { _ in try Transfers(from: testbed.client, to: address, count: 1, lasting: .seconds(600)) }
-    let client = try TrafficClient(from: testbed.client, to: address, period: .milliseconds(5))
+    let client = try TrafficClient(
+      from: testbed.client, to: address, period: .milliseconds(5), noticed: Standstill.noticed)
     // A random phase of the advertisements.
     try await Task.sleep(for: .milliseconds(.random(in: 500...1500)))
     let (watch, begin) = (try HolderWatch(testbed), Instant.now())

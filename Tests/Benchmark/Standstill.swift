@@ -17,6 +17,8 @@ struct Standstill: Sendable, Codable {
 
   static let intervals = [80, 300, 1000]
   static let pauses = [200, 500, 1000, 5000]
+  /// Shorter waits do not count. A busy machine causes them all the time, and the cluster would never look calm again.
+  static let noticed = Duration.milliseconds(50)
 
   static func measure(interval: Int) async throws -> [Standstill] {
     let cluster = try await BenchmarkCluster(.vipd, .init(interval: interval))
@@ -31,7 +33,8 @@ struct Standstill: Sendable, Codable {
   private init(_ cluster: BenchmarkCluster, pause: Int, isWholeHost: Bool) async throws {
     (interval, self.pause, self.isWholeHost) = (cluster.setup.interval, pause, isWholeHost)
     let (testbed, holder) = (cluster.testbed, cluster.testbed["n1"])
-    let client = try TrafficClient(from: testbed.client, to: cluster.setup.address(), period: .milliseconds(5))
+    let client = try TrafficClient(
+      from: testbed.client, to: cluster.setup.address(), period: .milliseconds(5), noticed: Self.noticed)
     let request = try await SlowRequest(from: testbed.client, to: cluster.setup.address())
     let begin = Instant.now()
     try await holder.freeze()
