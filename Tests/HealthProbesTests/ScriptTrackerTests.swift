@@ -80,6 +80,15 @@ import Testing
 
   // MARK: Timeouts
 
+  /// Runs the script once. A tracker would run it again immediately after a timeout.
+  private func check(_ line: String, timeout: Duration) async -> CheckResult {
+    var probe = ScriptProbe(
+      .shell(line), of: tracker(shell(line), timeout: timeout), TrackerHost(descriptors: PollWaiter.shared))
+    let result = await probe.check()
+    await probe.stop()
+    return result
+  }
+
   @Test(arguments: [
     "exec sleep 1000",
     "sleep 1000",
@@ -95,14 +104,10 @@ import Testing
   ])
   func timeout(line: String) async throws {
     let directory = try TemporaryDirectory()
-    let script = shell(line.replacing("DIRECTORY", with: directory.path))
-    await withTracker(tracker(script, interval: .seconds(3600), timeout: .seconds(1))) { log in
-      await log.wait(for: "timeout") { $0.isUp == false && $0.timeouts == 2 }
-      let detail = log.last?.detail ?? ""
-      #expect(detail.hasPrefix("timed out after 1s, process group killed"))
-      let duration = log.last?.lastCheckDuration ?? .zero
-      #expect(duration >= .milliseconds(999) && duration < .seconds(30))
-    }
+    let start = ContinuousClock.now
+    let result = await check(line.replacing("DIRECTORY", with: directory.path), timeout: .seconds(1))
+    #expect(result.verdict == .timeout && result.detail.hasPrefix("timed out after 1s, process group killed"))
+    #expect((Duration.milliseconds(999)..<Duration.seconds(30)).contains(.now - start))
     if line.contains("DIRECTORY") { await directory.endRecordedProcess() }
   }
 
@@ -113,10 +118,10 @@ import Testing
 
   @Test func timeoutKillsTheWholeGroup() async throws {
     let directory = try TemporaryDirectory()
-    let report = try await firstReport(
-      shell("sleep 1000 & echo $! >\(directory.path)/child; echo $$ >\(directory.path)/leader; wait"),
+    let result = await check(
+      "sleep 1000 & echo $! >\(directory.path)/child; echo $$ >\(directory.path)/leader; wait",
       timeout: .seconds(5))
-    #expect(report.timeouts == 1)
+    #expect(result.verdict == .timeout)
     for name in ["child", "leader"] {
       let pid = try #require(pid_t(directory.text(name).dropLast()))
       await eventually("\(name) is gone") { !isAlive(pid) }
