@@ -24,8 +24,9 @@ extension Node {
 
   /// Whether an address is in another network on VRRP's own link. Members can serve it there without an address of their own in it.
   private func isSecondNetwork(_ address: VirtualAddress, on interface: NetworkInterface, of index: Int) -> Bool {
-    routers[index].core.configuration.families.contains { interface.holds($0.localAddress) }
-      && !routers[index].core.configuration.families.contains { address.address.network(contains: $0.localAddress) }
+    let sources = routers[index].core.configuration.families.map(\.localAddress)
+    return sources.contains { source in interface.holds(source) }
+      && !sources.contains { source in address.address.network(contains: source) }
   }
 
   /// Whether an address belongs to an interface because of the host's own address there, or because of the file.

@@ -98,13 +98,18 @@ public final class HolderWatch: Sendable {
       let moment = max(woken, looks.latest)
       looks.latest = moment
       looks.living[node] = namespaces
-      let holders = held.map { Set(holdings(of: $0).filter { $0.to == nil }.map(\.node)) }
-      for other in Set(holders.filter { !$0.contains(node) }.joined()) {
+      let gained = held.filter { address in !holders(of: address).contains(node) }
+      for other in Set(gained.flatMap(holders)) {
         guard let theirs = try? looks.living[other]?.inNetwork({ NodeAddress.all() }) else { continue }
         record(Set(theirs.map(\.address)), of: other, at: moment)
       }
       record(held, of: node, at: moment)
     }
+  }
+
+  /// The nodes that have an address, as far as that is recorded.
+  private func holders(of address: String) -> [String] {
+    holdings(of: address).filter { holding in holding.to == nil }.map(\.node)
   }
 
   /// Records the addresses that a node has now.
