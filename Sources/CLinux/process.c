@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 _Bool clinux_contains(const void *bytes, size_t size, const void *part, size_t part_size) {
@@ -31,3 +32,7 @@ int clinux_file_in_memory(const void *bytes, size_t size) {
 }
 
 pid_t clinux_fork(void) { return fork(); }
+
+int clinux_open_process(pid_t process) { return (int)syscall(SYS_pidfd_open, process, 0); }
+
+int clinux_signal_process(int descriptor, int signal) { return (int)syscall(SYS_pidfd_send_signal, descriptor, signal, NULL, 0); }

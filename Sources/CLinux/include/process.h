@@ -1,7 +1,6 @@
 // System functions for trackers that Swift's Glibc module does not have.
 #pragma once
 #include <stddef.h>
-#include <sys/pidfd.h>
 #include <sys/types.h>
 
 /// Whether `part` occurs in `bytes`.
@@ -19,3 +18,9 @@ int clinux_file_in_memory(const void *bytes, size_t size);
 
 /// fork(2). The calling thread must be the only one.
 pid_t clinux_fork(void);
+
+/// pidfd_open(2), which glibc has only since 2.36. Returns -1 with errno if that fails.
+int clinux_open_process(pid_t process);
+
+/// pidfd_send_signal(2), for a descriptor of `clinux_open_process`.
+int clinux_signal_process(int descriptor, int signal);

@@ -128,7 +128,7 @@ final class WatchedProcess: Sendable {
   /// - Parameter watchable: whether the pid belongs to this process's PID namespace.
   init(_ status: ProcessStatus, watchable: Bool) {
     self.status = status
-    descriptor = watchable ? pidfd_open(status.pid, 0) : -1
+    descriptor = watchable ? clinux_open_process(status.pid) : -1
     let reason = watchable ? systemError(errno) : "/proc belongs to another PID namespace"
     blocker = descriptor < 0 ? reason : nil
   }

@@ -23,7 +23,7 @@ public final class NodeProcess: Sendable {
     self.name = name
     self.processIdentifier = process
     self.output = output
-    descriptor = try Descriptor(pidfd_open(process, 0), for: name)
+    descriptor = try Descriptor(clinux_open_process(process), for: name)
   }
 
   public var isRunning: Bool { exitStatus == nil }
@@ -36,7 +36,7 @@ public final class NodeProcess: Sendable {
 
   public func send(_ signal: Int32) {
     status.withLock { status in
-      if status == nil { _ = pidfd_send_signal(descriptor.number, signal, nil, 0) }
+      if status == nil { _ = clinux_signal_process(descriptor.number, signal) }
     }
   }
 

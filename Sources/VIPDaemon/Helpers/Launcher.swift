@@ -87,7 +87,7 @@ extension Launcher {
     }
     if let old = helpers[kind] { killSession(of: old) }
     let child = clinux_fork()
-    guard child == 0 else { return helpers[kind] = child > 0 ? (child, pidfd_open(child, 0)) : nil }
+    guard child == 0 else { return helpers[kind] = child > 0 ? (child, clinux_open_process(child)) : nil }
     setsid()
     signal(SIGCHLD, SIG_DFL)
     dup2(socket, STDIN_FILENO)
@@ -99,7 +99,7 @@ extension Launcher {
 
   /// Kills a helper that hangs, and the programs that it has left.
   private func killSession(of helper: (id: pid_t, descriptor: CInt)) {
-    _ = pidfd_send_signal(helper.descriptor, SIGKILL, nil, 0)
+    _ = clinux_signal_process(helper.descriptor, SIGKILL)
     var end = pollfd(fd: helper.descriptor, events: Int16(POLLIN), revents: 0)
     poll(&end, 1, 1000)
     close(helper.descriptor)
