@@ -16,10 +16,13 @@ public final class ConnectionHost {
   private var senders: [IPFamily: SocketDescriptor] = [:]
   /// Nil without libnftables.
   private let session: OpaquePointer?
-  private let tableName: String
-  /// A table that ends with its process cannot be shared. Process IDs do not differ between containers.
-  private let ownTableName = "vipd-resets-" + String(UInt32.random(in: .min ... .max), radix: 16)
-  /// The families that have that table.
+  private let cluster: String
+  /// Tells this process's tables from those of another vipd. Process IDs do not differ between containers.
+  private let identifier = String(UInt32.random(in: .min ... .max), radix: 16)
+  /// Whether the kernel removes the table for resets when this process ends. Otherwise the table stays after a crash, where it matches
+  /// no packet, until the next vipd of this cluster replaces it.
+  private lazy var ownsTables = succeeds(trial(.ipv4).ownershipTrial)
+  /// The families that have the table for resets.
   private var prepared: Set<IPFamily> = []
   /// Tables that the kernel has not accepted yet.
   private var untried: [RuleScript] = []
@@ -37,7 +40,7 @@ public final class ConnectionHost {
     lists = try PacketSocket(.ipv4, SOCK_RAW, etherType: etherType, queueBytes: 4 << 20, subject: "connections")
     _ = setIntegerOption(lists.number, SOL_SOCKET, SO_SNDBUFFORCE, 4 << 20)
     session = clinux_packet_rules_open()
-    tableName = "vipd-" + cluster
+    self.cluster = cluster
   }
 
   /// Reports the connections in this scope, and receives the frames that start with these marks.
@@ -69,13 +72,13 @@ public final class ConnectionHost {
       _ = setIntegerOption(socket.number, SOL_SOCKET, SO_SNDBUFFORCE, 8 << 20)
       senders[family] = socket
     }
-    for family in families.symmetricDifference(prepared) {
-      let (own, trial) = (
-        RuleScript(family: family, name: ownTableName), RuleScript(family: family, name: ownTableName + "-trial")
-      )
-      try run(families.contains(family) ? own.resets : own.removal)
-      prepared.formSymmetricDifference([family])
-      if families.contains(family) { untried.append(trial) }
+    removeResets(of: prepared.subtracting(families))
+    // `nft flush ruleset` removes a table that has no owner.
+    if !prepared.isEmpty, !ownsTables { prepared = prepared.filter { family in succeeds(resets(family).resetsTrial) } }
+    for family in families.subtracting(prepared) {
+      try run(resets(family).deletion + resets(family).resets(isOwned: ownsTables))
+      prepared.insert(family)
+      untried.append(trial(family))
     }
     while let trial = untried.last {
       try run(trial.definition + trial.removal)
@@ -84,6 +87,32 @@ public final class ConnectionHost {
       }
       untried.removeLast()
     }
+  }
+
+  /// Call this before the process ends. It removes what the kernel would not remove.
+  public func prepareToEnd() {
+    if !prepared.isEmpty, !ownsTables { removeResets(of: prepared) }
+  }
+
+  /// Errors are ignored: the table may be gone already.
+  private func removeResets(of families: Set<IPFamily>) {
+    for family in families { try? run(resets(family).removal) }
+    prepared.subtract(families)
+  }
+
+  /// The table for old connections, which the next vipd takes over.
+  private func script(_ family: IPFamily) -> RuleScript { RuleScript(family: family, name: "vipd-\(cluster)") }
+
+  /// A table that exists only within one transaction.
+  private func trial(_ family: IPFamily) -> RuleScript { RuleScript(family: family, name: "vipd-trial-\(identifier)") }
+
+  /// A table with an owner cannot be shared.
+  private func resets(_ family: IPFamily) -> RuleScript {
+    ownsTables ? RuleScript(family: family, name: "vipd-resets-\(identifier)") : unownedResets(family)
+  }
+
+  private func unownedResets(_ family: IPFamily) -> RuleScript {
+    RuleScript(family: family, name: "vipd-resets-\(cluster)")
   }
 }
 
@@ -136,7 +165,7 @@ extension ConnectionHost {
   public func removeLeftovers(of ignored: Set<IPAddress>, keeping tracked: Set<IPAddress>) {
     for address in ignored { _ = route.exchange(KeptAddress(address, on: nil).removal) }
     for family in IPFamily.allCases where !tracked.contains(where: { $0.family == family }) {
-      try? run(RuleScript(family: family, name: tableName).removal)
+      for table in [script(family), unownedResets(family)] { try? run(table.removal) }
     }
   }
 
@@ -161,7 +190,7 @@ extension ConnectionHost {
       _ = route.exchange(old.removal + (carrier != nil && marked.contains(address) ? [old.addressRemoval] : []))
       kept[address] = nil
     }
-    for family in prepared.union(written.keys) { try write(rules, RuleScript(family: family, name: tableName)) }
+    for family in prepared.union(written.keys) { try write(rules, script(family)) }
     for (address, carrier) in rules.kept {
       let isNew = kept.updateValue(carrier, forKey: address) != carrier && !resumed.contains(address)
       try keep(KeptAddress(address, on: carrier), isNew: isNew, lease: rules.lease)
@@ -177,7 +206,7 @@ extension ConnectionHost {
     if script.isNeeded(for: rules) {
       let mayUpdate = wasNeeded && isKnown || !rules.isComplete
       // An update fails if another program has flushed the packet filter.
-      if !mayUpdate || (try? run((wasNeeded ? "" : script.definition) + script.update(from: old, to: rules))) == nil {
+      if !mayUpdate || !succeeds((wasNeeded ? "" : script.definition) + script.update(from: old, to: rules)) {
         try run(script.deletion + script.definition + script.update(from: nil, to: rules))
       }
     } else if wasNeeded || !isKnown && rules.isComplete {
@@ -202,6 +231,8 @@ extension ConnectionHost {
     guard let refusal = route.exchange(requests).first(where: { ![0, EEXIST].contains($0.code) }) else { return }
     throw HostNetworkFailure(.keepConnections, on: "routing", code: refusal.code, explanation: refusal.explanation)
   }
+
+  private func succeeds(_ script: String) -> Bool { (try? run(script)) != nil }
 
   /// Performs a script completely or not at all.
   private func run(_ script: String) throws(HostNetworkFailure) {

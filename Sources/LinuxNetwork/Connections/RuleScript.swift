@@ -38,20 +38,25 @@ struct RuleScript {
   var deletion: String { "add table \(table)\n" + removal }
 
   /// Keeps the elements if the table exists. Connection tracking has priority -200, destination NAT -100, and source NAT 100.
+  ///
+  /// Before Linux 6.5, a rule cannot ask whether a map has a key. So `inherited` has the keys of `predecessors`, and `listed` those of
+  /// `elsewhere`. The sets are outside of the table's block, where libnftables 0.9.8 would crash.
   var definition: String {
     """
     add table \(table)
     flush table \(table)
+    add set \(table) forwarded { type \(address); flags timeout; }
+    add map \(table) keepers { type \(address) : \(address); flags timeout; }
+    add map \(table) predecessors { type \(address) : \(address); flags timeout; }
+    add set \(table) inherited { type \(address); flags timeout; }
+    add map \(table) elsewhere { type \(keyType) : \(address); }
+    add set \(table) listed { type \(keyType); }
+    add set \(table) reused { type \(keyType); flags dynamic, timeout; timeout 5s; size 4096; }
+    add set \(table) kept { type \(address); flags timeout; }
+    add set \(table) carriers { type \(address) . ifname; flags timeout; }
+    add set \(table) own { type \(address); }
+    add set \(table) here { type \(keyType); }
     table \(table) {
-      set forwarded { type \(address); flags timeout; }
-      map keepers { type \(address) : \(address); flags timeout; }
-      map predecessors { type \(address) : \(address); flags timeout; }
-      map elsewhere { type \(keyType) : \(address); }
-      set reused { type \(keyType); flags dynamic, timeout; timeout 5s; size 4096; }
-      set kept { type \(address); flags timeout; }
-      set carriers { type \(address) . ifname; flags timeout; }
-      set own { type \(address); }
-      set here { type \(keyType); }
     \(holderChains)
     \(keeperChains)
       chain before_nat {
@@ -80,20 +85,20 @@ struct RuleScript {
       }
       # These packets stay on the network that they came from, or this host has sent them.
       chain from_carrier {
-        \(key) @elsewhere goto to_keeper
-        \(ip) daddr @predecessors \(isNotSYN) ct state new, invalid goto to_predecessor
+        \(key) @listed goto to_keeper
+        \(ip) daddr @inherited \(isNotSYN) ct state new, invalid goto to_predecessor
         \(family == .ipv4 ? "icmp type destination-unreachable" : "icmpv6 type packet-too-big") ct state invalid \(send) \(ip) daddr map @keepers
       }
       chain as_holder {
         \(isOnCarrier) goto from_carrier
         iiftype loopback goto from_carrier
         # From another network, only listed connections, and only if their client is in that direction.
-        \(key) @elsewhere fib saddr . iif oif exists goto to_keeper
+        \(key) @listed fib saddr . iif oif exists goto to_keeper
       }
       # This host's containers have the address that the keeper knows only after source NAT.
       chain from_containers {
         type filter hook input priority 150
-        \(ip) daddr @forwarded \(key) @elsewhere goto to_keeper
+        \(ip) daddr @forwarded \(key) @listed goto to_keeper
       }
     \(family == .ipv4 ? ownClientChains : "")
     """
@@ -159,11 +164,19 @@ struct RuleScript {
     """
   }
 
-  /// A table that ends with this process. It answers for connections that were tickled, before any firewall can drop the packet.
-  var resets: String {
+  /// Succeeds if the kernel can remove a table when its process ends (Linux 5.12). Leaves nothing.
+  var ownershipTrial: String { "add table \(table) { flags owner; }\n" + removal }
+
+  /// Succeeds if the table of ``resets(isOwned:)`` exists. Changes nothing.
+  var resetsTrial: String { "add chain \(table) tracking\n" }
+
+  /// A table that answers for connections that were tickled, before any firewall can drop the packet.
+  ///
+  /// - Parameter isOwned: whether the table ends with this process.
+  func resets(isOwned: Bool) -> String {
     """
     table \(table) {
-      flags owner
+      \(isOwned ? "flags owner" : "")
       set tickled { type \(keyType); flags dynamic, timeout; timeout 2s; }
       # A rule that uses connection tracking turns it on.
       chain tracking { ct state new; }
@@ -195,21 +208,29 @@ struct RuleScript {
       new.isComplete
       ? "flush set \(table) forwarded\n"
       : edit("add", "forwarded", forwarded) + edit("delete", "forwarded", own(new.keepers).map { "\($0.key)" })
-    let (here, elsewhere) = (old?.here ?? [], old?.elsewhere ?? [:])
+    let here = old?.here ?? []
     return [
       renewal, edit("add", "forwarded", forwarded),
       replace("map", "keepers", own(new.keepers).map { "\($0) \(lease) : \($1)" }),
       replace("map", "predecessors", own(new.predecessors).map { "\($0) \(lease) : \($1)" }),
+      replace("set", "inherited", own(new.predecessors).keys.map { address in "\(address) \(lease)" }),
       replace("set", "kept", own(new.kept).map { "\($0.key) \(lease)" }),
       replace("set", "carriers", own(new.interfaces).map { "\($0) . \"\($1)\" \(lease)" }),
       replace("set", "own", new.ownAddresses.filter { $0.family == family }.map(\.description)),
       edit("delete", "here", here.subtracting(new.here).compactMap(element)),
       edit("add", "here", new.here.subtracting(here).compactMap(element)),
-      edit("delete", "elsewhere", elsewhere.filter { new.elsewhere[$0] != $1 }.keys.compactMap(element)),
-      edit(
-        "add", "elsewhere",
-        new.elsewhere.filter { elsewhere[$0] != $1 }.compactMap { each, hop in element(each).map { "\($0) : \(hop)" } }),
+      updateElsewhere(from: old?.elsewhere ?? [:], to: new.elsewhere),
     ].joined()
+  }
+
+  private func updateElsewhere(from old: [ClientConnection: IPAddress], to new: [ClientConnection: IPAddress]) -> String
+  {
+    let removed = old.filter { connection, hop in new[connection] != hop }.keys.compactMap(element)
+    let added = new.filter { connection, hop in old[connection] != hop }.compactMap { connection, hop in
+      element(connection).map { key in (key: key, entry: "\(key) : \(hop)") }
+    }
+    return edit("delete", "elsewhere", removed) + edit("delete", "listed", removed)
+      + edit("add", "elsewhere", added.map(\.entry)) + edit("add", "listed", added.map(\.key))
   }
 
   private func own<Value>(_ all: [IPAddress: Value]) -> [IPAddress: Value] { all.filter { $0.key.family == family } }

@@ -112,6 +112,10 @@ extension ConnectionWorker {
     if nextCheck <= now { check(host, at: now) }
     if connections.needsDump(at: now) { dump(host, at: now) }
     perform(connections.work(at: now), host, at: now)
+    if events.contains(.suspended) {
+      host.prepareToEnd()
+      nextCheck = now + Self.checkInterval
+    }
     loop.setDeadline(earliest(connections.nextDeadline, nextReading))
   }
 
