@@ -299,10 +299,10 @@ extension LinuxHost {
   /// - Returns: one result per placement, in order.
   public func install(_ placements: [AddressPlacement], lease: Duration? = nil) -> [Result<Void, HostNetworkFailure>] {
     keepSecondaries(where: placements)
-    var answers = route.exchange(placements.map { RouteRequest.add($0, lifetime: lease) })
+    var answers = route.exchange(additions(of: placements, lease: lease))
     for (index, blocker) in stuckInDetection(among: placements) {
       // Replacing an address neither ends its duplicate address detection nor clears a failed one. Removing it does both.
-      let repeated = [RouteRequest.remove(blocker), RouteRequest.add(placements[index], lifetime: lease)]
+      let repeated = [RouteRequest.remove(blocker)] + additions(of: [placements[index]], lease: lease)
       answers[index] = route.exchange(repeated)[1]
     }
     return results(of: answers, for: placements, accepting: [0, EEXIST], Attempt.addAddress)
@@ -312,7 +312,7 @@ extension LinuxHost {
   /// address that was removed is installed again.
   /// - Returns: one result per placement, in order.
   public func renew(_ placements: [AddressPlacement], lease: Duration?) -> [Result<Void, HostNetworkFailure>] {
-    let answers = route.exchange(placements.map { RouteRequest.add($0, lifetime: lease) })
+    let answers = route.exchange(additions(of: placements, lease: lease))
     return results(of: answers, for: placements, accepting: [0], Attempt.addAddress)
   }
 
@@ -334,6 +334,20 @@ extension LinuxHost {
       old.reversed().map { RouteRequest.remove($0) } + new.map { RouteRequest.add($0, lifetime: lease) })
     return zip(new, answers.dropFirst(old.count)).filter { ![0, EEXIST].contains($1.code) }.map {
       HostNetworkFailure(.addRoute, on: "route \($0)", code: $1.code, explanation: $1.explanation)
+    }
+  }
+
+  private func additions(of placements: [AddressPlacement], lease: Duration?) -> [[UInt8]] {
+    let ownAddresses = (lastAnswer ?? [:]).mapValues { interface in
+      interface.addresses.filter { !$0.isOurs }.map(\.address)
+    }
+    return placements.map { placement in
+      let virtual = placement.address
+      let hasRoute = ownAddresses[placement.interfaceIndex, default: []].contains { own in
+        own.address != virtual.address && own.prefixLength <= virtual.prefixLength
+          && own.network(contains: virtual.address)
+      }
+      return RouteRequest.add(placement, lifetime: lease, addsRoute: !hasRoute)
     }
   }
 

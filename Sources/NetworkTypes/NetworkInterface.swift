@@ -39,7 +39,7 @@ public struct NetworkInterface: Sendable, Hashable {
 /// An address of an interface.
 public struct HeldAddress: Sendable, Hashable {
   public var address: InterfaceAddress
-  /// Whether vipd installed it, as its `IFA_PROTO` shows.
+  /// Whether vipd installed it, as its metric shows.
   public var isOurs: Bool
   /// False during duplicate address detection, and after it has failed: the host neither answers for the address nor sends from
   /// it. RFC 4862 §5.4

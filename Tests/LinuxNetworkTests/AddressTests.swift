@@ -47,8 +47,8 @@ struct AddressTests {
     #expect(all.contains(HeldAddress(address: withPrefix("192.0.2.1/24"), isOurs: false)))
     #expect(all.contains(HeldAddress(address: withPrefix("2001:db8::1/64"), isOurs: false)))
     let shown4 = try host.shown(.ipv4)
-    #expect(shown4.contains("inet 192.0.2.9/24 scope global secondary public0"), "\(shown4)")
-    #expect(shown4.contains("inet 198.51.100.9/28 scope global public0"), "\(shown4)")
+    #expect(shown4.contains("inet 192.0.2.9/24 metric 112112 scope global secondary public0"), "\(shown4)")
+    #expect(shown4.contains("inet 198.51.100.9/28 metric 112112 scope global public0"), "\(shown4)")
     #expect(!shown4.contains("brd"))
     // The network of an address is reached through the interface that has the address.
     #expect(try host.namespace.ip("route get 198.51.100.10").contains("dev public0 src 198.51.100.9"))
@@ -72,6 +72,43 @@ struct AddressTests {
       #expect(host.network.remove(placements).failures == [])
       #expect(try host.held().isEmpty)
     }
+  }
+
+  @Test("An address that another program replaces is no longer ours", arguments: ["192.0.2.9/24", "2001:db8::9/64"])
+  func replaced(address: String) throws {
+    let host = try Host()
+    #expect(host.network.install([placement(address, on: host.link)], lease: .seconds(60)).failures == [])
+    try host.namespace.ip("address replace \(address) dev public0")
+    #expect(try host.held().map(\.isOurs) == [false])
+  }
+
+  @Test("The routes to the host's own networks stay as they are", arguments: [nil, Duration.seconds(60)])
+  func routesOfTheHost(lease: Duration?) throws {
+    let host = try Host()
+    try host.namespace.ip("address add 192.0.2.1/24 dev public0")
+    // As NetworkManager does it.
+    try host.namespace.ip("address add 2001:db8::1/64 dev public0 nodad noprefixroute")
+    try host.namespace.ip("route add 2001:db8::/64 dev public0 metric 100")
+    func routes() throws -> String { try host.namespace.ip("route show") + host.namespace.ip("-6 route show") }
+    let before = try routes()
+    let placements = ["192.0.2.9/24", "2001:db8::9/64"].map { placement($0, on: host.link) }
+    try #require(host.held().count == 2)
+
+    #expect(host.network.install(placements, lease: lease).failures == [])
+    #expect(host.network.renew(placements, lease: lease).failures == [])
+    #expect(try routes() == before)
+    #expect(host.network.remove(placements).failures == [])
+    #expect(try routes() == before)
+  }
+
+  @Test("An IPv6 address that is alone in its network makes that network reachable")
+  func aloneInItsNetwork() throws {
+    let host = try Host()
+    let placements = [placement("2001:db8:5::9/64", on: host.link)]
+    #expect(host.network.install(placements, lease: .seconds(60)).failures == [])
+    try #require(host.held().count == 1)
+    #expect(host.network.renew(placements, lease: .seconds(60)).failures == [])
+    #expect(try host.namespace.ip("route get 2001:db8:5::10").contains("dev public0"))
   }
 
   @Test("IPv6 addresses skip duplicate address detection, and are usable immediately")

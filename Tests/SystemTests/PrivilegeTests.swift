@@ -20,14 +20,13 @@ struct PrivilegeTests {
   private static let netAdminAndRaw = "0000000000003000"
   private static let none = "0000000000000000"
 
-  @Test("vipd does not start on a kernel that does not record who added an address, and says why")
+  @Test("vipd ignores the kernel's version number, because distributions add features to old kernels")
   func oldKernel() async throws {
     try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
       let path = try cluster["n1"].write(cluster.fileText, toRun: "vipd.yaml")
-      let answer = try cluster["n1"].run(
+      try cluster["n1"].spawn(
         "setarch", ["--uname-2.6", Programs.beside("vipd"), "--config", path, "--control", "/run/vipd.sock"])
-      #expect(answer.status == .exited(78))
-      #expect(answer.output.contains("too old for vipd (it needs 5.18 or newer)"), "\(answer.output)")
+      try await cluster.wait(until: "n1 holds the address") { cluster["n1"].holds(Cluster.address) }
     }
   }
 
@@ -83,7 +82,7 @@ struct PrivilegeTests {
       try node.write(cluster.fileText, toRun: "report/vipd.yaml")
       try node.run("ln", ["-sf", "/run/report/vipd.yaml", "/run/rehearsal/vipd.yaml"])
       let reload = try node.run(Programs.beside("vipctl"), ["reload"]).output
-      #expect(reload.contains("permission denied") != daemon.log.contains("needs Landlock"), "\(reload)")
+      #expect(reload.contains("permission denied") != daemon.log.contains("Landlock is not available"), "\(reload)")
     }
   }
 

@@ -1,6 +1,6 @@
 // The rtnetlink requests for an address whose old connections this host keeps. As commands, they are:
 //
-//     ip address add ADDRESS dev lo valid_lft 4
+//     ip address add ADDRESS dev lo metric 112113 valid_lft 4
 //     ip route add local ADDRESS dev lo table 9112
 //     ip rule add pref 112 to ADDRESS fwmark 0x40000000/0x40000000 lookup 9112
 //     ip route del local ADDRESS dev lo table local
@@ -23,7 +23,7 @@ struct KeptAddress {
   /// Repeated with each renewal: network managers remove rules that they do not know.
   func installation(lease: Duration) -> [[UInt8]] {
     [
-      RouteRequest.add(place, lifetime: lease, mark: RouteRequest.keptMark),
+      RouteRequest.add(place, lifetime: lease, mark: .kept, addsRoute: false),
       localRoute(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, in: Self.table), rule(RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL),
     ]
   }

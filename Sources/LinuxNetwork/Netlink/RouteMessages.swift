@@ -88,9 +88,12 @@ extension ReportedAddress {
       let address = IPAddress(bytes: bytes(of: value)),
       let withPrefix = InterfaceAddress(address: address, prefixLength: Int(header.ifa_prefixlen))
     else { return nil }
-    let mark = nlmsg_find_attr(message, headerSize, RouteRequest.markAttribute).map { nla_get_u8($0) }
     let flags =
       nlmsg_find_attr(message, headerSize, CInt(IFA_FLAGS)).map { nla_get_u32($0) } ?? UInt32(header.ifa_flags)
+    let metric = nlmsg_find_attr(message, headerSize, CInt(IFA_RT_PRIORITY)).map { nla_get_u32($0) }
+    // If another program replaces an IPv6 address, the metric stays, but vipd's flags do not.
+    let isReplaced = address.family == .ipv6 && flags & UInt32(IFA_F_NODAD) == 0
+    let mark = isReplaced ? nil : metric.flatMap(AddressMark.init)
     // An optimistic address is tentative, but can already be used. RFC 4429 §3.1
     let isStuck = flags & UInt32(IFA_F_TENTATIVE | IFA_F_DADFAILED) != 0
     let isOptimistic = flags & UInt32(IFA_F_OPTIMISTIC) != 0
@@ -100,12 +103,12 @@ extension ReportedAddress {
     self.init(
       interfaceIndex: Int(header.ifa_index),
       held: HeldAddress(
-        address: withPrefix, isOurs: mark == RouteRequest.ourMark, isUsable: !isStuck || isOptimistic,
+        address: withPrefix, isOurs: mark == .held, isUsable: !isStuck || isOptimistic,
         isDuplicate: flags & UInt32(IFA_F_DADFAILED) != 0,
         // For IPv6 the same bit means a temporary address.
         isSecondary: address.family == .ipv4 && flags & UInt32(IFA_F_SECONDARY) != 0,
         isLeased: lifetimes.map { $0.ifa_valid != .max } ?? false),
-      awaitsDetection: isStuck, isKept: mark == RouteRequest.keptMark)
+      awaitsDetection: isStuck, isKept: mark == .kept)
   }
 }
 

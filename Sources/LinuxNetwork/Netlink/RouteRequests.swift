@@ -4,13 +4,22 @@ import CLibnl
 import Glibc
 import NetworkTypes
 
+/// How vipd tells its addresses from those of other programs: by their metric (IFA_RT_PRIORITY), which `ip address` shows. The
+/// attribute that is meant for this, IFA_PROTO, needs Linux 5.18, and survives another program's `replace` until 6.4.
+///
+/// The metric has one effect. If an address is the only one in its network, the kernel's route to that network gets the metric, and so
+/// yields to other routes of the host.
+enum AddressMark: UInt32 {
+  /// A virtual address that this node holds. 112 is VRRP's protocol number.
+  case held = 112_112
+  /// An address that is on the loopback interface only for its old connections.
+  case kept = 112_113
+}
+
 /// Complete messages except for the sequence number, which `NetlinkSocket` sets.
 enum RouteRequest {
-  /// IFA_PROTO of the addresses that vipd installs: VRRP's protocol number, which no other program uses here (the kernel uses 1
-  /// to 3, keepalived 18). Kernels before 5.18 ignore it and never report an address as vipd's.
-  static let ourMark: UInt8 = 112
-  /// IFA_PROTO of an address that is on the loopback interface only for its old connections.
-  static let keptMark: UInt8 = 113
+  /// The protocol of vipd's routes: VRRP's number, which no other program uses here (keepalived uses 18).
+  static let routeProtocol: UInt8 = 112
 
   /// Adds an address. If the interface already has it, marks it as vipd's and renews its lifetime.
   ///
@@ -18,19 +27,24 @@ enum RouteRequest {
   /// deprecated from the start. Clients can still connect to them, but this host does not use them as the source of its own
   /// connections, which would break when the address moves. (An IPv4 address is "secondary" if the interface already has one in
   /// the same network, with the same effect.)
-  /// - Parameter lifetime: the kernel removes the address after this time; nil for no limit.
-  static func add(_ placement: AddressPlacement, lifetime: Duration?, mark: UInt8 = ourMark) -> [UInt8] {
+  /// - Parameters:
+  ///   - lifetime: the kernel removes the address after this time; nil for no limit.
+  ///   - addsRoute: whether an IPv6 address gets a route to its network. If the host has one already, the kernel may take that for
+  ///     the address's own, and replace it (`modify_prefix_route` in addrconf.c).
+  static func add(
+    _ placement: AddressPlacement, lifetime: Duration?, mark: AddressMark = .held, addsRoute: Bool
+  ) -> [UInt8] {
     withAddress(placement) { address in
       // Rounded down, because a lease that is too short is safe and one that is too long is not. At least 1, because 0 is not a
       // valid lifetime. The highest number has no end.
       let seconds = lifetime.map { UInt32(clamping: max(1, $0.components.seconds)) } ?? .max
       let isIPv6 = placement.address.family == .ipv6
-      if isIPv6 { rtnl_addr_set_flags(address, UInt32(IFA_F_NODAD | (mark == keptMark ? IFA_F_NOPREFIXROUTE : 0))) }
+      if isIPv6 { rtnl_addr_set_flags(address, UInt32(IFA_F_NODAD | (addsRoute ? 0 : IFA_F_NOPREFIXROUTE))) }
       rtnl_addr_set_valid_lifetime(address, seconds)
       rtnl_addr_set_preferred_lifetime(address, isIPv6 ? 0 : seconds)
       var message: OpaquePointer?
       require(rtnl_addr_build_add_request(address, NLM_F_CREATE | NLM_F_REPLACE, &message))
-      require(nla_put_u8(message, markAttribute, mark))
+      require(nla_put_u32(message, CInt(IFA_RT_PRIORITY), mark.rawValue))
       return message
     }
   }
@@ -92,9 +106,6 @@ enum RouteRequest {
 }
 
 extension RouteRequest {
-  /// IFA_PROTO by number, because the kernel headers of the build host may be too old to define it.
-  static let markAttribute: CInt = 11
-
   /// The loopback interface's index, in every network namespace.
   static let loopback = 1
 
@@ -120,7 +131,7 @@ extension RouteRequest {
     var header = rtmsg()
     header.rtm_family = UInt8(route.destination.family == .ipv4 ? AF_INET : AF_INET6)
     header.rtm_dst_len = UInt8(route.destination.prefixLength)
-    header.rtm_protocol = ourMark
+    header.rtm_protocol = routeProtocol
     header.rtm_scope = UInt8((route.gateway == nil ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE).rawValue)
     header.rtm_type = UInt8(RTN_UNICAST)
     return header

@@ -25,7 +25,8 @@ enum Confinement {
     setenv(variable, "1", 1)
     let rules = file_rules_create()
     guard rules >= 0 else {
-      return logger.notice("access to files is not limited: \(systemError(errno)) (needs Landlock); continuing without")
+      // The kernel lacks it, has it turned off, or an older systemd or Docker filters its system calls.
+      return logger.notice("Landlock is not available, so vipd does not limit its own access to files")
     }
     defer { close(rules) }
     let credentials = getenv("CREDENTIALS_DIRECTORY").map { [String(cString: $0)] } ?? []

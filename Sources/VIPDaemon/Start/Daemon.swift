@@ -93,7 +93,6 @@ package final class Daemon: Sendable {
   }
 
   private func assemble() throws -> Parts {
-    try checkKernel()
     let inherited = Succession.take()
     if inherited == nil, let addresses = source.arguments { try checkArguments(addresses) }
     let file = try? source.outcome()
@@ -190,19 +189,12 @@ extension Daemon {
     }
   }
 
-  /// vipd marks its addresses (IFA_PROTO) to distinguish them from those of other programs. Older kernels ignore the mark.
-  private func checkKernel() throws {
-    let release = systemName(\.release)
-    let numbers = release.split { !$0.isNumber }.prefix(2).compactMap { Int($0) }
-    guard numbers.lexicographicallyPrecedes([5, 18]) else { return }
-    throw ConfigurationFailure("Linux \(release): too old for vipd (it needs 5.18 or newer)")
-  }
-
-  /// A field of uname(2).
-  private func systemName<Field>(_ field: KeyPath<utsname, Field>) -> String {
+  /// Without its domain.
+  private var hostName: String {
     var system = utsname()
     uname(&system)
-    return withUnsafeBytes(of: system[keyPath: field]) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+    let name = withUnsafeBytes(of: system.nodename) { bytes in Array(bytes.prefix { $0 != 0 }) }
+    return String(decoding: name.prefix { $0 != UInt8(ascii: ".") }, as: UTF8.self)
   }
 
   private func load(_ swarm: SwarmMembers?) throws -> LoadedConfiguration {
@@ -267,7 +259,7 @@ extension Daemon {
       return try cluster.node(holding: held).name
     } catch {
       guard case .noneFits = error else { throw ConfigurationFailure("\(source.name): \(error)") }
-      if let name = NodeName(String(systemName(\.nodename).prefix { $0 != "." })), cluster.node(named: name) != nil {
+      if let name = NodeName(hostName), cluster.node(named: name) != nil {
         logger.notice("this host has no node's address yet; its host name matches node \(name)")
         return name
       }
