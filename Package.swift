@@ -118,7 +118,8 @@ let package = Package(
     module(
       "Diagnosis",
       [
-        "ClusterConfiguration", "VRRPWire", "VRRP", "HostTools", "NetworkTypes", "ControlAPI", "TextOutput", "CLibpcap",
+        "ClusterConfiguration", "VRRPWire", "VRRP", "HostTools", "NetworkTypes", "ControlAPI", "TextOutput",
+        "LinuxNetwork",
         subprocess, systemPackage,
       ]),
     program("vipd", ["VIPDaemon", "ClusterConfiguration", "ControlAPI", argumentParser, logging], linker: standalone),
@@ -137,7 +138,6 @@ let package = Package(
     .systemLibrary(
       name: "CLibnl", pkgConfig: "libnl-route-3.0", providers: [.apt(["libnl-3-dev", "libnl-route-3-dev"])]),
     .systemLibrary(name: "CLibcap", pkgConfig: "libcap", providers: [.apt(["libcap-dev"])]),
-    .systemLibrary(name: "CLibpcap", pkgConfig: "libpcap", providers: [.apt(["libpcap-dev"])]),
     .systemLibrary(name: "CLibssl", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
     .systemLibrary(name: "CLibyaml", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
     .target(name: "CLinux"),

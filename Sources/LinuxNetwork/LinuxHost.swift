@@ -393,7 +393,7 @@ extension LinuxHost {
 extension LinuxHost {
   /// Sends a complete Ethernet frame (gratuitous ARP or an unsolicited neighbor advertisement) on an interface.
   public func sendFrame(_ frame: [UInt8], interfaceIndex: Int) throws(HostNetworkFailure) {
-    let etherType = frame.dropFirst(12).prefix(2).reduce(0) { $0 << 8 | UInt16($1) }
+    let etherType = EtherType.of(frame)
     while withPacketAddress(etherType, interfaceIndex, { sendto(frames.number, frame, frame.count, 0, $0, $1) }) < 0 {
       let code = errno
       guard code == EINTR else { throw HostNetworkFailure(.sendFrame, on: name(of: interfaceIndex), code: code) }

@@ -26,7 +26,7 @@ struct Vipctl: AsyncParsableCommand {
           MoveCommand.self, DrainCommand.self, ResumeCommand.self, ReloadCommand.self, UpgradeCommand.self,
           ForgetCommand.self,
         ]),
-      CommandGroup(name: "Network and host", subcommands: [DoctorCommand.self, CaptureCommand.self]),
+      CommandGroup(name: "Network and host", subcommands: [DoctorCommand.self]),
       // These do not need a running vipd.
       CommandGroup(
         name: "Cluster file",

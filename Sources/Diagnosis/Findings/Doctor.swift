@@ -3,9 +3,9 @@
 
 import ClusterConfiguration
 import ControlAPI
+import LinuxNetwork
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 public struct Doctor: Sendable {
   private let context: DoctorContext
@@ -13,6 +13,8 @@ public struct Doctor: Sendable {
   private let memory: Duration
   /// Time to listen on the network; zero to skip it.
   public let listening: Duration
+  /// Limits the memory during a flood. 255 virtual routers send as many in 25 s.
+  private static let mostObservations = 20_000
 
   /// - Parameter listening: default: long enough to receive an advertisement from each Active Router, at most ten seconds.
   public init(_ context: DoctorContext, memory: Duration, listening: Duration? = nil) {
@@ -54,10 +56,10 @@ public struct Doctor: Sendable {
 
   /// The advertisements on all interfaces; a finding for each interface that cannot be opened.
   private func listen(_ findings: inout [Finding]) -> [Observation] {
-    var recordings: [PacketRecording] = []
+    var listeners: [LinkListener] = []
     for interface in context.vrrpInterfaces where interface.isUp {
-      do throws(RecordingFailure) {
-        recordings.append(try PacketRecording(listeningOn: interface.name))
+      do throws(HostNetworkFailure) {
+        listeners.append(try LinkListener(for: .advertisements, on: interface.name))
       } catch {
         findings.append(
           Finding(
@@ -65,17 +67,11 @@ public struct Doctor: Sendable {
             why: "another cluster with the same VRID would go unnoticed", fix: ["sudo vipctl doctor"]))
       }
     }
-    let end = ContinuousClock.now + listening
-    var analyzer = CaptureAnalyzer()
+    let begin = ContinuousClock.now
     var observations: [Observation] = []
-    while ContinuousClock.now < end, !recordings.isEmpty {
-      recordings.removeAll { recording in
-        // It fails if the interface was removed.
-        guard let next = try? recording.next() else { return true }
-        if case .frame(let frame) = next, let packet = ObservedPacket(frame: frame.bytes, kind: recording.kind) {
-          observations.append(analyzer.analyze(packet, at: frame.time))
-        }
-        return false
+    while observations.count < Self.mostObservations, LinkListener.wait(for: listeners, until: begin + listening) {
+      for listener in listeners {
+        if let packet = listener.nextDatagram() { observations.append(Observation(packet, at: .now - begin)) }
       }
     }
     return observations

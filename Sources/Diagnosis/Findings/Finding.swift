@@ -33,6 +33,9 @@ public struct Finding: Codable, Sendable, Hashable {
     self.on = node
   }
 
+  /// A command that prints the next ten advertisements.
+  static let showAdvertisements = "tcpdump -n -v -c 10 -i any proto 112"
+
   public enum Severity: String, Codable, Sendable, Hashable, CaseIterable {
     /// Everything works.
     case note

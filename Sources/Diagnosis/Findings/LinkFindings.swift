@@ -72,7 +72,7 @@ struct LinkFindings: Sendable {
       finding.seen += ", which do not reach its host"
       finding.why =
         "the firewall of \(link.from) or the network drops them, or another host has the address of \(link.to); \(Self.risk)"
-      finding.fix = ["vipctl capture"]
+      finding.fix = [Finding.showAdvertisements]
     case .file:
       finding.seen += ": its cluster file does not name \(link.from)"
       finding.fix = ["vipctl reload"]

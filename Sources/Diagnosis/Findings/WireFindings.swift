@@ -96,7 +96,7 @@ struct WireFindings: Sendable {
     return Finding(
       .foreignVRID, isUnicast ? .warning : .error, sender.router.name.rawValue,
       seen: "\(sender.source), which is not a node in the file, also advertises VRID \(vrid)",
-      why: reason, advice: "set an unused VRID\(suggestion) in every node's file", fix: ["vipctl capture"])
+      why: reason, advice: "set an unused VRID\(suggestion) in every node's file", fix: [Finding.showAdvertisements])
   }
 
   private func known(_ sender: Sender) -> [Finding] {
@@ -105,14 +105,14 @@ struct WireFindings: Sendable {
     var findings: [Finding] = []
     func report(
       _ kind: Finding.Kind, _ severity: Finding.Severity = .error, seen: String, why: String, advice: String?,
-      fix: [String] = ["vipctl capture"], on node: String? = nil
+      fix: [String] = [Finding.showAdvertisements], on node: String? = nil
     ) {
       findings.append(Finding(kind, severity, sender.name, seen: seen, why: why, advice: advice, fix: fix, on: node))
     }
     guard let advertisement = sender.observation.advertisement else {
       report(
         .peerUnreadable,
-        seen: "its advertisements are discarded: \(sender.observation.problems.joined(separator: "; "))",
+        seen: "its advertisements are discarded: \(sender.observation.discarded?.message ?? "unknown reason")",
         why: "a node whose advertisements are discarded becomes Active next to another one",
         advice: nil, fix: ["vipctl doctor"], on: sender.node?.name.rawValue)
       return findings
@@ -213,4 +213,8 @@ struct WireFindings: Sendable {
     let reload = context.status == nil ? "" : ", and run `vipctl reload`"
     return "if the other node is right, set `\(key): \(value)` for \(router.name) in \(context.file.path)\(reload)"
   }
+}
+
+extension [IPAddress] {
+  fileprivate var words: String { map(\.description).joined(separator: " ") }
 }

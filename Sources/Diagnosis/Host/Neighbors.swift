@@ -2,6 +2,7 @@
 // advertising it. The frames bypass this host's firewall.
 
 import ClusterConfiguration
+import LinuxNetwork
 import NetworkTypes
 import VRRP
 import VRRPWire
@@ -61,7 +62,7 @@ struct Neighbors: Sendable {
   private func ask(
     _ addresses: [IPAddress], mustAnswer: Set<IPAddress>, on interface: HostInterface, _ hardware: MACAddress
   ) -> [IPAddress: MACAddress]? {
-    guard let recording = try? PacketRecording(listeningOn: interface.name, for: ["arp or icmp6"]) else { return nil }
+    guard let listener = try? LinkListener(for: .neighbors, on: interface.name) else { return nil }
     let own = Set(context.interfaces.compactMap(\.hardwareAddress))
     // A request from a virtual address would claim it.
     let virtual = Set(context.virtualAddresses.map(\.address)).subtracting(context.node.addresses)
@@ -77,10 +78,10 @@ struct Neighbors: Sendable {
           ? AddressProbe(anonymouslyFor: address, hardwareAddress: hardware)
           : AddressProbe(for: address, from: sources, hardwareAddress: hardware)
       }
-      for probe in probes { recording.send(probe.frame) }
+      for probe in probes { listener.send(probe.frame) }
       let end = clock.now + Self.timeout
-      while clock.now < end, addresses.contains(where: { holders[$0] == nil }) {
-        guard case .frame(let frame)? = try? recording.next(), let claim = try? NeighborClaim.decode(frame.bytes),
+      while addresses.contains(where: { holders[$0] == nil }), LinkListener.wait(for: [listener], until: end) {
+        guard let frame = listener.nextFrame(), let claim = try? NeighborClaim.decode(frame),
           !own.contains(claim.hardwareAddress), addresses.contains(claim.address)
         else { continue }
         holders[claim.address] = claim.hardwareAddress

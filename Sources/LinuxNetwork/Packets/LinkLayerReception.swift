@@ -10,7 +10,7 @@ extension PacketSocket {
   static func forVRRP(_ family: IPFamily) throws(HostNetworkFailure) -> PacketSocket {
     // SOCK_DGRAM: packets begin with the IP header.
     try PacketSocket(
-      family, SOCK_DGRAM, etherType: family == .ipv4 ? 0x0800 : 0x86dd, queueBytes: 1 << 18,
+      family, SOCK_DGRAM, etherType: family == .ipv4 ? EtherType.ipv4 : EtherType.ipv6, queueBytes: 1 << 18,
       subject: "VRRP at the link layer")
   }
 
@@ -27,6 +27,7 @@ extension PacketSocket {
     let header: Int
     let end: Int
     let addresses: Int
+    let family: IPFamily = UInt16(bigEndian: sender.sll_protocol) == EtherType.ipv4 ? .ipv4 : .ipv6
     switch family {
     case .ipv4:
       // RFC 791 §3.1. A fragment is not complete.
@@ -43,9 +44,9 @@ extension PacketSocket {
     let length = family.addressBytes
     guard header >= 20, header <= end, end <= packet.count,
       let source = IPAddress(bytes: packet[addresses..<addresses + length]),
-      let destination = IPAddress(bytes: packet[addresses + length..<addresses + 2 * length]),
-      let hardware = withUnsafeBytes(of: sender.sll_addr, { MACAddress(bytes: Array($0.prefix(6))) })
+      let destination = IPAddress(bytes: packet[addresses + length..<addresses + 2 * length])
     else { return nil }
+    let hardware = withUnsafeBytes(of: sender.sll_addr) { bytes in MACAddress(bytes: Array(bytes.prefix(6))) }
     return ReceivedDatagram(
       payload: Array(packet[header..<end]), source: source, destination: destination,
       hopLimit: packet[family == .ipv4 ? 8 : 7], interfaceIndex: Int(sender.sll_ifindex),

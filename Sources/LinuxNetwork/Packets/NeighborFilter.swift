@@ -25,7 +25,7 @@ extension PacketSocket {
   /// Receives nothing yet. The kernel queues tens of claims and drops the rest: a sample is enough to find an address conflict.
   static func forClaims(_ family: IPFamily) throws(HostNetworkFailure) -> PacketSocket {
     try PacketSocket(
-      family, SOCK_RAW, etherType: family == .ipv4 ? 0x0806 : 0x86dd, queueBytes: 1 << 15,
+      family, SOCK_RAW, etherType: family == .ipv4 ? EtherType.arp : EtherType.ipv6, queueBytes: 1 << 15,
       subject: family == .ipv4 ? "ARP" : "neighbor discovery")
   }
 
@@ -67,6 +67,10 @@ extension FilterProgram {
     append(BPF_LD | BPF_W | BPF_ABS, ancillary(SKF_AD_PKTTYPE))
     append(BPF_JMP | BPF_JEQ | BPF_K, UInt32(PACKET_OUTGOING), ifFalse: 1)
     append(.drop)
+    requireUntagged()
+  }
+
+  mutating func requireUntagged() {
     append(BPF_LD | BPF_W | BPF_ABS, ancillary(SKF_AD_VLAN_TAG_PRESENT))
     append(BPF_JMP | BPF_JEQ | BPF_K, 0, ifTrue: 1)
     append(.drop)

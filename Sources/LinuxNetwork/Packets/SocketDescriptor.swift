@@ -44,16 +44,34 @@ class SocketDescriptor {
   }
 }
 
-/// Receives packets of one Ethernet protocol from all interfaces, but nothing before there is a filter that passes any.
+/// The protocols in Ethernet frames.
+enum EtherType {
+  static let ipv4: UInt16 = 0x0800
+  static let arp: UInt16 = 0x0806
+  static let ipv6: UInt16 = 0x86dd
+  /// ETH_P_ALL: every protocol, and outgoing frames too.
+  static let all: UInt16 = 3
+
+  /// It follows the two hardware addresses.
+  static func of(_ frame: [UInt8]) -> UInt16 {
+    frame.dropFirst(12).prefix(2).reduce(0) { number, byte in number << 8 | UInt16(byte) }
+  }
+}
+
+/// Receives packets of one Ethernet protocol, but nothing before there is a filter that passes any.
 final class PacketSocket: SocketDescriptor {
   let family: IPFamily
   let etherType: UInt16
+  private let interfaceIndex: Int
   private var isBound = false
   private var buffer = [UInt8](repeating: 0, count: 8192)
 
+  /// - Parameter interfaceIndex: 0 for all interfaces.
   init(
-    _ family: IPFamily, _ kind: __socket_type, etherType: UInt16, queueBytes: CInt, subject: String
+    _ family: IPFamily, _ kind: __socket_type, etherType: UInt16, interfaceIndex: Int = 0, queueBytes: CInt,
+    subject: String
   ) throws(HostNetworkFailure) {
+    self.interfaceIndex = interfaceIndex
     self.family = family
     self.etherType = etherType
     // Protocol 0 receives nothing before the socket is bound.
@@ -66,7 +84,7 @@ final class PacketSocket: SocketDescriptor {
   override func attach(_ program: FilterProgram) throws(HostNetworkFailure) {
     try super.attach(program)
     guard !isBound, program != .dropAll else { return }
-    let status = withPacketAddress(etherType) { bind(number, $0, $1) }
+    let status = withPacketAddress(etherType, interfaceIndex) { bind(number, $0, $1) }
     try check(status, .openPacketSocket)
     isBound = true
   }

@@ -1,0 +1,30 @@
+// A VRRP packet that `vipctl doctor` has seen on the network. It may be for any host, and may be malformed.
+
+import NetworkTypes
+import VRRP
+import VRRPWire
+
+struct Observation: Sendable, Hashable {
+  /// Since the doctor began to listen.
+  let time: Duration
+  let packet: ReceivedDatagram
+  /// Nil if the packet is malformed.
+  private(set) var advertisement: Advertisement?
+  /// The form of the checksum; nil if there is only one form, or the checksum is wrong.
+  private(set) var checksum: ChecksumForm?
+  /// Why the packet is malformed.
+  private(set) var discarded: DiscardReason?
+
+  init(_ packet: ReceivedDatagram, at time: Duration) {
+    self.time = time
+    self.packet = packet
+    do throws(DiscardedMessage) {
+      let decoded = try Advertisement.decode(packet.payload, source: packet.source, destination: packet.destination)
+      advertisement = decoded.advertisement
+      let hasTwoForms = decoded.advertisement.version == .v3 && packet.source.family == .ipv4
+      checksum = hasTwoForms ? decoded.checksumForm : nil
+    } catch {
+      discarded = error.reason
+    }
+  }
+}
