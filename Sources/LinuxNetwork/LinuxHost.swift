@@ -211,7 +211,7 @@ extension LinuxHost {
 extension LinuxHost {
   /// Reads all interfaces with their addresses, sorted by index.
   public func interfaces() throws(HostNetworkFailure) -> [NetworkInterface] {
-    let found = try readInterfaces()
+    let found = try HostLink.all(asking: route).map(\.interface)
     lastAnswer = Dictionary(uniqueKeysWithValues: found.map { ($0.index, $0) })
     return found
   }
@@ -255,15 +255,6 @@ extension LinuxHost {
         ? !before.contains(address.held) : before.contains { $0.address == address.held.address }
     default: return false
     }
-  }
-
-  private func readInterfaces() throws(HostNetworkFailure) -> [NetworkInterface] {
-    var byIndex: [Int: NetworkInterface] = [:]
-    for link in try route.dump(RouteRequest.listLinks, parse: { NetworkInterface($0) }) { byIndex[link.index] = link }
-    for address in try route.dump(RouteRequest.listAddresses, parse: { ReportedAddress($0) }) where !address.isKept {
-      byIndex[address.interfaceIndex]?.addresses.append(address.held)
-    }
-    return byIndex.values.sorted { $0.index < $1.index }
   }
 
   /// The number of packets that each interface has received since it exists.

@@ -13,6 +13,11 @@ public struct NetworkInterface: Sendable, Hashable {
   public var addresses: [HeldAddress]
   /// Whether it belongs to a VRF, which has routing tables of its own.
   public var isInVRF = false
+  /// Whether it is a dummy interface, or a VRF's own device. Like `lo`, these only hold addresses.
+  public var isPlaceholder = false
+
+  /// Whether nothing that is sent on it leaves this host.
+  public var isLocalOnly: Bool { name == "lo" || isPlaceholder }
 
   public init(index: Int, name: String, hardwareAddress: MACAddress?, isUp: Bool, addresses: [HeldAddress] = []) {
     self.index = index

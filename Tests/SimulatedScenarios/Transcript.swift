@@ -156,7 +156,7 @@ package struct Transcript: Sendable {
     case .interfaceDown(let interface): "\(interface) is down"
     case .interfaceReplaced(let interface): "another \(interface)"
     case .addressNotHeld(let address): "no interface holds \(address)"
-    case .addressOnLoopback(let address): "\(address) is on lo"
+    case .addressOnLoopback(let interface, let address): "\(address) is on \(interface)"
     case .peersElsewhere(let own): "no other node in the network of \(own)"
     case .linkLocalMissing(let name): "\(name) has no link-local address"
     case .groupJoinFailed(let cause): cause

@@ -60,7 +60,7 @@ import VRRP
     Row(
       testDescription: "the node's address is on lo", configuration: configuration(),
       interfaces: [interface(1, "lo", "10.0.0.1/32"), interface(2, "eth0", "192.0.2.1/24")],
-      outcome: .failure(.addressOnLoopback("10.0.0.1"))),
+      outcome: .failure(.addressOnLoopback(interface: "lo", "10.0.0.1"))),
     Row(
       testDescription: "the other node is behind a router", configuration: configuration(),
       interfaces: [interface(2, "eth0", "10.0.0.1/31")], outcome: .failure(.peersElsewhere("10.0.0.1/31"))),

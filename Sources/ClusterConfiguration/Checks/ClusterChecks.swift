@@ -8,11 +8,14 @@ struct ClusterChecks {
   /// As read from the file: its lists have the same order as in `root`.
   let cluster: ClusterConfiguration
   let root: YAMLNode
+  /// This host's addresses that are only on `lo` or a dummy interface, and the name of that interface.
+  let localOnly: [IPAddress: String]
   var problems: Problems
 
   mutating func run() {
     guard hasReasonableSize() else { return }
     checkNodes()
+    checkNodeInterfaces()
     checkPriorities()
     checkWitnesses()
     checkTrackers()
@@ -78,6 +81,28 @@ struct ClusterChecks {
       problems.warn(
         "only one node, so no other node can take over", at: root["nodes"]?.keyPosition,
         hint: "list every node: they all use the same file")
+    }
+  }
+
+  /// Advertisements must leave the host on the network of the other nodes. RFC 9568 §7.2
+  private mutating func checkNodeInterfaces() {
+    let hint = "use the node's address on the network that it shares with the other nodes"
+    for (node, place) in zip(cluster.nodes, nodes("nodes")) {
+      for (address, position) in zip(node.addresses, place["address"]?.elements ?? []) {
+        guard let interface = localOnly[address], isUsedByVRRP(address, of: node) else { continue }
+        problems.error(
+          "this host has \(address) on \(interface), where VRRP reaches no other node", at: position, hint: hint)
+      }
+    }
+    for (router, place) in zip(cluster.virtualRouters, nodes("virtual_routers")) where router.interface == "lo" {
+      problems.error("VRRP reaches no other node on lo", at: place["interface"], hint: "remove this key, and \(hint)")
+    }
+  }
+
+  private func isUsedByVRRP(_ address: IPAddress, of node: ClusterConfiguration.Node) -> Bool {
+    cluster.virtualRouters.contains { router in
+      router.families.contains(address.family) && cluster.participants(in: router).contains(node)
+        && cluster.address(of: node, in: router, address.family) == address
     }
   }
 

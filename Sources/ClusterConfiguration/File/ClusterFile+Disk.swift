@@ -1,13 +1,18 @@
 // Reads cluster files from disk, up to a maximum size. The rest of this module does not access the host.
 
 import Glibc
+import NetworkTypes
 import TextOutput
 
 extension ClusterFile {
   /// Reads a file from disk; `-` is standard input.
   /// - Throws: `UnreadableFile` if it cannot be read. Errors in the contents are in the outcome.
-  public static func load(path: String, managers: [SwarmManager]? = nil) throws(UnreadableFile) -> Outcome {
-    parse(bytes: try bytes(ofFileAt: path), fileName: path == "-" ? "<stdin>" : path, managers: managers)
+  public static func load(path: String, managers: [SwarmManager]? = nil, localOnly: [IPAddress: String] = [:])
+    throws(UnreadableFile) -> Outcome
+  {
+    parse(
+      bytes: try bytes(ofFileAt: path), fileName: path == "-" ? "<stdin>" : path, managers: managers,
+      localOnly: localOnly)
   }
 
   /// A file's text, to show or change its lines.

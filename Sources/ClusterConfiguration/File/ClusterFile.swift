@@ -1,5 +1,7 @@
 // Reads a cluster file: its text becomes a `ClusterConfiguration`, or the errors that prevent it.
 
+import NetworkTypes
+
 /// Reads cluster files.
 public enum ClusterFile {
   /// The file that vipd reads by default.
@@ -27,7 +29,7 @@ public enum ClusterFile {
     }
   }
 
-  /// Reads a text; see ``parse(bytes:fileName:managers:)``.
+  /// Reads a text; see ``parse(bytes:fileName:managers:localOnly:)``.
   public static func parse(text: String, fileName: String, managers: [SwarmManager]? = nil) -> Outcome {
     parse(bytes: Array(text.utf8), fileName: fileName, managers: managers)
   }
@@ -37,7 +39,10 @@ public enum ClusterFile {
   /// - Parameters:
   ///   - fileName: for diagnostics.
   ///   - managers: the nodes of a file with `nodes: swarm`. Default: three examples, to check the rest of the file.
-  public static func parse(bytes: [UInt8], fileName: String, managers: [SwarmManager]? = nil) -> Outcome {
+  ///   - localOnly: this host's addresses that are only on `lo` or a dummy interface, and the name of that interface.
+  public static func parse(
+    bytes: [UInt8], fileName: String, managers: [SwarmManager]? = nil, localOnly: [IPAddress: String] = [:]
+  ) -> Outcome {
     let source = SourceText(bytes: bytes)
     var problems = Problems()
     var configuration: ClusterConfiguration?
@@ -53,7 +58,7 @@ public enum ClusterFile {
           content += "\(node["name"]?.text ?? "") \(node["address"]?.text ?? "")\n".utf8
         }
       }
-      configuration = try self.configuration(from: root, problems: &problems)
+      configuration = try self.configuration(from: root, localOnly: localOnly, problems: &problems)
     } catch {
       problems.diagnostics += (error as? Problems)?.diagnostics ?? []
     }
@@ -79,10 +84,12 @@ public enum ClusterFile {
   }
 
   /// Nil if there are errors in `problems` at the end.
-  private static func configuration(from root: YAMLNode, problems: inout Problems) throws -> ClusterConfiguration? {
+  private static func configuration(from root: YAMLNode, localOnly: [IPAddress: String], problems: inout Problems)
+    throws -> ClusterConfiguration?
+  {
     let cluster = try ClusterConfiguration.keys.read(root)
     guard !problems.haveErrors else { return nil }
-    var checks = ClusterChecks(cluster: cluster, root: root, problems: problems)
+    var checks = ClusterChecks(cluster: cluster, root: root, localOnly: localOnly, problems: problems)
     checks.run()
     problems = checks.problems
     guard !problems.haveErrors else { return nil }

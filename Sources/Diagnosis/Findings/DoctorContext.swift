@@ -2,7 +2,7 @@
 
 import ClusterConfiguration
 import ControlAPI
-import Glibc
+import LinuxNetwork
 import NetworkTypes
 import VRRP
 
@@ -86,58 +86,31 @@ public struct DoctorContext: Sendable {
 
 /// An interface of this host.
 public struct HostInterface: Sendable, Hashable {
-  var name: String
-  var index: Int
-  var isUp: Bool
-  var hasCarrier: Bool
-  public var addresses: [InterfaceAddress] = []
-  /// Nil if it is not an Ethernet interface.
-  var hardwareAddress: MACAddress?
+  let link: HostLink
 
-  var isLoopback: Bool { name == "lo" }
+  var name: String { link.interface.name }
+  var index: Int { link.interface.index }
+  var isUp: Bool { link.isEnabled }
+  var hasCarrier: Bool { link.interface.isUp }
+  public var addresses: [InterfaceAddress] { link.interface.addresses.map(\.address) }
+  /// Nil if it is not an Ethernet interface.
+  var hardwareAddress: MACAddress? { link.interface.hardwareAddress }
+  var isLocalOnly: Bool { link.interface.isLocalOnly }
 
   func holds(_ address: IPAddress) -> Bool { addresses.contains { $0.address == address } }
+
+  /// All interfaces of this host, sorted by index. Empty if they cannot be read.
+  public static func all() -> [HostInterface] { ((try? HostLink.all()) ?? []).map(HostInterface.init) }
 }
 
-extension HostInterface {
-  /// All interfaces of this host, sorted by index.
-  public static func all() -> [HostInterface] {
-    var list: UnsafeMutablePointer<ifaddrs>?
-    guard getifaddrs(&list) == 0 else { return [] }
-    defer { freeifaddrs(list) }
-    var found: [String: HostInterface] = [:]
-    var next = list
-    while let entry = next?.pointee {
-      let name = String(cString: entry.ifa_name)
-      var interface =
-        found[name]
-        ?? HostInterface(
-          name: name, index: Int(if_nametoindex(name)), isUp: entry.ifa_flags & UInt32(IFF_UP) != 0,
-          hasCarrier: entry.ifa_flags & UInt32(IFF_RUNNING) != 0)
-      let bytes = Self.bytes(of: entry.ifa_addr)
-      if let address = IPAddress(bytes: bytes),
-        let held = InterfaceAddress(
-          address: address, prefixLength: Self.bytes(of: entry.ifa_netmask).reduce(0) { $0 + $1.nonzeroBitCount })
-      {
-        interface.addresses.append(held)
-      }
-      interface.hardwareAddress = MACAddress(bytes: bytes) ?? interface.hardwareAddress
-      found[name] = interface
-      next = entry.ifa_next
+extension [HostInterface] {
+  /// The addresses that are only on `lo` or a dummy interface, and the name of that interface.
+  public var localOnlyAddresses: [IPAddress: String] {
+    let reachable = Set(filter { !$0.isLocalOnly }.flatMap(\.addresses).map(\.address))
+    var found: [IPAddress: String] = [:]
+    for interface in self {
+      for own in interface.addresses where !reachable.contains(own.address) { found[own.address] = interface.name }
     }
-    return found.values.sorted { $0.index < $1.index }
-  }
-
-  /// The IP or Ethernet address in a socket address. Empty if there is none.
-  private static func bytes(of address: UnsafeMutablePointer<sockaddr>?) -> [UInt8] {
-    guard let address else { return [] }
-    let memory = UnsafeRawBufferPointer(start: address, count: MemoryLayout<sockaddr_in6>.size)
-    return switch CInt(address.pointee.sa_family) {
-    case AF_INET: Array(memory[4..<8])
-    case AF_INET6: Array(memory[8..<24])
-    // packet(7), sockaddr_ll: the address's length is its twelfth byte, and the address follows.
-    case AF_PACKET where memory[11] == 6: Array(memory[12..<18])
-    default: []
-    }
+    return found
   }
 }

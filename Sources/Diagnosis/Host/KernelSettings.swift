@@ -47,7 +47,7 @@ struct KernelSettings {
   /// Strict reverse path filtering drops packets that arrive on a different interface than the response would leave by. RFC 3704
   private func reversePathFilter(_ interface: HostInterface) -> Finding? {
     let others = context.interfaces.filter { other in
-      other != interface && !other.isLoopback && !NetworkInterface.isForContainers(other.name) && other.isUp
+      other != interface && !other.isLocalOnly && !NetworkInterface.isForContainers(other.name) && other.isUp
         && other.addresses.contains { $0.family == .ipv4 }
     }
     guard effective("rp_filter", interface) == 1, !others.isEmpty, !addresses(on: interface).isEmpty else { return nil }

@@ -9,7 +9,7 @@ extension Node {
     look(at: interfaces)
     setRouters(resolveFile(routers.map(\.core.configuration)).map { Router($0, since: now) })
     setFilter()
-    place()
+    place(at: now)
     // Without VRRP's own network, the members decide whether this node can take part.
     updateMembers(at: now)
     for index in routers.indices { routers[index].hostBlocker = hostBlocker(of: index) }
@@ -62,7 +62,7 @@ extension Node {
     let resolved = resolve(current)
     if resolved != current { reconfigure(to: resolved, at: now) }
     let before = routers.map(\.placement)
-    place()
+    place(at: now)
     updateMembers(at: now)
     for index in routers.indices {
       if let old = before[index], let name = routers[index].placement?.replacedInterface(since: old) {
@@ -104,12 +104,12 @@ extension Node {
   }
 
   /// Finds the interfaces of each virtual router, and joins the multicast groups there.
-  mutating func place() {
-    for index in routers.indices { place(index) }
+  mutating func place(at now: Instant) {
+    for index in routers.indices { place(index, at: now) }
     joinGroups()
   }
 
-  private mutating func place(_ index: Int) {
+  private mutating func place(_ index: Int, at now: Instant) {
     do throws(Blocker) {
       let configuration = routers[index].core.configuration
       var placement = try Placement(of: configuration, on: interfaces, virtual: virtualLinkLocals)
@@ -119,6 +119,11 @@ extension Node {
       routers[index].placement = placement
       routers[index].displacement = nil
     } catch {
+      // In any other state, the transition to Initialize is logged with this reason.
+      if routers[index].core.state == .initialize, error != routers[index].displacement, !routers[index].isRemoved {
+        let reason = messages(about: index, at: now).text(for: error)
+        logOccasionally("\(routers[index].configuration.name): cannot hold its addresses: \(reason)", at: now)
+      }
       routers[index].displacement = error
     }
   }

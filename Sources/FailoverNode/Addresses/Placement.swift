@@ -75,7 +75,9 @@ package struct Placement: Sendable, Hashable {
   ) throws(Blocker) -> NetworkInterface {
     let holders = interfaces.filter { $0.holds(family.localAddress) }
     let candidates = family.interface.map { name in holders.filter { $0.name == name } } ?? holders
-    if let up = candidates.first(where: \.isUp) { return up }
+    // An unnumbered link has the same address as lo.
+    let up = candidates.filter(\.isUp)
+    if let best = up.first(where: { !$0.isLocalOnly }) ?? up.first { return best }
     if let named = family.interface {
       _ = try usable(named, interfaces)
       throw .addressNotOn(interface: named, family.localAddress.description)
@@ -89,7 +91,9 @@ package struct Placement: Sendable, Hashable {
   private static func requireNeighbors(
     in family: FamilyConfiguration, of configuration: VirtualRouterConfiguration, on interface: NetworkInterface
   ) throws(Blocker) {
-    guard interface.name != "lo" else { throw .addressOnLoopback(family.localAddress.description) }
+    guard !interface.isLocalOnly else {
+      throw .addressOnLoopback(interface: interface.name, family.localAddress.description)
+    }
     let own = interface.addresses.map(\.address).filter { $0.address == family.localAddress }
     // A host address (/32) does not show its network.
     guard configuration.transport == .unicast, configuration.minimumHopLimit == 255, !family.peers.isEmpty,

@@ -64,8 +64,8 @@ public struct MessageFormatter {
     case .addressNotOn(let interface, let address):
       "interface \(interface) does not hold this node's address \(address)"
     case .addressNotHeld(let address): "no interface holds this node's address \(address)"
-    case .addressOnLoopback(let address):
-      "this node's address \(address) is on lo, where VRRP reaches no other node (use its address on the network)"
+    case .addressOnLoopback(let interface, let address):
+      "this node's address \(address) is on \(interface), where VRRP reaches no other node (use its address on the network)"
     case .peersElsewhere(let own):
       "no other node is in the network of this one's address \(own), and VRRP does not pass routers"
         + " (use addresses of one network, or set 'minimum_ttl')"

@@ -102,7 +102,7 @@ extension Node {
     conditions.trackers = conditions.trackers.filter { tracked.contains($0.key) }
     conditions.weights = conditions.weights.filter { tracked.contains($0.key) }
     conditions.stopping = conditions.stopping.filter { conditions.trackers[$0.key] == false }
-    place()
+    place(at: now)
     for index in routers.indices {
       if !routers[index].isRemoved, routers[index].core.state == .initialize {
         routers[index].hostBlocker = hostBlocker(of: index)

@@ -132,10 +132,10 @@ struct TrackedConnection {
 
   /// Nil unless it is a TCP connection to one of the scope's addresses.
   init?(_ message: NetlinkSocket.Message, in scope: ConnectionScope) {
-    func attribute(_ type: ctattr_type) -> Attribute? {
-      nlmsg_find_attr(message, CInt(MemoryLayout<nfgenmsg>.size), CInt(type.rawValue)).map(Attribute.init)
+    func attribute(_ type: ctattr_type) -> NetlinkAttribute? {
+      NetlinkAttribute(type.rawValue, in: message, after: nfgenmsg.self)
     }
-    let status = attribute(CTA_STATUS)?.number(UInt32.self) ?? 0
+    let status = attribute(CTA_STATUS)?.bigEndian(UInt32.self) ?? 0
     let isTranslated = status & IPS_DST_NAT.rawValue != 0
     // With source NAT alone, it has left this host.
     guard isTranslated || status & IPS_SRC_NAT.rawValue == 0, let first = attribute(CTA_TUPLE_ORIG)?.connection else {
@@ -149,7 +149,7 @@ struct TrackedConnection {
     self.connection = connection
     // Replies come from the target of NAT.
     endsHere = !isTranslated || connection != first || reply.map { scope.isLocal($0.client) } == true
-    let state = attribute(CTA_PROTOINFO)?[CTA_PROTOINFO_TCP.rawValue]?[CTA_PROTOINFO_TCP_STATE.rawValue]?.number(
+    let state = attribute(CTA_PROTOINFO)?[CTA_PROTOINFO_TCP.rawValue]?[CTA_PROTOINFO_TCP_STATE.rawValue]?.bigEndian(
       UInt8.self)
     let open = TCP_CONNTRACK_ESTABLISHED.rawValue...TCP_CONNTRACK_LAST_ACK.rawValue
     isOpen =
@@ -158,35 +158,23 @@ struct TrackedConnection {
   }
 }
 
-private struct Attribute {
-  let pointer: UnsafeMutablePointer<nlattr>
-
-  /// One that is nested in this one.
-  subscript(type: UInt32) -> Attribute? {
-    nla_find(nla_data(pointer).assumingMemoryBound(to: nlattr.self), nla_len(pointer), CInt(type)).map(Attribute.init)
-  }
-
-  /// Nil if it has another size.
-  func number<Number: FixedWidthInteger & BitwiseCopyable>(_ type: Number.Type) -> Number? {
-    nla_len(pointer) == MemoryLayout<Number>.size ? Number(bigEndian: nla_data(pointer).loadUnaligned(as: type)) : nil
-  }
-
+extension NetlinkAttribute {
   /// A TCP tuple, with its source as the client.
-  var connection: ClientConnection? {
+  fileprivate var connection: ClientConnection? {
     guard let hosts = self[CTA_TUPLE_IP.rawValue], let ports = self[CTA_TUPLE_PROTO.rawValue],
-      ports[CTA_PROTO_NUM.rawValue]?.number(UInt8.self) == UInt8(IPPROTO_TCP),
+      ports[CTA_PROTO_NUM.rawValue]?.bigEndian(UInt8.self) == UInt8(IPPROTO_TCP),
       let source = hosts.address(CTA_IP_V4_SRC, CTA_IP_V6_SRC),
       let target = hosts.address(CTA_IP_V4_DST, CTA_IP_V6_DST),
-      let sourcePort = ports[CTA_PROTO_SRC_PORT.rawValue]?.number(UInt16.self),
-      let targetPort = ports[CTA_PROTO_DST_PORT.rawValue]?.number(UInt16.self)
+      let sourcePort = ports[CTA_PROTO_SRC_PORT.rawValue]?.bigEndian(UInt16.self),
+      let targetPort = ports[CTA_PROTO_DST_PORT.rawValue]?.bigEndian(UInt16.self)
     else { return nil }
     return ClientConnection(from: (source, sourcePort), to: (target, targetPort))
   }
 
   private func address(_ ipv4: ctattr_ip, _ ipv6: ctattr_ip) -> IPAddress? {
-    if let number = self[ipv4.rawValue]?.number(UInt32.self) { return .v4(IPv4Address(rawValue: number)) }
+    if let number = self[ipv4.rawValue]?.bigEndian(UInt32.self) { return .v4(IPv4Address(rawValue: number)) }
     // An IPv4-mapped address is not valid in a packet, and other nodes would read it as IPv4.
-    return self[ipv6.rawValue]?.number(UInt128.self).flatMap {
+    return self[ipv6.rawValue]?.bigEndian(UInt128.self).flatMap {
       $0 >> 32 == 0xffff ? nil : .v6(IPv6Address(rawValue: $0))
     }
   }

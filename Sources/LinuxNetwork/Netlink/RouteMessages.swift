@@ -31,12 +31,9 @@ extension NetworkInterface {
     self.init(
       index: Int(header.ifi_index), name: String(cString: text), hardwareAddress: hardware,
       isUp: header.ifi_flags & needed == needed)
-    if let info = nlmsg_find_attr(message, headerSize, CInt(IFLA_LINKINFO)),
-      let kind = nla_find(
-        nla_data(info).assumingMemoryBound(to: nlattr.self), nla_len(info), CInt(IFLA_INFO_SLAVE_KIND))
-    {
-      isInVRF = nla_strcmp(kind, "vrf") == 0
-    }
+    let info = NetlinkAttribute(IFLA_LINKINFO, in: message, after: ifinfomsg.self)
+    isInVRF = info?[IFLA_INFO_SLAVE_KIND]?.text == "vrf"
+    isPlaceholder = ["dummy", "vrf"].contains(info?[IFLA_INFO_KIND]?.text)
   }
 }
 

@@ -84,8 +84,8 @@ public enum Blocker: Sendable, Hashable {
   case addressNotHeld(String)
   /// The interface in the file does not have the node's own address.
   case addressNotOn(interface: String, String)
-  /// This node's own address is on the loopback interface, which VRRP cannot leave.
-  case addressOnLoopback(String)
+  /// This node's own address is on the loopback interface or a dummy one, which VRRP cannot leave.
+  case addressOnLoopback(interface: String, String)
   /// All other nodes are in other networks than this one's address. Advertisements do not pass routers (RFC 9568 §5.1.1.3).
   case peersElsewhere(String)
   /// The interface has no usable link-local address, which multicast over IPv6 needs as its source (TX-3).

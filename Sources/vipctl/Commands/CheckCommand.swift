@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import ClusterConfiguration
+import Diagnosis
 
 struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -9,7 +10,8 @@ struct CheckCommand: ParsableCommand {
     abstract: "Check cluster files, and summarize what they do.",
     discussion: """
       Prints errors as file:line:column, and warns about valid settings that are probably mistakes, for example a weight that can \
-      never move an address. vipd accepts and rejects the same files. Needs no vipd and no privileges.
+      never move an address. vipd accepts and rejects the same files. On a node, it is also an error if the node's \
+      address is only on lo or a dummy interface. Needs no vipd and no privileges.
 
       Exit codes: 0 all files are valid; 1 at least one is not; 64 wrong usage.
       """)
@@ -30,9 +32,10 @@ struct CheckCommand: ParsableCommand {
 
   func run() throws {
     var isGood = true
+    let localOnly = HostInterface.all().localOnlyAddresses
     for (index, file) in (files.isEmpty ? [ClusterFile.standardPath] : files).enumerated() {
       do throws(UnreadableFile) {
-        let report = CheckReport(try ClusterFile.load(path: file))
+        let report = CheckReport(try ClusterFile.load(path: file, localOnly: localOnly))
         let separator = index > 0 && !json ? "\n" : ""
         Terminal.write(separator + (json ? report.json() : report.text(color.style)))
         isGood = isGood && report.exitCode(strict: strict) == 0

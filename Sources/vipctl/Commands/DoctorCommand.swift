@@ -105,7 +105,12 @@ struct DoctorCommand: AsyncParsableCommand {
         "it cannot be read: \(error)", "vipd does not start without a cluster file, and this host cannot be checked",
         Self.fix(forUnreadable: path))
     }
-    var outcome = ClusterFile.parse(text: text, fileName: path)
+    let interfaces = HostInterface.all()
+    func parse(managers: [SwarmManager]? = nil) -> ClusterFile.Outcome {
+      ClusterFile.parse(
+        bytes: Array(text.utf8), fileName: path, managers: managers, localOnly: interfaces.localOnlyAddresses)
+    }
+    var outcome = parse()
     if outcome.followsSwarm {
       let answer = await askDockerForManagers()
       // Without access to Docker, the running vipd knows them.
@@ -115,14 +120,14 @@ struct DoctorCommand: AsyncParsableCommand {
           "nodes: swarm: this host is not a manager of a Docker Swarm, or Docker does not respond",
           "vipd does not start without the list of managers", "docker node ls")
       }
-      outcome = ClusterFile.parse(text: text, fileName: path, managers: managers)
+      outcome = parse(managers: managers)
     }
     guard let configuration = outcome.configuration else {
       let first = outcome.diagnostics.first { $0.severity == .error }
       return unusable(
-        first.map { "\($0)" } ?? "it has errors", "vipd rejects it", "vipctl check \(path.shellWord)")
+        first.map { "\($0)" } ?? "it has errors", "vipd holds no address with this file",
+        "vipctl check \(path.shellWord)")
     }
-    let interfaces = HostInterface.all()
     let found: ClusterConfiguration.Node
     do {
       found = try which(configuration, interfaces, status)

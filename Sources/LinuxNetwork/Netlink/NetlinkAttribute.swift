@@ -1,0 +1,39 @@
+// Reads the attributes of a netlink message, also nested ones.
+
+import CLibnl
+import Glibc
+
+/// Valid only while its message is.
+struct NetlinkAttribute {
+  private let pointer: UnsafeMutablePointer<nlattr>
+
+  private init?(_ pointer: UnsafeMutablePointer<nlattr>?) {
+    guard let pointer else { return nil }
+    self.pointer = pointer
+  }
+
+  /// - Parameter header: the structure between the netlink header and the attributes.
+  init?<Header>(_ type: some BinaryInteger, in message: NetlinkSocket.Message, after header: Header.Type) {
+    self.init(nlmsg_find_attr(message, CInt(MemoryLayout<Header>.size), CInt(type)))
+  }
+
+  /// One that is nested in this one.
+  subscript(type: some BinaryInteger) -> NetlinkAttribute? {
+    NetlinkAttribute(nla_find(nla_data(pointer).assumingMemoryBound(to: nlattr.self), nla_len(pointer), CInt(type)))
+  }
+
+  /// A number in this host's byte order. Nil if it has another size.
+  func number<Number: FixedWidthInteger & BitwiseCopyable>(_ type: Number.Type) -> Number? {
+    nla_len(pointer) == MemoryLayout<Number>.size ? nla_data(pointer).loadUnaligned(as: type) : nil
+  }
+
+  /// A number in network byte order. Nil if it has another size.
+  func bigEndian<Number: FixedWidthInteger & BitwiseCopyable>(_ type: Number.Type) -> Number? {
+    number(type).map(Number.init(bigEndian:))
+  }
+
+  var text: String {
+    let bytes = UnsafeRawBufferPointer(start: nla_data(pointer), count: Int(nla_len(pointer)))
+    return String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
+  }
+}
