@@ -34,7 +34,8 @@ public struct Doctor: Sendable {
   ) async -> [Finding] {
     let capabilities = Capabilities()
     var findings = [capabilities?.finding].compactMap(\.self)
-    findings += HostFindings.interfaces(of: context) + HostFindings.scripts(of: context)
+    findings +=
+      HostFindings.interfaces(of: context) + BondFindings(context: context).findings + HostFindings.scripts(of: context)
     findings += await [HostFindings.keepalived(beside: context), HostFindings.stoppingClock(of: context)].compactMap(
       \.self)
     if let swarm { findings += SwarmFindings(facts: swarm, context: context).findings }

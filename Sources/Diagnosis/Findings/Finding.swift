@@ -48,6 +48,7 @@ public struct Finding: Codable, Sendable, Hashable {
   public enum Kind: String, Codable, Sendable, Hashable, CaseIterable {
     case clusterFile = "cluster_file"
     case interface
+    case bond
     case capabilities
     case nonlocalBind = "ip_nonlocal_bind"
     case reversePathFilter = "rp_filter"
