@@ -32,6 +32,12 @@ extension Node {
   /// The members that the cluster file names.
   package var namedMembers: [Member] { members.filter(\.isNamed) }
 
+  /// The index of the interface whose address reports are sent from; nil unless it is in a VRF.
+  package var vrfInterfaceOfReports: Int? {
+    guard let own = members.first(where: \.isNamed)?.ownAddress else { return nil }
+    return interfaces.first { interface in interface.isInVRF && interface.holds(own) }?.index
+  }
+
   /// The name of a sender of advertisements. Over IPv6 multicast, only its hellos tell it.
   package func name(of sender: IPAddress, in configuration: VirtualRouterConfiguration) -> String? {
     configuration.peer(at: sender)?.node ?? members.first { $0.isNamed && $0.linkLocal == sender }?.node

@@ -31,8 +31,13 @@ package struct BriefStatus: Sendable {
   var members: [Member]
   /// Whether nothing changes on any node.
   var isSteady: Bool
+  /// The interface of the address from which this node sends reports, if that interface is in a VRF.
+  var vrfInterface: Int?
 
-  package init(_ status: NodeStatus, time: UInt64 = 0, members: [Member] = [], isSteady: Bool = false) {
+  package init(
+    _ status: NodeStatus, time: UInt64 = 0, members: [Member] = [], isSteady: Bool = false, vrfInterface: Int? = nil
+  ) {
+    self.vrfInterface = vrfInterface
     self.status = status
     self.time = time
     self.members = members

@@ -19,7 +19,7 @@ extension NodeDriver: ControlSource {
     let snapshot = await briefSnapshot(isUnsteady: isUnsteady)
     return BriefStatus(
       snapshot.status, time: snapshot.node.helloTime(at: snapshot.now), members: snapshot.node.namedMembers,
-      isSteady: snapshot.node.isClusterSteady(at: snapshot.now))
+      isSteady: snapshot.node.isClusterSteady(at: snapshot.now), vrfInterface: snapshot.node.vrfInterfaceOfReports)
   }
 
   private func wholeSnapshot() -> Snapshot {

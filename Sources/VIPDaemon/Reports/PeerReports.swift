@@ -9,6 +9,7 @@
 
 import ControlAPI
 import FailoverNode
+import Glibc
 import HostTools
 import LinuxNetwork
 import Logging
@@ -46,8 +47,8 @@ actor PeerReports {
   private var sent: (time: UInt64, at: Instant)?
 
   private var socket: (any Channel)?
-  /// The address that the socket is bound to, or will be.
-  private var socketAddress: IPAddress?
+  /// What the socket is bound to, or will be.
+  private var binding: Binding?
   /// How the reports of all members start.
   private var marks: [UInt32] = []
 
@@ -66,6 +67,12 @@ actor PeerReports {
   private var knownMoves: (latest: [ControlEvent?], moves: [AddressMove])?
   /// The latest transitions of the other nodes, in the order of their reports.
   private var transitions: [ControlEvent] = []
+
+  private struct Binding: Equatable {
+    var address: IPAddress
+    /// In a VRF, a socket sends and receives only if it is bound to an interface there.
+    var vrfInterface: Int?
+  }
 
   private struct Received {
     var text: ArraySlice<UInt8>
@@ -147,7 +154,8 @@ actor PeerReports {
     if listener == nil {
       listener = events.listen { self.eventLoop.execute { self.assumeIsolated { $0.reportSoon() } } }
     }
-    if socketAddress != own { open(at: own) }
+    let wanted = Binding(address: own, vrfInterface: brief.vrfInterface)
+    if binding != wanted { open(at: wanted) }
     let report = NodeReport(status, transitions: history.transitions)
     if latest?.report != report { latest = (try? JSON.line(report)).map { (report, $0) } }
     if let text = latest?.text { write(text, at: brief.time) }
@@ -190,34 +198,37 @@ actor PeerReports {
   }
 
   /// Opens the socket. If this host does not have the address yet, the next report tries again.
-  private func open(at address: IPAddress) {
+  private func open(at wanted: Binding) {
     rejected += dropped
     socket?.close(promise: nil)
     socket = nil
-    socketAddress = address
+    binding = wanted
     DatagramBootstrap(group: eventLoop)
       .channelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 1 << 16))
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
+          if let index = wanted.vrfInterface {
+            try channel.syncOptions?.setOption(.socket(Int(SOL_SOCKET), SO_BINDTOIFINDEX), value: index)
+          }
           try channel.pipeline.syncOperations.addHandler(ReportReceiver(self))
         }
       }
-      .bind(host: address.description, port: NodeReport.port)
-      .whenComplete { result in self.assumeIsolated { $0.opened(result, at: address) } }
+      .bind(host: wanted.address.description, port: NodeReport.port)
+      .whenComplete { result in self.assumeIsolated { $0.opened(result, at: wanted) } }
   }
 
-  private func opened(_ result: Result<any Channel, any Error>, at address: IPAddress) {
+  private func opened(_ result: Result<any Channel, any Error>, at wanted: Binding) {
     switch result {
-    case .success(let channel) where socketAddress == address && timer != nil:
+    case .success(let channel) where binding == wanted && timer != nil:
       socket = channel
       filterSocket()
       // A firewall that rejects a report closes the socket. The next report opens it again.
       channel.closeFuture.assumeIsolated().whenComplete { _ in
         guard self.assumeIsolated({ $0.socket === channel }) else { return }
-        self.assumeIsolated { ($0.socket, $0.socketAddress) = (nil, nil) }
+        self.assumeIsolated { ($0.socket, $0.binding) = (nil, nil) }
       }
     case .success(let channel): channel.close(promise: nil)
-    case .failure: if socketAddress == address { socketAddress = nil }
+    case .failure: if binding == wanted { binding = nil }
     }
   }
 
