@@ -82,6 +82,10 @@ private func many(_ count: Int) -> String {
       withAddresses("[10.0.0.9/24, 10.0.0.9/32]"),
       "11:30: error: duplicate virtual address '10.0.0.9' (first on line 11)"),
     Case(
+      clusterFile(
+        routers: "virtual_routers: [{name: web, vrid: 1, addresses: [10.0.0.9/24], track: [docker], interface: lo}]"),
+      "8:94: error: VRRP reaches no other node on lo"),
+    Case(
       withAddresses("[10.0.0.2/24]"),
       "11:17: error: 10.0.0.2 is the address of node 'b'"
     ),
@@ -245,6 +249,21 @@ private func many(_ count: Int) -> String {
     #expect(errors == ["7:25: error: duplicate VRID '1' (first on line 6)"])
     let hints = hints(about: Self.sameVRID("10.0.10.2"))
     #expect(hints.contains { $0.contains("b has none in 10.0.20.0/24") }, "\(hints)")
+  }
+
+  @Test(
+    "A link-local address may be on several interfaces, but only once on each",
+    arguments: [
+      ("addresses: ['fe80::1/64'], interface: eth1", true),
+      ("addresses: [{address: 'fe80::1/64', interface: eth1}]", true),
+      ("addresses: ['fe80::1/64']", false),
+    ])
+  func sameLinkLocal(second: String, isValid: Bool) {
+    let text = clusterFile(
+      nodes: "nodes: [{name: a, address: 'fd00::1'}, {name: b, address: 'fd00::2'}]", trackers: "",
+      routers: "virtual_routers:\n- {name: one, vrid: 1, addresses: ['fe80::1/64']}\n- {name: two, vrid: 2, \(second)}")
+    #expect(
+      diagnostics(of: text) == (isValid ? [] : ["5:36: error: duplicate virtual address 'fe80::1' (first on line 4)"]))
   }
 
   @Test(arguments: [

@@ -160,13 +160,30 @@ struct ClusterChecks {
   private mutating func checkVirtualAddresses() {
     let addresses = cluster.virtualRouters.flatMap(\.addresses).map(\.address.address)
     let places = nodes("virtual_routers").flatMap { $0["addresses"]?.elements ?? [] }.map { $0["address"] ?? $0 }
-    checkUnique(addresses, "virtual address", at: places)
+    let scoped = cluster.virtualRouters.flatMap { router in router.addresses.map { scope($0, in: router) } }
+    checkUnique(scoped, "virtual address", at: places)
     for (address, place) in zip(addresses, places) {
       guard let node = cluster.nodes.first(where: { $0.addresses.contains(address) }) else { continue }
       problems.error(
         "\(address) is the address of node '\(node.name)'", at: place,
         hint: "choose an address of the network that no host has")
     }
+  }
+
+  /// A link-local address only has to be unique on its link. RFC 4007 §5
+  private struct ScopedAddress: Hashable, CustomStringConvertible {
+    var address: IPAddress
+    /// The name of its interface, or else a node's address on that link. Nil if the address is not link-local.
+    var link: String?
+
+    var description: String { address.description }
+  }
+
+  private func scope(_ virtual: VirtualAddress, in router: ClusterConfiguration.VirtualRouter) -> ScopedAddress {
+    let address = virtual.address.address
+    guard address.isLinkLocal else { return ScopedAddress(address: address) }
+    let nodeAddress = cluster.nodes.first.flatMap { node in cluster.address(of: node, in: router, address.family) }
+    return ScopedAddress(address: address, link: virtual.interface ?? router.interface ?? nodeAddress?.description)
   }
 
   /// A VRID is unique on its network. The nodes' addresses show on which one a virtual router advertises.

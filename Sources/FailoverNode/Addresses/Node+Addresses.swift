@@ -217,9 +217,7 @@ extension Node {
     let expected = Set(
       routers.flatMap { $0.installed.map(\.place) } + pendingRemovals.flatMap(\.places) + moved.map(\.place))
     for stray in present.ours where !expected.contains(stray) && (isStart || !present.isLeased(stray)) {
-      let router = routers.first { router in
-        router.core.configuration.addresses.contains { $0.address.address == stray.address.address }
-      }
+      let router = routers.first { router in router.has(stray.address.address, on: stray.interfaceIndex) }
       // Addresses that are not in the file may belong to another vipd on this host.
       guard let router else { continue }
       log(.warning, "removing \(stray.address): left over from a vipd that did not exit cleanly")

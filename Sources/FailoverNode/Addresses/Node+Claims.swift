@@ -60,7 +60,7 @@ package struct AddressClaims: Sendable {
   /// Those that this node has now.
   var own: Set<WatchedAddress> = []
   /// Those that this node asks for as a Backup.
-  var asked: [IPAddress: VRID] = [:]
+  var asked: [WatchedAddress: VRID] = [:]
   /// Maximum number of claims per second. If there are more, reception pauses for a second.
   package static let mostPerSecond = 64
   fileprivate var limit = RateLimit(perSecond: Self.mostPerSecond)
@@ -126,7 +126,7 @@ extension Node {
     for index in routers.indices where !routers[index].isRemoved {
       for address in questions(for: index) {
         watched.insert(address)
-        claims.asked[address.address] = routers[index].vrid
+        claims.asked[address] = routers[index].vrid
       }
     }
     watched.formUnion(members.compactMap(ownAddress))
@@ -188,7 +188,7 @@ extension Node {
       else { return }
       noteTraffic(on: frame.interfaceIndex, at: now)
       if memberAnswered(claim, on: frame.interfaceIndex, at: now) { return }
-      if let index = claims.asked[claim.address].flatMap({ index(of: $0) }), case .backup = routers[index].core.state {
+      if let index = backup(askingFor: claim.address, on: frame.interfaceIndex) {
         routers[index].answered = now
         return considerLease(of: index, at: now)
       }
@@ -197,6 +197,15 @@ extension Node {
     } catch {
       claims.malformed[error, default: 0] += 1
     }
+  }
+
+  /// The virtual router that asks for an address. A link-local one may belong to another virtual router on each interface.
+  private func backup(askingFor address: IPAddress, on interfaceIndex: Int) -> Int? {
+    guard let interface = interfaces.first(where: { $0.index == interfaceIndex }),
+      let watched = WatchedAddress(address, on: interface), let vrid = claims.asked[watched],
+      let index = index(of: vrid), case .backup = routers[index].core.state
+    else { return nil }
+    return index
   }
 
   /// Called during a flood, so that it does not keep this node busy.
@@ -214,7 +223,7 @@ extension Node {
     var claim = AddressClaim(
       address: received.address, hardwareAddress: received.hardwareAddress, interface: interface.name)
     if !ownAddresses.contains(received.address) {
-      guard let index = holder(of: received.address, at: now) else { return }
+      guard let index = holder(of: received.address, on: interface, at: now) else { return }
       let member = members.first { $0.has(received.hardwareAddress) }
       let standing = member?.isHeard(at: now) == true ? member?.standings[routers[index].vrid] : nil
       // The successor's announcement may overtake its advertisement.
@@ -234,10 +243,10 @@ extension Node {
 
   /// The virtual router that has this address, if this node has been Active for more than 200 ms. Before that, the claim may be
   /// the previous holder's last announcement.
-  private func holder(of address: IPAddress, at now: Instant) -> Int? {
+  private func holder(of address: IPAddress, on interface: NetworkInterface, at now: Instant) -> Int? {
     routers.indices.first { index in
       routers[index].isActive && now - routers[index].statistics.since > .milliseconds(200)
-        && routers[index].core.configuration.addresses.contains { $0.address.address == address }
+        && routers[index].has(address, on: interface.index)
     }
   }
 

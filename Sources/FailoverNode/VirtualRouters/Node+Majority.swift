@@ -84,9 +84,7 @@ extension Node {
     let isVacant =
       !hasChangedAddresses && !pendingRemovals.contains { $0.vrid == configuration.vrid }
       && routers[index].followers.haveStopped ?? (configuration.followTimeout == nil)
-      && !present.ours.contains { place in
-        configuration.addresses.contains { $0.address.address == place.address.address }
-      }
+      && !present.ours.contains { place in routers[index].has(place.address.address, on: place.interfaceIndex) }
     let priority = routers[index].core.isCandidate ? routers[index].core.priority : nil
     routers[index].majority?.stand(with: priority, isVacant: isVacant)
   }

@@ -236,7 +236,7 @@ extension VirtualRouter {
     configuration.families.map { family in
       Advertisement(
         version: configuration.version, vrid: configuration.vrid, priority: priority, interval: configuration.interval,
-        addresses: family.addresses.map(\.address.address), password: configuration.password)
+        addresses: family.advertisedAddresses, password: configuration.password)
     }
   }
 }

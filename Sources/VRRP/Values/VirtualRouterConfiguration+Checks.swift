@@ -25,6 +25,14 @@ extension VirtualRouterConfiguration {
 }
 
 extension FamilyConfiguration {
+  /// Each address once, although a link-local one may be on several interfaces.
+  var advertisedAddresses: [IPAddress] {
+    var linkLocals: Set<IPAddress> = []
+    return addresses.map(\.address.address).filter { address in
+      !address.isLinkLocal || linkLocals.insert(address).inserted
+    }
+  }
+
   /// Whether an advertisement has any of these addresses. If not, it is from another cluster that uses the same VRID.
   public func sharesAddress(with advertisement: Advertisement) -> Bool {
     let global = addresses.map(\.address.address).filter { !$0.isLinkLocal }
