@@ -8,11 +8,12 @@ import TextOutput
 
 @Suite("Docker Swarm")
 struct SwarmFindingsTests {
-  private static func findings(_ facts: SwarmFacts, address: String = "10.0.10.39/24") throws -> [Finding] {
+  private static func findings(_ facts: SwarmFacts, tracker: String = "docker: {service: proxy}") throws -> [Finding] {
     let text = """
       cluster: a
       nodes: [{name: a, address: 10.0.10.31}, {name: b, address: 10.0.10.32}]
-      virtual_routers: [{name: r, vrid: 1, addresses: [\(address)]}]
+      trackers: {proxy: {\(tracker)}}
+      virtual_routers: [{name: r, vrid: 1, addresses: [10.0.10.39/24], track: [proxy]}]
 
       """
     let cluster = try ClusterFile.parse(text: text, fileName: "test").get()
@@ -27,7 +28,8 @@ struct SwarmFindingsTests {
     return try SwarmFacts(
       swarm: tree(#"{"NodeAddr":"\#(node)","Cluster":{"DefaultAddrPool":["10.0.0.0/8"]}}"#),
       services: tree(
-        #"[{"Spec":{"Name":"proxy"},"Endpoint":{"Ports":[{"PublishMode":"\#(mode)","PublishedPort":80}]}}]"#),
+        #"[{"Spec":{"Name":"proxy"},"Endpoint":{"Ports":[{"PublishMode":"\#(mode)","Protocol":"tcp","PublishedPort":80}]}}]"#
+      ),
       networks: tree(#"[{"Name":"web","Driver":"overlay","IPAM":{"Config":[{"Subnet":"\#(subnet)"}]}}]"#))
   }
 
@@ -41,6 +43,19 @@ struct SwarmFindingsTests {
         "docker info --format '{{json .Swarm.RemoteManagers}}'", "docker network inspect web",
         "docker service inspect --pretty proxy",
       ])
+  }
+
+  @Test(
+    "A script that asks a port in the routing mesh gets a warning, and a tracker that knows the mesh a note",
+    arguments: [
+      ("script: [/usr/bin/curl, 'http://localhost/']", [Finding.Severity.warning]), ("tcp: 127.0.0.1:80", [.note]),
+      ("script: [/usr/bin/curl, 'http://localhost:81/']", []), ("docker: {service: other}", []),
+    ])
+  func mesh(tracker: String, expected: [Finding.Severity]) throws {
+    let facts = try Self.facts(node: "10.0.10.31", subnet: "10.0.1.0/24", mode: "ingress")
+    let findings = try Self.findings(facts, tracker: tracker)
+    #expect(findings.map(\.severity) == expected)
+    #expect(findings.allSatisfy { $0.seen == "it checks the service proxy, which is in the routing mesh" })
   }
 
   @Test("A LAN in Docker's default address pool is no problem while no overlay network uses it")

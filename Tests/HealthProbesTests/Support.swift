@@ -126,11 +126,11 @@ final class ReportLog: Sendable {
 
 /// Runs a tracker while `body` runs.
 func withTracker(
-  _ tracker: ClusterConfiguration.Tracker, descriptors: any DescriptorWaiting = PollWaiter.shared,
+  _ tracker: ClusterConfiguration.Tracker, mesh: MeshService? = nil, descriptors: any DescriptorWaiting = PollWaiter.shared,
   _ body: (ReportLog) async throws -> Void
 ) async rethrows {
   let log = ReportLog()
-  let task = Task { await TrackerHost(descriptors: descriptors).run(tracker) { log.append($0) } }
+  let task = Task { await TrackerHost(descriptors: descriptors).run(tracker, mesh: mesh) { log.append($0) } }
   defer { task.cancel() }
   try await body(log)
   task.cancel()

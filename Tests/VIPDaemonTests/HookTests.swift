@@ -137,7 +137,7 @@ struct HookTests {
     let hasRun = Mutex<[String: Bool]>([:])
     for program in ["/bin/true", "/bin/false"] {
       let digest = try file(program).outcome().get().trackers[0].digest
-      link.start(program, .tracker(digest: digest, wasUp: nil)) { result in
+      link.start(program, .tracker(digest: digest, wasUp: nil, mesh: nil)) { result in
         hasRun.withLock { $0[program] = if case .tracker = result { true } else { false } }
       }
     }

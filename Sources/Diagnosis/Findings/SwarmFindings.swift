@@ -9,18 +9,12 @@ public struct SwarmFacts: Sendable {
   /// The addresses that the Swarm uses for its nodes.
   var nodeAddresses: [String]
   var overlays: [Overlay]
-  /// Services whose ports are published through the routing mesh.
-  var meshPorts: [Port]
+  var meshServices: [MeshService]
 
   /// One subnet of an overlay network.
   struct Overlay {
     var name: String
     var subnet: InterfaceAddress
-  }
-
-  struct Port {
-    var service: String
-    var published: Int
   }
 }
 
@@ -36,13 +30,7 @@ extension SwarmFacts {
       let subnets = network["IPAM"]["Config"].list.compactMap { InterfaceAddress($0["Subnet"].text) }
       return subnets.map { Overlay(name: network["Name"].text, subnet: $0) }
     }
-    meshPorts = services.list.flatMap { service in
-      service["Endpoint"]["Ports"].list.compactMap { port -> Port? in
-        // The other mode is `host`.
-        guard port["PublishMode"].text == "ingress", let published = port["PublishedPort"].number else { return nil }
-        return Port(service: service["Spec"]["Name"].text, published: published)
-      }
-    }
+    meshServices = services.list.compactMap(MeshService.init(docker:))
   }
 }
 
@@ -50,7 +38,7 @@ struct SwarmFindings {
   let facts: SwarmFacts
   let context: DoctorContext
 
-  var findings: [Finding] { nodeAddresses + overlays + meshPorts }
+  var findings: [Finding] { nodeAddresses + overlays + context.configuration.trackers.compactMap(mesh) }
 
   private var nodeAddresses: [Finding] {
     let used = Set(facts.nodeAddresses.compactMap { IPAddress($0) })
@@ -77,13 +65,26 @@ struct SwarmFindings {
     }
   }
 
-  private var meshPorts: [Finding] {
-    facts.meshPorts.map { port in
+  /// What the routing mesh means for a tracker; nil if it checks no service there.
+  private func mesh(of tracker: ClusterConfiguration.Tracker) -> Finding? {
+    func finding(_ severity: Finding.Severity, _ service: MeshService, why: String, advice: String) -> Finding {
       Finding(
-        .swarm, .note, "service \(port.service)", seen: "port \(port.published) is published through the routing mesh",
-        why: "the service sees no client addresses, and responds on nodes where it does not run",
-        advice: "if this is the proxy behind the virtual address, publish its port with mode=host",
-        fix: ["docker service inspect --pretty \(port.service.shellWord)"])
+        .swarm, severity, "tracker \(tracker.name)",
+        seen: "it checks the service \(service.name), which is in the routing mesh",
+        why: why, advice: advice, fix: ["docker service inspect --pretty \(service.name.shellWord)"])
     }
+    if let service = context.configuration.meshService(of: tracker, among: facts.meshServices) {
+      return finding(
+        .note, service,
+        why: "a failed task moves no address, and the service does not see the addresses of its clients",
+        advice: "if you need either, publish its ports with mode=host")
+    }
+    guard case .script(let script) = tracker.kind, let port = ClusterConfiguration.ScriptCheck.port(in: script.words),
+      let service = facts.meshServices.first(where: { $0.ports.contains(port) })
+    else { return nil }
+    return finding(
+      .warning, service,
+      why: "the script reaches a task on any node, so one bad task can move the address again and again",
+      advice: "use an `http` or `tcp` tracker for port \(port), which tries other tasks too")
   }
 }

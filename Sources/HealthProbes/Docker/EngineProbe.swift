@@ -1,7 +1,7 @@
 // The tracker kind `docker`: does dockerd respond in time, and does a service have a healthy container on this host?
 //
 // This uses Docker's API, because a dockerd process can also be stopped, deadlocked, or starting, which takes seconds. Listing
-// the containers does not need a Swarm quorum.
+// the containers does not need a Swarm quorum. A service in the routing mesh needs no container on this host.
 
 import ClusterConfiguration
 import Glibc
@@ -18,13 +18,14 @@ struct DockerProbe: Probe {
   /// The last result in which Docker has responded.
   private var last: CheckResult?
 
-  init(_ check: ClusterConfiguration.DockerCheck, timeout: Duration) {
+  /// - Parameter mesh: the check's service, if it is in the routing mesh.
+  init(_ check: ClusterConfiguration.DockerCheck, mesh: MeshService? = nil, timeout: Duration) {
     let engine = Engine(socket: check.socket)
     self.engine = engine
     events = EngineEvents(of: engine, service: check.service)
     // A stopped dockerd queues every request, and 4095 of them fill the queue.
     question = OpenQuestion(timeout: timeout) { [container] in
-      Run { await Self.check(engine, service: check.service, container) }
+      Run { await Self.check(engine, service: check.service, isInMesh: mesh != nil, container) }
     }
   }
 
@@ -50,10 +51,13 @@ struct DockerProbe: Probe {
 
   mutating func stop() async { question.cancel() }
 
-  private static func check(_ engine: Engine, service: String?, _ process: ContainerProcess) async -> CheckResult {
+  private static func check(_ engine: Engine, service: String?, isInMesh: Bool, _ process: ContainerProcess) async
+    -> CheckResult
+  {
     do throws(ConnectionFailure) {
       _ = try await engine.get("/_ping")
       guard let service else { return CheckResult(.success, "Docker responds") }
+      if isInMesh { return CheckResult(.success, "Docker responds, and \(service) is in the routing mesh") }
       let containers = try await engine.containers(of: service)
       let running = containers.filter(\.isRunning)
       guard let first = running.first else {
@@ -105,16 +109,20 @@ package struct Engine: Sendable {
     return answer
   }
 
-  /// - Returns: the body of a response with status 200.
-  func get(_ target: String, timeout: Duration = longestRequest) async throws(ConnectionFailure) -> [UInt8] {
+  /// - Throws: only if there is no response.
+  func response(to target: String, timeout: Duration = longestRequest) async throws(ConnectionFailure) -> HTTPResponse {
     let connection = try socketGuard.connection()
     let request = HTTPRequest(endpoint: .unix(path: socket), target: target, bodyLimit: 16 << 20)
-    let response: HTTPResponse
     do throws(ConnectionFailure) {
-      response = try await request.ask(within: timeout, over: connection)
+      return try await request.ask(within: timeout, over: connection)
     } catch {
       throw ConnectionFailure(reason: words(for: error), code: error.code)
     }
+  }
+
+  /// - Returns: the body of a response with status 200.
+  func get(_ target: String, timeout: Duration = longestRequest) async throws(ConnectionFailure) -> [UInt8] {
+    let response = try await response(to: target, timeout: timeout)
     guard response.status == 200 else {
       let message = (try? JSON.decode(JSONTree.self, from: response.body))?["message"].text ?? ""
       throw ConnectionFailure(

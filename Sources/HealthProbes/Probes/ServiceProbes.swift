@@ -5,7 +5,20 @@ import Glibc
 import HTTPClient
 import TextOutput
 
-struct HTTPProbe: Probe {
+/// A check that connects to a port. Several can run at the same time.
+protocol PortProbe: Probe {
+  func check() async -> CheckResult
+}
+
+extension PortProbe {
+  /// - Parameter mesh: the service behind the port, if the port is in Swarm's routing mesh.
+  func through(_ mesh: MeshService?) -> any Probe {
+    guard let mesh else { return self }
+    return MeshPortProbe(service: mesh) { await self.check() }
+  }
+}
+
+struct HTTPProbe: PortProbe {
   private let check: ClusterConfiguration.HTTPCheck
   private let timeout: Duration
   private let request: HTTPRequest
@@ -46,7 +59,7 @@ struct HTTPProbe: Probe {
   }
 }
 
-struct TCPProbe: Probe {
+struct TCPProbe: PortProbe {
   let service: ClusterConfiguration.Service
   let timeout: Duration
   let changes: ChangeWatch?

@@ -22,23 +22,26 @@ public struct TrackerHost: Sendable {
   /// Repeats the check until the task is cancelled, and reports each result. When this returns, the tracker has no processes
   /// left.
   ///
-  /// - Parameter wasUp: the state from which `rise` and `fall` count. Default: the first check decides alone.
+  /// - Parameters:
+  ///   - wasUp: the state from which `rise` and `fall` count. Default: the first check decides alone.
+  ///   - mesh: the service in Swarm's routing mesh that the tracker checks, if any.
   public func run(
-    _ tracker: ClusterConfiguration.Tracker, wasUp: Bool? = nil, report: @Sendable (TrackerReport) -> Void
+    _ tracker: ClusterConfiguration.Tracker, wasUp: Bool? = nil, mesh: MeshService? = nil,
+    report: @Sendable (TrackerReport) -> Void
   ) async {
-    await run(probe(for: tracker, wasUp: wasUp), tracker, wasUp: wasUp, report)
+    await run(probe(for: tracker, wasUp: wasUp, mesh: mesh), tracker, wasUp: wasUp, report)
   }
 
-  private func probe(for tracker: ClusterConfiguration.Tracker, wasUp: Bool?) -> any Probe {
+  private func probe(for tracker: ClusterConfiguration.Tracker, wasUp: Bool?, mesh: MeshService?) -> any Probe {
     switch tracker.kind {
     case .process(let check): ProcessProbe(check)
     case .script(let check): ScriptProbe(check, of: tracker, self)
-    case .http(let check): HTTPProbe(check, timeout: tracker.timeout)
-    case .tcp(let service): TCPProbe(service: service, timeout: tracker.timeout)
+    case .http(let check): HTTPProbe(check, timeout: tracker.timeout).through(mesh)
+    case .tcp(let service): TCPProbe(service: service, timeout: tracker.timeout).through(mesh)
     case .unit(let name): UnitProbe(name: name)
     case .file(let check): FileProbe(check, timeout: tracker.timeout)
     case .interface(let name): InterfaceProbe(name: name)
-    case .docker(let check): DockerProbe(check, timeout: tracker.timeout)
+    case .docker(let check): DockerProbe(check, mesh: mesh, timeout: tracker.timeout)
     case .swarm(let check): SwarmProbe(check, timeout: tracker.timeout, wasHealthy: wasUp == true)
     }
   }

@@ -78,8 +78,14 @@ private struct Snapshot: Sendable {
     status.upgrades = setup.succession?.count ?? 0
     status.clock = clock
     status.connections = setup.connections?.status
-    status.health.problems += keepalivedProblems + (status.connections?.problems ?? [])
+    status.health.problems += keepalivedProblems + meshProblems + (status.connections?.problems ?? [])
     return status
+  }
+
+  /// The tracker of such a service may stay up, because no other node could serve either.
+  private var meshProblems: [String] {
+    let stopped = trackers.values.compactMap(\.mesh).filter { !$0.isRunning }.map(\.name)
+    return Set(stopped).sorted().map { name in "service \(name): no task runs on any node (docker service ps \(name))" }
   }
 
   /// Names keepalived if it has added a virtual address here. Files are read only while the host has such an address.

@@ -88,9 +88,9 @@ extension Helper {
       case .limit(let follower, let end):
         limits[follower] = end
         if !isExpired(follower), abandoned.contains(follower) { resume(follower) }
-      case .tracker(let digest, let wasUp):
+      case .tracker(let digest, let wasUp, let mesh):
         let tracker = try definitions.tracker(digest)
-        tasks[id] = Task { await TrackerHost().run(tracker, wasUp: wasUp) { report(.tracker($0)) } }
+        tasks[id] = Task { await TrackerHost().run(tracker, wasUp: wasUp, mesh: mesh) { report(.tracker($0)) } }
       case .follow(let order):
         let known = followers[id]
         let router = try definitions.virtualRouter(for: order, known: known?.assignment.router)
@@ -100,9 +100,9 @@ extension Helper {
         // The order may have waited while this process did not run.
         if router.needsMajority, order.role == .active, isExpired(id) { abandoned.insert(id) }
         followers[id]?.follower.follow(abandoned.contains(id) ? assignment.abandoned : assignment)
-      case .swarm:
-        guard kind == .docker else { throw ControlFailure("it does not ask Docker") }
-        tasks[id] = Task { await SwarmMembership.watch { report(.swarm($0)) } }
+      case .swarm where kind == .docker: tasks[id] = Task { await SwarmMembership.watch { report(.swarm($0)) } }
+      case .mesh where kind == .docker: tasks[id] = Task { await RoutingMesh.watch { report(.mesh($0)) } }
+      case .swarm, .mesh: throw ControlFailure("it does not ask Docker")
       }
     } catch {
       refused[id] = message

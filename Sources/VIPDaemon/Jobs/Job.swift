@@ -26,19 +26,25 @@ package enum HelperKind: String, Sendable, Codable, CaseIterable {
 }
 
 enum Job: Codable, Sendable {
-  /// - Parameter wasUp: the state that an earlier helper has reported. `rise` and `fall` continue from there.
-  case tracker(digest: String, wasUp: Bool?)
+  /// - Parameters:
+  ///   - wasUp: the state that an earlier helper has reported. `rise` and `fall` continue from there.
+  ///   - mesh: the service in Swarm's routing mesh that the tracker checks, if any.
+  case tracker(digest: String, wasUp: Bool?, mesh: MeshService?)
   case follow(FollowOrder)
   /// Unless this job is replaced, end the Active role of the job with that ID at this time: the majority's promises expire.
   case limit(of: String, Instant)
   /// Report the Swarm's managers every few seconds.
   case swarm
+  /// Report the services in the routing mesh every few seconds.
+  case mesh
 
   enum Result: Codable, Sendable {
     case tracker(TrackerReport)
     /// Programs and units are in the wanted role.
     case followed
     case swarm(SwarmMembership)
+    /// Nil if the Swarm does not answer now.
+    case mesh([MeshService]?)
     /// It is tried again.
     case failed(String)
   }
@@ -46,7 +52,8 @@ enum Job: Codable, Sendable {
   /// The job for the next helper, if this one ends now.
   func continued(after result: Result) -> Job {
     switch (self, result) {
-    case (.tracker(let digest, _), .tracker(let report)): return .tracker(digest: digest, wasUp: report.isUp)
+    case (.tracker(let digest, _, let mesh), .tracker(let report)):
+      return .tracker(digest: digest, wasUp: report.isUp, mesh: mesh)
     case (.follow(var order), _):
       order.isDone = if case .followed = result { true } else { false }
       return .follow(order)

@@ -3,6 +3,7 @@
 import ClusterConfiguration
 import ControlAPI
 import FailoverNode
+import Glibc
 import HealthProbes
 import HostTools
 import NetworkTypes
@@ -19,6 +20,12 @@ struct TrackerTask {
   var lastReport: TrackerReport?
   /// When it went up or down.
   var since = Instant.now()
+  /// Its state in the previous version of vipd.
+  var inheritedState: Bool?
+  /// Whether the helper has it.
+  var isAssigned = false
+  /// The service in Swarm's routing mesh that it checks, if any.
+  var mesh: MeshService?
 
   func cancel() { helper.end("\(generation)") }
 }
@@ -31,6 +38,18 @@ struct TrackerTasks {
   /// Ends when all candidates have reported, or at their timeout.
   var wait: Task<Void, any Error>?
   var lastGeneration = 0
+  var mesh = Mesh.notWatched
+
+  /// What is known about Swarm's routing mesh.
+  enum Mesh {
+    /// No tracker depends on it, or this host is in no Swarm.
+    case notWatched
+    /// Trackers that depend on it wait for the first answer: without it, their first result could be wrong.
+    case asked
+    case known([MeshService])
+
+    var services: [MeshService] { if case .known(let services) = self { services } else { [] } }
+  }
 
   mutating func cancelCandidates() {
     for tracker in candidates.values { tracker.cancel() }
@@ -53,6 +72,7 @@ extension NodeDriver {
     for (name, check) in wanted where trackers.running[name] == nil {
       trackers.running[name] = run(check)
     }
+    if !wanted.values.contains(where: configuration.dependsOnMesh) { stopWatchingMesh() }
   }
 
   private func wantedTrackers(of configuration: ClusterConfiguration) -> [String: ClusterConfiguration.Tracker] {
@@ -68,16 +88,29 @@ extension NodeDriver {
   /// Starts one tracker.
   private func run(_ check: ClusterConfiguration.Tracker) -> TrackerTask {
     trackers.lastGeneration += 1
-    let generation = trackers.lastGeneration
-    let helper = helper(HelperKind(for: check))
-    let job = Job.tracker(
-      digest: check.digest, wasUp: isReloading ? nil : setup.succession?.trackers[check.name.rawValue])
-    helper.start("\(generation)", job) { [loop] result in
+    watchMesh(for: check)
+    return assigned(
+      TrackerTask(
+        check: check, generation: trackers.lastGeneration, helper: helper(HelperKind(for: check)),
+        inheritedState: isReloading ? nil : setup.succession?.trackers[check.name.rawValue]))
+  }
+
+  /// Gives a tracker to its helper, for the first time or because the mesh has changed its meaning.
+  private func assigned(_ task: TrackerTask) -> TrackerTask {
+    let (check, generation) = (task.check, task.generation)
+    if case .asked = trackers.mesh, configuration.dependsOnMesh(check) { return task }
+    let mesh = configuration.meshService(of: check, among: trackers.mesh.services)
+    guard !task.isAssigned || mesh != task.mesh else { return task }
+    if mesh?.name != task.mesh?.name { tell(check, isThrough: mesh) }
+    let job = Job.tracker(digest: check.digest, wasUp: task.lastReport?.isUp ?? task.inheritedState, mesh: mesh)
+    task.helper.start("\(generation)", job) { [loop] result in
       guard let report = TrackerReport(result, of: check) else { return }
       // The loop keeps the reports in order; separate tasks might not.
       loop.execute { self.assumeIsolated { $0.take(report, generation) } }
     }
-    return TrackerTask(check: check, generation: generation, helper: helper)
+    var task = task
+    (task.isAssigned, task.mesh) = (true, mesh)
+    return task
   }
 
   private func take(_ report: TrackerReport, _ generation: Int) {
@@ -88,6 +121,8 @@ extension NodeDriver {
     }
     guard let tracker = trackers.running[report.name], tracker.generation == generation, !isStopping else { return }
     trackers.running[report.name]?.lastReport = report
+    // This host may have joined a Swarm since the last report.
+    watchMesh(for: tracker.check)
     guard let isUp = report.isUp else { return }
     let hasChanged = tracker.lastReport?.isUp != isUp
     let last = tracker.lastReport
@@ -107,6 +142,45 @@ extension NodeDriver {
     let message = "tracker \(report.name) is \(isUp ? "up" : "down"): \(report.detail)"
     logger.notice("\(message)")
     events.publish(ControlEvent(kind: .tracker, message: message, tracker: report.name, up: isUp))
+  }
+
+  // MARK: The routing mesh
+
+  /// Docker makes this bridge when it joins a Swarm. On other hosts, vipd does not talk to Docker unless the file asks for it.
+  private static let swarmBridge = "docker_gwbridge"
+  private static let meshJob = "mesh"
+
+  private func watchMesh(for check: ClusterConfiguration.Tracker) {
+    guard case .notWatched = trackers.mesh, configuration.dependsOnMesh(check), if_nametoindex(Self.swarmBridge) != 0
+    else { return }
+    trackers.mesh = .asked
+    helper(.docker).start(Self.meshJob, .mesh) { [loop] result in
+      let services: [MeshService]? = if case .mesh(let services) = result { services } else { nil }
+      loop.execute { self.assumeIsolated { driver in driver.take(services) } }
+    }
+  }
+
+  private func stopWatchingMesh() {
+    if case .notWatched = trackers.mesh { return }
+    helper(.docker).end(Self.meshJob)
+    trackers.mesh = .notWatched
+  }
+
+  /// - Parameter services: nil if the Swarm does not answer. The last answer then still applies.
+  private func take(_ services: [MeshService]?) {
+    if case .notWatched = trackers.mesh { return }
+    guard !isStopping else { return }
+    trackers.mesh = .known(services ?? trackers.mesh.services)
+    let (running, candidates) = (trackers.running.mapValues(assigned), trackers.candidates.mapValues(assigned))
+    (trackers.running, trackers.candidates) = (running, candidates)
+  }
+
+  private func tell(_ check: ClusterConfiguration.Tracker, isThrough mesh: MeshService?) {
+    guard let mesh else {
+      return logger.notice("tracker \(check.name): no longer checks a service in the routing mesh")
+    }
+    logger.notice(
+      "tracker \(check.name): the service \(mesh.name) is in Swarm's routing mesh, so one failed task moves no address")
   }
 
   // MARK: Reloads
@@ -146,7 +220,7 @@ extension TrackerReport {
     case .failed(let cause):
       self.init(pending: tracker)
       (isUp, detail) = (false, cause)
-    case .followed, .swarm: return nil
+    case .followed, .swarm, .mesh: return nil
     }
   }
 }

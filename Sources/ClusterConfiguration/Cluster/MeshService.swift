@@ -1,0 +1,64 @@
+// Services that a Docker Swarm publishes through its routing mesh (`--publish 80:80`), and the trackers that concern them.
+//
+// Every node accepts connections to such a port, and passes each one to a task on any node. So neither a task on this node nor one
+// bad answer says whether this node can serve.
+
+import NetworkTypes
+import TextOutput
+
+/// A service with at least one port in the routing mesh.
+public struct MeshService: Codable, Sendable, Hashable {
+  public var name: String
+  /// Its TCP ports in the mesh.
+  public var ports: [UInt16]
+  /// Whether it also has ports with `mode=host`, which only a task on the node itself serves.
+  public var hasHostPorts: Bool
+  /// Whether a task runs on any node. True if Docker does not say.
+  public var isRunning: Bool
+
+  /// - Parameter service: an element of Docker's response to `GET /services?status=true`.
+  /// - Returns: Nil if it has no port in the mesh.
+  public init?(docker service: JSONTree) {
+    let published = service["Endpoint"]["Ports"].list
+    let inMesh = published.filter { port in port["PublishMode"].text != "host" }
+    guard !inMesh.isEmpty else { return nil }
+    name = service["Spec"]["Name"].text
+    let tcp = inMesh.filter { port in port["Protocol"].text == "tcp" }
+    ports = tcp.compactMap { port in port["PublishedPort"].number.flatMap(UInt16.init(exactly:)) }
+    hasHostPorts = inMesh.count < published.count
+    isRunning = service["ServiceStatus"]["RunningTasks"].number != 0
+  }
+}
+
+extension ClusterConfiguration {
+  /// Whether the routing mesh can change the meaning of a tracker.
+  public func dependsOnMesh(_ tracker: Tracker) -> Bool {
+    tracker.kind.serviceName != nil || nodePort(of: tracker) != nil
+  }
+
+  /// The service in the mesh that a tracker checks: by its name, if all of its ports are in the mesh, or by a port of a node.
+  public func meshService(of tracker: Tracker, among services: [MeshService]) -> MeshService? {
+    if let port = nodePort(of: tracker) { return services.first { service in service.ports.contains(port) } }
+    return services.first { service in service.name == tracker.kind.serviceName && !service.hasHostPorts }
+  }
+
+  /// The port that an `http` or `tcp` tracker connects to, if it is on a node.
+  private func nodePort(of tracker: Tracker) -> UInt16? {
+    guard let target = tracker.kind.target else { return nil }
+    guard let address = IPAddress(target.host) else { return target.host == "localhost" ? target.port : nil }
+    let isOfNode = nodes.contains { node in node.addresses.contains(address) }
+    return address.isLoopback || address == IPAddress("0.0.0.0") || isOfNode ? target.port : nil
+  }
+}
+
+extension ClusterConfiguration.TrackerKind {
+  fileprivate var serviceName: String? { if case .docker(let check) = self { check.service } else { nil } }
+
+  fileprivate var target: ClusterConfiguration.Service? {
+    switch self {
+    case .http(let check): check.socket == nil ? check.service : nil
+    case .tcp(let service): service
+    case .process, .script, .unit, .file, .interface, .docker, .swarm: nil
+    }
+  }
+}
