@@ -32,8 +32,8 @@ struct FailureTests {
     #expect(
       noRaw?.description == "VRRP over IPv4: cannot open a raw socket: operation not permitted (needs CAP_NET_RAW)")
     let noAdmin = failure { try namespace.inside { try without(CAP_NET_ADMIN) { try LinuxHost() } } }
-    #expect(
-      noAdmin?.description == "netlink: cannot change addresses: operation not permitted (needs CAP_NET_ADMIN)")
+    // Before Linux 5.17, the priority of a socket needs the capability too, and comes first.
+    #expect(noAdmin?.description.hasSuffix(": operation not permitted (needs CAP_NET_ADMIN)") == true)
   }
 
   @Test("An interface that does not exist")
@@ -108,7 +108,7 @@ struct FailureTests {
   @Test("A filter that is too large for the kernel")
   func hugeFilter() throws {
     let pair = try TestPair()
-    let sources = (0..<2000).map { IPAddress.v4(IPv4Address(rawValue: 0x0a00_0001 + $0)) }
+    let sources = (0..<5000).map { IPAddress.v4(IPv4Address(rawValue: 0x0a00_0001 + $0)) }
     try pair.acceptFromLeft()
     let refusal = failure {
       try pair.right.setReceptionFilter(ReceptionFilter(sources: sources, vrids: [12], versions: [3]))
@@ -122,7 +122,7 @@ struct FailureTests {
   @Test("A filter that is too large for one family: the filters of both families stay as they were")
   func hugeFilterOfOneFamily() throws {
     let pair = try TestPair()
-    let unknownSenders = (0..<2000).map { IPAddress.v6(IPv6Address(rawValue: 0xfd00 << 112 + $0)) }
+    let unknownSenders = (0..<5000).map { IPAddress.v6(IPv6Address(rawValue: 0xfd00 << 112 + $0)) }
     try pair.acceptFromLeft()
     let refusal = failure {
       try pair.right.setReceptionFilter(

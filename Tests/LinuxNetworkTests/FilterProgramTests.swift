@@ -61,7 +61,7 @@ struct FilterProgramTests {
     let program = FilterProgram(filter, family: .ipv6, verdict: .pass)
     let net = UInt32(bitPattern: SKF_NET_OFF)
     let offsets = program.instructions.filter { CInt($0.code) & (BPF_ABS | 0x07) == BPF_ABS | BPF_LD }.map(\.k)
-    #expect(offsets == [net + 7, 0, net + 20, net + 16, net + 12, net + 8, 1])
+    #expect(offsets == [net + 7, 0, net + 8, net + 12, net + 16, net + 20, 1])
   }
 
   @Test("A group's packets are checked before their source, annotated")

@@ -142,6 +142,25 @@ struct PacketTests {
     #expect(pair.right.waitForDatagram()?.payload == advertisement(vrid: 13))
   }
 
+  @Test(
+    "The kernel accepts a filter for the addresses of 250 virtual routers, and replaces it",
+    arguments: IPFamily.allCases)
+  func manyWatchedAddresses(family: IPFamily) throws {
+    let pair = try TestPair()
+    let texts = (1...250).flatMap { number in
+      family == .ipv4 ? ["198.51.100.\(number)"] : ["2001:db8::1:\(number)", "fe80::200:5eff:fe00:\(number)"]
+    }
+    let own = try #require(pair.rightLink.hardwareAddress)
+    let watched = texts.map { text in
+      WatchedAddress(address: ip(text), interfaceIndex: pair.rightLink.index, hardwareAddress: own)
+    }
+    for _ in 0..<2 { try pair.right.watchNeighbors(for: watched) }
+    let claim = claimFrame(of: ip(texts[texts.count - 1]), from: hardware(9))
+    try pair.left.sendFrame(claim, interfaceIndex: pair.leftLink.index)
+    #expect(waitUntilReadable(pair.right.frameDescriptors))
+    #expect(pair.right.nextFrame()?.bytes == claim)
+  }
+
   @Test("The kernel accepts a filter with 32 peers of each family and all VRIDs")
   func manyPeers() throws {
     let pair = try TestPair()

@@ -110,18 +110,44 @@ extension FilterProgram {
   }
 
   private mutating func require(sources: [IPAddress], in packet: PacketLayout, otherwise unwanted: Verdict) {
-    let exits = sources.map { source in
-      let words = words(of: source)
-      // The last word first, since that is where the addresses of one network differ.
-      for index in words.indices.reversed() {
-        append(BPF_LD | BPF_W | BPF_ABS, packet.sourceOffset + UInt32(4 * index))
-        let restOfThisSource = UInt8(2 * index + 1)
-        append(BPF_JMP | BPF_JEQ | BPF_K, words[index], ifFalse: restOfThisSource)
-      }
-      return appendJump()
-    }
+    let exits = appendJumps(ifAddressAt: packet.sourceOffset, isOneOf: sources)
     append(unwanted)
     land(exits)
+  }
+
+  /// Jumps if the packet has one of these addresses, which are of one family. Otherwise the program continues.
+  ///
+  /// Each address needs about one instruction, because those of a network differ only in their last word. That matters: before Linux
+  /// 6.9, the old and the new program of a socket share 20 KiB (net.core.optmem_max), and each load from the packet takes 100 bytes.
+  /// - Returns: the jumps, for ``land(_:)``.
+  mutating func appendJumps(ifAddressAt offset: UInt32, isOneOf addresses: [IPAddress]) -> [Int] {
+    let networks = Dictionary(grouping: addresses.map(words)) { words in Array(words.dropLast()) }
+    // A conditional jump must reach the end of a group.
+    let groupSize = 240
+    var exits: [Int] = []
+    for (network, all) in networks.sorted(by: { one, other in one.key.lexicographicallyPrecedes(other.key) }) {
+      for start in stride(from: 0, to: all.count, by: groupSize) {
+        let hosts = all[start...].prefix(groupSize).compactMap(\.last)
+        exits.append(appendJump(ifAddressAt: offset, startsWith: network, endsWithOneOf: hosts))
+      }
+    }
+    return exits
+  }
+
+  private mutating func appendJump(
+    ifAddressAt offset: UInt32, startsWith network: [UInt32], endsWithOneOf hosts: [UInt32]
+  ) -> Int {
+    let jump = instructions.count + 2 * network.count + 1 + hosts.count
+    var distanceToJump: UInt8 { UInt8(jump - instructions.count - 1) }
+    for (index, word) in network.enumerated() {
+      append(BPF_LD | BPF_W | BPF_ABS, offset + UInt32(4 * index))
+      append(BPF_JMP | BPF_JEQ | BPF_K, word, ifFalse: distanceToJump + 1)
+    }
+    append(BPF_LD | BPF_W | BPF_ABS, offset + UInt32(4 * network.count))
+    for word in hosts {
+      append(BPF_JMP | BPF_JEQ | BPF_K, word, ifTrue: distanceToJump, ifFalse: distanceToJump == 0 ? 1 : 0)
+    }
+    return appendJump()
   }
 
   /// Adds a block that only packets to this address run. It must end the program.
@@ -160,7 +186,7 @@ extension FilterProgram {
     for exit in exits { instructions[exit].k = UInt32(instructions.count - exit - 1) }
   }
 
-  func words(of address: IPAddress) -> [UInt32] {
+  private func words(of address: IPAddress) -> [UInt32] {
     let bytes = address.bytes
     return stride(from: 0, to: bytes.count, by: 4).map { start in
       bytes[start..<start + 4].reduce(0) { $0 << 8 | UInt32($1) }

@@ -13,9 +13,10 @@
 //     jeq  #0x0200, drop, over
 //     ret  #drop
 //     ld   [28]                 ; ARP: the sender's IP address
-//     jeq  #0x0a000a1f, pass, over
-//     ret  #pass
+//     jeq  #0x0a000a1f, match, over
+//     ja   pass
 //     ret  #drop
+//     ret  #pass
 
 import CLinux
 import Glibc
@@ -98,23 +99,13 @@ extension FilterProgram {
     append(BPF_LD | BPF_H | BPF_ABS, 6)
     append(BPF_JMP | BPF_JEQ | BPF_K, UInt32(truncatingIfNeeded: hardware >> 32), ifFalse: 1)
     append(.drop)
-    if case .v4? = addresses.first {
-      append(BPF_LD | BPF_W | BPF_ABS, 14 + 14)  // RFC 826
-    }
-    for address in addresses { appendMatch(of: address) }
+    // ARP's sender (RFC 826), or the target of the neighbor advertisement (RFC 4861 §4.4).
+    let offset: UInt32 = addresses.first?.family == .ipv4 ? 14 + 14 : 14 + 40 + 8
+    let matches = appendJumps(ifAddressAt: offset, isOneOf: addresses)
     append(.drop)
-    land([skip])
-  }
-
-  /// ARP's address, which is loaded already, or the target of the advertisement. RFC 4861 §4.4
-  private mutating func appendMatch(of address: IPAddress) {
-    let words = words(of: address)
-    // The last word first, since that is where the addresses of one network differ.
-    for index in words.indices.reversed() {
-      if address.family == .ipv6 { append(BPF_LD | BPF_W | BPF_ABS, UInt32(14 + 40 + 8 + 4 * index)) }
-      append(BPF_JMP | BPF_JEQ | BPF_K, words[index], ifFalse: UInt8(2 * index + 1))
-    }
+    land(matches)
     append(.pass)
+    land([skip])
   }
 
   private func ancillary(_ what: CInt) -> UInt32 { UInt32(bitPattern: SKF_AD_OFF + what) }
