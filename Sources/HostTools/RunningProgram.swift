@@ -53,6 +53,6 @@ package struct RunningProgram: Sendable {
   private static func target(of link: String) -> String? {
     var target = [CChar](repeating: 0, count: Int(PATH_MAX))
     let length = readlink(link, &target, target.count)
-    return length > 0 ? String(decoding: target[..<length].map { UInt8(bitPattern: $0) }, as: UTF8.self) : nil
+    return length > 0 ? String(decoding: target[..<length].map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self) : nil
   }
 }

@@ -274,7 +274,7 @@ extension LinuxHost {
     if let known = lastAnswer?[interfaceIndex]?.name { return known }
     var name = [CChar](repeating: 0, count: Int(IF_NAMESIZE))
     guard if_indextoname(UInt32(clamping: interfaceIndex), &name) != nil else { return "interface \(interfaceIndex)" }
-    return String(decoding: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    return String(decoding: name.prefix { $0 != 0 }.map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
   }
 }
 

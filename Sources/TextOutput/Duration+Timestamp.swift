@@ -14,7 +14,7 @@ extension Duration {
     gmtime_r(&time, &parts)
     var buffer = [CChar](repeating: 0, count: 32)
     strftime(&buffer, buffer.count, "%Y-%m-%dT%H:%M:%S", &parts)
-    let date = String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    let date = String(decoding: buffer.prefix { $0 != 0 }.map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
     // The leading 1 keeps the zeros.
     let fraction = String(1_000_000_000 + attoseconds / 1_000_000_000).dropFirst().prefix(decimals)
     return "\(date).\(fraction)Z"

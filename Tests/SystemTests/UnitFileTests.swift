@@ -15,7 +15,7 @@ struct UnitFileTests {
     defer { fclose(file) }
     var buffer = [CChar](repeating: 0, count: 4096)
     while fgets(&buffer, CInt(buffer.count), file) != nil {
-      let line = String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+      let line = String(decoding: buffer.prefix { $0 != 0 }.map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
       guard line.hasPrefix("\(key)=") else { continue }
       return line.dropFirst(key.count + 1).split { $0.isWhitespace }.map(String.init)
     }

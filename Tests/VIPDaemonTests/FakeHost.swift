@@ -270,7 +270,7 @@ final class Bench: Sendable {
   ) throws {
     var template = Array("/tmp/vipd-bench-XXXXXX".utf8CString)
     close(mkstemp(&template))
-    file = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    file = String(decoding: template.dropLast().map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
     Self.write(text, to: file)
     host = FakeHost(interfaces)
     loop = try VRRPLoop()

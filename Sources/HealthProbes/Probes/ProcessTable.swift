@@ -152,6 +152,6 @@ struct ProcessTable: Sendable {
   private func target(ofLink link: String) -> [UInt8] {
     var target = [CChar](repeating: 0, count: Int(PATH_MAX))
     let length = readlink("\(path)/\(link)", &target, target.count)
-    return target.prefix(max(0, length)).map { UInt8(bitPattern: $0) }
+    return target.prefix(max(0, length)).map(UInt8.init(truncatingIfNeeded:))
   }
 }

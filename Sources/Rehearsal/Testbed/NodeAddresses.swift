@@ -24,7 +24,7 @@ public struct NodeAddress: Sendable, Hashable {
       guard interface != "lo",
         getnameinfo(address, socklen_t(size), &text, socklen_t(text.count), nil, 0, NI_NUMERICHOST) == 0
       else { return nil }
-      let plain = text.lazy.map { UInt8(bitPattern: $0) }.prefix { $0 != 0 && $0 != UInt8(ascii: "%") }
+      let plain = text.lazy.map(UInt8.init(truncatingIfNeeded:)).prefix { $0 != 0 && $0 != UInt8(ascii: "%") }
       let maskBytes = UnsafeRawBufferPointer(start: mask, count: size).dropFirst(isIPv6 ? 8 : 4).prefix(isIPv6 ? 16 : 4)
       return NodeAddress(
         interface: interface, address: String(decoding: plain, as: UTF8.self),
