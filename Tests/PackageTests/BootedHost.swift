@@ -13,7 +13,14 @@ struct BootedHost: Sendable {
   let node: TestbedNode
   /// The process ID of the host's init, in the node's numbering.
   private let leader: String
+  /// The process ID of a program on the node, in this machine's numbering.
+  private let nspawn: pid_t
   var name: String { node.name }
+
+  /// The start of a command line that runs a program in the host, from outside of the test bed.
+  var entrance: String {
+    "nsenter --target \(nspawn) --mount --pid nsenter --target \(leader) --mount --uts --ipc --net --pid"
+  }
 
   /// Boots a host. Its changes to files are lost with the node.
   ///
@@ -48,10 +55,10 @@ struct BootedHost: Sendable {
       // The host's init, which starts after nspawn.
       leader = try node.run("pgrep", ["-o", "-x", "systemd"]).output.split(separator: "\n").first.map(String.init)
       guard let leader else { return false }
-      let host = BootedHost(node: node, leader: leader)
+      let host = BootedHost(node: node, leader: leader, nspawn: nspawn.processIdentifier)
       return try host.run("systemctl", "is-active", "multi-user.target").output.hasPrefix("active")
     }
-    return BootedHost(node: node, leader: try #require(leader))
+    return BootedHost(node: node, leader: try #require(leader), nspawn: nspawn.processIdentifier)
   }
 
   /// Runs a program in the host and waits until it ends.

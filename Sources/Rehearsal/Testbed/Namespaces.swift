@@ -52,7 +52,7 @@ package final class Namespaces: Sendable {
   /// Starts a program and returns immediately.
   ///
   /// - Parameter onlyNetwork: whether it joins the network namespace only.
-  func start(
+  package func start(
     _ program: String, _ arguments: [String], environment: [String: String] = [:], input: String = "",
     onlyNetwork: Bool = false, name: String? = nil
   ) throws(TestbedError) -> NodeProcess {

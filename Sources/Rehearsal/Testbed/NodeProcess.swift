@@ -58,7 +58,7 @@ public final class NodeProcess: Sendable {
   package func waitBlocking() -> ExitStatus { collect(0) ?? .exited(-1) }
 
   /// Blocks until it ends. Kills it after ten minutes.
-  func result() -> CommandResult {
+  package func result() -> CommandResult {
     var end = pollfd(fd: descriptor.number, events: Int16(POLLIN), revents: 0)
     while poll(&end, 1, 600_000) < 0, errno == EINTR {}
     if end.revents == 0 { kill() }

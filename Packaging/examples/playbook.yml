@@ -1,0 +1,32 @@
+# Installs or upgrades vipd, and distributes the cluster file vipd.yaml, on one node after another. The first failure stops the play, so
+# the other nodes keep what works. Put the package and vipd.yaml beside this file:
+#
+#   ansible-playbook --inventory swarm1,swarm2,swarm3 --extra-vars package=vipd_0.1.0_amd64.deb playbook.yml
+- name: Set up vipd
+  hosts: all
+  become: true
+  serial: 1
+  any_errors_fatal: true
+  tasks:
+    - name: Copy the package
+      ansible.builtin.copy: {src: "{{ package }}", dest: "/var/cache/{{ package | basename }}", mode: "0644"}
+
+    - name: Install the package on Debian and Ubuntu
+      ansible.builtin.apt: {deb: "/var/cache/{{ package | basename }}"}
+      when: ansible_facts.os_family == "Debian"
+
+    - name: Install the package on the RHEL family
+      ansible.builtin.dnf: {name: "/var/cache/{{ package | basename }}", disable_gpg_check: true}
+      when: ansible_facts.os_family == "RedHat"
+
+    - name: Check the cluster file, and copy it
+      ansible.builtin.copy: {src: vipd.yaml, dest: /etc/vipd/vipd.yaml, group: vipd, mode: "0640", validate: vipctl check %s}
+
+    - name: Start vipd
+      ansible.builtin.systemd: {name: vipd, state: started, enabled: true}
+
+    # Each time, because an earlier play may have ended between the copy and the reload.
+    - name: Apply the cluster file
+      ansible.builtin.command: vipctl reload
+      register: reload
+      changed_when: "'no virtual router changed' not in reload.stdout"
