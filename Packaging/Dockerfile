@@ -1,17 +1,33 @@
-# Builds vipd's image on a machine that has only Docker:
+# Builds vipd on a machine that has only Docker. This is the only definition of the image:
 #
 #   docker build --file Packaging/Dockerfile --tag vipd .
 #
-# `Packaging/image` makes the same image on a machine with Swift. The settings below are the same as there.
+# The .deb or the .rpm, built on the distribution that it is for, in the current directory (Docker before 23 needs DOCKER_BUILDKIT=1):
+#
+#   docker build --file Packaging/Dockerfile --target package --build-arg DISTRIBUTION=jammy --output . .
+#
+# DISTRIBUTION is a variant of Swift's official image: bookworm (Debian 12, Raspberry Pi OS), jammy (Ubuntu 22.04), noble (Ubuntu
+# 24.04), or rhel-ubi9 (RHEL, Rocky, and Alma 9).
+ARG DISTRIBUTION=bookworm
 
-FROM swift:6.3 AS build
+FROM swift:6.3-${DISTRIBUTION} AS build
 WORKDIR /vipd
 COPY . .
-RUN Packaging/image --files /image
+RUN Packaging/release vipd vipctl
 
-FROM scratch
-COPY --from=build /image/ /
+FROM build AS packaging
+RUN if command -v apt-get; then Packaging/deb /package; else Packaging/rpm /package; fi
+
+FROM scratch AS package
+COPY --from=packaging /package/ /
+
+FROM build AS files
+RUN Packaging/image /image
+
+FROM scratch AS image
+COPY --from=files /image/ /
 ENV PATH=/usr/sbin:/usr/bin:/bin CREDENTIALS_DIRECTORY=/run/secrets STATE_DIRECTORY=/var/lib/vipd
-HEALTHCHECK --interval=10s --timeout=5s --start-period=30s --retries=3 CMD ["/usr/bin/vipctl", "status", "--json"]
+# A Swarm replaces an unhealthy container, which moves the address. So this only asks whether vipd responds, and waits for a busy host.
+HEALTHCHECK --interval=10s --timeout=30s --start-period=30s --retries=3 CMD ["/usr/bin/vipctl", "status", "--json"]
 LABEL org.opencontainers.image.title="vipd" org.opencontainers.image.description="Moves virtual IP addresses between hosts with VRRPv3"
 ENTRYPOINT ["/usr/sbin/vipd"]

@@ -6,11 +6,12 @@ Summary: Virtual IP failover with VRRPv3
 License: LicenseRef-Not-Chosen
 URL: https://vipd.invalid/
 Requires: systemd, util-linux
+Requires(pre): shadow-utils
 Recommends: nftables
 Recommends: ca-certificates
 # The programs are already stripped.
 %define debug_package %{nil}
-%define __strip /bin/true
+%define __os_install_post %{nil}
 %define _build_id_links none
 # The compression of Fedora and RHEL, at a level that takes only a second.
 %define _binary_payload w3.zstdio

@@ -10,6 +10,7 @@ struct PackageContentsTests {
   private static let files = [
     "/usr/sbin/vipd", "/usr/bin/vipctl", "/usr/lib/vipd/check-proxy", "/usr/lib/sysusers.d/vipd.conf",
     "/usr/lib/sysctl.d/60-vipd.conf", "/usr/share/doc/vipd/examples/swarm.yaml",
+    "/usr/share/doc/vipd/examples/playbook.yml",
     "/usr/share/vipd/monitoring/vipd.rules.yml", "/usr/share/vipd/monitoring/grafana-dashboard.json",
     "/usr/share/bash-completion/completions/vipctl", "/usr/share/fish/vendor_completions.d/vipctl.fish",
     "/usr/share/man/man8/vipd.8.gz", "/usr/share/man/man1/vipctl.1.gz", "/usr/share/man/man5/vipd.yaml.5.gz",
@@ -53,31 +54,50 @@ struct PackageContentsTests {
     #expect(debian == "\(version)\n", "both packages must have the same version")
   }
 
-  @Test("The Dockerfile gives the same image as Packaging/image, from the same script")
-  func dockerfile() throws {
-    let script = try shell("cat \(Packages.root)/Packaging/image")
-    let file = try shell("cat \(Packages.root)/Packaging/Dockerfile").replacing("\\\n", with: "")
-    #expect(file.contains("RUN Packaging/image --files /image\n") && file.contains("COPY --from=build /image/ /\n"))
-    let environment = try #require(script.firstMatch(of: /"Env": \[(.+)\]/)).output.1.replacing(/[",]/, with: "")
-    #expect(file.contains("\nENV \(environment)\n"))
-    #expect(script.contains(#""Entrypoint": ["/usr/sbin/vipd"]"#) && file.contains(#"ENTRYPOINT ["/usr/sbin/vipd"]"#))
-    let check = #""/usr/bin/vipctl", "status", "--json"]"#
-    #expect(script.contains(#""Test": ["CMD", "# + check) && file.contains("CMD [" + check))
-    let version = try #require(shell("cat \(Packages.root)/README.md").firstMatch(of: /Swift ([0-9]+\.[0-9]+)/)).output
-      .1
-    #expect(file.contains("FROM swift:\(version) "))
+  @Test("The RPM requires only what RHEL 9 has")
+  func rpmRequirements() throws {
+    let names = [
+      "/bin/sh", "systemd", "util-linux", "shadow-utils", "rpmlib", "rtld", "ld-linux-x86-64.so.2",
+      "ld-linux-aarch64.so.1",
+      "libc.so.6", "libm.so.6", "libgcc_s.so.1", "libstdc++.so.6", "libcap.so.2", "libnl-3.so.200",
+      "libnl-route-3.so.200",
+      "libyaml-0.so.2", "libssl.so.3", "libcrypto.so.3",
+    ]
+    let needs = try output("rpm", "--query", "--requires", "--package", try Packages.find(".rpm"))
+    let unknown = needs.split(separator: "\n").filter { line in !names.contains(String(line.prefix { $0 != "(" })) }
+    #expect(unknown.isEmpty)
 
-    let differences = try shell(
-      """
-      set -e
-      directory=$(mktemp -d)
-      trap 'rm -rf "$directory"' EXIT
-      VIPD_BINARIES=\(Packages.root)/.build/debug \(Packages.root)/Packaging/image --files "$directory"
-      tar -xOf \(Packages.root)/.build/image/*.tar layer.tar | tar --diff --directory "$directory" --file - 2>&1 |
-        grep -vE '^\\.: |time differs|[UG]id differs|Size differs|Contents differ' || true
-      """)
-    #expect(differences.isEmpty, "\(differences)")
+    // From glibc 2.38 on, the linker chooses newer versions of old functions. Such a machine cannot build for RHEL 9.
+    guard try numbers(in: shell("getconf GNU_LIBC_VERSION")).lexicographicallyPrecedes([2, 38]) else { return }
+    let newest = [
+      "GLIBC": [2, 34], "GLIBCXX": [3, 4, 29], "CXXABI": [1, 3, 13], "GCC": [7, 0, 0], "OPENSSL": [3, 0, 0],
+    ]
+    let versions = needs.matches(of: /\.so\.\d+\((\w+)_([0-9.]+)\)/).map(\.output)
+    let tooNew = versions.filter { _, library, version in
+      newest[String(library), default: []].lexicographicallyPrecedes(numbers(in: String(version)))
+    }
+    #expect(!versions.isEmpty && tooNew.map(\.0) == [])
   }
+
+  @Test("The programs' own code uses no function that came after glibc 2.34")
+  func glibcSymbols() throws {
+    // `0000000000099a40 g DF .text 0000000000000025 (GLIBC_2.2.5) name`, a line for each version of a symbol.
+    let table = try shell("objdump -T $(ldd \(Packages.root)/.build/debug/vipd | grep -oE '/\\S+/lib[cm]\\.so\\.6')")
+    let all = table.matches(of: /GLIBC_([0-9.]+)\)?\s+(\w+)/).map {
+      (name: $0.output.2, version: numbers(in: String($0.output.1)))
+    }
+    let old = Set(all.filter { ![2, 34].lexicographicallyPrecedes($0.version) }.map(\.name))
+    // Newer headers turn `strtol` into `__isoc23_strtol`.
+    let new = Set(all.map(\.name)).subtracting(old).filter { !$0.hasPrefix("__isoc23_") }
+    let objects =
+      "$(for module in $(ls \(Packages.root)/Sources); do find \(Packages.root)/.build/debug/$module.build -name '*.o'; done 2>/dev/null)"
+    let used = Set(try shell("nm --undefined-only --format just-symbols \(objects)").split(separator: "\n"))
+    try #require(used.contains("setresuid") && old.contains("setresuid"))
+    #expect(used.intersection(new) == [])
+  }
+
+  /// "glibc 2.36" has the numbers 2 and 36.
+  private func numbers(in version: String) -> [Int] { version.split { !$0.isNumber }.compactMap { Int($0) } }
 
   @Test(
     "systemd accepts the units, and rates their exposure as low",

@@ -220,8 +220,11 @@ private final class SwarmHosts {
     engines[name] = engine
   }
 
-  /// `Tests/run` makes the image.
-  func loadImage(on node: String) throws { try run("docker load --input \(Self.root)/.build/image/*.tar", on: node) }
+  /// `Tests/run` makes the image's files. Its settings are those that the Dockerfile's last stage adds to them.
+  func loadImage(on node: String) throws {
+    let settings = "sed '1,/^COPY --from=files /d; /^#/d' \(Self.root)/Packaging/Dockerfile"
+    try run("docker import --change \"$(\(settings))\" \(Self.root)/.build/image/files.tar vipd", on: node)
+  }
 
   /// Kills everything at once. The disk remains.
   func cutPower(of name: String) throws {

@@ -1,0 +1,79 @@
+// The way from a tag to the files of a release: the workflow, `Packaging/artifacts`, and the Dockerfile, with a real Docker.
+//
+// Swift's images cannot be downloaded here, and a build in them takes ten minutes. So the base image is busybox, and the scripts that
+// the Dockerfile runs copy what `Tests/run` has made with the real ones.
+
+import FoundationEssentials
+import Rehearsal
+import TestbedTools
+import Testing
+
+@Suite("Releases")
+struct ReleaseTests {
+  private static func text(of path: String) throws -> String {
+    try String(contentsOfFile: "\(Packages.root)/\(path)", encoding: .utf8)
+  }
+
+  @Test("The workflow runs the README's test command, and builds for the Dockerfile's distributions")
+  func workflow() throws {
+    let workflow = try Self.text(of: ".github/workflows/ci.yml")
+    let programs = workflow.matches(of: /- run: (\S+)/).map(\.output.1)
+    #expect(programs == ["git", "Tests/run", "Packaging/artifacts", "Packaging/artifacts", "gh"])
+    let dockerfile = try Self.text(of: "Packaging/Dockerfile")
+    let artifacts = try #require(workflow.firstMatch(of: /artifact: \[image, (.+)\]/)).output.1.split(separator: ", ")
+    #expect(artifacts.filter { !dockerfile.contains(" \($0) (") } == [])
+    let swift = try #require(Self.text(of: "README.md").firstMatch(of: /Swift ([0-9]+\.[0-9]+)/)).output.1
+    #expect(dockerfile.contains("FROM swift:\(swift)-") && workflow.contains("image: swift:\(swift)-"))
+  }
+
+  /// A copy of the repository's build files, and base images with and without apt.
+  private static let setUp = """
+    mkdir -p /run/clone/Packaging /run/clone/built /run/base/bin /run/base/usr/bin
+    cd "$1"
+    cp --parents .dockerignore Packaging/Dockerfile Packaging/artifacts Sources/ControlAPI/Messages/Version.swift /run/clone
+    cp .build/packages/*.deb .build/packages/*.rpm .build/image/files.tar /run/clone/built
+    cd /run/clone/Packaging
+    echo '#!/bin/sh' | tee release deb rpm image
+    for kind in deb rpm; do echo "mkdir \\$1 && cp built/*.$kind \\$1" >>$kind; done
+    echo 'mkdir $1 && tar -xf built/files.tar -C $1' >>image
+    chmod +x *
+    cd /run/base
+    cp "$(command -v busybox)" bin/
+    for tool in sh mkdir cp tar; do ln -s busybox bin/$tool; done
+    tar -c . | docker import - swift:6.3-rhel-ubi9
+    ln -s /bin/busybox usr/bin/apt-get
+    tar -c . | docker import - swift:6.3-bookworm
+    """
+
+  @Test("docker build gives the .deb, the .rpm, and an image that runs; the checksums cover them")
+  func artifacts() async throws {
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      let node = testbed["n1"]
+      // The client of Debian's package, which goes with its dockerd.
+      func shell(_ script: String) throws -> String {
+        let result = try node.run(
+          "sh", ["-ec", script, "sh", Packages.root], environment: ["PATH": "/usr/sbin:/usr/bin", "HOME": "/run"])
+        try #require(result.status.isSuccess, "\(script): \(result.output)")
+        return result.output
+      }
+      _ = try await DockerEngine.start(on: node)
+      _ = try shell(Self.setUp)
+      _ = try shell(
+        "for each in bookworm rhel-ubi9 image checksums; do /run/clone/Packaging/artifacts $each /run/release; done")
+
+      let verified = try shell("cd /run/release && sha256sum --check SHA256SUMS").split(separator: "\n")
+      let kinds = verified.map { line in line.firstMatch(of: /(bookworm\.deb|rhel-ubi9\.rpm|\.tar\.gz): OK$/)?.output.1
+      }
+      #expect(Set(kinds) == ["bookworm.deb", "rhel-ubi9.rpm", ".tar.gz"] && kinds.count == 3, "\(verified)")
+      _ = try shell("cmp /run/release/*.deb /run/clone/built/*.deb && cmp /run/release/*.rpm /run/clone/built/*.rpm")
+
+      let version = try shell("$1/.build/debug/vipd --version")
+      _ = try shell(
+        "docker image rm --force $(docker image ls --quiet vipd | uniq) && docker load --input /run/release/*.tar.gz")
+      #expect(try shell("docker run --rm --network none vipd --version") == version)
+      #expect(
+        try shell("docker image inspect --format '{{.Config.Healthcheck.Test}}' vipd")
+          == "[CMD /usr/bin/vipctl status --json]\n")
+    }
+  }
+}
