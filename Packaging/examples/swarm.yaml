@@ -1,4 +1,4 @@
-# Three Docker Swarm managers, a reverse proxy on each (Traefik, HAProxy or nginx, published with `mode=host`), and one
+# Three Docker Swarm managers, a reverse proxy on each (Traefik, HAProxy or nginx), and one
 # address in front of them. Put the same file on every manager as /etc/vipd/vipd.yaml. Each finds its own entry by its address.
 #
 #   vipctl check FILE       checks the file, and shows where each failure moves the address

@@ -308,7 +308,8 @@ extension ClusterConfiguration.DockerCheck {
       dockerSocketKey(\.socket),
       Key(
         "service", \.service, .optional(.plainName), example: "proxy",
-        "A Swarm service that must have a running container on this node; if it has a health check, a healthy one."),
+        "A Swarm service that must have a running container on this node; if it has a health check, a healthy one. A "
+          + "service whose ports are all in the routing mesh needs none."),
     ])
 }
 
