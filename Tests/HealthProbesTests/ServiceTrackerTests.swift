@@ -27,11 +27,14 @@ struct ServiceTrackerTests {
     "A port in Swarm's routing mesh is up if any of its tasks answers well",
     arguments: [
       ([503, 503, 200], true, "HTTP status 200, but not from every task of proxy: HTTP status 503"),
-      ([200, 503], true, "HTTP status 200"), ([503], false, "no task of proxy answers through this node: HTTP status 503"),
+      ([200, 503], true, "HTTP status 200"),
+      ([503], false, "no task of proxy answers through this node: HTTP status 503"),
     ])
   func mesh(tasks: [Int], isUp: Bool, detail: String) async throws {
     let turn = Atomic(0)
-    let server = try await StandInServer { _ in .answer(tasks[turn.add(1, ordering: .relaxed).oldValue % tasks.count], "") }
+    let server = try await StandInServer { _ in
+      .answer(tasks[turn.add(1, ordering: .relaxed).oldValue % tasks.count], "")
+    }
     let service = #"{"Spec":{"Name":"proxy"},"Endpoint":{"Ports":[{"PublishMode":"ingress"}]}}"#
     let mesh = MeshService(docker: try JSON.decode(JSONTree.self, from: service.utf8))
     let check = tracker(.http(.init(server.service)), interval: .seconds(60), timeout: .seconds(60))

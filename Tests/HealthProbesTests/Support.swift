@@ -126,7 +126,8 @@ final class ReportLog: Sendable {
 
 /// Runs a tracker while `body` runs.
 func withTracker(
-  _ tracker: ClusterConfiguration.Tracker, mesh: MeshService? = nil, descriptors: any DescriptorWaiting = PollWaiter.shared,
+  _ tracker: ClusterConfiguration.Tracker, mesh: MeshService? = nil,
+  descriptors: any DescriptorWaiting = PollWaiter.shared,
   _ body: (ReportLog) async throws -> Void
 ) async rethrows {
   let log = ReportLog()

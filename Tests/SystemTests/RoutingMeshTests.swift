@@ -31,11 +31,37 @@ struct RoutingMeshTests {
       try cluster.start("n2")
       try await cluster.holder(is: "n1")
       #expect(!daemon.log.contains("tracker proxy is down"))
-      #expect(try cluster.status("n1").health.problems == ["service proxy: no task runs on any node (docker service ps proxy)"])
+      #expect(
+        try cluster.status("n1").health.problems == [
+          "service proxy: no task runs on any node (docker service ps proxy)"
+        ])
 
       try cluster["n1"].setEngine(Self.engine(modes: ["ingress", "host"]))
       try await cluster.holder(is: "n2")
       #expect(try cluster.tracker("proxy", on: "n1").detail == "proxy has no container here")
+    }
+  }
+
+  @Test("The mesh stays known while the Swarm has no leader, also across a restart of vipd, but not on a worker")
+  func withoutLeader() async throws {
+    try await Cluster.with(Self.file, on: .lan(nodes: 2), services: false, daemons: false) { cluster in
+      let mesh = "Docker responds, and proxy is in the routing mesh"
+      try await cluster["n1"].startEngine(Self.engine(modes: ["ingress"]))
+      try cluster["n1"].perform("ip link add docker_gwbridge type bridge")
+      try cluster.start("n1")
+      try await cluster.wait(until: "n1 knows the mesh") { try cluster.tracker("proxy", on: "n1").detail == mesh }
+
+      var state = EngineState(container: nil)
+      state.answers["/services"] = #"503 {"message":"rpc error: code = Unavailable desc = transport is closing"}"#
+      try cluster["n1"].setEngine(state)
+      try await cluster.stop("n1")
+      try cluster.start("n1")
+      try await cluster.wait(until: "the tracker has run") { try cluster.tracker("proxy", on: "n1").checks ?? 0 > 2 }
+      #expect(try cluster.tracker("proxy", on: "n1").detail == mesh)
+
+      state.answers["/info"]?.replace(#""ControlAvailable":true"#, with: #""ControlAvailable":false"#)
+      try cluster["n1"].setEngine(state)
+      try await cluster.wait(until: "the tracker needs a container") { try !cluster.tracker("proxy", on: "n1").up }
     }
   }
 

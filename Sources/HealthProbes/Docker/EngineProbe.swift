@@ -109,20 +109,16 @@ package struct Engine: Sendable {
     return answer
   }
 
-  /// - Throws: only if there is no response.
-  func response(to target: String, timeout: Duration = longestRequest) async throws(ConnectionFailure) -> HTTPResponse {
+  /// - Returns: the body of a response with status 200.
+  func get(_ target: String, timeout: Duration = longestRequest) async throws(ConnectionFailure) -> [UInt8] {
     let connection = try socketGuard.connection()
     let request = HTTPRequest(endpoint: .unix(path: socket), target: target, bodyLimit: 16 << 20)
+    let response: HTTPResponse
     do throws(ConnectionFailure) {
-      return try await request.ask(within: timeout, over: connection)
+      response = try await request.ask(within: timeout, over: connection)
     } catch {
       throw ConnectionFailure(reason: words(for: error), code: error.code)
     }
-  }
-
-  /// - Returns: the body of a response with status 200.
-  func get(_ target: String, timeout: Duration = longestRequest) async throws(ConnectionFailure) -> [UInt8] {
-    let response = try await response(to: target, timeout: timeout)
     guard response.status == 200 else {
       let message = (try? JSON.decode(JSONTree.self, from: response.body))?["message"].text ?? ""
       throw ConnectionFailure(

@@ -7,31 +7,45 @@ import TextOutput
 public enum RoutingMesh {
   /// A list of all services is large, and rarely changes.
   private static let interval = Duration.seconds(10)
-  /// Trackers wait for the first answer, but not for a Swarm that elects a leader.
+  /// How long trackers wait for the first answer, and the pause after a request that has failed.
   private static let patience = Duration.seconds(1)
 
-  /// Reports the services in the mesh every few seconds, until the task is canceled. Only a manager knows any.
+  private enum Answer {
+    /// None on a node that is no manager.
+    case services([MeshService])
+    /// The Swarm has no leader. The mesh continues to work as it is.
+    case unknown
+    /// Nothing shows that the mesh works on this node.
+    case noDocker
+  }
+
+  /// Reports the services in the mesh every few seconds, until the task is canceled.
   ///
-  /// - Parameter report: gets nil while the Swarm has no leader. The mesh then continues to work as it is.
+  /// - Parameter report: gets nil if the last list still applies.
   public static func watch(_ report: ([MeshService]?) -> Void) async {
     let engine = Engine()
-    var question = OpenQuestion(timeout: patience) { Run { await services(of: engine) } }
+    var question = OpenQuestion(timeout: patience) { Run { await ask(engine) } }
     defer { question.cancel() }
     while !Task.isCancelled {
-      let answer = await question.answer()
-      report(answer ?? nil)
-      // A request that is still open is only waited for, which costs Docker nothing.
-      if answer != nil { try? await Task.sleep(for: interval) }
+      var pause = patience
+      switch await question.answer() ?? .unknown {
+      case .services(let services):
+        report(services)
+        pause = interval
+      case .unknown: report(nil)
+      case .noDocker: report([])
+      }
+      try? await Task.sleep(for: pause)
     }
   }
 
-  private static func services(of engine: Engine) async -> [MeshService]? {
-    // Without dockerd, and on a node that is no manager (503), nothing shows that the mesh works here.
-    guard let response = try? await engine.response(to: "/services?status=true"), response.status != 503 else {
-      return []
+  private static func ask(_ engine: Engine) async -> Answer {
+    if let services = try? await engine.ask("/services?status=true") {
+      return .services(services.list.compactMap(MeshService.init(docker:)))
     }
-    guard response.status == 200 else { return nil }
-    return (try? JSON.decode(JSONTree.self, from: response.body))?.list.compactMap(MeshService.init(docker:))
+    // The status of the refusal does not tell a worker from a manager whose leader has died.
+    guard let swarm = try? await engine.ask("/info")["Swarm"] else { return .noDocker }
+    return SwarmSnapshot(blocking: swarm)?.meaning == .unhealthy ? .services([]) : .unknown
   }
 }
 

@@ -48,7 +48,7 @@ struct TrackerTasks {
     case asked
     case known([MeshService])
 
-    var services: [MeshService] { if case .known(let services) = self { services } else { [] } }
+    var services: [MeshService]? { if case .known(let services) = self { services } else { nil } }
   }
 
   mutating func cancelCandidates() {
@@ -99,7 +99,7 @@ extension NodeDriver {
   private func assigned(_ task: TrackerTask) -> TrackerTask {
     let (check, generation) = (task.check, task.generation)
     if case .asked = trackers.mesh, configuration.dependsOnMesh(check) { return task }
-    let mesh = configuration.meshService(of: check, among: trackers.mesh.services)
+    let mesh = configuration.meshService(of: check, among: trackers.mesh.services ?? [])
     guard !task.isAssigned || mesh != task.mesh else { return task }
     if mesh?.name != task.mesh?.name { tell(check, isThrough: mesh) }
     let job = Job.tracker(digest: check.digest, wasUp: task.lastReport?.isUp ?? task.inheritedState, mesh: mesh)
@@ -170,9 +170,13 @@ extension NodeDriver {
   private func take(_ services: [MeshService]?) {
     if case .notWatched = trackers.mesh { return }
     guard !isStopping else { return }
-    trackers.mesh = .known(services ?? trackers.mesh.services)
+    trackers.mesh = .known(services ?? trackers.mesh.services ?? saved.meshServices ?? [])
     let (running, candidates) = (trackers.running.mapValues(assigned), trackers.candidates.mapValues(assigned))
     (trackers.running, trackers.candidates) = (running, candidates)
+    let checked = Set(running.values.compactMap(\.mesh))
+    guard checked != Set(saved.meshServices ?? []) else { return }
+    saved.meshServices = Array(checked)
+    save()
   }
 
   private func tell(_ check: ClusterConfiguration.Tracker, isThrough mesh: MeshService?) {

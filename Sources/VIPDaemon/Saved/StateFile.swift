@@ -1,5 +1,6 @@
 // What survives a restart of vipd, as JSON in one file: the node's name, the secrets that members have exchanged, and a drain. It is written on a separate thread, because disks may be slow.
 
+import ClusterConfiguration
 import ControlAPI
 import Dispatch
 import FailoverNode
@@ -15,6 +16,8 @@ struct SavedState: Codable, Sendable, Hashable {
   var boot: String?
   var drain: DrainOrder?
   var members: MemberMemory?
+  /// The services in Swarm's routing mesh that trackers check. A Swarm without a leader cannot tell the next vipd.
+  var meshServices: [MeshService]?
 }
 
 /// Where the state is saved.
