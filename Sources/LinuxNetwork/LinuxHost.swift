@@ -405,9 +405,17 @@ extension LinuxHost {
   public var frameDescriptors: [CInt] { (neighbors + [hellos]).map(\.number) }
 
   /// Replaces the addresses for which other hosts' claims are received. Claims that are already queued stay. To stop being woken by
-  /// more of them, watch no address for a while.
+  /// more of them, watch no address for a while. If the kernel has no room for that many addresses, claims to others arrive too.
   public func watchNeighbors(for addresses: [WatchedAddress]) throws(HostNetworkFailure) {
-    for socket in neighbors { try socket.attach(FilterProgram(watching: addresses, family: socket.family)) }
+    for socket in neighbors {
+      do {
+        try socket.attach(FilterProgram(watching: addresses, family: socket.family))
+      } catch {
+        // Before Linux 6.9, the exact filter is too large from about eight IPv6 networks on.
+        guard error.code == ENOMEM else { throw error }
+        try socket.attach(.allClaims(of: socket.family))
+      }
+    }
   }
 
   /// The next hello, or the next frame from a sample of those in which other hosts claim a watched address; nil if there is none.

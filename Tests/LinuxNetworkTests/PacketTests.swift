@@ -144,15 +144,17 @@ struct PacketTests {
 
   @Test(
     "The kernel accepts a filter for the addresses of 250 virtual routers, and replaces it",
-    arguments: IPFamily.allCases)
-  func manyWatchedAddresses(family: IPFamily) throws {
+    arguments: IPFamily.allCases, [1, 100])
+  func manyWatchedAddresses(family: IPFamily, interfaces: Int) throws {
     let pair = try TestPair()
     let texts = (1...250).flatMap { number in
       family == .ipv4 ? ["198.51.100.\(number)"] : ["2001:db8::1:\(number)", "fe80::200:5eff:fe00:\(number)"]
     }
     let own = try #require(pair.rightLink.hardwareAddress)
-    let watched = texts.map { text in
-      WatchedAddress(address: ip(text), interfaceIndex: pair.rightLink.index, hardwareAddress: own)
+    // The last address is on the real interface.
+    let watched = texts.reversed().enumerated().map { number, text in
+      WatchedAddress(
+        address: ip(text), interfaceIndex: pair.rightLink.index + number % interfaces, hardwareAddress: own)
     }
     for _ in 0..<2 { try pair.right.watchNeighbors(for: watched) }
     let claim = claimFrame(of: ip(texts[texts.count - 1]), from: hardware(9))

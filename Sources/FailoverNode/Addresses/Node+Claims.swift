@@ -188,24 +188,19 @@ extension Node {
       else { return }
       noteTraffic(on: frame.interfaceIndex, at: now)
       if memberAnswered(claim, on: frame.interfaceIndex, at: now) { return }
-      if let index = backup(askingFor: claim.address, on: frame.interfaceIndex) {
+      // The kernel's filter may pass more than what is watched.
+      guard let interface = interfaces.first(where: { $0.index == frame.interfaceIndex }),
+        let watched = WatchedAddress(claim.address, on: interface), claims.watched.contains(watched)
+      else { return }
+      if let index = claims.asked[watched].flatMap(index(of:)), case .backup = routers[index].core.state {
         routers[index].answered = now
         return considerLease(of: index, at: now)
       }
       guard claims.limit.takesOne(at: now) else { return pauseClaims(at: now) }
-      handleClaim(claim, on: frame.interfaceIndex, at: now)
+      handleClaim(claim, on: interface, at: now)
     } catch {
       claims.malformed[error, default: 0] += 1
     }
-  }
-
-  /// The virtual router that asks for an address. A link-local one may belong to another virtual router on each interface.
-  private func backup(askingFor address: IPAddress, on interfaceIndex: Int) -> Int? {
-    guard let interface = interfaces.first(where: { $0.index == interfaceIndex }),
-      let watched = WatchedAddress(address, on: interface), let vrid = claims.asked[watched],
-      let index = index(of: vrid), case .backup = routers[index].core.state
-    else { return nil }
-    return index
   }
 
   /// Called during a flood, so that it does not keep this node busy.
@@ -214,10 +209,7 @@ extension Node {
     output.append(.watch([]))
   }
 
-  private mutating func handleClaim(_ received: NeighborClaim, on interfaceIndex: Int, at now: Instant) {
-    guard let interface = interfaces.first(where: { $0.index == interfaceIndex }),
-      claims.watched.contains(where: { $0.address == received.address && $0.interfaceIndex == interface.index })
-    else { return }
+  private mutating func handleClaim(_ received: NeighborClaim, on interface: NetworkInterface, at now: Instant) {
     // If it is a member, both nodes will agree on one holder.
     if claims.questionLimit.takesOne(at: now) { hellos.sendSoon(asQuestions: true, at: now) }
     var claim = AddressClaim(

@@ -55,6 +55,15 @@ extension FilterProgram {
     append(.drop)
   }
 
+  /// Passes all ARP (IPv4), or all neighbor advertisements (IPv6), of other hosts.
+  static func allClaims(of family: IPFamily) -> FilterProgram {
+    var program = FilterProgram(instructions: [])
+    program.requireIncomingUntagged()
+    program.requireClaim(family)
+    program.append(.pass)
+    return program
+  }
+
   /// Passes all hellos of other hosts.
   static var hellos: FilterProgram {
     var program = FilterProgram(instructions: [])
