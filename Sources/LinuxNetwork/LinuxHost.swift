@@ -335,8 +335,10 @@ extension LinuxHost {
     return placements.map { placement in
       let virtual = placement.address
       let hasRoute = ownAddresses[placement.interfaceIndex, default: []].contains { own in
-        own.address != virtual.address && own.prefixLength <= virtual.prefixLength
-          && own.network(contains: virtual.address)
+        let covers = own.prefixLength <= virtual.prefixLength && own.network(contains: virtual.address)
+        // DHCPv6 gives an address without a network, and the router's advertisements give the route.
+        let isFromDHCP = own.prefixLength == own.family.addressBits && virtual.network(contains: own.address)
+        return own.address != virtual.address && (covers || isFromDHCP)
       }
       return RouteRequest.add(placement, lifetime: lease, addsRoute: !hasRoute)
     }

@@ -78,16 +78,16 @@ struct AddressTests {
   func replaced(address: String) throws {
     let host = try Host()
     #expect(host.network.install([placement(address, on: host.link)], lease: .seconds(60)).failures == [])
-    try host.namespace.ip("address replace \(address) dev public0")
+    try host.namespace.ip("address replace \(address) dev public0 nodad")
     #expect(try host.held().map(\.isOurs) == [false])
   }
 
-  @Test("The routes to the host's own networks stay as they are", arguments: [nil, Duration.seconds(60)])
-  func routesOfTheHost(lease: Duration?) throws {
+  @Test("The routes to the host's own networks stay as they are", arguments: [nil, Duration.seconds(60)], [64, 128])
+  func routesOfTheHost(lease: Duration?, ownPrefix: Int) throws {
     let host = try Host()
     try host.namespace.ip("address add 192.0.2.1/24 dev public0")
-    // As NetworkManager does it.
-    try host.namespace.ip("address add 2001:db8::1/64 dev public0 nodad noprefixroute")
+    // As NetworkManager does it, with a static address or with DHCPv6.
+    try host.namespace.ip("address add 2001:db8::1/\(ownPrefix) dev public0 nodad noprefixroute")
     try host.namespace.ip("route add 2001:db8::/64 dev public0 metric 100")
     func routes() throws -> String { try host.namespace.ip("route show") + host.namespace.ip("-6 route show") }
     let before = try routes()

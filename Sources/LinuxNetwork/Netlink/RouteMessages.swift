@@ -89,7 +89,8 @@ extension ReportedAddress {
       nlmsg_find_attr(message, headerSize, CInt(IFA_FLAGS)).map { nla_get_u32($0) } ?? UInt32(header.ifa_flags)
     let metric = nlmsg_find_attr(message, headerSize, CInt(IFA_RT_PRIORITY)).map { nla_get_u32($0) }
     // If another program replaces an IPv6 address, the metric stays, but vipd's flags do not.
-    let isReplaced = address.family == .ipv6 && flags & UInt32(IFA_F_NODAD) == 0
+    let ourFlags = UInt32(IFA_F_NODAD | IFA_F_DEPRECATED)
+    let isReplaced = address.family == .ipv6 && flags & ourFlags != ourFlags
     let mark = isReplaced ? nil : metric.flatMap(AddressMark.init)
     // An optimistic address is tentative, but can already be used. RFC 4429 §3.1
     let isStuck = flags & UInt32(IFA_F_TENTATIVE | IFA_F_DADFAILED) != 0
