@@ -28,6 +28,12 @@ struct ClusterShapeTests {
     "vrrp_instance \(link) {;interface \(link);virtual_router_id \(vrid);@a priority 101;\(more);virtual_ipaddress { \(address) };};"
   }
 
+  @Test("An instance keeps a link-local address on each of its interfaces")
+  func sameLinkLocal() throws {
+    let (cluster, _) = try convert(instance("eth0", ";fe80::9/64 dev eth7;fe80::9/64 dev eth8;"), own: ["fd00::N"])
+    #expect(cluster.virtualRouters[0].addresses.map(\.interface) == ["eth7", "eth8"])
+  }
+
   @Test("Each host keeps its own checks and scripts")
   func hostsDiffer() throws {
     let (cluster, _) = try convert(

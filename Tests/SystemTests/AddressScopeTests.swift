@@ -76,6 +76,18 @@ struct AddressScopeTests {
       try await expectHolders(["n2", "n2"])
     }
   }
+
+  @Test("If two virtual routers turn out to have fe80::1 on the same interface, the status says so")
+  func sameInterface() async throws {
+    let file = Self.file(
+      #"{name: a, vrid: 1, addresses: ["fe80::1/64"]}"#,
+      #"{name: b, vrid: 2, addresses: ["fe80::1/64"], interface: eth0}"#)
+    try await Cluster.with(text: file, on: Self.gateways, services: false) { cluster in
+      try await cluster.wait(until: "n1 reports it") {
+        try cluster.status("n1").health.problems.contains { $0.hasPrefix("b: fe80::1 on eth0 also belongs to a") }
+      }
+    }
+  }
 }
 
 extension Cluster {

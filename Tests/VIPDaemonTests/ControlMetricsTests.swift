@@ -63,7 +63,7 @@ import Testing
         vipd_virtual_router_active_router_info{\(router),active_node="swarm1",active_address="10.0.10.31"} 1
         # HELP vipd_virtual_address_installed Whether this host's kernel holds the virtual address.
         # TYPE vipd_virtual_address_installed gauge
-        vipd_virtual_address_installed{\(router),address="10.0.10.39/24"} 1
+        vipd_virtual_address_installed{\(router),address="10.0.10.39/24",interface=""} 1
         # HELP vipd_virtual_router_transitions_total Changes of state.
         # TYPE vipd_virtual_router_transitions_total counter
         vipd_virtual_router_transitions_total{\(router)} 1

@@ -274,8 +274,21 @@ extension Node {
     return (
       isInstalled,
       failure ?? unmanaged(address, router) ?? (isMissed ? "\(address.address) is not on \(carrier)" : nil)
-        ?? carrying.flatMap { outsider(address, on: $0) }
+        ?? carrying.flatMap { outsider(address, on: $0) ?? duplicate(address, of: router, on: $0) }
     )
+  }
+
+  /// A message if two virtual routers have the same link-local address on one interface. The file alone may not show that.
+  private func duplicate(_ virtual: VirtualAddress, of router: Router, on interface: NetworkInterface) -> String? {
+    let address = virtual.address.address
+    guard address.isLinkLocal, !router.isRemoved,
+      router.configuration.families.contains(where: { $0.interface != nil }) || virtual.interface != nil,
+      let other = routers.first(where: {
+        $0.vrid != router.vrid && !$0.isRemoved && $0.has(address, on: interface.index)
+      })
+    else { return nil }
+    return
+      "\(address) on \(interface.name) also belongs to \(other.configuration.name), so two nodes may hold it (remove one of them)"
   }
 
   /// A message if no interface is in the address's network, which is often a typing error. A host address (/32) has no network.

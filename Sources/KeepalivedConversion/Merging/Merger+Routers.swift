@@ -54,7 +54,15 @@ extension Merger {
     if fullest.family == .ipv6, fullest.addresses.first?.address.address.isLinkLocal != true {
       cannotShare(router, because: "IPv6 needs a link-local address first")
     }
-    guard fullest.held.isEmpty else { return fullest.allAddresses.map(\.address).uniqued }
+    guard fullest.held.isEmpty else {
+      // A link-local address may be on several interfaces.
+      let distinct = fullest.allAddresses.map { virtual in
+        VirtualAddress(
+          virtual.address,
+          interface: virtual.address.address.isLinkLocal ? fullest.realInterface(virtual.interface) : nil)
+      }
+      return distinct.uniqued.map(\.address)
+    }
     say(
       .warning,
       "vipd cannot hold a virtual router without an address: it gets an unused one in 169.254.112.0/24, and the scripts follow that",
@@ -79,8 +87,10 @@ extension Merger {
     if isMulticast, isSame, !hasOwnGroup, entry.families.count == 1 { entry.transport = .multicast }
     if !isMulticast { setMinimumTTL(of: &entry, router, own: own.compactMap(\.self)) }
     for (index, virtual) in entry.addresses.enumerated() {
+      let repetitions = entry.addresses[..<index].count { earlier in earlier.address == virtual.address }
       let names = router.members.map { member in
-        let written = member.instance.allAddresses.first { $0.address.address == virtual.address.address }
+        let same = member.instance.allAddresses.filter { $0.address.address == virtual.address.address }
+        let written = same.dropFirst(repetitions).first
         return member.instance.realInterface(written?.interface)
       }
       if isSame, virtual.address.family == entry.families[0], names == router.members.map(\.instance.interface) {
