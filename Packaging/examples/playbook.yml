@@ -11,6 +11,10 @@
     - name: Copy the package
       ansible.builtin.copy: {src: "{{ package }}", dest: "/var/cache/{{ package | basename }}", mode: "0644"}
 
+    - name: Install what the package recommends, which apt leaves out for a file
+      ansible.builtin.apt: {name: [libnftables1, ca-certificates], update_cache: true, cache_valid_time: 86400}
+      when: ansible_facts.os_family == "Debian"
+
     - name: Install the package on Debian and Ubuntu
       ansible.builtin.apt: {deb: "/var/cache/{{ package | basename }}"}
       when: ansible_facts.os_family == "Debian"

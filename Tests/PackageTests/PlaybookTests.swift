@@ -20,6 +20,8 @@ struct PlaybookTests {
     try await Testbed.with(.lan(nodes: 2)) { testbed in
       var hosts: [BootedHost] = []
       for node in testbed.nodes { hosts.append(try await BootedHost.boot(on: node)) }
+      // The hosts have no mirror.
+      for host in hosts { try host.write("", to: "/etc/apt/sources.list") }
       let control = try ControlMachine(testbed.client, for: hosts)
 
       let first = try control.play(Self.file(addresses: "10.0.10.39/24"))

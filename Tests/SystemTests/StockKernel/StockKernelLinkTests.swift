@@ -134,13 +134,17 @@ struct StockKernelLinkTests {
     }
   }
 
-  @Test("The table for resets is back after a flush of the firewall, and gone after a stop")
+  @Test("The table for resets is back after a flush of the firewall, and gone after a crash, a start, and a stop")
   func tableForResets() async throws {
     try await Cluster.with(ConnectionTests.file, on: .lan(nodes: 2), services: false) { cluster in
       func tables() throws -> Int { try cluster["n2"].shell("nft list tables").ranges(of: "vipd-resets").count }
       try await cluster.wait(until: "each family has its table") { try tables() == 2 }
       try cluster["n2"].perform("nft flush ruleset")
       try await cluster.wait(until: "the tables are back") { try tables() == 2 }
+      try cluster.daemon("n2").kill()
+      try await cluster.daemon("n2").wait()
+      try cluster.start("n2")
+      try await cluster.holder(is: "n1")
       try await cluster.stop("n2")
       #expect(try cluster["n2"].shell("nft list tables").isEmpty)
     }
