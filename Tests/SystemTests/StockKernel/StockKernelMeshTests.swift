@@ -78,6 +78,10 @@ struct StockKernelMeshTests {
     try await eventually(within: DockerEngine.patience, "both tasks run") {
       try engines[0].runningContainersWanted(of: "proxy").count == 2
     }
+    // On a real host, the mesh's namespace inherits this from the host's own.
+    for node in nodes {
+      try node.perform("nsenter --net=/run/docker/netns/ingress_sbox sysctl -qw net.ipv4.ip_forward=1")
+    }
     return engines
   }
 
