@@ -87,8 +87,9 @@ extension ClusterView {
     let members = nodes.compactMap { member($0.node, in: router) }
     let holders = holders(among: members, own)
     let shown = own.flatMap(\.addresses).map { String($0.address.prefix { $0 != "/" }) }
+    let global = shown.filter { IPAddress($0)?.isLinkLocal != true }
     var summary = AddressSummary(
-      virtualRouter: router, addresses: shown.filter { IPAddress($0)?.isLinkLocal != true }, holders: holders,
+      virtualRouter: router, addresses: global.isEmpty ? shown.uniqued : global, holders: holders,
       since: members.first { $0.node == holders.first && $0.role.state == .active }?.since, next: nil, isReady: false)
     guard let holder = holders.first else { return summary }
     // After Active_Down_Interval, the Backup with the highest priority takes over first. RFC 9568 §6.1

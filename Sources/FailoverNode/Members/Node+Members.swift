@@ -280,8 +280,11 @@ extension Node {
 
   /// The virtual router that a report is about. While a VRID is changed on one node after another, the addresses show it.
   private func index(of report: Hello.Router, in hello: Hello) -> Int? {
-    if let index = index(of: report.vrid), routers[index].core.configuration.addresses.shares(report.addresses) {
-      return index
+    if let index = index(of: report.vrid) {
+      let addresses = routers[index].core.configuration.addresses
+      // Reports leave out link-local addresses. If there are no others, the VRID alone names the virtual router.
+      let areAllLinkLocal = report.addresses.isEmpty && addresses.allSatisfy(\.address.address.isLinkLocal)
+      if areAllLinkLocal || addresses.shares(report.addresses) { return index }
     }
     return routers.indices.first { index in
       routers[index].core.configuration.addresses.shares(report.addresses)
