@@ -11,7 +11,7 @@
     - name: Copy the package
       ansible.builtin.copy: {src: "{{ package }}", dest: "/var/cache/{{ package | basename }}", mode: "0644"}
 
-    - name: Install what the package recommends, which apt leaves out for a file
+    - name: Install what the package recommends, which Ansible's apt module leaves out for a file
       ansible.builtin.apt: {name: [libnftables1, ca-certificates], update_cache: true, cache_valid_time: 86400}
       when: ansible_facts.os_family == "Debian"
 

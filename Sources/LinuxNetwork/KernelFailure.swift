@@ -30,7 +30,8 @@ struct Attempt {
   static let openNetlinkSocket = Attempt("open a netlink socket", netlink)
   static let readInterfaces = Attempt("read the interfaces", netlink)
   static let changeAddresses = Attempt("change addresses", netlink)
-  static let addRoute = Attempt("install it", gone, otherwise: "compare 'routes' in the cluster file with `ip address`")
+  static let addRoute = Attempt(
+    "install it", gone, otherwise: "compare 'routes' in the cluster file with `ip address`; in a VRF, name its 'table'")
   static let sendFrame = Attempt("send a frame", gone)
   static let readConnections = Attempt("list connections", [:], otherwise: "modprobe nf_conntrack_netlink")
   static let keepConnections = Attempt("keep connections", [ENOENT: "install libnftables1"])

@@ -77,6 +77,30 @@ struct AddressScopeTests {
     }
   }
 
+  @Test("A virtual router with nothing but fe80::1 shows that address, and the holder can move it to another node")
+  func onlyLinkLocal() async throws {
+    let file = Self.file(#"{name: a, vrid: 1, addresses: ["fe80::1/64"]}"#)
+    try await Cluster.with(text: file, on: Self.gateways, services: false) { cluster in
+      try await cluster.wait(until: "n1 holds it, and n2 is ready") {
+        let summary = try cluster.status("n1").summary?.addresses.first
+        return summary?.holders == ["n1"] && summary?.isReady == true
+      }
+      #expect(try cluster.status("n1").summary?.addresses.first?.addresses == ["fe80::1"])
+      try cluster.command("move", "n2", on: "n1")
+      #expect(try cluster["n2"].shell("ip address show dev eth0").contains("fe80::1/64"))
+    }
+  }
+
+  @Test("An address without a lease that a killed vipd left, and that is no longer in the file, is named in the log")
+  func leftoverOutsideTheFile() async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 2), services: false, daemons: false) { cluster in
+      try cluster["n1"].perform("ip address add 10.0.10.101/24 dev eth0 metric 112112")
+      let daemon = try cluster.start("n1")
+      try await cluster.wait(until: "vipd names it") { daemon.log.contains("10.0.10.101/24 was added by a vipd") }
+      #expect(try cluster["n1"].shell("ip address show dev eth0").contains("10.0.10.101/24"))
+    }
+  }
+
   @Test("If two virtual routers turn out to have fe80::1 on the same interface, the status says so")
   func sameInterface() async throws {
     let file = Self.file(

@@ -219,7 +219,15 @@ extension Node {
     for stray in present.ours where !expected.contains(stray) && (isStart || !present.isLeased(stray)) {
       let router = routers.first { router in router.has(stray.address.address, on: stray.interfaceIndex) }
       // Addresses that are not in the file may belong to another vipd on this host.
-      guard let router else { continue }
+      guard let router else {
+        if isStart, !present.isLeased(stray) {
+          log(
+            .warning,
+            "\(stray.address) was added by a vipd, has no lease, and is not in the cluster file"
+              + " (unless another vipd on this host holds it, remove it with `ip address del`)")
+        }
+        continue
+      }
       log(.warning, "removing \(stray.address): left over from a vipd that did not exit cleanly")
       remove(AddressChange(vrid: router.vrid, places: [stray]))
     }

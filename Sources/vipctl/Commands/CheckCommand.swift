@@ -10,8 +10,8 @@ struct CheckCommand: ParsableCommand {
     abstract: "Check cluster files, and summarize what they do.",
     discussion: """
       Prints errors as file:line:column, and warns about valid settings that are probably mistakes, for example a weight that can \
-      never move an address. vipd accepts and rejects the same files. On a node, it is also an error if the node's \
-      address is only on lo or a dummy interface. Needs no vipd and no privileges.
+      never move an address. vipd accepts and rejects the same files, with one exception: on a node whose \
+      address is only on lo or a dummy interface, this command fails, and vipd waits for that to change. Needs no vipd and no privileges.
 
       Exit codes: 0 all files are valid; 1 at least one is not; 64 wrong usage.
       """)

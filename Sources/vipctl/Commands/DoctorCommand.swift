@@ -125,7 +125,7 @@ struct DoctorCommand: AsyncParsableCommand {
     guard let configuration = outcome.configuration else {
       let first = outcome.diagnostics.first { $0.severity == .error }
       return unusable(
-        first.map { "\($0)" } ?? "it has errors", "vipd holds no address with this file",
+        first.map { "\($0)" } ?? "it has errors", "vipd cannot work as this file says",
         "vipctl check \(path.shellWord)")
     }
     let found: ClusterConfiguration.Node
