@@ -22,7 +22,7 @@ struct Vipctl: AsyncParsableCommand {
       CommandGroup(
         name: "Daemon",
         subcommands: [
-          StatusCommand.self, TrackersCommand.self, HistoryCommand.self, WatchCommand.self, ProbeCommand.self,
+          StatusCommand.self, HistoryCommand.self, WatchCommand.self, ProbeCommand.self,
           MoveCommand.self, DrainCommand.self, ResumeCommand.self, ReloadCommand.self, UpgradeCommand.self,
           ForgetCommand.self,
         ]),

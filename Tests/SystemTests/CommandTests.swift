@@ -56,16 +56,16 @@ struct CommandTests {
     }
   }
 
-  @Test("trackers shows the failure and its weight, and history shows the transition")
+  @Test("status --details shows the failure and its weight, and history shows the transition")
   func trackersAndHistory() async throws {
     try await withDocker { cluster, dockerd in
       dockerd.kill()
       try await cluster.holder(is: "n2")
-      let page = try vipctl("trackers", on: "n1", of: cluster)
+      let page = try vipctl("status", "--details", on: "n1", of: cluster)
       let row = try #require(page.output.split(separator: "\n").first { $0.hasPrefix("docker ") }, "\(page.output)")
       for word in ["process", "DOWN", "−80", "no running process"] { #expect(row.contains(word), "\(row)") }
-      let table = try vipctl("trackers", "--json", on: "n1", of: cluster).output
-      let trackers = try JSON.decode([TrackerStatus].self, from: table.utf8)
+      let table = try vipctl("status", "--json", on: "n1", of: cluster).output
+      let trackers = try JSON.decode(NodeStatus.self, from: table.utf8).trackers
       #expect(trackers.map(\.name) == ["docker"] && trackers[0].weight == -80 && !trackers[0].up)
 
       let cause =

@@ -36,7 +36,7 @@ struct DaemonFindings: Sendable {
         switch problem.kind {
         case .noHolder: ("clients get no answer", ["vipctl status --details"])
         case .severalHolders: ("clients may reach either one", ["vipctl status --details"])
-        case .missingAddress, .unhealthyHolder: ("clients may get no answer", ["vipctl trackers"])
+        case .missingAddress, .unhealthyHolder: ("clients may get no answer", ["vipctl status --details"])
         case .cutOff: ("the others cannot reach this node", ["ip -brief link"])
         case .unreadyStandby: ("if the holder fails now, clients may get no answer", ["vipctl status --details"])
         case .silentNode, .stoppedNode:

@@ -1,5 +1,5 @@
 // The output of `vipctl status --details`, below the overview: all nodes, the virtual routers with the details of their elections, the
-// trackers, and the peers. Also the output of `vipctl trackers`. Pure.
+// trackers, and the peers. Pure.
 
 import ControlAPI
 import TextOutput
@@ -121,25 +121,8 @@ struct DetailsPage {
       table.addRow(
         .init(tracker.name, .bold), .init(tracker.kind), state(of: tracker), .init(tracker.since.inWords),
         .init(tracker.weight.map { $0 == 0 ? "release" : signed($0) } ?? "several"), .init(tracker.detail))
-      if !tracker.up, let output = tracker.furtherOutput {
-        table.addNote("output: \(String(output.prefix(300)))", .warning)
-      }
-    }
-    return table.rendered(width: width, style: style)
-  }
-
-  /// The output of `vipctl trackers`. Ends with a newline.
-  var allAboutTrackers: String {
-    guard !status.trackers.isEmpty else { return "no virtual router of this node has a tracker\n" }
-    var table = TextTable("TRACKER", "KIND", "STATE", "SINCE", "TOOK", "IN A ROW", "COSTS", "LAST RESULT")
-    for tracker in status.trackers {
-      table.addRow(
-        .init(tracker.name, .bold), .init(tracker.kind), state(of: tracker), .init(tracker.since.inWords),
-        .init(tracker.duration?.inWords ?? "–"), .init(tracker.streak.map(String.init) ?? "–"),
-        .init(costs(of: tracker)),
-        .init(tracker.detail))
       let tone: Tone = tracker.up ? .dim : .warning
-      if let output = tracker.furtherOutput { table.addNote("output: \(output)", tone) }
+      if let output = tracker.furtherOutput { table.addNote("output: \(String(output.prefix(300)))", tone) }
       if let checks = tracker.checks, let timeouts = tracker.timeouts, timeouts > 0 {
         table.addNote("\(timeouts) of \(checks) checks timed out", tone)
       }
@@ -150,18 +133,6 @@ struct DetailsPage {
   private func state(of tracker: TrackerStatus) -> TextTable.Cell {
     if tracker.pending == true { return .init("pending", .dim) }
     return tracker.up ? .init("up", .good) : .init("DOWN", .bad)
-  }
-
-  /// The effect on this node's priorities.
-  private func costs(of tracker: TrackerStatus) -> String {
-    let amounts = Set(
-      status.virtualRouters.flatMap(\.adjustments).filter { $0.tracker == tracker.name }.map(\.amount))
-    switch amounts.sorted().first {
-    case nil where tracker.weight == 0 && !tracker.up: return "all addresses"
-    case nil: return "nothing"
-    case let amount? where amounts.count == 1: return signed(amount)
-    case let amount?: return "up to " + signed(amount)
-    }
   }
 
   private func signed(_ amount: Int) -> String { (amount < 0 ? "−" : "+") + "\(amount.magnitude)" }

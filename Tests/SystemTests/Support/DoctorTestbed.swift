@@ -42,7 +42,7 @@ struct DoctorTestbed: Sendable {
 
   /// How the commands begin that only show something, or add something that does no harm where it was not needed.
   private static let harmlessCommands = [
-    "vipctl status", "vipctl trackers", "vipctl history", "vipctl doctor", "sudo vipctl doctor", "tcpdump -",
+    "vipctl status", "vipctl history", "vipctl doctor", "sudo vipctl doctor", "tcpdump -",
     "vipctl check", "vipctl explain", "vipctl reload", "ip -brief", "ip route", "ethtool", "systemctl status",
     "networkctl status", "nmcli --fields", "timedatectl", "journalctl", "ls ", "namei -l", "grep -n", "pgrep", "cat ",
     "ssh 10.0.10.", "nft list", "nft insert rule", "iptables -I", "iptables-legacy -I", "ip6tables -I",

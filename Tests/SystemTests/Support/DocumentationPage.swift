@@ -20,7 +20,7 @@ struct DocumentationPage: Sendable, CustomTestStringConvertible {
 
     /// Whether the command changes nothing, so that it can be repeated until the output matches.
     var isQuestion: Bool {
-      let questions = ["status", "check", "plan", "doctor", "trackers", "history", "explain"].map {
+      let questions = ["status", "check", "plan", "doctor", "history", "explain"].map {
         "vipctl \($0)"
       }
       return (questions + ["curl ", "cat vipd.yaml", "sha256sum "]).contains { text.hasPrefix($0) }
