@@ -12,7 +12,7 @@ trackers:
   nginx:
     process: nginx                  # is it running? vipd notices its exit immediately
   site:
-    script: [/usr/lib/vipd/check-proxy, --port, "80", --path, /healthz]
+    http: http://127.0.0.1/healthz
     interval: 2s                    # and does it respond?
     timeout: 1s
     rise: 2

@@ -16,7 +16,7 @@ trackers:
   traefik:
     process: traefik
   proxy:
-    script: [/usr/lib/vipd/check-proxy, --port, "443", --tls]
+    http: {url: "https://127.0.0.1/", verify: false}
     interval: 1s
     timeout: 500ms
     rise: 2

@@ -13,7 +13,7 @@ trackers:
   haproxy:
     process: haproxy
   port:
-    script: [/usr/lib/vipd/check-proxy, --port, "443", --tls]
+    http: {url: "https://127.0.0.1/", verify: false}
     interval: 1s
     timeout: 500ms
     rise: 3

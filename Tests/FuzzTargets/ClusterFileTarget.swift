@@ -22,7 +22,7 @@ enum ClusterFileTarget: FuzzTarget {
     trackers:
       docker: {process: dockerd, weight: -120}
       proxy:
-        script: [/usr/lib/vipd/check-proxy, --port, "443"]
+        script: [/usr/local/bin/check-site, --port, "443"]
         interval: 1s
         timeout: 500ms
         rise: 2

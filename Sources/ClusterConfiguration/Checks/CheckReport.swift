@@ -112,7 +112,7 @@ struct ClusterSummary {
 }
 
 extension ClusterConfiguration.Tracker {
-  /// `process dockerd`, `script /usr/lib/vipd/check-proxy every 1s`
+  /// `process dockerd`, `script /usr/local/bin/check-site every 1s`
   var words: String {
     let timing = "every \(interval.written)"
     let streaks = (rise > 1 ? ", good after \(rise)" : "") + (fall > 1 ? ", failed after \(fall)" : "")

@@ -58,7 +58,7 @@ extension ClusterConfiguration.Tracker {
         + "ended. Or a mapping, to match a part of the command line or to require several processes."
     ) { if case .process(let check) = $0 { check } else { nil } },
     kind(
-      "script", scriptFormat, { .script($0) }, example: "[/usr/lib/vipd/check-proxy, --port, \"443\"]",
+      "script", scriptFormat, { .script($0) }, example: "[/usr/local/bin/check-site, --port, \"443\"]",
       "A list of a program's absolute path and its arguments. It must exit with 0 before the timeout; then its whole process "
         + "group is killed. It runs as the user vipd-checks, without capabilities, with `VIPD_TRACKER` and `PATH` as its environment."
     ) { if case .script(let check) = $0 { check } else { nil } },

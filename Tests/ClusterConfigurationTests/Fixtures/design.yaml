@@ -14,7 +14,7 @@ trackers:
     process: dockerd                # exactly one kind key per tracker
     weight: -120                    # as keepalived's: <0 subtract on failure, >0 add on success, 0 release the address
   proxy:
-    script: [/usr/lib/vipd/check-proxy, --port, "443"]
+    script: [/usr/local/bin/check-site, --port, "443"]
     interval: 1s
     timeout: 500ms
     rise: 2
