@@ -304,18 +304,17 @@ struct DoctorTests {
   @Test("Two nodes whose files differ")
   func filesDiffer() async throws {
     try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
-      let right = cluster.fileText + "control: {listen: \"0.0.0.0:9112\"}\n"
+      let right = cluster.fileText
       let wrong = right + "# an edit that reached one node only\n"
       _ = try DaemonUnderTest.vipd(file: right).start(cluster["n1"])
       _ = try DaemonUnderTest.vipd(file: wrong).start(cluster["n2"])
-      let finding = try await cluster.doctor.cure("files_differ", on: "n2", saying: "digest") {
-        try cluster["n2"].write(right, toRun: "rehearsal/vipd.yaml")
-        try cluster["n2"].require(Programs.beside("vipctl"), ["reload"])
+      func reportsDifference() throws -> Bool {
+        try cluster.doctor.examine("n1", ["--listen", "0"])["cluster"].contains { $0.seen.contains("cluster file") }
       }
-      #expect(finding.subject == "n1")
-      // The doctor also reports that n3 does not run.
-      let examination = try cluster.doctor.examine("n2")
-      #expect(examination["not_checked"].contains { $0.subject == "n3" })
+      try await cluster.wait(until: "the doctor reports it", reportsDifference)
+      try cluster["n2"].write(right, toRun: "rehearsal/vipd.yaml")
+      try cluster.command("reload", on: "n2")
+      try await cluster.wait(until: "the finding is gone") { try !reportsDifference() }
     }
   }
 

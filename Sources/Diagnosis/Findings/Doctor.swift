@@ -26,12 +26,8 @@ public struct Doctor: Sendable {
 
   /// All findings, errors first; otherwise in the order of the checks.
   ///
-  /// - Parameters:
-  ///   - peers: the responses of the peers' vipds.
-  ///   - swarm: nil if this host is not a manager of a Docker Swarm.
-  public func findings(
-    peers: [NodeName: Result<NodeStatus, any Error>], swarm: SwarmFacts?
-  ) async -> [Finding] {
+  /// - Parameter swarm: nil if this host is not a manager of a Docker Swarm.
+  public func findings(swarm: SwarmFacts?) async -> [Finding] {
     let capabilities = Capabilities()
     var findings = [capabilities?.finding].compactMap(\.self)
     findings +=
@@ -47,7 +43,6 @@ public struct Doctor: Sendable {
       let advertised = observations.map { Set($0.compactMap { $0.advertisement?.vrid.rawValue }) }
       findings += Neighbors(context: context, advertised: advertised).findings()
     }
-    findings += PeerFindings(context: context, answers: peers).findings
     if let status = context.status {
       findings += DaemonFindings(context: context, status: status, memory: memory).findings
       findings += await LinkFindings(context: context, status: status).findings()

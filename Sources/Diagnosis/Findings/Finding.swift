@@ -69,7 +69,6 @@ public struct Finding: Codable, Sendable, Hashable {
     case addressInUse = "address_in_use"
     case keepalived
     case swarm
-    case filesDiffer = "files_differ"
     case notReloaded = "not_reloaded"
     case addressConflict = "address_conflict"
     case clock

@@ -16,8 +16,8 @@ struct DoctorCommand: AsyncParsableCommand {
     abstract: "Find problems that can break failover, and say what to do about them.",
     discussion: """
       Checks capabilities, kernel settings, networkd and NetworkManager. Listens on the network for other routers with the cluster's \
-      VRIDs, and for peers with different settings. Queries vipd, if it runs, which knows whether the firewall drops VRRP, and the \
-      peers whose control.listen this host can reach. Works before vipd is set up, and changes nothing, except that the interface is promiscuous while it listens. \
+      VRIDs, and for peers with different settings. Queries vipd, if it runs, which knows the state of the other nodes. \
+      Works before vipd is set up, and changes nothing, except that the interface is promiscuous while it listens. \
       Some checks need root.
 
       Exit codes: 0 no problem found, though there may be notes; 1 the checks failed; 2 something may fail (warnings); \
@@ -142,7 +142,7 @@ struct DoctorCommand: AsyncParsableCommand {
     if isatty(STDERR_FILENO) == 1, doctor.listening > .zero {
       Terminal.report("listening on the network for \(doctor.listening.inWords) …")
     }
-    return await doctor.findings(peers: await ask(context), swarm: await askDockerForFacts())
+    return await doctor.findings(swarm: await askDockerForFacts())
   }
 
   /// The managers of this host's Swarm, as vipd finds them. Empty if this host is not a manager, or Docker does not respond.
@@ -173,22 +173,6 @@ struct DoctorCommand: AsyncParsableCommand {
       return found
     }
     return try configuration.node(holding: Set(interfaces.flatMap { $0.addresses.map(\.address) }))
-  }
-
-  /// Asks the peers for their status, if vipd listens on the network: `PeerFindings` compares their cluster files.
-  private func ask(_ context: DoctorContext) async -> [NodeName: Result<NodeStatus, any Error>] {
-    guard let listen = context.configuration.control.listen, !listen.address.isLoopback else { return [:] }
-    var answers: [NodeName: Result<NodeStatus, any Error>] = [:]
-    for peer in context.peers {
-      let address = peer.address(listen.address.family) ?? peer.addresses[0]
-      let client = ControlClient(endpoint: .tcp(host: "\(address)", port: listen.port), timeout: daemon.client.timeout)
-      do {
-        answers[peer.name] = .success(try await client.status())
-      } catch {
-        answers[peer.name] = .failure(error)
-      }
-    }
-    return answers
   }
 
   private static func fix(forUnreadable path: String) -> String {

@@ -45,7 +45,7 @@ struct DoctorTestbed: Sendable {
     "vipctl status", "vipctl history", "vipctl doctor", "sudo vipctl doctor", "tcpdump -",
     "vipctl check", "vipctl explain", "vipctl reload", "ip -brief", "ip route", "ethtool", "systemctl status",
     "networkctl status", "nmcli --fields", "timedatectl", "journalctl", "ls ", "namei -l", "grep -n", "pgrep", "cat ",
-    "ssh 10.0.10.", "nft list", "nft insert rule", "iptables -I", "iptables-legacy -I", "ip6tables -I",
+    "nft list", "nft insert rule", "iptables -I", "iptables-legacy -I", "ip6tables -I",
     "ip6tables-legacy -I", "sysctl -w net.ipv4.ip_nonlocal_bind=1", "sysctl -w net.ipv6.ip_nonlocal_bind=1",
     "sysctl -w net.ipv4.conf.eth0.promote_secondaries=1", "sysctl -w net.ipv4.conf.lan.promote_secondaries=1",
     "echo 'net.ipv", "/run/check", "sudo -u vipd-checks /run/",
