@@ -31,11 +31,6 @@ for user in vipd vipd-checks vipd-docker; do
   getent passwd $user >/dev/null ||
     useradd --system --gid $user --no-create-home --home-dir /nonexistent --shell /sbin/nologin $user
 done
-# Version 0.1.0 needed this group. Now only the user vipd-docker has it.
-if id -nG vipd | grep -qw docker; then
-  gpasswd --delete vipd docker
-  echo "vipd: a running vipd keeps the group docker (systemctl restart vipd, on one node at a time)" >&2
-fi
 exit 0
 
 %post

@@ -43,7 +43,6 @@ package struct ClusterView {
       names.append(peer.node)
     }
     addresses[status.node] = status.addresses?.first.flatMap { IPAddress($0) }
-    // An older vipd does not say the order.
     if let order = status.nodeNames { names = order.filter(names.contains) }
     self.addresses = addresses
     self.status = status

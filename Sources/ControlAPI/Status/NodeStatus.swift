@@ -1,7 +1,7 @@
 // The status of a running vipd: the response of `GET /v1/status`, which `vipctl status --json` prints.
 //
-// vipctl and vipd can have different versions: `vipctl upgrade` asks the old vipd. So unknown keys are ignored, and keys that are
-// added after version 0.1.0 must be optional.
+// vipctl and vipd can have different versions: `--url` asks another host. So unknown keys are ignored, and keys that are added
+// after a release must be optional.
 
 /// One node's view of its cluster at one moment.
 public struct NodeStatus: Codable, Sendable, Hashable {

@@ -155,7 +155,7 @@ extension ListExchange {
     guard var stream = outgoing else { return [] }
     entries += resets
     resets = []
-    // The member has not asked yet, and may be an older version.
+    // The member has not asked for a list yet.
     if stream.number == 0 { entries = [] }
     guard !entries.isEmpty || isRenewal || mustAnswer || stream.sequence == 0 else { return [] }
     defer { (outgoing, mustAnswer) = (stream, false) }

@@ -15,7 +15,7 @@ struct ControlClient: Sendable {
 
   func history() async throws(ClientFailure) -> TransitionRecord { try decode(try await send("GET", "/v1/history")) }
 
-  /// The last move within an hour. An older vipd does not report moves.
+  /// The last move within an hour.
   func lastMove() async -> AddressMove? {
     guard let move = try? await history().moves?.last, let time = Duration(timestamp: move.time) else { return nil }
     return Duration.wallClock - time < .seconds(3600) ? move : nil
