@@ -43,6 +43,7 @@ struct Vipctl: AsyncParsableCommand {
       var command = try await asyncParseAsRoot()
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {
+      if exitCode(for: error) == .validationFailure { reportWrongUsage(error) }
       guard exitCode(for: error) == .failure, !message(for: error).isEmpty else { exit(withError: error) }
       Terminal.report(message(for: error))
       exit(withError: ExitCode.failure)
@@ -51,6 +52,13 @@ struct Vipctl: AsyncParsableCommand {
 }
 
 extension Vipctl {
+  /// A monitoring system takes any code but 0 to 3 for a broken plugin.
+  private static func reportWrongUsage(_ error: any Error) -> Never {
+    Terminal.tell(fullMessage(for: error).hidingPasswords)
+    let isProbe = CommandLine.arguments.dropFirst().first == ProbeCommand.configuration.commandName
+    exit(withError: isProbe ? ExitCode(3) : ExitCode.validationFailure)
+  }
+
   /// Without this, ArgumentParser would take an unknown command for an argument of `status`.
   private static func suggestCommand() {
     guard let word = CommandLine.arguments.dropFirst().first, !word.hasPrefix("-") else { return }

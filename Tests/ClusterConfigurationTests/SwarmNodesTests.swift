@@ -73,6 +73,7 @@ struct SwarmNodesTests {
     let addresses = cluster.virtualRouters[0].addresses.map(\.address).filter { !$0.address.isLinkLocal }
     #expect(addresses.map(\.description) == ["192.168.20.39/24", "192.168.20.40/24"])
     #expect(SwarmCommand(["192.168.20.39/24", "proxy", "192.168.20.40/24"]) == nil)
+    #expect(SwarmCommand(["192.168.20.39/24", "192.168.20.40"]) == nil)
     let open = try #require(SwarmCommand(["192.168.20.39/24", "proxy", "0.0.0.0:9112"])?.fileText)
     #expect(try ClusterFile.parse(text: open, fileName: "test").get().control.listen?.description == "0.0.0.0:9112")
     #expect(SwarmCommand(["0.0.0.0:9112"]) == nil)

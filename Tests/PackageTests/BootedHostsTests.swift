@@ -78,7 +78,7 @@ struct BootedHostsTests {
       let groups = try host.must("id", "-nG", "alice").split { $0.isWhitespace }
       #expect(Set(["vipd", "vipd-admin"]).isSubset(of: groups))
       // Only the package has changed settings on this host.
-      let doctor = try host.run("vipctl", "doctor", "--listen", "1", "--json")
+      let doctor = try host.run("vipctl", "doctor", "--listen", "1s", "--json")
       #expect(!doctor.output.contains("ip_nonlocal_bind"), "\(doctor.output)")
       try await keepFromNetworkd(host)
 

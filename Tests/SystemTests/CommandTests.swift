@@ -35,6 +35,9 @@ struct CommandTests {
       let json = try vipctl("status", "--json", on: "n2", of: cluster)
       let status = try JSON.decode(NodeStatus.self, from: json.output.utf8)
       #expect(status.node == "n2" && status.virtualRouters.map(\.state) == [.backup])
+      try cluster["n2"].perform("echo '127.0.0.1 n2.example' >>/run/hosts", "mount --bind /run/hosts /etc/hosts")
+      let byName = try vipctl("status", "--url", "http://n2.example:9112", on: "n2", of: cluster)
+      #expect(byName.output.contains("as n2 sees it"), "\(byName)")
       let overTCP = try vipctl("status", "--json", "--url", "http://127.0.0.1:9112", on: "n2", of: cluster)
       #expect(try JSON.decode(NodeStatus.self, from: overTCP.output.utf8).node == "n2")
     }
@@ -53,6 +56,19 @@ struct CommandTests {
       try await cluster.holder(is: "n2")
       #expect(try vipctl("probe", on: "n1", of: cluster).status == .exited(1))
       try await eventually("vipctl watch prints the transition: \(watch.log)") { watch.log.contains("backup → active") }
+    }
+  }
+
+  @Test("vipctl finds vipd at the socket that the cluster file names")
+  func socketOfTheFile() async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 2), services: false, daemons: false) { cluster in
+      let node = cluster["n1"]
+      try node.write(cluster.fileText + "control: {socket: /run/other.sock}\n", toRun: "etc/vipd/vipd.yaml")
+      try node.perform("mount -t overlay -o lowerdir=/run/etc:/etc overlay /etc")
+      try node.spawn(Programs.beside("vipd"))
+      try await cluster.wait(until: "vipctl shows the status") {
+        try node.run(Programs.beside("vipctl"), ["status"]).output.contains("as n1 sees it")
+      }
     }
   }
 

@@ -428,11 +428,11 @@ struct DoctorTests {
       try await cluster.holder(is: "n1")
       try cluster.testbed.separate(cluster["n1"], cluster["n2"])
       try await eventually(within: .seconds(30), "n3 receives advertisements from both") {
-        try cluster.doctor.examine("n3", ["--listen", "2"])["split_brain"].contains { $0.seen.contains("n1 and n2") }
+        try cluster.doctor.examine("n3", ["--listen", "2s"])["split_brain"].contains { $0.seen.contains("n1 and n2") }
       }
       try cluster.testbed.reunite(cluster["n1"], cluster["n2"])
       try await cluster.holder(is: "n1")
-      #expect(try cluster.doctor.examine("n3", ["--listen", "2"])["split_brain"].isEmpty)
+      #expect(try cluster.doctor.examine("n3", ["--listen", "2s"])["split_brain"].isEmpty)
     }
   }
 

@@ -40,7 +40,7 @@ struct MajorityTests {
       try testbed.reunite(n1, n2)
       try await kernels(["n1"], cluster)
       try await read(["n2 is next, but it has no majority if n1 fails"], on: "n1", cluster)
-      let drain = try n2.run(Programs.beside("vipctl"), ["drain", "--timeout", "60", "--wait"])
+      let drain = try n2.run(Programs.beside("vipctl"), ["drain", "--timeout", "60s", "--wait"])
       #expect(!drain.status.isSuccess && drain.output.contains("no majority without n2"), "\(drain)")
       #expect(try n2.ask("/v1/resume", method: "POST").status == 200)
       try testbed.reunite(n1, n3)

@@ -40,7 +40,7 @@ struct VerdictTests {
       page = try vipctl("status", on: node, cluster).output.words
       return texts.allSatisfy { page.contains($0.words) } && !others.contains { page.contains($0.words) }
     }
-    let probe = try vipctl("probe", "--timeout", "60", on: node, cluster)
+    let probe = try vipctl("probe", "--timeout", "60s", on: node, cluster)
     #expect(probe.status == .exited(code), "\(situation): \(probe.output)")
     if let browser {
       try await eventually("\(situation): the page says \(texts[0])") {

@@ -22,6 +22,22 @@ import TextOutput
     }
   }
 
+  @Test(
+    "A foreign domain that points at this host gets nothing but the health and the metrics",
+    arguments: [
+      ("/v1/status", "attacker.example:9112", 421), ("/", "swarm1.attacker.example", 421),
+      ("/metrics", "swarm1.example", 200),
+      ("/v1/status", "10.0.10.31:9112", 200), ("/v1/status", "[fd10::31]:9112", 200),
+      ("/v1/status", "swarm1:9112", 200),
+    ])
+  func checksTheHost(path: String, host: String, status: Int) async throws {
+    try await withServer { server in
+      let client = try await server.connect(.tcp)
+      client.send("GET \(path) HTTP/1.1\r\nHost: \(host)\r\nConnection: close\r\n\r\n")
+      #expect(try RawAnswer(await client.everything()).status == status)
+    }
+  }
+
   @Test(arguments: [ControlTransport.unix, .tcp])
   func saysWhetherThisNodeIsFit(transport: ControlTransport) async throws {
     try await withServer { server in

@@ -16,22 +16,22 @@ import TextOutput
 @Suite(.timeLimit(.minutes(3))) struct CommandTests {
   @Test func printsTheStatus() async throws {
     try await withDaemon { daemon in
-      let table = try await vipctl("status", "--timeout", "30", "--control", daemon.path)
+      let table = try await vipctl("status", "--timeout", "30s", "--control", daemon.path)
       #expect(table.code == 0)
       #expect(table.output == OverviewPage(status: .failedOver, width: 80, style: TextStyle(isColored: false)).text)
       // The same output without the command's name, over TCP, and with the socket from the environment.
-      #expect(try await vipctl("--timeout", "30", "--control", daemon.path) == table)
-      #expect(try await vipctl("status", "--timeout", "30", "--url", "http://127.0.0.1:\(daemon.port)") == table)
-      #expect(try await vipctl("status", "--timeout", "30", environment: ["VIPD_SOCKET=\(daemon.path)"]) == table)
+      #expect(try await vipctl("--timeout", "30s", "--control", daemon.path) == table)
+      #expect(try await vipctl("status", "--timeout", "30s", "--url", "http://127.0.0.1:\(daemon.port)") == table)
+      #expect(try await vipctl("status", "--timeout", "30s", environment: ["VIPD_SOCKET=\(daemon.path)"]) == table)
 
-      let colored = try await vipctl("status", "--color", "always", "--timeout", "30", "--control", daemon.path)
+      let colored = try await vipctl("status", "--color", "always", "--timeout", "30s", "--control", daemon.path)
       #expect(colored.output.contains("\u{1b}["))
     }
   }
 
   @Test func printsTheDaemonsOwnJSON() async throws {
     try await withDaemon { daemon in
-      let run = try await vipctl("status", "--json", "--timeout", "30", "--control", daemon.path)
+      let run = try await vipctl("status", "--json", "--timeout", "30s", "--control", daemon.path)
       #expect(run.code == 0)
       #expect(try JSON.decode(NodeStatus.self, from: run.output.utf8) == .failedOver)
       #expect(run.output.hasSuffix("}\n"))
@@ -40,7 +40,7 @@ import TextOutput
 
   @Test func probes() async throws {
     try await withDaemon { daemon in
-      let run = try await vipctl("probe", "--timeout", "30", "--control", daemon.path)
+      let run = try await vipctl("probe", "--timeout", "30s", "--control", daemon.path)
       #expect(run.code == 1)
       #expect(run.output == ProbeResult(.failedOver).line + "\n")
     }
@@ -53,7 +53,7 @@ import TextOutput
   func refusesAnUpgrade() async throws {
     try await withDaemon { daemon in
       // Here, the daemon is this test, which runs as root.
-      let refused = try await vipctl("upgrade", "--timeout", "30", "--control", daemon.path)
+      let refused = try await vipctl("upgrade", "--timeout", "30s", "--control", daemon.path)
       #expect(refused.code == 1 && refused.errors.hasSuffix(": runs as root, so it is not vipd\n"), "\(refused)")
       #expect(daemon.source.upgradeCount == 0)
     }
@@ -61,7 +61,7 @@ import TextOutput
 
   @Test func drainsAndResumes() async throws {
     try await withDaemon { daemon in
-      let at = ["--timeout", "30", "--control", daemon.path]
+      let at = ["--timeout", "30s", "--control", daemon.path]
       let kept = try await vipctl(["drain"] + at)
       #expect(kept.code == 1)
       #expect(kept.errors == "vipctl: no other node has taken over ingress\n")
@@ -71,19 +71,19 @@ import TextOutput
       for nonsense in ["30", "0s", "-5m", "soon", "9999999999999999999s", "400d"] {
         let refused = try await vipctl(["drain", "--for=" + nonsense] + at)
         #expect(refused.code == 64)
-        #expect(refused.errors.contains("30m"))
+        #expect(refused.errors.contains(nonsense == "0s" ? "it must be at least 1s" : "30m"))
       }
     }
   }
 
   @Test func reloads() async throws {
     try await withDaemon { daemon in
-      #expect(try await vipctl("reload", "--timeout", "30", "--control", daemon.path).output == "nothing changed\n")
+      #expect(try await vipctl("reload", "--timeout", "30s", "--control", daemon.path).output == "nothing changed\n")
       daemon.source.refuseReloads()
-      let refused = try await vipctl("reload", "--timeout", "30", "--control", daemon.path)
+      let refused = try await vipctl("reload", "--timeout", "30s", "--control", daemon.path)
       #expect(refused.code == 1)
       #expect(refused.errors == "vipctl: vipd.yaml:3:5: unknown key\nvipd.yaml:7:1: no addresses\n")
-      let overTCP = try await vipctl("reload", "--timeout", "30", "--url", "http://127.0.0.1:\(daemon.port)")
+      let overTCP = try await vipctl("reload", "--timeout", "30s", "--url", "http://127.0.0.1:\(daemon.port)")
       #expect(overTCP.code == 1)
       #expect(overTCP.errors.contains("Unix socket"))
     }
@@ -93,7 +93,7 @@ import TextOutput
   func reloadsSlowly() async throws {
     try await withDaemon { daemon in
       daemon.source.delayReloads(by: .seconds(4))
-      let answer = try await vipctl("reload", "--timeout", "3", "--control", daemon.path)
+      let answer = try await vipctl("reload", "--timeout", "3s", "--control", daemon.path)
       #expect(answer.output == "nothing changed\n")
     }
   }
@@ -160,7 +160,7 @@ import TextOutput
     let frozen = try ControlSocket.bind(path: directory.path + "/vipd.sock")
     defer { close(frozen.descriptor) }
     for arguments in [["status"], ["status", "--json"], ["reload"], ["probe"]] {
-      let run = try await vipctl(arguments + ["--timeout", "0.3", "--control", frozen.path])
+      let run = try await vipctl(arguments + ["--timeout", "0.3s", "--control", frozen.path])
       #expect(run.code == (arguments == ["probe"] ? 2 : 1))
       #expect((run.errors + run.output).contains("no response within 300 ms"))
     }
@@ -171,14 +171,16 @@ import TextOutput
       "SSH-2.0-OpenSSH\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}", "HTTP/1.1 404 Not\r\n\r\nno",
     ] {
       try await withServer(saying: answer) { path in
-        let run = try await vipctl("status", "--timeout", "30", "--control", path)
+        let run = try await vipctl("status", "--timeout", "30s", "--control", path)
         #expect(run.code == 1)
         #expect(run.errors.contains("not a response from vipd"), "\(run.errors)")
-        #expect(try await vipctl("probe", "--timeout", "30", "--control", path).code == 3)
+        let json = try await vipctl("status", "--json", "--timeout", "30s", "--control", path)
+        #expect(json.code == 1 && json.output.isEmpty && json.errors == run.errors, "\(json)")
+        #expect(try await vipctl("probe", "--timeout", "30s", "--control", path).code == 3)
       }
     }
     try await withServer(saying: "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{\"clus") { path in
-      let run = try await vipctl("status", "--timeout", "30", "--control", path)
+      let run = try await vipctl("status", "--timeout", "30s", "--control", path)
       #expect(run.errors.contains("closed the connection"), "\(run.errors)")
     }
   }
@@ -191,12 +193,17 @@ import TextOutput
       #expect(help.output.contains("  \(command)"))
     }
     for arguments in [
-      ["status", "--timeout", "0"], ["status", "--control", "/a", "--url", "http://b"], ["status", "--url", "b"],
+      ["status", "--timeout", "0"], ["status", "--timeout", "2"], ["doctor", "--memory", "1d"],
+      ["status", "--control", "/a", "--url", "http://b"], ["status", "--url", "b"],
     ] {
       let run = try await vipctl(arguments)
       #expect(run.code == 64)
       #expect(run.errors.contains("Usage: vipctl"))
     }
+    let probe = try await vipctl("probe", "--wrong")
+    #expect(probe.code == 3 && probe.errors.contains("Unknown option '--wrong'"), "\(probe)")
+    let password = try await vipctl("status", "--url", "http://admin:s3cret@host")
+    #expect(password.code == 64 && password.errors.contains("'http://admin:******@host'"), "\(password)")
     let mistyped = try await vipctl("statsu")
     #expect(mistyped.code == 64 && mistyped.errors == "vipctl: statsu: no such command (did you mean 'status'?)\n")
   }

@@ -23,7 +23,7 @@ public struct CheckReport: Sendable {
       paragraphs.append(contentsOf: ClusterSummary(cluster: configuration, style: style).paragraphs)
     }
     paragraphs.append(verdict(style))
-    return paragraphs.joined(separator: "\n\n") + "\n"
+    return paragraphs.joined(separator: "\n\n").hidingPasswords + "\n"
   }
 
   private func verdict(_ style: TextStyle) -> String {

@@ -159,9 +159,11 @@ extension ClusterConfiguration.Service: CustomStringConvertible {
 
 extension ClusterConfiguration.HTTPCheck {
   /// As in the file.
-  public var url: String {
-    let port: UInt16 = isSecure ? 443 : 80
-    let shown = service.port == port ? String("\(service)".dropLast("\(service.port)".count + 1)) : "\(service)"
-    return (isSecure ? "https://" : "http://") + shown + target
+  public var url: String { (isSecure ? "https://" : "http://") + authority + target }
+
+  /// The URL's host, with its port unless that is the scheme's default. RFC 9110 §4.2.3
+  public var authority: String {
+    let text = service.description
+    return service.port == (isSecure ? 443 : 80) ? String(text.dropLast(":\(service.port)".count)) : text
   }
 }

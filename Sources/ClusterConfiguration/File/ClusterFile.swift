@@ -1,6 +1,7 @@
 // Reads a cluster file: its text becomes a `ClusterConfiguration`, or the errors that prevent it.
 
 import NetworkTypes
+import TextOutput
 
 /// Reads cluster files.
 public enum ClusterFile {
@@ -67,7 +68,8 @@ public enum ClusterFile {
       diagnostic.file = fileName
       // If a text ends within a line, libyaml reports errors on the line after it.
       diagnostic.position = min(found.position, source.end)
-      diagnostic.sourceLine = source.line(diagnostic.line)
+      diagnostic.sourceLine = source.line(diagnostic.line).hidingPasswords
+      diagnostic.message = found.message.hidingPasswords
       return diagnostic
     }
     // Sorting is stable: at the same position, they stay in the order in which they were found.

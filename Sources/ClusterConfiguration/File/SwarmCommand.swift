@@ -25,7 +25,9 @@ public struct SwarmCommand: Sendable, Hashable, CustomStringConvertible {
     self.interval = interval
     self.keepsConnections = keepsConnections
     let areUsable = addresses.allSatisfy { $0.prefixLength > 0 && $0.address.bytes.last != 0 }
-    guard !addresses.isEmpty, Set(addresses).count == words.count, areUsable else { return nil }
+    // Docker allows no dots in the name of a service, so this is an address without its prefix length.
+    let isServiceName = service.flatMap { name in IPAddress(name) } == nil
+    guard !addresses.isEmpty, Set(addresses).count == words.count, areUsable, isServiceName else { return nil }
   }
 
   /// Reads a ``description``, which the status has in place of a file's path. Nil for a path.

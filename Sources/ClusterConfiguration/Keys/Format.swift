@@ -244,7 +244,7 @@ extension Duration {
   private static let milliseconds: KeyValuePairs = ["h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1]
 
   /// Reads `500ms`, `1.5s`, `2m`, `1h`, and `0`; nil for anything else, and for parts of a millisecond.
-  init?(written text: String) {
+  package init?(written text: String) {
     let number = text.prefix { ("0"..."9").contains($0) || $0 == "." }
     let parts = number.split(separator: ".", omittingEmptySubsequences: false)
     let unit = Self.milliseconds.first { $0.key == text.dropFirst(number.count) }?.value

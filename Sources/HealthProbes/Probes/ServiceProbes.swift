@@ -31,7 +31,7 @@ struct HTTPProbe: PortProbe {
     let endpoint = check.socket.map { .unix(path: $0) } ?? check.service.endpoint
     var request = HTTPRequest(endpoint: endpoint, target: check.target)
     if check.isSecure { request.tls = TLSVerifier(verifies: check.verifies, name: name) }
-    if check.host != nil || check.socket != nil { request.host = name }
+    request.host = check.host ?? check.authority
     request.method = check.method
     request.text = check.body ?? ""
     self.request = request

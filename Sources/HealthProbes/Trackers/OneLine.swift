@@ -5,7 +5,7 @@ import TextOutput
 /// `text` as printable words without terminal escapes, cut to `limit` characters.
 func oneLine(_ text: String, limit: Int = 200) -> String {
   let text = text.unicodeScalars.contains("\u{1B}") ? text.replacing(escapeSequence, with: "") : text
-  let line = printable(text).split(separator: " ").joined(separator: " ")
+  let line = printable(text).hidingPasswords.split(separator: " ").joined(separator: " ")
   return line.count <= limit ? line : String(line.prefix(limit - 1)) + "…"
 }
 

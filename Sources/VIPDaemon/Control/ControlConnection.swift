@@ -129,7 +129,11 @@ final class ControlConnection: ChannelInboundHandler {
     phase = .waiting(head)
     setDeadline(nil)
     let query = head.uri.drop { $0 != "?" }.dropFirst()
-    switch ControlRoute.find(head.method, head.uri, over: transport) {
+    let route = ControlRoute.find(head.method, head.uri, over: transport)
+    if transport == .tcp, let refusal = try? route.get().refusal(ofHost: head.headers.first(name: "host")) {
+      return send(refusal)
+    }
+    switch route {
     case .failure(let refusal): send(refusal)
     case .success(.index): send(.index(accepted: head.headers[canonicalForm: "accept"]))
     case .success(.status): sendStatus { .json(.ok, $0) }

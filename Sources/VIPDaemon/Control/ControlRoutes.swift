@@ -2,6 +2,7 @@
 
 import ControlAPI
 import NIOHTTP1
+import NetworkTypes
 import TextOutput
 
 /// What a request asks for.
@@ -69,6 +70,19 @@ enum ControlRoute: String, CaseIterable, Sendable {
       return .failure(response)
     }
     return .success(route)
+  }
+
+  /// The response that rejects a request over TCP because of its Host header; nil if it is acceptable.
+  ///
+  /// A web page can point its own domain at this host, and then read the answers through its visitor's browser (DNS rebinding). It
+  /// cannot do that with an address, or with a name that has no domain. Monitoring systems use any name, and get little to read.
+  func refusal(ofHost header: String?) -> ControlResponse? {
+    guard self != .health, self != .metrics, let header, !header.hasPrefix("[") else { return nil }
+    let host = String(header.prefix { $0 != ":" })
+    guard host.contains("."), IPAddress(host) == nil else { return nil }
+    return .refusal(
+      .misdirectedRequest,
+      "\(Self.readable(host)): vipd shows this only under an IP address, or a name without a domain")
   }
 
   /// Shortens a path for an error message, since clients can send any text.

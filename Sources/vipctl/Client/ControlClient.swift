@@ -5,13 +5,21 @@ import HTTPClient
 import TextOutput
 
 struct ControlClient: Sendable {
+  /// Not the name in the URL: vipd refuses names with a domain, which a web page could have chosen.
+  private static let hostHeader = "vipd"
+
   let endpoint: ServiceEndpoint
   let timeout: Duration
 
-  func status() async throws(ClientFailure) -> NodeStatus { try decode(try await statusJSON()) }
+  func status() async throws(ClientFailure) -> NodeStatus { try decode(try await send("GET", "/v1/status")) }
 
   /// The status as the daemon wrote it.
-  func statusJSON() async throws(ClientFailure) -> [UInt8] { try await send("GET", "/v1/status") }
+  func statusJSON() async throws(ClientFailure) -> [UInt8] {
+    let body = try await send("GET", "/v1/status")
+    // Any web server may have answered.
+    let _: NodeStatus = try decode(body)
+    return body
+  }
 
   func history() async throws(ClientFailure) -> TransitionRecord { try decode(try await send("GET", "/v1/history")) }
 
@@ -24,7 +32,7 @@ struct ControlClient: Sendable {
   /// - Returns: a description of the changes.
   func reload() async throws(ClientFailure) -> String {
     // Detects a frozen vipd within the normal timeout.
-    _ = try await statusJSON()
+    _ = try await status()
     return try await withLongTimeout.command("reload")
   }
 
@@ -37,7 +45,7 @@ struct ControlClient: Sendable {
 
   /// - Returns: a message with the new holder.
   func move(_ addresses: [String], to node: String) async throws(ClientFailure) -> String {
-    _ = try await statusJSON()
+    _ = try await status()
     return try await withLongTimeout.command("move?to=\(node)" + addresses.map { "&only=\($0)" }.joined())
   }
 
@@ -86,6 +94,7 @@ struct ControlClient: Sendable {
   /// - Parameter lastEventID: the last event that is already known; the stream continues after it.
   private func events(after lastEventID: String?) async throws -> HTTPStream {
     var request = HTTPRequest(endpoint: endpoint, target: "/v1/events", bodyLimit: .max)
+    request.host = Self.hostHeader
     request.headers["Accept"] = "text/event-stream"
     request.headers["Last-Event-ID"] = lastEventID
     // The server sends something at least every 15 seconds.
@@ -106,6 +115,7 @@ struct ControlClient: Sendable {
   /// - Returns: the body of a response with status 200.
   private func send(_ method: String, _ path: String) async throws(ClientFailure) -> [UInt8] {
     var request = HTTPRequest(endpoint: endpoint, target: path, bodyLimit: 16 << 20)
+    request.host = Self.hostHeader
     request.method = method
     do {
       let response = try await request.ask(within: timeout)

@@ -1,6 +1,7 @@
 // The options for connecting to vipd.
 
 import ArgumentParser
+import ClusterConfiguration
 import HTTPClient
 
 struct DaemonOptions: ParsableArguments {
@@ -9,7 +10,8 @@ struct DaemonOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
       "The path of vipd's control socket.",
-      discussion: "Default: the environment variable VIPD_SOCKET, or \(DaemonOptions.standardSocket).",
+      discussion: "Default: the environment variable VIPD_SOCKET, control.socket in \(ClusterFile.standardPath), or "
+        + "\(DaemonOptions.standardSocket).",
       valueName: "path"))
   var control: String?
 
@@ -19,19 +21,22 @@ struct DaemonOptions: ParsableArguments {
       discussion: "This is the address in the cluster file's control.listen.", valueName: "url"))
   var url: ServiceEndpoint?
 
-  @Option(help: ArgumentHelp("Time out after this many seconds.", valueName: "seconds"))
-  var timeout: Double = 2
+  @Option(help: ArgumentHelp("Wait this long for vipd. \(TimeSpan.examples)", valueName: "time"))
+  var timeout = TimeSpan(.seconds(2))
 
   mutating func validate() throws {
     guard control == nil || url == nil else { throw ValidationError("give either --control or --url, not both") }
-    guard (0.001...86_400).contains(timeout) else {
-      throw ValidationError("--timeout \(timeout): give a number of seconds above 0, such as 2 or 0.5")
-    }
+    try timeout.require(atLeast: .milliseconds(1), for: "--timeout")
   }
 
-  var client: ControlClient {
-    let endpoint = url ?? .unix(path: control ?? Terminal.variable("VIPD_SOCKET") ?? Self.standardSocket)
-    return ControlClient(endpoint: endpoint, timeout: .milliseconds(Int64(timeout * 1000)))
+  var client: ControlClient { client(for: ClusterFile.standardPath) }
+
+  /// - Parameter file: the cluster file whose `control.socket` applies if no option names one.
+  func client(for file: String) -> ControlClient {
+    var socketOfFile: String? { try? ClusterFile.load(path: file).configuration?.control.socket }
+    let endpoint =
+      url ?? .unix(path: control ?? Terminal.variable("VIPD_SOCKET") ?? socketOfFile ?? Self.standardSocket)
+    return ControlClient(endpoint: endpoint, timeout: timeout.duration)
   }
 }
 

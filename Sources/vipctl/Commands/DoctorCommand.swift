@@ -36,26 +36,18 @@ struct DoctorCommand: AsyncParsableCommand {
   var node: String?
 
   @Option(
-    help: ArgumentHelp("Listen on the network for this many seconds; 0 to skip it.", valueName: "seconds"))
-  var listen: Double?
+    help: ArgumentHelp("Listen on the network for this long; 0 to skip it. \(TimeSpan.examples)", valueName: "time"))
+  var listen: TimeSpan?
 
   @Option(
-    help: ArgumentHelp(
-      "Ignore events older than this many hours.", discussion: "For example a step of the clock.", valueName: "hours"))
-  var memory: Double = 24
+    help: ArgumentHelp("Ignore older events, such as a step of the clock. \(TimeSpan.examples)", valueName: "time"))
+  var memory = TimeSpan(.seconds(24 * 3600))
 
   @Flag(help: "Print JSON.")
   var json = false
 
   @OptionGroup var color: ColorOptions
   @OptionGroup var daemon: DaemonOptions
-
-  mutating func validate() throws {
-    guard listen.map({ (0...3600).contains($0) }) ?? true else {
-      throw ValidationError("--listen must be a number of seconds from 0 to 3600")
-    }
-    guard (0...87_600).contains(memory) else { throw ValidationError("--memory must be a number of hours, 0 or more") }
-  }
 
   func run() async throws {
     let (status, silence) = await askDaemon()
@@ -73,7 +65,7 @@ struct DoctorCommand: AsyncParsableCommand {
   /// The running vipd's status, or a finding if vipd does not respond. It is not a problem if vipd does not run.
   private func askDaemon() async -> (NodeStatus?, [Finding]) {
     do throws(ClientFailure) {
-      return (try await daemon.client.status(), [])
+      return (try await daemon.client(for: config ?? ClusterFile.standardPath).status(), [])
     } catch {
       let finding: Finding? =
         switch error {
@@ -137,8 +129,7 @@ struct DoctorCommand: AsyncParsableCommand {
     let context = DoctorContext(
       configuration: configuration, file: DoctorContext.File(path: path, digest: outcome.digest), node: found,
       interfaces: interfaces, status: status)
-    let doctor = Doctor(
-      context, memory: .seconds(Int64(memory * 3600)), listening: listen.map { .milliseconds(Int64($0 * 1000)) })
+    let doctor = Doctor(context, memory: memory.duration, listening: listen?.duration)
     if isatty(STDERR_FILENO) == 1, doctor.listening > .zero {
       Terminal.report("listening on the network for \(doctor.listening.inWords) …")
     }
@@ -147,14 +138,16 @@ struct DoctorCommand: AsyncParsableCommand {
 
   /// The managers of this host's Swarm, as vipd finds them. Empty if this host is not a manager, or Docker does not respond.
   private func askDockerForManagers() async -> [SwarmManager] {
-    guard case .managers(let all, _) = await SwarmMembership.current(timeout: daemon.client.timeout) else { return [] }
+    guard case .managers(let all, _) = await SwarmMembership.current(timeout: daemon.timeout.duration) else {
+      return []
+    }
     return all
   }
 
   /// Nil if this host is not a manager, or Docker does not respond.
   private func askDockerForFacts() async -> SwarmFacts? {
     let engine = Engine()
-    let timeout = daemon.client.timeout
+    let timeout = daemon.timeout.duration
     guard let swarm = try? await engine.ask("/info", timeout: timeout)["Swarm"], swarm["ControlAvailable"].isTrue,
       let services = try? await engine.ask("/services", timeout: timeout),
       let networks = try? await engine.ask("/networks", timeout: timeout)

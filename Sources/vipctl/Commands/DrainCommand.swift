@@ -26,11 +26,16 @@ struct DrainCommand: AsyncParsableCommand {
   var force = false
 
   @Option(
-    defaultAsFlag: TimeSpan(duration: .seconds(300)),
+    defaultAsFlag: TimeSpan(.seconds(300)),
     help: ArgumentHelp("Wait until the last open connection has ended, but at most this time.", valueName: "limit"))
   var wait: TimeSpan?
 
   @OptionGroup var daemon: DaemonOptions
+
+  func validate() throws {
+    try duration?.require(atLeast: .seconds(1), for: "--for")
+    try wait?.require(atLeast: .seconds(1), for: "--wait")
+  }
 
   func run() async throws {
     let before = try await daemon.client.status()
@@ -120,21 +125,4 @@ struct ResumeCommand: AsyncParsableCommand {
   @OptionGroup var daemon: DaemonOptions
 
   func run() async throws { Terminal.write(printable(try await daemon.client.resume()) + "\n") }
-}
-
-/// `90s`, `30m`, `2h`, `1d`: a whole number and its unit.
-struct TimeSpan: CustomStringConvertible {
-  var duration: Duration
-
-  var description: String { duration.written }
-}
-
-extension TimeSpan: ExpressibleByArgument {
-  init?(argument: String) {
-    let units: [Character: Int] = ["s": 1, "m": 60, "h": 3600, "d": 86400]
-    guard let unit = argument.last.flatMap({ units[$0] }), let count = Int(argument.dropLast()), count > 0,
-      count <= 365 * 86400 / unit
-    else { return nil }
-    duration = .seconds(count * unit)
-  }
 }

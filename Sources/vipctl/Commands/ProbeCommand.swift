@@ -11,7 +11,7 @@ struct ProbeCommand: AsyncParsableCommand {
       0 OK        every address has a healthy holder, and another node is ready
       1 WARNING   clients are served, but there is a problem
       2 CRITICAL  clients of an address may not be served, or vipd does not respond
-      3 UNKNOWN   this user has no access, or the response is not vipd's
+      3 UNKNOWN   wrong usage, this user has no access, or the response is not vipd's
       """)
 
   @OptionGroup var daemon: DaemonOptions

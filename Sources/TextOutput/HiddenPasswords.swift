@@ -1,0 +1,11 @@
+// Keeps the password of a URL out of messages, which people paste into tickets and chats.
+
+extension String {
+  /// With a `*` for each character of a password in `scheme://user:password@host`, so that columns stay where they are.
+  public var hidingPasswords: String {
+    guard contains("@") else { return self }
+    return replacing(#/(://[^\s:/@]*:)([^\s/]*)@/#) { match in
+      match.output.1 + String(repeating: "*", count: match.output.2.count) + "@"
+    }
+  }
+}

@@ -1,0 +1,33 @@
+// URLs in trackers: what the server is told, and what people are shown.
+
+import ClusterConfiguration
+import Testing
+
+@Suite("URLs of trackers")
+struct URLTests {
+  private func outcome(_ tracker: String) -> ClusterFile.Outcome {
+    ClusterFile.parse(text: clusterFile(trackers: "trackers: {docker: {\(tracker)}}"), fileName: "test")
+  }
+
+  @Test(
+    "The Host header has a port only if it is not the scheme's default",
+    arguments: [
+      ("http://localhost/", "localhost"), ("https://localhost:443/", "localhost"),
+      ("http://localhost:443/", "localhost:443"),
+      ("http://[::1]/", "[::1]"),
+    ])
+  func authority(url: String, expected: String) throws {
+    let kind = try outcome("http: '\(url)'").get().trackers[0].kind
+    let authority = if case .http(let check) = kind { check.authority } else { "" }
+    #expect(authority == expected)
+  }
+
+  @Test(
+    "check shows no password, neither in an error nor in its summary",
+    arguments: ["http: 'http://admin:s3cret@localhost/'", "script: [/usr/bin/curl, 'http://admin:s3cret@localhost/']"])
+  func password(tracker: String) {
+    let text = CheckReport(outcome(tracker)).text()
+    #expect(text.contains("http://admin:******@localhost/") && !text.contains("s3cret"), "\(text)")
+    #expect(!"\(outcome(tracker).diagnostics)".contains("s3cret"))
+  }
+}
