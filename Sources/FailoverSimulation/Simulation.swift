@@ -357,7 +357,6 @@ extension Simulation {
       if hosts[node].inherited[configuration.vrid] == transition.to { break }
       trace.append(.transition(hosts[node].name, configuration.vrid, transition))
     case .join, .countTraffic,  // `handle` reports the result after all directives.
-      .tap,
       .filter, .connections, .route, .repeatPrograms, .stopUnits, .log, .publish:
       break  // The simulation has no connections, routes, programs, or logs.
     }

@@ -20,8 +20,6 @@ public final class LinuxHost: @unchecked Sendable {
   /// One for hellos, and one for each address family's neighbors.
   private let neighbors: [PacketSocket]
   private let hellos: PacketSocket
-  /// One for each address family.
-  private let linkLayer: [PacketSocket]
   /// One for each address family that this host supports.
   private let wanted: [VRRPSocket]
   /// Samples the packets that `wanted` drops, up to the size of a small queue. Packets here do not wake vipd, and the sample does
@@ -68,7 +66,6 @@ public final class LinuxHost: @unchecked Sendable {
     frames = try SocketDescriptor(AF_PACKET, SOCK_RAW, 0, for: .openPacketSocket, subject: "ARP and ND")
     neighbors = [try .forClaims(.ipv4), try .forClaims(.ipv6)]
     hellos = try .forHellos()
-    linkLayer = [try .forVRRP(.ipv4), try .forVRRP(.ipv6)]
     route = try NetlinkSocket(queueBytes: Self.requestQueue)
     changes = try NetlinkSocket(groups: NetlinkSocket.linksAndAddresses, queueBytes: Self.changeQueue)
     // If vipd may not change addresses, fail now, and not when the first one has to move. The kernel checks the capability before
@@ -90,21 +87,15 @@ public final class LinuxHost: @unchecked Sendable {
 // MARK: - VRRP packets
 
 extension LinuxHost {
-  /// Readable when there are VRRP packets to read: raw sockets for IP protocol 112, and packet sockets, one per family.
-  public var receptionDescriptors: [CInt] { wanted.map(\.number) + linkLayer.map(\.number) }
+  /// Readable when there are VRRP packets to read: a raw socket for IP protocol 112 in each family.
+  public var receptionDescriptors: [CInt] { wanted.map(\.number) }
 
-  /// The next queued packet; nil if there is none. Packets from the link layer, most of them copies, come last.
+  /// The next queued packet; nil if there is none.
   ///
-  /// - Parameter descriptor: one of `receptionDescriptors` that is readable. If it is a raw socket, only that one is read. Default:
-  ///   all are read.
+  /// - Parameter descriptor: one of `receptionDescriptors` that is readable. Default: all are read.
   public func nextDatagram(from descriptor: CInt? = nil) -> ReceivedDatagram? {
     if let socket = wanted.first(where: { $0.number == descriptor }) { return socket.receive() }
-    return next(of: wanted, &turn) { $0.receive() } ?? linkLayer[0].receiveDatagram() ?? linkLayer[1].receiveDatagram()
-  }
-
-  /// Turns on or off whether VRRP packets are read at the link layer too.
-  public func tap(_ isOn: Bool) throws(HostNetworkFailure) {
-    for socket in linkLayer { try socket.attach(isOn ? FilterProgram(vrrpOver: socket.family) : .dropAll) }
+    return next(of: wanted, &turn) { $0.receive() }
   }
 
   /// The next packet from a sample of those that the filter dropped (from an unknown sender, with another VRID, or with a TTL

@@ -78,19 +78,15 @@ public struct ReceivedDatagram: Sendable, Hashable {
   public var hopLimit: UInt8
   /// The interface that it arrived on.
   public var interfaceIndex: Int
-  /// Set if the packet was read at the link layer, before a firewall could drop it.
-  public var hardwareSource: MACAddress?
 
   public init(
-    payload: [UInt8], source: IPAddress, destination: IPAddress, hopLimit: UInt8, interfaceIndex: Int,
-    hardwareSource: MACAddress? = nil
+    payload: [UInt8], source: IPAddress, destination: IPAddress, hopLimit: UInt8, interfaceIndex: Int
   ) {
     self.payload = payload
     self.source = source
     self.destination = destination
     self.hopLimit = hopLimit
     self.interfaceIndex = interfaceIndex
-    self.hardwareSource = hardwareSource
   }
 }
 

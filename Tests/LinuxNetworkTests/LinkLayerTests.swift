@@ -1,4 +1,4 @@
-// VRRP packets at the link layer: received even if a firewall drops them, but only while this is turned on.
+// VRRP packets at the link layer: received even if a firewall drops them.
 
 import NetworkTypes
 import Testing
@@ -7,7 +7,7 @@ import Testing
 
 @Suite("VRRP at the link layer")
 struct LinkLayerTests {
-  @Test("Packets that the firewall drops are received while this is turned on", arguments: [IPFamily.ipv4, .ipv6])
+  @Test("Packets that the firewall drops reach a listener, but not vipd", arguments: [IPFamily.ipv4, .ipv6])
   func firewall(family: IPFamily) throws {
     let pair = try TestPair()
     try pair.acceptFromLeft()
@@ -16,18 +16,13 @@ struct LinkLayerTests {
     }
     let (source, destination) =
       family == .ipv4 ? (TestPair.left4, TestPair.right4) : (TestPair.left6, TestPair.right6)
-    let lost = advertisement(vrid: 11)
-    try pair.forge(lost, from: source, to: destination)
-    try pair.right.tap(true)
+    let listener = try pair.rightNamespace.inside { try LinkListener(for: .advertisements, on: "right") }
     try pair.forge(advertisement(vrid: 12), from: source, to: destination)
-    let received = try #require(pair.right.waitForDatagram())
+    try #require(LinkListener.wait(for: [listener], until: .now + .seconds(30)))
+    let received = try #require(listener.nextDatagram())
     #expect(received.payload == advertisement(vrid: 12))
     #expect(received.source == source && received.destination == destination && received.hopLimit == 255)
-    #expect(received.hardwareSource == pair.leftLink.hardwareAddress)
     #expect(received.interfaceIndex == pair.rightLink.index)
-
-    try pair.right.tap(false)
-    try pair.forge(lost, from: source, to: destination)
     #expect(pair.right.nextDatagram() == nil)
   }
 }

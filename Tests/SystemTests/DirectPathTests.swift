@@ -17,11 +17,11 @@ struct DirectPathTests {
       try Self.blockVRRP(on: cluster["n2"], "input")
       try await expectNothingMoves(in: cluster) {
         try Self.reports(
-          "n2", "n2 does not receive the advertisements of n1: they reach n2, whose firewall or rp_filter drops them",
+          "n2", "n2 does not receive the advertisements of n1 (`vipctl doctor` on n2)",
           cluster)
           && Self.reports("n1", "n2 does not receive the advertisements of n1", cluster)
       }
-      #expect(try cluster.router(on: "n2").oneWayLinks == [OneWayLinkStatus(from: "n1", to: "n2", cause: .firewall)])
+      #expect(try cluster.router(on: "n2").oneWayLinks == [OneWayLinkStatus(from: "n1", to: "n2")])
       cluster.expectUndisturbed(client)
 
       try await cluster.expectMove(from: "n1", to: "n2", losesNothing: true) { try await cluster.stop("n1") }
@@ -36,9 +36,9 @@ struct DirectPathTests {
       try Self.blockVRRP(on: cluster["n1"], "output")
       try await expectNothingMoves(in: cluster) {
         try Self.reports(
-          "n2", "n2 does not receive the advertisements of n1: they do not reach its host", cluster)
+          "n2", "n2 does not receive the advertisements of n1", cluster)
           && Self.reports(
-            "n3", "n3 does not receive the advertisements of n1: they do not reach its host", cluster)
+            "n3", "n3 does not receive the advertisements of n1", cluster)
       }
       try await cluster.expectMove(from: "n1", to: "n2") { try cluster.testbed.killHost(cluster["n1"]) }
     }

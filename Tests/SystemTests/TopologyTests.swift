@@ -109,7 +109,7 @@ struct TopologyTests {
       for node in ["edge2", "edge3"] {
         try await cluster.wait(until: "\(node) receives advertisements on the public network") {
           try cluster.router("public", on: node).oneWayLinks == [
-            OneWayLinkStatus(from: "edge1", to: node, cause: .network)
+            OneWayLinkStatus(from: "edge1", to: node)
           ]
         }
       }

@@ -114,8 +114,6 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
     return state.withLock { $0.waiting.isEmpty ? nil : $0.waiting.removeFirst() }
   }
 
-  func tap(_ isOn: Bool) {}
-
   func nextRejectedDatagram() -> ReceivedDatagram? {
     state.withLock { $0.rejected.isEmpty ? nil : $0.rejected.removeFirst() }
   }

@@ -169,8 +169,6 @@ extension OneWayLinkStatus {
     let cause: Cause? =
       switch link.cause {
       case .unknown: nil
-      case .network: .network
-      case .firewall: .firewall
       case .file: .file
       case .vrid: .vrid
       }

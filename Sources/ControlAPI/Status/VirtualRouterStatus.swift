@@ -9,14 +9,10 @@ public struct OneWayLinkStatus: Codable, Sendable, Hashable {
   public var from: String
   /// The node that does not receive them.
   public var to: String
-  /// Where they are lost; nil if this node does not know it. The receiver looks for a second, and then knows it.
+  /// Nil if a firewall or the network drops them.
   public var cause: Cause? = nil
 
   public enum Cause: String, Codable, Sendable, Hashable {
-    /// They do not reach the receiver's host.
-    case network
-    /// They reach the receiver's host, whose kernel drops them: a firewall, or the reverse path filter.
-    case firewall
     /// The receiver's cluster file does not name the other node.
     case file
     /// The nodes' files have different VRIDs.

@@ -37,15 +37,16 @@ public struct Doctor: Sendable {
     if let swarm { findings += SwarmFindings(facts: swarm, context: context).findings }
     findings += await ServiceState.findings(for: context)
     findings += KernelSettings(context: context).findings + NetworkManagers.findings(for: context)
+    var observations: [Observation]?
     if capabilities?.mayListen ?? true {
-      let observations = listening > .zero ? listen(&findings) : nil
+      observations = listening > .zero ? listen(&findings) : nil
       if let observations { findings += WireFindings(context: context, observations: observations).findings }
       let advertised = observations.map { Set($0.compactMap { $0.advertisement?.vrid.rawValue }) }
       findings += Neighbors(context: context, advertised: advertised).findings()
     }
     if let status = context.status {
       findings += DaemonFindings(context: context, status: status, memory: memory).findings
-      findings += await LinkFindings(context: context, status: status).findings()
+      findings += await LinkFindings(context: context, status: status, observations: observations).findings()
     }
     return Finding.Severity.allCases.reversed().flatMap { severity in findings.filter { $0.severity == severity } }
   }

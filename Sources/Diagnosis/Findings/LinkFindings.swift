@@ -1,5 +1,5 @@
-// Advertisements that are lost between two nodes, and where. vipd knows this from the other nodes' hellos, which firewalls do not
-// affect.
+// Advertisements that are lost between two nodes, and where. vipd knows of the loss from the other nodes' hellos, which firewalls do
+// not affect. If the doctor sees the advertisements at the link layer, this host drops them.
 
 import ClusterConfiguration
 import ControlAPI
@@ -9,6 +9,8 @@ import TextOutput
 struct LinkFindings: Sendable {
   let context: DoctorContext
   let status: NodeStatus
+  /// Nil if the doctor has not listened.
+  let observations: [Observation]?
 
   func findings() async -> [Finding] {
     var findings = links.filter { !isDroppedHere($0) }.map(finding)
@@ -30,7 +32,21 @@ struct LinkFindings: Sendable {
 
   // MARK: This host's firewall
 
-  private func isDroppedHere(_ link: OneWayLinkStatus) -> Bool { link.to == status.node && link.cause == .firewall }
+  private func isDroppedHere(_ link: OneWayLinkStatus) -> Bool {
+    guard link.to == status.node, link.cause == nil,
+      let sender = context.peers.first(where: { $0.name.rawValue == link.from })
+    else { return false }
+    let vrids = Set(context.routers.map(\.advertisedVRID))
+    let own = Set(context.interfaces.flatMap(\.addresses).map(\.address))
+    return (observations ?? []).contains { observation in
+      let packet = observation.packet
+      // IPv6 multicast is sent from link-local addresses, which are not in the file.
+      let isFromSender =
+        sender.addresses.contains(packet.source) || packet.source.isLinkLocal && !own.contains(packet.source)
+      let isForThisHost = !packet.destination.isUnicast || own.contains(packet.destination)
+      return isFromSender && isForThisHost && observation.advertisement.map { vrids.contains($0.vrid) } == true
+    }
+  }
 
   private func firewall(_ hook: FirewallTool.Hook, seen: String) async -> Finding {
     let tools = await FirewallTool.ofThisHost(hook, context.vrrpInterfaces)
@@ -68,7 +84,7 @@ struct LinkFindings: Sendable {
       seen: "\(link.to) does not receive the advertisements of \(link.from)", why: Self.risk, fix: ["vipctl doctor"],
       on: link.to)
     switch link.cause {
-    case .network:
+    case nil where link.to == status.node && observations != nil:
       finding.seen += ", which do not reach its host"
       finding.why =
         "the firewall of \(link.from) or the network drops them, or another host has the address of \(link.to); \(Self.risk)"
@@ -80,7 +96,7 @@ struct LinkFindings: Sendable {
       finding.seen += ": their cluster files have different VRIDs"
       finding.advice = "use the same cluster file on all nodes, and run `vipctl reload`"
       finding.fix = ["grep -n vrid \(context.file.path.shellWord)"]
-    case .firewall, nil: finding.why = "vipd on \(link.to) knows where they are lost; \(Self.risk)"
+    case nil: finding.why = "the doctor on \(link.to) sees where they are lost, if it listens as root; \(Self.risk)"
     }
     if finding.on == status.node { finding.on = nil }
     return finding

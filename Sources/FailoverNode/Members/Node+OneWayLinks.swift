@@ -1,5 +1,5 @@
-// Finds advertisements that are lost, and says where. Hellos tell that a node advertises; if its advertisements do not arrive, this
-// node looks at the link layer for a moment, which shows whether they reach this host.
+// Finds advertisements that are lost: hellos tell that a node advertises, but nothing arrives. `vipctl doctor` finds out where they
+// are lost.
 
 import NetworkTypes
 import VRRP
@@ -14,29 +14,13 @@ package struct OneWayLink: Sendable, Hashable {
   package var cause: Cause
 
   package enum Cause: Sendable, Hashable {
-    /// This node is not the receiver, or has not looked yet.
+    /// A firewall or the network drops them.
     case unknown
-    /// They do not reach the receiver's host.
-    case network
-    /// They reach the receiver's host, whose kernel drops them: a firewall, or rp_filter.
-    case firewall
     /// The cluster file of this node does not name the other one.
     case file(of: String)
     /// The nodes' files have different VRIDs: that of the sender.
     case vrid(VRID)
   }
-}
-
-/// Looks at VRRP packets at the link layer for a moment.
-struct Tap: Sendable {
-  /// Nil if it is off.
-  var end: Instant?
-  var begin: Instant?
-  /// When the last look began that has ended.
-  var last: Instant?
-
-  /// Time until the next look at the same loss. Meanwhile the kernel filters every IP packet of the host.
-  static let pause = Duration.seconds(60)
 }
 
 extension Node {
@@ -57,7 +41,8 @@ extension Node {
         links.append(OneWayLink(from: name, to: member.node, cause: .unknown))
       }
       if router.lacksAdvertisements(of: member, at: now) {
-        links.append(OneWayLink(from: member.node, to: name, cause: router.cause(of: standing, member, tap)))
+        let theirs = standing.report.vrid
+        links.append(OneWayLink(from: member.node, to: name, cause: theirs == vrid ? .unknown : .vrid(theirs)))
       }
       return links
     } + unheardLink(router)
@@ -74,10 +59,7 @@ extension Node {
   mutating func reportOneWayLinks(at now: Instant) {
     for index in routers.indices {
       let links = oneWayLinks(of: routers[index].vrid, at: now)
-      if links.contains(where: { $0.to == name && needsTap($0.cause, at: now) }) { openTap(at: now) }
-      // A loss that this node is looking at is reported when its cause is known.
-      guard links != routers[index].reportedLinks, !links.contains(where: { $0.to == name && $0.cause == .unknown })
-      else { continue }
+      guard links != routers[index].reportedLinks else { continue }
       let new = links.filter { !routers[index].reportedLinks.contains($0) }
       routers[index].reportedLinks = links
       for link in new {
@@ -90,32 +72,6 @@ extension Node {
         publish(.peer, text, about: index)
       }
     }
-  }
-
-  // MARK: The link layer
-
-  private func needsTap(_ cause: OneWayLink.Cause, at now: Instant) -> Bool {
-    cause == .unknown || cause == .network && tap.last.map { now - $0 >= Tap.pause } ?? true
-  }
-
-  private mutating func openTap(at now: Instant) {
-    guard tap.end == nil else { return }
-    let longest = routers.indices.map { routers[$0].core.configuration.interval.duration }.max() ?? .zero
-    tap.begin = now
-    tap.end = now + max(longest * 2, .seconds(1))
-    output.append(.tap(true))
-  }
-
-  mutating func endTap(at now: Instant) {
-    guard tap.end.takeIfDue(at: now) else { return }
-    tap.last = tap.begin
-    output.append(.tap(false))
-  }
-
-  /// A packet has reached this host. If vipd would accept it, it should also arrive on the usual way.
-  mutating func noteArrival(_ datagram: ReceivedDatagram, at now: Instant) {
-    guard tap.end != nil, let index = try? check(datagram, at: now).index else { return }
-    routers[index].arrivals[datagram.source] = now
   }
 }
 
@@ -138,15 +94,5 @@ extension Router {
 
   private func belongs(_ address: IPAddress, to member: Member) -> Bool {
     core.configuration.peer(at: address)?.node == member.node || address == member.linkLocal
-  }
-
-  fileprivate func cause(of standing: Member.Standing, _ member: Member, _ tap: Tap) -> OneWayLink.Cause {
-    if standing.report.vrid != vrid { return .vrid(standing.report.vrid) }
-    // Earlier advertisements reached this host and vipd.
-    let loss = [lastAdvertisement(of: member).map { $0 + standing.report.interval.duration }, standing.activeSince]
-      .compactMap(\.self).max()
-    guard let loss else { return .unknown }
-    if arrivals.contains(where: { belongs($0.key, to: member) && $0.value > loss }) { return .firewall }
-    return tap.last.map { $0 > loss } ?? false ? .network : .unknown
   }
 }

@@ -240,9 +240,6 @@ extension MessageFormatter {
     let loss = "\(configuration.name): \(link.to) does not receive the advertisements of \(link.from)"
     return switch link.cause {
     case .unknown: "\(loss) (`vipctl doctor` on \(link.to))"
-    case .network: "\(loss): they do not reach its host (`vipctl doctor` on both nodes)"
-    case .firewall:
-      "\(loss): they reach \(link.to), whose firewall or rp_filter drops them (`vipctl doctor` on \(link.to))"
     case .file(let node):
       "\(loss): the cluster file of \(node) does not name \(node == link.from ? link.to : link.from) (`vipctl reload` on \(node),"
         + " if its file is new)"

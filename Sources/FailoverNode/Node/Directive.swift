@@ -33,8 +33,6 @@ public enum Directive: Sendable, Hashable {
   ///
   /// - Parameter isAfterRelease: whether the addresses must be gone from this host before.
   case sendFrames([EthernetFrame], isAfterRelease: Bool)
-  /// Whether to read VRRP packets at the link layer too, before this host's firewall can drop them.
-  case tap(Bool)
 
   /// Read how many packets each interface has received.
   case countTraffic

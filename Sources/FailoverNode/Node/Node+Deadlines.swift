@@ -28,7 +28,6 @@ extension Node {
     if demotionRetry.takeIfDue(at: now), !hasChangedAddresses { demoteSourceAddresses(at: now) }
     if groups.retry.takeIfDue(at: now) { output.append(.join(groups.wanted, sampled: groups.sampled)) }
     reviewClaims(at: now)
-    endTap(at: now)
   }
 
   private mutating func doChores(of index: Int, at now: Instant) {

@@ -103,7 +103,6 @@ public struct Node: Sendable {
   var linkedSince: Instant?
   /// Hellos whose signature was missing or wrong.
   package internal(set) var unsignedHellos = 0
-  var tap = Tap()
   /// What ``Connections`` was last told, and whether that may have changed.
   package internal(set) var connectionSettings: ConnectionSettings?
   var areConnectionSettingsOld = true
@@ -139,7 +138,7 @@ public struct Node: Sendable {
     switch event {
     case .datagram(let datagram):
       noteTraffic(on: datagram.interfaceIndex, at: now)
-      if datagram.hardwareSource == nil { receive(datagram, at: now) } else { noteArrival(datagram, at: now) }
+      receive(datagram, at: now)
     case .traffic(let counters): countTraffic(counters, at: now)
     case .rejected(let datagram): countRejected(datagram, at: now)
     case .deadline: serveDeadlines(at: now)
@@ -200,7 +199,7 @@ public struct Node: Sendable {
   public var nextDeadline: Instant? {
     var first = earliest(
       upgradeLimit, conditions.drain?.end, removalRetry, renewal, demotionRetry, groups.retry, claims.nextDeadline,
-      hellos.due, tap.end)
+      hellos.due)
     // By index: iterating would copy hundreds of virtual routers.
     for index in routers.indices {
       guard let deadline = routers[index].nextDeadline else { continue }

@@ -71,8 +71,6 @@ package struct Router: Sendable {
   var asked: Instant?
   /// When another host last answered for the addresses.
   var answered: Instant?
-  /// The senders whose advertisements reach this host, but not vipd, and when they last did.
-  var arrivals: [IPAddress: Instant] = [:]
   /// That of the last signed advertisement.
   var lastSequence: SignatureSequence?
   /// When this node asks next, if it is a Backup that receives no advertisements.

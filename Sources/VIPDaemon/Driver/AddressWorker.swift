@@ -240,7 +240,7 @@ extension AddressWorker {
     case .install(let change, _): withinMajority(change) { install([change], $0) }
     case .renew(let change, _): withinMajority(change) { renew(change.places, $0) }
     case .announce, .connections: break  // Performed in rounds.
-    case .filter, .watch, .probe, .tap, .upgrade, .remember, .drainEnded, .transition, .repeatPrograms, .stopUnits,
+    case .filter, .watch, .probe, .upgrade, .remember, .drainEnded, .transition, .repeatPrograms, .stopUnits,
       .log,
       .publish:
       break  // Performed by the driver.

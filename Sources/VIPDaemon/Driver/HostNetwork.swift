@@ -25,9 +25,6 @@ protocol HostNetwork: AnyObject, Sendable {
   ///
   /// - Parameter descriptor: one of `receptionDescriptors` that is readable; nil for all.
   func nextDatagram(from descriptor: CInt?) -> ReceivedDatagram?
-  /// Whether to read VRRP packets at the link layer too, where this host's firewall has not dropped them yet. They
-  /// are returned after those of the usual path.
-  func tap(_ isOn: Bool) throws(HostNetworkFailure)
   /// The next packet from a sample of those that the filter rejected; nil if there is none. Only for counting.
   func nextRejectedDatagram() -> ReceivedDatagram?
   /// Number of packets that were dropped unread, because there were too many for the queue or for the sample.

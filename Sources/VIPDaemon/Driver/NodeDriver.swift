@@ -325,7 +325,6 @@ extension NodeDriver {
     case .filter(let filter): attempt(at: now) { () throws(HostNetworkFailure) in try host.setReceptionFilter(filter) }
     case .watch(let addresses):
       attempt(at: now) { () throws(HostNetworkFailure) in try host.watchNeighbors(for: addresses) }
-    case .tap(let isOn): attempt(at: now) { () throws(HostNetworkFailure) in try host.tap(isOn) }
     case .probe(let probes):
       // If a probe cannot be sent (the link is down), the next one follows anyway.
       for outgoing in probes { try? host.sendFrame(outgoing.probe.frame, interfaceIndex: outgoing.interfaceIndex) }
