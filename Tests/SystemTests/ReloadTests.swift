@@ -95,7 +95,7 @@ struct ReloadTests {
     }
   }
 
-  @Test("An address moves to another virtual router, and back, while the nodes read the file one after another")
+  @Test("A reload that gives an address to another virtual router is refused, and the steps that it names work")
   func movedAddress() async throws {
     var old = ClusterFile(addresses: ["10.0.10.39/24", "10.0.10.40/24"])
     old.routers.append(
@@ -106,31 +106,20 @@ struct ReloadTests {
     try await Cluster.with(old) { cluster in
       try await cluster.holder(is: "n1")
       try await cluster.holder(of: "second", is: "n2")
-      let watch = try HolderWatch(cluster.testbed)
-      let begin = Instant.now()
-      for file in [new, old] {
-        try cluster.write(file)
-        for node in cluster.testbed.nodes {
-          #expect(try node.run(Programs.beside("vipctl"), ["reload"]).status.isSuccess)
-          try await Task.sleep(for: .milliseconds(1500))
-          #expect(cluster.testbed.holders(of: "10.0.10.40").count == 1, "after \(node.name)")
-        }
-      }
-      #expect(watch.holdings(of: "10.0.10.40").map(\.node) == ["n1", "n2", "n1"])
-      let end = Instant.now()
-      #expect(watch.timeWithTwoHolders(of: "10.0.10.40", from: begin, to: end) < .milliseconds(100))
-      #expect(watch.spans(of: "10.0.10.40", from: begin, to: end) { $0 == 0 }.reduce(.zero, +) < .milliseconds(1500))
+      try cluster.write(new)
+      let refusal = try cluster["n1"].run(Programs.beside("vipctl"), ["reload"])
+      #expect(refusal.status == .exited(1), "\(refusal)")
+      #expect(refusal.output.contains("10.0.10.40 would change from ingress to second"), "\(refusal)")
+      #expect(cluster.testbed.holders(of: "10.0.10.40").map(\.name) == ["n1"])
 
-      // The first virtual router is deleted, and the second one gets its addresses.
-      var one = new
-      one.routers.removeFirst()
-      one.routers[0].addresses += ["10.0.10.39/24"]
-      try cluster.write(one)
-      for node in cluster.testbed.nodes {
-        #expect(try node.run(Programs.beside("vipctl"), ["reload"]).status.isSuccess)
-      }
-      try await cluster.wait(until: "n2 has all addresses") {
-        ["10.0.10.39", "10.0.10.40"].allSatisfy { cluster.testbed.holders(of: $0).map(\.name) == ["n2"] }
+      var without = old
+      without.routers[0] = new.routers[0]
+      for (file, holders) in [(without, []), (new, ["n2"])] {
+        try cluster.write(file)
+        for node in cluster.testbed.nodes { try cluster.command("reload", on: node.name) }
+        try await cluster.wait(until: "\(holders) have the address") {
+          cluster.testbed.holders(of: "10.0.10.40").map(\.name) == holders
+        }
       }
     }
   }

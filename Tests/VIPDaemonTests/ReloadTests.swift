@@ -166,29 +166,6 @@ import VRRP
     await bench.end()
   }
 
-  @Test("An address that moves from one virtual router to another stays on its interface")
-  func movedAddress() async throws {
-    func file(_ first: String, _ second: String) -> String {
-      let more = """
-          - name: second
-            vrid: 13
-            addresses: \(second)
-            interval: 100ms
-        """
-      return Bench.clusterFile(addresses: first, more: more)
-    }
-    let bench = try Bench(file("[10.0.0.9/24]", "[10.0.0.19/24, 10.0.0.20/24]"))
-    try await eventually("both are Active") {
-      await bench.agent.status().virtualRouters.allSatisfy { $0.state == .active }
-    }
-    bench.rewriteFile(file("[10.0.0.9/24, 10.0.0.20/24]", "[10.0.0.19/24]"))
-    #expect(await bench.agent.reload() == .success("ingress changed, second changed"))
-    #expect(!bench.host.calls.contains(.removed(["10.0.0.20/24"])))
-    let addresses = await bench.agent.status().virtualRouters.flatMap(\.addresses)
-    #expect(addresses.map(\.installed) == [true, true, true])
-    await bench.end()
-  }
-
   @Test("A file is rejected if a healthy node would lose its address because an interface does not exist")
   func misspeltInterface() async throws {
     let bench = try await activeBench()

@@ -10,11 +10,8 @@ import VRRP
 extension Node {
   mutating func install(_ addresses: [VirtualAddress], of index: Int, at now: Instant) {
     guard let placement = routers[index].placement else { return }
-    routers[index].awaited += addresses.filter { isHeldElsewhere($0, than: index, at: now) }
     let places = addresses.compactMap { address -> PlacedAddress? in
-      guard let interface = placement.carrying[address], unmanaged(address, routers[index]) == nil,
-        !routers[index].awaited.contains(address)
-      else { return nil }
+      guard let interface = placement.carrying[address], unmanaged(address, routers[index]) == nil else { return nil }
       return PlacedAddress(address: address, place: address.placed(on: interface))
     }
     guard !places.isEmpty else { return }
@@ -64,7 +61,6 @@ extension Node {
       routers[index].core.renewed(at: requested)
       if !voting.contains(index) { renewLease(of: index, at: now) }
     }
-    renewMoved()
   }
 
   /// vipd ends, and the kernel serves for another lease.
@@ -83,10 +79,9 @@ extension Node {
     output.append(.renew(change, lease: shorter ?? lease))
   }
 
-  /// Removes the addresses that this node installed, except those that another virtual router uses by now.
+  /// Removes the addresses that this node installed, except those that another virtual router has too.
   mutating func remove(_ addresses: [VirtualAddress], of index: Int) {
-    routers[index].awaited.removeAll(where: addresses.contains)
-    let places = routers[index].installed.filter { addresses.contains($0.address) && !keepMoved($0) }.map(\.place)
+    let places = routers[index].installed.filter { addresses.contains($0.address) }.map(\.place)
     routers[index].installed.removeAll { addresses.contains($0.address) }
     removeUnused(places, of: routers[index].vrid)
   }
@@ -164,7 +159,6 @@ extension Node {
       let missing = routers[index].core.configuration.addresses.filter { address in
         // Without its interface an address cannot be installed; ``Placement`` handles that.
         carrying[address].map { present[address.address.address, on: $0.index] == nil } ?? false
-          && !routers[index].awaited.contains(address)
       }
       if !missing.isEmpty { restore(missing, of: index, at: now) }
     }
@@ -215,7 +209,7 @@ extension Node {
   mutating func removeStrays(isStart: Bool = false) {
     guard conditions.isStarted else { return }
     let expected = Set(
-      routers.flatMap { $0.installed.map(\.place) } + pendingRemovals.flatMap(\.places) + moved.map(\.place))
+      routers.flatMap { $0.installed.map(\.place) } + pendingRemovals.flatMap(\.places))
     for stray in present.ours where !expected.contains(stray) && (isStart || !present.isLeased(stray)) {
       let router = routers.first { router in router.has(stray.address.address, on: stray.interfaceIndex) }
       // Addresses that are not in the file may belong to another vipd on this host.
@@ -276,7 +270,7 @@ extension Node {
   package func condition(of address: VirtualAddress, _ router: Router) -> (isInstalled: Bool, problem: String?) {
     let carrying = router.placement?.carrying[address]
     let isInstalled = present[address.address.address, on: carrying?.index] != nil
-    let isMissed = router.isActive && !isInstalled && !router.awaited.contains(address)
+    let isMissed = router.isActive && !isInstalled
     let carrier = carrying?.name ?? "any interface"
     let failure = router.installFailure.flatMap { $0.retry == nil ? nil : $0.reasons[address.address.address] }
     return (

@@ -161,3 +161,7 @@ extension Duration {
   /// Rounded up, so that the answer to a hello never seems to be older than the hello.
   fileprivate var microseconds: UInt64 { UInt64(clamping: (attoseconds + 999_999_999_999) / 1_000_000_000_000) }
 }
+
+extension MemberRole {
+  var isActive: Bool { if case .active = self { true } else { false } }
+}

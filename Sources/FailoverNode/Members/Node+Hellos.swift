@@ -69,7 +69,6 @@ extension Node {
     guard let (areQuestions, areAfterRelease) = hellos.take(every: interval, at: now) else { return }
     reviewMembers(at: now)
     reviewNetworks(at: now)
-    reviewMoved(at: now)
     reportOneWayLinks(at: now)
     reviewSteadiness(at: now)
     var frames: [EthernetFrame] = []

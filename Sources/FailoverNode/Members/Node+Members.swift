@@ -242,7 +242,6 @@ extension Node {
       noteSplitBrain(with: address, priority, of: index, at: now)
       answer(member, on: members[member].interfaceIndex ?? carriers.first ?? 0, at: now)
     }
-    reviewMoved(at: now)
   }
 
   /// Whether a Backup's request must wait, because a better Backup will ask soon, and the addresses would move twice.

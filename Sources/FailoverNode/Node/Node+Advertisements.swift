@@ -229,9 +229,7 @@ extension Node {
   mutating func announce(_ addresses: [VirtualAddress], of index: Int) {
     guard let placement = routers[index].placement else { return }
     let announcements = addresses.compactMap { address -> Announcement? in
-      guard let interface = placement.carrying[address], let hardware = interface.hardwareAddress,
-        !routers[index].awaited.contains(address)
-      else { return nil }
+      guard let interface = placement.carrying[address], let hardware = interface.hardwareAddress else { return nil }
       return Announcement(
         address: address.address.address, hardwareAddress: hardware, interfaceIndex: interface.index,
         interface: interface.name)

@@ -9,9 +9,9 @@ extension Node {
   /// them from every node that reads the file.
   public func rejection(of configurations: [VirtualRouterConfiguration], at now: Instant) -> String? {
     for configuration in configurations {
-      if let address = addressWithTwoVotes(in: configuration, file: configurations) {
-        return "\(address) would change its virtual router, and two nodes could hold it"
-          + " (remove it from the file on all nodes first)"
+      if let (address, old) = addressOfAnotherRouter(in: configuration, file: configurations) {
+        return "\(address) would change from \(old) to \(configuration.name), and two nodes could hold it meanwhile"
+          + " (first remove it from the file and reload all nodes, then add it to \(configuration.name) and reload them again)"
       }
       guard let router = router(configuration.vrid), router.blocker == nil else { continue }
       do throws(Blocker) {
@@ -24,14 +24,20 @@ extension Node {
     return nil
   }
 
-  /// Each virtual router has its own vote, so nodes with the old and the new file could both get a majority for an address.
-  private func addressWithTwoVotes(in new: VirtualRouterConfiguration, file: [VirtualRouterConfiguration]) -> IPAddress?
-  {
-    guard new.majority != nil else { return nil }
+  /// An address that belongs to another virtual router now, and the name of that one. The nodes read a file one after another, so
+  /// for a while two elections would decide about the address.
+  private func addressOfAnotherRouter(
+    in new: VirtualRouterConfiguration, file: [VirtualRouterConfiguration]
+  ) -> (IPAddress, String)? {
     var others = configurations
     if let index = new.predecessor(in: others, file: file) { others.remove(at: index) }
-    let taken = Set(others.flatMap(\.addresses).map(\.address.address))
-    return new.addresses.map(\.address.address).first { !$0.isLinkLocal && taken.contains($0) }
+    let wanted = Set(new.addresses.map(\.address.address).filter { !$0.isLinkLocal })
+    for other in others {
+      if let shared = other.addresses.map(\.address.address).first(where: wanted.contains) {
+        return (shared, other.name)
+      }
+    }
+    return nil
   }
 
   mutating func applyFile(
@@ -57,8 +63,6 @@ extension Node {
     // become a second holder.
     filter = nil
     setFilter(adding: configurations)
-    newFile = configurations
-    defer { newFile = [] }
     var next: [Router] = []
     let before = routers.map(\.core.configuration)
     for configuration in configurations {

@@ -28,7 +28,6 @@
 //   Addresses/
 //     Node+Interfaces           links and addresses as the kernel reports them
 //     Placement                 the interfaces of a virtual router
-//     Node+MovedAddresses       addresses that a new file gives to another virtual router
 //     AddressTable              the addresses that the kernel has, rejected, or lost
 //     Node+Addresses            installs missing virtual addresses, and removes those that this node should not hold
 //     Node+Routes               routes that move with the addresses
@@ -67,9 +66,6 @@ public struct Node: Sendable {
   /// Addresses that the kernel failed to remove, and when to try again.
   var pendingRemovals: [AddressChange] = []
   var removalRetry: Instant?
-  /// Addresses that this node keeps for other virtual routers, and the file that it reads now.
-  var moved: [MovedAddress] = []
-  var newFile: [VirtualRouterConfiguration] = []
   /// When a virtual router asked to renew its lease; nil if all were renewed since. This is done in the next event, after the
   /// advertisements have left: for hundreds of virtual routers, it takes longer than to advertise.
   var renewal: Instant?

@@ -41,8 +41,6 @@ package struct Router: Sendable {
   var installed: [PlacedAddress] = []
   /// When the lease was last renewed too late, so that the kernel had removed the addresses.
   var renewedLate: Instant?
-  /// Addresses that a member still holds for another virtual router, because it has not read the new file yet.
-  var awaited: [VirtualAddress] = []
   var routes = RouteState() { didSet { updateChore() } }
   var installFailure: InstallFailure? { didSet { updateChore() } }
   package internal(set) var losses = AddressLosses() { didSet { updateChore() } }
