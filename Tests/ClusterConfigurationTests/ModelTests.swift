@@ -31,7 +31,7 @@ import VRRP
     #expect(router.checksum == .auto)
     #expect(router.minimumHopLimit == 255)
     #expect(router.interface == nil && router.password == nil)
-    #expect([router.isLeased, router.backsOff, router.releasesWhenUnhealthy] == [true, true, false])
+    #expect([router.isLeased, router.releasesWhenUnhealthy] == [true, false])
     #expect(router.trackers == [.init(tracker: TrackerName("docker")!, weight: -11, isAutomatic: true)])
     #expect(cluster.control == .init(socket: "/run/vipd/vipd.sock", listen: .standard))
     #expect(cluster.control.listen?.description == "127.0.0.1:9112")
@@ -85,7 +85,6 @@ import VRRP
                 checksum: rfc9568
                 minimum_ttl: 255
                 lease: off
-                one_way: hold
                 when_all_fail: keep
                 notify: []
             """.replacing("notify: []", with: ""))
@@ -96,7 +95,6 @@ import VRRP
     #expect(router.preemption == .after(.seconds(30)))
     #expect(router.checksum == .rfc9568)
     #expect(!router.isLeased)
-    #expect(!router.backsOff)
   }
 
   @Test func control() throws {

@@ -154,7 +154,7 @@ private func many(_ count: Int) -> String {
     Case(
       clusterFile(routerKey: "transport: broadcast"),
       "13:16: error: 'transport' must be 'unicast' or 'multicast', not 'broadcast'"),
-    Case(clusterFile(routerKey: "one_way: maybe"), "13:14: error: 'one_way' must be 'yield' or 'hold', not 'maybe'"),
+    Case(clusterFile(routerKey: "one_way: hold"), "13:5: error: unknown key 'one_way'"),
     Case(clusterFile(routerKey: "lease: no"), "13:12: error: 'lease' must be 'on' or 'off', not 'no'"),
   ]) func otherKeys(_ example: Case) {
     #expect(diagnostics(of: example.text) == example.expected)
@@ -212,9 +212,6 @@ private func many(_ count: Int) -> String {
       "13:25: error: 'notify' must start with an absolute path, not 'y'"),
     Case(clusterFile(routerKey: "lease: on")),
     Case(clusterFile(routerKey: "lease: off")),
-    Case(
-      clusterFile(routerKey: "one_way: yield")),
-    Case(clusterFile(routerKey: "one_way: hold")),
     Case(clusterFile(routerKey: "when_all_fail: release")),
     Case(clusterFile(routerKey: "when_all_fail: keep")),
     Case(

@@ -57,10 +57,10 @@ enum ClusterFileTarget: FuzzTarget {
     [
       "cluster", "nodes", "trackers", "virtual_routers", "control", "name", "address", "priority", "process", "script",
       "shell", "weight", "interval", "timeout", "rise", "fall", "count", "vrid", "addresses", "track", "interface",
-      "preempt", "version", "password", "transport", "checksum", "minimum_ttl", "lease", "one_way", "when_all_fail",
+      "preempt", "version", "password", "transport", "checksum", "minimum_ttl", "lease", "when_all_fail",
       "notify", "after", "socket", "listen",
     ].map { "\($0): " } + [
-      "true", "false", "off", "rfc", "auto", "rfc9568", "pseudo_header", "unicast", "multicast", "hold", "yield",
+      "true", "false", "off", "rfc", "auto", "rfc9568", "pseudo_header", "unicast", "multicast",
       "keep",
       "release", "10ms", "1s", "40950ms", "2m", "0", "1", "-1", "254", "255", "256", "10.0.0.9/24", "fe80::9/64",
       "{", "}", "[", "]", ", ", ": ", "- ", "\n", "\n  ", "\n    ", "#", "'", "\"", "&a", "*a", "!!str ", "|\n", ">\n",

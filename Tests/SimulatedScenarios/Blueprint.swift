@@ -29,7 +29,6 @@ package struct Blueprint: Equatable, Sendable {
     var transport: Transport = .unicast
     /// The interface that has the addresses. Default: the one that VRRP uses.
     var carrier: String?
-    var backsOff = true
     var releasesWhenUnhealthy = false
     package var version: VRRPVersion = .v3
     /// Only for version 2.
@@ -77,7 +76,7 @@ package struct Blueprint: Equatable, Sendable {
     return VirtualRouterConfiguration(
       name: router.name, vrid: router.vrid, version: router.version, priority: member.priority,
       interval: router.interval, preemption: router.preemption, families: families, trackers: router.trackers,
-      transport: router.transport, password: router.password, backsOff: router.backsOff,
+      transport: router.transport, password: router.password,
       releasesWhenUnhealthy: router.releasesWhenUnhealthy)
   }
 }

@@ -79,8 +79,6 @@ extension ScenarioGenerator {
     router.preemption = drawPreemption()
     if chance(350) { router.transport = .multicast }
     if isElsewhere { router.carrier = "eth1" }
-    // Most virtual routers use `one_way: hold`. With `yield`, a node waits so long that little else happens.
-    router.backsOff = chance(250)
     if families == [.ipv4], interval.centiseconds.isMultiple(of: 100), chance(600) {
       router.version = .v2
       if chance(500) { router.password = given(SimplePassword("s3cret")) }
@@ -148,7 +146,7 @@ extension ScenarioGenerator {
 
   /// How long a node first waits before it takes over again after a one-way link.
   private var backoff: Duration {
-    scenario.blueprint.routers.contains(where: \.backsOff) ? max(.seconds(10), longest.duration * 10) : .zero
+    max(.seconds(10), longest.duration * 10)
   }
 
   /// A pause from zero to long enough for the cluster to settle.

@@ -188,9 +188,6 @@ extension Words {
       case "carrier": router.carrier = try next()
       case "transport":
         router.transport = try transport()
-      case "one_way":
-        try expect("hold")
-        router.backsOff = false
       case "when_all_fail":
         try expect("release")
         router.releasesWhenUnhealthy = true

@@ -30,7 +30,6 @@ extension Blueprint.Router {
     words.append("interval \(interval.duration.text)")
     words.append("preempt \(preemption.text)")
     words += trackers.map { "track \($0.tracker):\($0.weight)" }
-    if !backsOff { words.append("one_way hold") }
     if releasesWhenUnhealthy { words.append("when_all_fail release") }
     if transport == .multicast { words.append("transport multicast") }
     if let carrier { words.append("carrier \(carrier)") }

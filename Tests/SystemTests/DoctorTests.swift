@@ -424,7 +424,7 @@ struct DoctorTests {
 
   @Test("Two holders, whose advertisements a third node receives")
   func twoHolders() async throws {
-    try await Cluster.with(ClusterFile(more: ["one_way: hold"]), services: false) { cluster in
+    try await Cluster.with(ClusterFile(), services: false) { cluster in
       try await cluster.holder(is: "n1")
       try cluster.testbed.separate(cluster["n1"], cluster["n2"])
       try await eventually(within: .seconds(30), "n3 receives advertisements from both") {

@@ -60,23 +60,6 @@ struct SplitBrainTests {
     try cluster.status(node).health.problems.contains { $0.hasPrefix(Self.oneWay) }
   }
 
-  @Test("one_way: hold keeps the address on the holder, and reports the link")
-  func oneWayLinkHeld() async throws {
-    try await Cluster.with(ClusterFile(more: ["one_way: hold"])) { cluster in
-      try await cluster.holder(is: "n1")
-      try cluster.testbed.block(from: cluster["n1"], to: cluster["n2"])
-      try await cluster.wait(until: "n1 reports the link") {
-        try reportsLink("n1", cluster) && cluster.daemon("n1").log.contains(Self.oneWay)
-      }
-      #expect(try ["n1", "n2"].allSatisfy { try cluster.router(on: $0).state == .active })
-      try cluster.testbed.unblock(from: cluster["n1"], to: cluster["n2"])
-      try await cluster.holder(is: "n1")
-      try await cluster.wait(until: "no node reports the link any longer") {
-        try !reportsLink("n1", cluster)
-      }
-    }
-  }
-
   @Test("vipd reports another host with the virtual address, and its hardware address")
   func stranger() async throws {
     try await Cluster.with(ClusterFile(), daemons: false) { cluster in

@@ -77,21 +77,6 @@ struct MemberTests {
         """)
   }
 
-  @Test(
-    "With `one_way: hold`, a holder stays Active beside a member that does not receive it, but not if that member's file lacks it"
-  )
-  func hold() {
-    var own = configuration(priority: 100)
-    own.backsOff = false
-    var player = TranscriptPlayer(router: VirtualRouter(configuration: own))
-    for line in ["0s resume", "0.1s told active 50 by low deaf", "0.3s told active 50 by low deaf"] {
-      _ = player.play(line)
-    }
-    #expect(player.router.state.name == .active)
-    _ = player.play("0.4s told active 50 by low unnamed")
-    #expect(player.router.state.name == .backup)
-  }
-
   @Test("A Backup does not preempt while a member's file lacks it")
   func unnamed() {
     var player = TranscriptPlayer(router: VirtualRouter(configuration: configuration(priority: 200)))
@@ -155,7 +140,7 @@ struct DecisionTableTests {
     Row(
       state: "Active", input: "The same member says 150 ms later that it has not received this node",
       events: ["0s resume", "1s told active 50 by low deaf", "1.2s told active 50 by low deaf"],
-      explanation: "unless `one_way: hold`"),
+      explanation: "until that member receives it again"),
     Row(
       state: "Active", input: "A member is Active whose cluster file does not name this node",
       events: ["0s resume", "1s told active 50 by low unnamed"], explanation: "it would stay Active"),

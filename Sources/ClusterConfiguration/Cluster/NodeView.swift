@@ -30,7 +30,6 @@ extension ClusterConfiguration {
         checksum: router.checksum,
         password: router.password?.text,
         isLeased: router.isLeased,
-        backsOff: router.backsOff,
         releasesWhenUnhealthy: router.releasesWhenUnhealthy,
         keepsConnections: router.keepsConnections,
         routes: router.routes.map(router.withSource),

@@ -35,8 +35,6 @@ extension ClusterConfiguration {
     public var isLeased = true
     /// Whether clients' connections are kept in a planned move, and reset after a failure.
     public var keepsConnections = false
-    /// Whether an Active Router leaves the addresses to another one that does not receive its advertisements.
-    public var backsOff = true
     /// Whether no node holds the addresses while every node is unhealthy. Otherwise, the best one does.
     public var releasesWhenUnhealthy = false
     /// Whether a node holds the addresses only while a majority of all nodes agrees.

@@ -84,6 +84,7 @@ struct Mapping<Target: Sendable>: Sendable {
   }
 
   private func hint(for word: String, nearest: String?) -> String {
+    if word == "one_way" { return "remove it: a holder now always yields to a node that does not receive it" }
     if let nearest { return "did you mean '\(nearest)'?" }
     let names = keys.map(\.name)
     if let ours = keywordHints[word.lowercased()], names.contains(ours) { return "use '\(ours)'" }

@@ -67,10 +67,6 @@ extension ClusterConfiguration.VirtualRouter {
           + "move, and their clients get a reset after a failure. This is right for web proxies, and wrong for databases. It "
           + "turns on the kernel's connection tracking."),
       Key(
-        "one_way", \.backsOff, .words(["yield": true, "hold": false]), example: "hold",
-        "If another node stays Active because it does not receive this node's advertisements: `yield` (default) lets it have the "
-          + "addresses for a while, `hold` keeps them here."),
-      Key(
         "when_all_fail", \.releasesWhenUnhealthy, .words(["keep": false, "release": true]), example: "keep",
         "If every node is unhealthy: `keep` (default) leaves the addresses on the best one, `release` removes them from every "
           + "node."),

@@ -40,7 +40,7 @@ public struct MessageFormatter {
         + (health.map { $0.adjustments.isEmpty ? "" : "; this node has \(arithmetic(of: $0))" } ?? "")
     case .unheard(let other):
       "\(name(of: other.address)) stays Active with priority \(other.priority.fieldValue), because it does not receive this"
-        + " node or does not have it in its file; leaving the addresses to it until it does (one_way: yield)"
+        + " node or does not have it in its file; leaving the addresses to it until it does"
     case .blocker(let blocker): text(for: blocker)
     case .absence(let absence):
       "vipd did not run for \(absence.inWords) (frozen, paused, or short of CPU time), so another node may have taken over"

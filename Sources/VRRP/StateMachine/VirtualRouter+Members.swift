@@ -132,7 +132,7 @@ extension VirtualRouter {
   /// Whether a member of lower priority would stay Active.
   private func mustLeave(_ report: MemberReport, _ rivalry: Rivalry?) -> Bool {
     guard report.namesThisNode else { return true }
-    guard configuration.backsOff, let rivalry, report.time - rivalry.began >= Rivalry.patience else { return false }
+    guard let rivalry, report.time - rivalry.began >= Rivalry.patience else { return false }
     return report.received.map { $0 < rivalry.began } ?? true
   }
 

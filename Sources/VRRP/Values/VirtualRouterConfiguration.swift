@@ -29,9 +29,6 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
   public var password: SimplePassword?
   /// Whether the kernel removes an address that is not renewed; see ``lease``.
   public var isLeased: Bool
-  /// Whether this node leaves the addresses for a while to an Active Router of lower priority that does not receive its
-  /// advertisements.
-  public var backsOff: Bool
   /// Whether a node with a failed tracker does not participate, even if no other node can hold the addresses.
   public var releasesWhenUnhealthy: Bool
   /// Whether clients' connections are kept in a planned move, and reset after a failure.
@@ -50,7 +47,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
     interval: AdvertisementInterval = .oneSecond,
     preemption: Preemption = .immediate, families: [FamilyConfiguration], trackers: [TrackerWeight] = [],
     minimumHopLimit: UInt8 = 255, transport: Transport = .unicast, checksum: ChecksumPreference = .auto,
-    password: SimplePassword? = nil, isLeased: Bool = true, backsOff: Bool = true, releasesWhenUnhealthy: Bool = false,
+    password: SimplePassword? = nil, isLeased: Bool = true, releasesWhenUnhealthy: Bool = false,
     keepsConnections: Bool = true, routes: [Route] = [], followTimeout: Duration? = nil, signing: Signing? = nil,
     majority: MajorityRule? = nil
   ) {
@@ -68,7 +65,6 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
     self.checksum = checksum
     self.password = password
     self.isLeased = isLeased
-    self.backsOff = backsOff
     self.keepsConnections = keepsConnections
     self.routes = routes
     self.signing = signing
