@@ -37,10 +37,12 @@ exit 0
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload || :
 if [ "$1" -gt 1 ] && systemctl is-active --quiet vipd.service; then
-  # Starts the sockets that the unit wants, if they are new.
-  systemctl start vipd.service || :
-  # Switches to the new version without moving an address.
-  systemctl reload vipd.service || echo "vipd: upgrade failed, the old version is still running (journalctl -u vipd)" >&2
+  # A restart moves no address. If the new version rejects the cluster file, the old one keeps running.
+  if vipctl check >/dev/null; then
+    systemctl restart vipd.service || :
+  else
+    echo "vipd: the old version is still running (vipctl check, then systemctl restart vipd)" >&2
+  fi
 fi
 /usr/lib/systemd/systemd-sysctl --prefix=/net/ipv4/ip_nonlocal_bind --prefix=/net/ipv6/ip_nonlocal_bind || :
 exit 0

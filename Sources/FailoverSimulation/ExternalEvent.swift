@@ -17,8 +17,6 @@ public enum ExternalEvent: Sendable, Hashable {
   case move(String, to: String)
   /// An admin ends the drain, or the move to this node.
   case resume(String)
-  /// A new version replaces vipd in the same process. No address may move.
-  case upgrade(String)
   /// The process, or the whole virtual machine, is paused. Addresses stay until their lease ends, and datagrams are queued.
   case freeze(String)
   /// vipd gets SIGKILL. The host keeps the addresses until their lease ends.

@@ -28,8 +28,6 @@ package struct Host: Sendable {
   private var starts: UInt64 = 0
   /// vipd was started again before it had ended.
   var startsAgain = false
-  /// The virtual routers' states in the version that an upgrade replaced. To enter the same state again is not a transition.
-  var inherited: [VRID: StateName] = [:]
 
   private let number: Int
   /// The index of an interface is its position in this array, counted from 1. VRRP uses the first one.
@@ -76,7 +74,6 @@ package struct Host: Sendable {
     case reload
     case drain(Drain?)
     case move(to: String)
-    case upgrade
     case terminate
   }
 

@@ -138,7 +138,6 @@ extension Simulation {
     case .drain(let name, let isForced): deliver(.drain(Drain(isForced: isForced)), to: networks.number(of: name))
     case .move(let name, let successor): deliver(.move(to: successor), to: networks.number(of: name))
     case .resume(let name): deliver(.drain(nil), to: networks.number(of: name))
-    case .upgrade(let name): deliver(.upgrade, to: networks.number(of: name))
     case .freeze(let name): hosts[networks.number(of: name)].isFrozen = true
     case .thaw(let name): thaw(networks.number(of: name))
     case .stall(let name, let duration): hosts[networks.number(of: name)].stalledUntil = now + duration
@@ -258,27 +257,11 @@ extension Simulation {
       handle(.drain(drain), on: node)
     case .move(let successor):
       handle(.move(Set(hosts[node].configurations.map(\.vrid)), to: successor), on: node)
-    case .upgrade: handle(.upgrade, on: node)
     case .terminate:
       trace.append(.noticed(name, .stopped))
       hosts[node].isStopping = true
       handle(.stop, on: node)
     }
-  }
-
-  /// A new version replaces vipd.
-  private mutating func replaceProgram(on node: Int) {
-    guard !hosts[node].isStopping, let old = hosts[node].vipd else { return }
-    hosts[node].inherited = old.states
-    hosts[node].vipd = hosts[node].makeNode()
-    if let drain = hosts[node].drain { handle(.drain(drain), on: node) }
-    for (tracker, isUp) in old.trackers.sorted(by: { $0.key < $1.key }) {
-      handle(.tracker(tracker, isUp: isUp), on: node)
-    }
-    let held = old.states.filter { $0.value == .active }
-    handle(
-      .start(hosts[node].interfaces, predecessor: Predecessor(advertised: held.mapValues { _ in now })), on: node)
-    hosts[node].inherited = [:]
   }
 
   private mutating func receive(_ datagram: ReceivedDatagram, on node: Int) {
@@ -344,9 +327,6 @@ extension Simulation {
       for announcement in announcements { announce(announcement, of: vrid, from: node) }
     case .probe(let probes): for outgoing in probes { send(outgoing, from: node) }
     case .watch(let addresses): hosts[node].watched = Set(addresses.map(\.address))
-    case .upgrade:
-      handle(.refresh, on: node)
-      replaceProgram(on: node)
     case .remember(let memory):
       if memory.chosen != hosts[node].memory.chosen {
         trace.append(.noticed(hosts[node].name, .chosen(memory.chosen ?? [])))
@@ -354,7 +334,6 @@ extension Simulation {
       hosts[node].memory = memory
     case .drainEnded: hosts[node].drain = nil
     case .transition(let transition, let configuration):
-      if hosts[node].inherited[configuration.vrid] == transition.to { break }
       trace.append(.transition(hosts[node].name, configuration.vrid, transition))
     case .join, .countTraffic,  // `handle` reports the result after all directives.
       .filter, .connections, .route, .repeatPrograms, .stopUnits, .log, .publish:

@@ -46,16 +46,6 @@ package struct RawSocketAddress: Sendable {
     withUnsafeMutableBytes(of: &storage) { $0.storeBytes(of: unix, as: sockaddr_un.self) }
   }
 
-  /// The path that a Unix socket is bound to; empty if it has none.
-  package static func path(ofSocket descriptor: CInt) -> String {
-    var unix = sockaddr_un()
-    var length = socklen_t(MemoryLayout<sockaddr_un>.size)
-    withUnsafeMutablePointer(to: &unix) { pointer in
-      _ = pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(descriptor, $0, &length) }
-    }
-    return withUnsafeBytes(of: unix.sun_path) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
-  }
-
   package func withPointer<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
     withUnsafePointer(to: storage) {
       $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { body($0, length) }

@@ -23,7 +23,7 @@ struct Vipctl: AsyncParsableCommand {
         name: "Daemon",
         subcommands: [
           StatusCommand.self, HistoryCommand.self, WatchCommand.self, ProbeCommand.self,
-          MoveCommand.self, DrainCommand.self, ResumeCommand.self, ReloadCommand.self, UpgradeCommand.self,
+          MoveCommand.self, DrainCommand.self, ResumeCommand.self, ReloadCommand.self,
           ForgetCommand.self,
         ]),
       CommandGroup(name: "Network and host", subcommands: [DoctorCommand.self]),

@@ -14,7 +14,8 @@ struct Vipd: ParsableCommand {
     abstract: "Move virtual IP addresses between hosts with VRRPv3.",
     discussion: """
       Runs in the foreground, logs to standard error, and participates in the elections of the cluster file. \
-      SIGTERM makes it hand over its addresses and exit; SIGHUP reloads the file. `vipctl status` shows its state.
+      SIGTERM makes it hand over its addresses and exit; SIGHUP reloads the file. SIGUSR2 makes it exit for a restart: \
+      if the next vipd starts within the lease, no address moves. `vipctl status` shows its state.
       """,
     version: "vipd \(vipdVersion)")
 
@@ -47,9 +48,6 @@ struct Vipd: ParsableCommand {
   @Option(help: "The lowest level to log: trace, debug, info, notice, warning, error, or critical.")
   var logLevel = Logger.Level.notice
 
-  @Flag(help: "Check whether vipd could start like this, print its version, and exit.")
-  var check = false
-
   @Option(help: .private)
   var helper: HelperKind?
 
@@ -75,7 +73,7 @@ struct Vipd: ParsableCommand {
   func run() throws {
     if let helper { throw ExitCode(Helper.main(helper, source: source)) }
     let daemon = Daemon(source, node: node, control: control, logLevel: logLevel)
-    throw ExitCode(check ? daemon.check() : daemon.run())
+    throw ExitCode(daemon.run())
   }
 }
 

@@ -31,7 +31,7 @@ import TextOutput
         "node":"swarm2"}],\
         "trackers":[{"detail":"pid 812","duration_seconds":null,"kind":"process","name":"docker","since_seconds":12,\
         "up":true,"weight":-120}],\
-        "unknown_senders":[],"upgrades":0,"uptime_seconds":12.3,"version":"0.1.0",\
+        "unknown_senders":[],"uptime_seconds":12.3,"version":"0.1.0",\
         "virtual_routers":[{"active_router":{"address":"10.0.10.31","node":"swarm1","priority":200},\
         "addresses":[{"address":"10.0.10.39/24","installed":true}],"addresses_lost":0,"adjustments":[],\
         "advertisements_received":0,"advertisements_sent":5,"announcements_sent":0,"conflicts":0,\
@@ -68,7 +68,7 @@ import TextOutput
   /// The keys that every daemon sends, and some that a newer one may add.
   @Test func readsNewerDaemons() throws {
     let text = """
-      {"cluster": "c", "node": "n", "version": "9", "uptime_seconds": 1, "drained": {"by": "admin"}, "upgrades": 2,
+      {"cluster": "c", "node": "n", "version": "9", "uptime_seconds": 1, "drained": {"by": "admin"},
        "health": {"healthy": false, "problems": [], "new": 1}, "unknown_senders": [],
        "virtual_routers": [
         {"name": "v", "family": "ipv6", "vrid": 1, "interface": null, "state": "initialize", "since_seconds": 0.5,

@@ -111,17 +111,6 @@ struct ParticipationTests {
     #expect(node.node.routers.map(\.health.priority) == [priority(50), priority(50)])
   }
 
-  @Test(
-    "After an upgrade, a holder without a lease continues if no other node can have taken over",
-    arguments: [(2990, true), (3000, false)])
-  func restarted(absence: Int, isHolder: Bool) {
-    var node = TestNode([configuration(vrid: first), configuration(vrid: second)])
-    _ = node.start(
-      predecessor: Predecessor(advertised: [second: at(.seconds(10) - .milliseconds(absence))]),
-      at: at(.seconds(10)))
-    #expect(node.states == [.backup, isHolder ? .active : .backup])
-  }
-
   @Test("Trackers: the priority is set before the node participates, so that the timers are correct")
   func priorityBeforeStart() {
     var node = TestNode.started([
@@ -324,4 +313,11 @@ struct IsolationTests {
     #expect(node.states == [.initialize])
     #expect(node.node.routers[0].blocker == .interfaceDown("eth1"))
   }
+}
+
+private func claim(_ address: String) -> ReceivedFrame {
+  guard case .v4(let address) = ip(address), let hardware = MACAddress(bytes: [2, 0, 0, 0, 0, 9]) else {
+    preconditionFailure("fixture: \(address) is not an IPv4 address")
+  }
+  return ReceivedFrame(bytes: GratuitousARP(address: address, hardwareAddress: hardware).frame, interfaceIndex: 1)
 }

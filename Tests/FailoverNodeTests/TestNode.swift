@@ -32,9 +32,9 @@ struct TestNode {
     return node
   }
 
-  mutating func start(predecessor: Predecessor = Predecessor(), at now: Instant) -> [Directive] {
+  mutating func start(at now: Instant) -> [Directive] {
     isStarted = true
-    return handle(.start(interfaces, predecessor: predecessor), at: now)
+    return handle(.start(interfaces), at: now)
   }
 
   /// Before a deadline, serves the earlier ones.

@@ -42,7 +42,7 @@ struct MajoritySimulationTests {
     arguments: [
       [ExternalEvent.crash("n2")], [.partition([["n2"], ["n1", "n3"]])], [.cut(from: "n1", to: "n2", nil)],
       [.cut(from: "n1", to: "n2", nil), .cut(from: "n2", to: "n1", nil)], [.kill("n1"), .start("n1")],
-      [.upgrade("n1"), .upgrade("n2"), .upgrade("n3")], [.stall("n1", .seconds(1))], [.crash("n2"), .upgrade("n3")],
+      [.kill("n2"), .start("n2"), .kill("n3"), .start("n3")], [.stall("n1", .seconds(1))],
     ], intervals)
   func undisturbed(_ events: [ExternalEvent], _ interval: AdvertisementInterval) {
     var cluster = MajorityCluster(interval: interval)

@@ -37,7 +37,9 @@ extension FaultTestCluster {
     case .reload: try reload()
     case .brokenReload: try brokenReload()
     case .upgrade:
-      try require(holder.run(Programs.beside("vipctl"), ["upgrade"]), "vipctl upgrade")
+      try signal("USR2", holder)
+      try await ended(holder)
+      try start(holder)
     case .diskFull: try await diskFull()
     case .outOfDescriptors: try await outOfDescriptors()
     case .netlinkOverrun: try await netlinkOverrun()

@@ -13,7 +13,7 @@ enum ControlTarget: FuzzTarget {
   static let words = [
     "GET ", "HEAD ", "POST ", "CONNECT ", "/v1/status", "/v1/history", "/v1/events", "/v1/reload", "/v1/drain",
     "/v1/resume",
-    "/v1/upgrade", "/metrics", "/healthz", "?pretty", "?for=30", "&force=true", " HTTP/1.1\r\n", " HTTP/1.0\r\n",
+    "/metrics", "/healthz", "?pretty", "?for=30", "&force=true", " HTTP/1.1\r\n", " HTTP/1.0\r\n",
     "\r\n\r\n",
     "Content-Length: ", "Transfer-Encoding: chunked", "Connection: keep-alive", "Connection: close", "Upgrade: h2c",
     "Expect: 100-continue", "Last-Event-ID: ", "Host: vipd", "0\r\n\r\n",
@@ -108,7 +108,7 @@ private struct FittestDaemon: ControlSource {
   func status() async -> NodeStatus {
     let text = #"""
       {"cluster": "c", "node": "n", "version": "v", "uptime_seconds": 1, "virtual_routers": [], "trackers": [], "peers": [],
-       "health": {"healthy": true, "problems": []}, "unknown_senders": [], "upgrades": 0}
+       "health": {"healthy": true, "problems": []}, "unknown_senders": []}
       """#
     do { return try JSON.decode(NodeStatus.self, from: text.utf8) } catch { fatalError("\(error)") }
   }

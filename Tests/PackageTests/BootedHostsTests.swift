@@ -280,7 +280,7 @@ struct BootedHostsTests {
     try await isActive(hosts[0])
   }
 
-  /// Installs another version. vipd continues in the same process.
+  /// Installs another version, which restarts vipd, and then reloads it.
   private func upgrade(_ hosts: [BootedHost], _ package: String) async throws {
     for host in hosts {
       let pid = try host.unit("MainPID")
@@ -290,15 +290,15 @@ struct BootedHostsTests {
         set -e
         dpkg-deb --raw-extract \(package) /tmp/next
         sed -i 's/^Version: .*/&+next/' /tmp/next/DEBIAN/control
-        echo >>/tmp/next/usr/lib/vipd/vipd
+        echo >>/tmp/next/usr/sbin/vipd
         dpkg-deb -Znone --build --root-owner-group /tmp/next /tmp/next.deb
         apt-get install --yes /tmp/next.deb
         """)
-      try await eventually(within: .seconds(60), "\(host.name) runs the new program") {
-        try host.status().upgrades == 1
-      }
-      #expect(try host.unit("MainPID") == pid && host.unit("NRestarts") == "0")
-      #expect(try host.must("readlink", "/proc/\(pid)/exe") == "/usr/lib/vipd/vipd\n")
+      let next = try host.unit("MainPID")
+      try #require(next != pid)
+      #expect(try host.unit("NRestarts") == "0")
+      try host.must("cmp", "/proc/\(next)/exe", "/tmp/next/usr/sbin/vipd")
+      try host.must("systemctl", "reload", "vipd.service")
     }
     try await isActive(hosts[0])
   }

@@ -44,7 +44,7 @@ struct FollowingUnitsTests {
     #expect(try !one.run("pgrep", "vipd-[cdl]").status.isSuccess, "the other helpers have no job")
 
     let process = try one.must("systemctl", "show", "--property", "MainPID", "db")
-    for command in ["systemctl reload vipd", "pkill -KILL -x vipd", "pkill -STOP -o -x vipd-root"] {
+    for command in ["systemctl restart vipd", "pkill -KILL -x vipd", "pkill -STOP -o -x vipd-root"] {
       let helper = try one.must("pgrep", "-o", "-x", "vipd-root").dropLast()
       try one.must("sh", "-c", command)
       try await wait(for: "another helper after \(command)", on: one) {

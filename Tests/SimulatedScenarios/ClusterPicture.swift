@@ -359,7 +359,6 @@ extension ClusterPicture {
 
   private mutating func take(_ event: TraceEvent) {
     switch event {
-    case .incident(.upgrade): break
     case .incident(let incident):
       lastDisturbance = time
       if incident.isInterruption { lastInterruption = time }
@@ -438,7 +437,7 @@ extension ClusterPicture {
     case .reload(_, let configurations): networks.add(configurations)
     case .newHardwareAddress(let name): forgetNeighbor(name, on: networks.names[0])
     case .unknownHost: hasSeenUnknownHost = true
-    case .stop, .drain, .move, .resume, .upgrade, .flush, .tracker, .cut, .block, .partition, .heal, .quality,
+    case .stop, .drain, .move, .resume, .flush, .tracker, .cut, .block, .partition, .heal, .quality,
       .linkQuality:
       break
     }
@@ -539,7 +538,7 @@ extension [Period] {
 extension ExternalEvent {
   fileprivate var isInterruption: Bool {
     switch self {
-    case .start, .crash, .kill, .stop, .drain, .move, .resume, .upgrade, .flush, .manual, .tracker, .reload: false
+    case .start, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .reload: false
     case .freeze, .thaw, .stall, .linkDown, .linkUp, .cut, .block, .partition, .heal, .quality, .linkQuality,
       .newHardwareAddress, .unknownHost, .attack, .on:
       true
@@ -551,7 +550,6 @@ extension TraceEvent {
   /// Whether the event can cause transitions.
   var isDisturbance: Bool {
     switch self {
-    case .incident(.upgrade): false
     case .incident, .noticed: true
     case .sent, .agreed, .discarded, .transition, .installed, .removed, .expired, .taken,
       .announced, .learned,

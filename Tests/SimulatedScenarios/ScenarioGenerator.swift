@@ -183,7 +183,9 @@ extension ScenarioGenerator {
     case 24: happen(.drain(node, isForced: chance(300)))
     case 25, 26: happen(.resume(node))
     case 34: happen(.move(node, to: one(of: nodes)))
-    case 27: happen(.upgrade(node))
+    case 27:
+      happen(.kill(node))
+      happen(.start(node))
     case 28: happen(.flush(node))
     case 29, 30:
       let isThere = !manual.contains(node)

@@ -213,7 +213,7 @@ extension Words {
   mutating func happenings() throws -> [Scenario.Happening] {
     let verb = try next()
     switch verb {
-    case "start", "crash", "kill", "stop", "resume", "upgrade", "freeze", "thaw", "flush":
+    case "start", "crash", "kill", "stop", "resume", "freeze", "thaw", "flush":
       var incidents: [Scenario.Happening] = []
       repeat { incidents.append(.incident(try incident(verb, try next()))) } while !isEmpty
       return incidents
@@ -271,7 +271,6 @@ extension Words {
     case "kill": .kill(node)
     case "stop": .stop(node)
     case "resume": .resume(node)
-    case "upgrade": .upgrade(node)
     case "flush": .flush(node)
     case "freeze": .freeze(node)
     case "thaw": .thaw(node)

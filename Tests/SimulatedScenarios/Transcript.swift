@@ -204,7 +204,6 @@ extension ExternalEvent: CustomStringConvertible {
     case .kill(let node): "kill \(node)"
     case .move(let node, let successor): "move \(node) \(successor)"
     case .drain(let node, let isForced): "drain \(node)\(isForced ? " forced" : "")"
-    case .upgrade(let node): "upgrade \(node)"
     case .resume(let node): "resume \(node)"
     case .freeze(let node): "freeze \(node)"
     case .thaw(let node): "thaw \(node)"

@@ -32,7 +32,7 @@ struct ConnectionTests {
       try cluster.command("drain", on: "n1")
       try await check(holder: "n2")
       try cluster.command("move", "n3", on: "n2")
-      try cluster.command("upgrade", on: "n3")
+      try await cluster.restart("n3")
       try await cluster.stop("n2")
       try cluster.start("n2")
       try await check(holder: "n3")

@@ -217,8 +217,7 @@ struct ReloadTests {
       let record = client.stop()
       #expect(record.failures == [:] && record.responders == (name == "n1" ? ["n1", "n2"] : ["n1"]))
 
-      // The removed node can be upgraded, and participates again when the file has it again.
-      #expect(try cluster[name].run(Programs.beside("vipctl"), ["upgrade"]).status.isSuccess)
+      // The removed node participates again when the file has it again.
       try cluster.write(ClusterFile().keepingConnections)
       try await reload(cluster)
       try await cluster.holder(is: "n1")

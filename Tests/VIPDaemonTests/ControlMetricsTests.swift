@@ -16,9 +16,6 @@ import Testing
         # HELP vipd_uptime_seconds Time since the daemon started.
         # TYPE vipd_uptime_seconds gauge
         vipd_uptime_seconds 12.3
-        # HELP vipd_upgrades_total In-place upgrades of the running process.
-        # TYPE vipd_upgrades_total counter
-        vipd_upgrades_total 2
         # HELP vipd_drained Whether an admin has drained this node.
         # TYPE vipd_drained gauge
         vipd_drained 0
@@ -158,7 +155,7 @@ import Testing
     let headings = PrometheusMetrics.text(for: status).matches(of: /# TYPE (\w+)/).map { String($0.output.1) }
     #expect(
       headings == [
-        "vipd_build_info", "vipd_uptime_seconds", "vipd_upgrades_total", "vipd_drained", "vipd_healthy",
+        "vipd_build_info", "vipd_uptime_seconds", "vipd_drained", "vipd_healthy",
         "vipd_unknown_senders",
       ])
   }

@@ -37,15 +37,6 @@ struct ControlCallerTests {
     #expect((permissions.refusal(of: caller, to: "drain") == nil) == example.allowed)
   }
 
-  @Test("Only root may request an upgrade, because the new program must be checked first")
-  func upgrade() {
-    let permissions = ControlPermissions { 900 }
-    #expect(permissions.refusal(of: PeerCredentials(user: 0, groups: []), to: "upgrade") == nil)
-    #expect(
-      permissions.refusal(of: PeerCredentials(user: 4_000_000_000, groups: [900]), to: "upgrade")
-        == "user 4000000000 may not upgrade: only root may (sudo vipctl upgrade)")
-  }
-
   @Test("A server with groups that does not respond delays only the commands of other users")
   func slowGroups() async throws {
     let gate = DispatchSemaphore(value: 0)

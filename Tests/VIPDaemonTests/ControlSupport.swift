@@ -56,7 +56,6 @@ final class FakeDaemon: ControlSource {
     case .resume:
       state.withLock { $0.drains.append(nil) }
       return "resumed"
-    case .upgrade: throw ControlFailure("nothing to replace it with")
     }
   }
 
@@ -130,8 +129,7 @@ extension NodeStatus {
     configuration: ConfigurationStatus(file: "/etc/vipd/vipd.yaml", digest: "a1b2", loaded: .seconds(12)),
     timerDelay: TimerDelayStatus(
       timers: 9, maximum: .milliseconds(2), last: .zero, sum: 0.005,
-      buckets: [.init(within: 0.0001, timers: 7), .init(within: 1, timers: 9)]),
-    upgrades: 2)
+      buckets: [.init(within: 0.0001, timers: 7), .init(within: 1, timers: 9)]))
 }
 
 /// A directory that is deleted with the last reference to it.

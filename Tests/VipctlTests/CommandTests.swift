@@ -49,16 +49,6 @@ import TextOutput
     #expect(down.output.hasPrefix("VIPD CRITICAL - cannot reach vipd at /nonexistent/vipd.sock: no such file"))
   }
 
-  @Test("Before an upgrade, the installed program is run with `--check`, and vipd is not asked if that fails")
-  func refusesAnUpgrade() async throws {
-    try await withDaemon { daemon in
-      // Here, the daemon is this test, which runs as root.
-      let refused = try await vipctl("upgrade", "--timeout", "30s", "--control", daemon.path)
-      #expect(refused.code == 1 && refused.errors.hasSuffix(": runs as root, so it is not vipd\n"), "\(refused)")
-      #expect(daemon.source.upgradeCount == 0)
-    }
-  }
-
   @Test func drainsAndResumes() async throws {
     try await withDaemon { daemon in
       let at = ["--timeout", "30s", "--control", daemon.path]
@@ -189,7 +179,7 @@ import TextOutput
     #expect(try await vipctl("--version").output == "vipctl \(vipdVersion)\n")
     let help = try await vipctl("--help")
     #expect(help.code == 0)
-    for command in ["status", "watch", "probe", "reload", "drain", "resume", "upgrade"] {
+    for command in ["status", "watch", "probe", "reload", "drain", "resume"] {
       #expect(help.output.contains("  \(command)"))
     }
     for arguments in [
@@ -249,7 +239,6 @@ private final class FakeSource: ControlSource {
   let events = EventBroadcaster()
   private let refusesReloads = Mutex(false)
   private let reloadTime = Mutex(Duration.zero)
-  private let upgrades = Mutex(0)
 
   func briefStatus(isUnsteady: Bool) async -> BriefStatus { BriefStatus(await status()) }
   func status() async -> NodeStatus {
@@ -268,13 +257,8 @@ private final class FakeSource: ControlSource {
       guard request.isForced else { throw ControlFailure("no other node has taken over ingress") }
       return "stays away for \(request.duration.map { "\($0.components.seconds) s" } ?? "ever")"
     case .resume: return "takes part again"
-    case .upgrade:
-      upgrades.withLock { $0 += 1 }
-      return "the installed version takes over"
     }
   }
-
-  var upgradeCount: Int { upgrades.withLock { $0 } }
 
   func delayReloads(by time: Duration) { reloadTime.withLock { $0 = time } }
   func refuseReloads() { refusesReloads.withLock { $0 = true } }

@@ -43,14 +43,12 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var unknownSenders: [UnknownSenderStatus] = []
   /// Set while this node is drained.
   public var drain: DrainStatus?
-  /// Number of in-place upgrades of the running process.
-  public var upgrades = 0
   /// Whether the host's clock was set.
   public var clock: ClockStatus?
 
   enum CodingKeys: String, CodingKey {
     case cluster, node, version, trackers, peers, addresses, nodes, summary, health, configuration, pid, strays, drain
-    case upgrades, clock, followers, signing, connections
+    case clock, followers, signing, connections
     case nodeNames = "node_names"
     case uptime = "uptime_seconds"
     case virtualRouters = "virtual_routers"

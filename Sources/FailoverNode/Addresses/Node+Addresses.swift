@@ -114,20 +114,15 @@ extension Node {
 
 extension Node {
   /// Continues as the holder if the kernel still has the addresses of the previous vipd: no other node takes over before their lease
-  /// ends. Without a lease, only an upgrade continues.
-  mutating func adoptAddresses(of predecessor: Predecessor, at now: Instant) {
-    for index in routers.indices {
-      routers[index].inheritedForms = predecessor.checksums[routers[index].vrid] ?? [:]
-      routers[index].groupForm = routers[index].inheritedForms[routers[index].groupKey]
-    }
+  /// ends.
+  mutating func adoptAddresses() {
     for index in routers.indices where mayHold(index) {
       let configuration = routers[index].core.configuration
       guard let placement = routers[index].placement else { continue }
       let known = configuration.addresses.compactMap { address in
         placement.carrying[address].map { PlacedAddress(address: address, place: address.placed(on: $0)) }
       }.filter { present.ours.contains($0.place) }
-      let isHeld = predecessor.advertised[configuration.vrid].map { now - $0 < configuration.interval.duration * 3 }
-      guard isHeld == true || known.contains(where: { present.isLeased($0.place) }) else { continue }
+      guard known.contains(where: { present.isLeased($0.place) }) else { continue }
       routers[index].installed = known
       routers[index].isResuming = true
       log(.notice, "\(configuration.name): continues as the holder")

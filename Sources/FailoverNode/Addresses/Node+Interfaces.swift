@@ -5,7 +5,7 @@ import NetworkTypes
 import VRRP
 
 extension Node {
-  mutating func start(_ interfaces: [NetworkInterface], _ predecessor: Predecessor, at now: Instant) {
+  mutating func start(_ interfaces: [NetworkInterface], at now: Instant) {
     look(at: interfaces)
     setRouters(resolveFile(routers.map(\.core.configuration)).map { Router($0, since: now) })
     setFilter()
@@ -13,7 +13,7 @@ extension Node {
     // Without VRRP's own network, the members decide whether this node can take part.
     updateMembers(at: now)
     for index in routers.indices { routers[index].hostBlocker = hostBlocker(of: index) }
-    adoptAddresses(of: predecessor, at: now)
+    adoptAddresses()
     updateMajorities(at: now)
     recallChoices(at: now)
     for index in routers.indices { routers[index].hostBlocker = hostBlocker(of: index) }

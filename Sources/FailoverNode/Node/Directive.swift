@@ -37,8 +37,6 @@ public enum Directive: Sendable, Hashable {
   /// Read how many packets each interface has received.
   case countTraffic
 
-  /// No address is about to move: replace the program now.
-  case upgrade
   /// Save this for the next start.
   case remember(MemberMemory)
   case drainEnded

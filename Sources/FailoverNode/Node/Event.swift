@@ -7,10 +7,8 @@ import VRRPWire
 extension Node {
   public enum Event: Sendable {
     /// vipd has started. Contains the host's links and addresses.
-    ///
-    /// - Parameter predecessor: the version that this one replaces. Default: none; if an earlier vipd has left addresses with a lease,
-    ///   this node continues as the holder.
-    case start([NetworkInterface], predecessor: Predecessor = Predecessor())
+    /// If the previous vipd has left addresses with a lease, this node continues as the holder.
+    case start([NetworkInterface])
     /// Hand over all addresses, and stop participating.
     case stop
     /// ``Node/nextDeadline`` is due. Harmless if it is not.
@@ -39,9 +37,7 @@ extension Node {
     case move(Set<VRID>, to: String)
     /// An admin declares that the node with this name is gone, and will not confirm a list of voters.
     case forget(String)
-    /// An upgrade was requested. ``Directive/upgrade`` starts it.
-    case upgrade
-    /// The driver will not run for a moment: advertise and renew the addresses now.
+    /// vipd is about to end without a release: advertise and renew the addresses now, so that the next one has time to start.
     case refresh
 
     // MARK: Results of directives
@@ -58,19 +54,6 @@ extension Node {
     case notSent(VRID, IPFamily, reason: String, isTotal: Bool)
     /// Follows each ``Directive/join(_:sampled:)``.
     case notJoined([GroupMembership: String])
-  }
-}
-
-/// What a vipd knows from the older version that it replaces.
-public struct Predecessor: Sendable, Hashable {
-  /// When that one last advertised each virtual router that it held.
-  public var advertised: [VRID: Instant]
-  /// The known checksum forms of peers. A peer discards advertisements with another form, and takes over.
-  public var checksums: [VRID: [IPAddress: ChecksumForm]]
-
-  public init(advertised: [VRID: Instant] = [:], checksums: [VRID: [IPAddress: ChecksumForm]] = [:]) {
-    self.advertised = advertised
-    self.checksums = checksums
   }
 }
 

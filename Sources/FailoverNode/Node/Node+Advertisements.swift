@@ -268,7 +268,7 @@ extension Router {
       for index in senders.indices where senders[index].address == destination {
         if let form = senders[index].heard?.checksumForm { return form }
       }
-      return inheritedForms[destination] ?? .pseudoHeader
+      return .pseudoHeader
     case (.auto, .multicast): return groupForm ?? .pseudoHeader
     case (.rfc9568, _): return .rfc9568
     case (.pseudoHeader, _): return .pseudoHeader

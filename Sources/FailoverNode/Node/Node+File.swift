@@ -187,7 +187,7 @@ extension [VirtualRouterConfiguration] {
   }
 }
 
-// MARK: - For the simulation and upgrades
+// MARK: - For the driver and the simulation
 
 extension Node {
   public func configuration(of vrid: VRID) -> VirtualRouterConfiguration? { router(vrid)?.core.configuration }
@@ -196,20 +196,6 @@ extension Node {
   public var states: [VRID: StateName] {
     Dictionary(routers.map { ($0.vrid, $0.core.state.name) }, uniquingKeysWith: { first, _ in first })
   }
-
-  /// The checksum forms that peers use. A group's form has the group's IPv4 address as its key.
-  public var checksums: [VRID: [IPAddress: ChecksumForm]] {
-    let all = routers.map { router in
-      var forms = router.inheritedForms
-      for sender in router.senders { forms[sender.address] = sender.heard?.checksumForm ?? forms[sender.address] }
-      forms[router.groupKey] = router.groupForm
-      return (router.vrid, forms)
-    }
-    return Dictionary(all, uniquingKeysWith: { first, _ in first })
-  }
-
-  /// Priority adjustments that trackers report, in place of their weights in the file.
-  public var weights: [String: Int] { conditions.weights }
 
   /// Whether each tracker is up. Trackers without a result are missing.
   public var trackers: [String: Bool] { conditions.trackers }

@@ -108,12 +108,10 @@ public struct Node: Sendable {
   var messageLimiter = LogRateLimiter<String>()
   /// For messages that received packets cause: one limit for each member, and one that all unknown hosts share.
   private var packetLimiters: [String?: LogRateLimiter<String>] = [:]
-  /// When a requested upgrade starts at the latest; nil if none was requested.
-  private var upgradeLimit: Instant?
   /// The directives of the event that is being handled.
   var output: [Directive] = []
 
-  /// A node that does nothing before ``Event/start(_:predecessor:)``.
+  /// A node that does nothing before ``Event/start(_:)``.
   ///
   /// - Parameters:
   ///   - configurations: each VRID at most once.
@@ -138,7 +136,7 @@ public struct Node: Sendable {
     case .traffic(let counters): countTraffic(counters, at: now)
     case .rejected(let datagram): countRejected(datagram, at: now)
     case .deadline: serveDeadlines(at: now)
-    case .start(let interfaces, let predecessor): start(interfaces, predecessor, at: now)
+    case .start(let interfaces): start(interfaces, at: now)
     case .stop:
       saveChoices()
       conditions.isStarted = false
@@ -159,10 +157,9 @@ public struct Node: Sendable {
       settleAll(at: now)
     case .move(let vrids, let node): move(vrids, to: node, at: now)
     case .forget(let node): forget(node, at: now)
-    case .upgrade: upgradeLimit = now + Self.longestUpgradeDelay
     case .refresh:
       for index in routers.indices { pass(.refresh, to: index, at: now) }
-      // Also those that were renewed a moment ago: the new version may take a while.
+      // Also those that were renewed a moment ago: the next vipd may take a while.
       renewal = now
       renewLeases(at: now)
     case .frame(let frame):
@@ -183,10 +180,6 @@ public struct Node: Sendable {
     forgetRemoved()
     sendDueHellos(at: now)
     updateConnectionSettings()
-    if let limit = upgradeLimit, isCalm(at: now) || limit <= now {
-      upgradeLimit = nil
-      output.append(.upgrade)
-    }
     defer { output = [] }
     return output
   }
@@ -194,7 +187,7 @@ public struct Node: Sendable {
   /// When ``Event/deadline`` is due.
   public var nextDeadline: Instant? {
     var first = earliest(
-      upgradeLimit, conditions.drain?.end, removalRetry, renewal, demotionRetry, groups.retry, claims.nextDeadline,
+      conditions.drain?.end, removalRetry, renewal, demotionRetry, groups.retry, claims.nextDeadline,
       hellos.due)
     // By index: iterating would copy hundreds of virtual routers.
     for index in routers.indices {
@@ -246,29 +239,6 @@ extension Node {
     /// Whether a virtual router's trackers are expected to fail: the node is drained, or its service is being stopped.
     func isInMaintenance(for configuration: VirtualRouterConfiguration) -> Bool {
       drain != nil || configuration.trackers.contains { stopping[$0.tracker] == true }
-    }
-  }
-}
-
-// MARK: - Upgrades
-
-extension Node {
-  private static let longestUpgradeDelay = Duration.seconds(10)
-
-  /// Whether no address is about to move. An upgrade during a move would restart its timers.
-  private func isCalm(at now: Instant) -> Bool {
-    routers.indices.allSatisfy { index in
-      let router = routers[index]
-      if router.isRemoved || router.handoverEnd != nil { return false }
-      switch router.core.state {
-      case .initialize: return true
-      case .active(let active):
-        let isPlanned = router.statistics.lastTransition?.reason.predecessor != nil
-        return !active.isLeaving && !(isPlanned && now - active.began < Connections.overlap)
-      case .backup(let backup):
-        guard backup.expectation == .silence, let holder = router.core.activeRouter else { return false }
-        return now - holder.heard < backup.activeAdverInterval.duration * 3 / 2
-      }
     }
   }
 }

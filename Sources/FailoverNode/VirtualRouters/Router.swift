@@ -76,8 +76,6 @@ package struct Router: Sendable {
   var leaseWatch: LeaseWatch? { didSet { updateNextProbe() } }
   /// When this node asks next whether a silent holder's lease has ended.
   private(set) var nextLeaseProbe: Instant?
-  /// Checksum forms that the previous vipd knew.
-  var inheritedForms: [IPAddress: ChecksumForm] = [:]
   package internal(set) var splitBrain = SplitBrain() { didSet { updateChore() } }
   /// The one-way links that were last reported.
   var reportedLinks: [OneWayLink] = []
@@ -103,8 +101,6 @@ package struct Router: Sendable {
     statistics = RouterStatistics(since: now)
   }
 
-  /// The key of the group's checksum form among those of peers.
-  var groupKey: IPAddress { IPFamily.ipv4.vrrpGroup }
   package var configuration: VirtualRouterConfiguration { core.configuration }
   /// Whether it was removed from the file and has released its addresses. It may still serve connections.
   package var hasLeft: Bool { isRemoved && core.state == .initialize }

@@ -13,7 +13,6 @@ extension NodeDriver {
     case .move(let successor, let wanted): try await move(wanted, to: successor)
     case .forget(let voter): try forget(voter)
     case .resume: await resume()
-    case .upgrade: try await upgrade()
     }
   }
 

@@ -41,7 +41,7 @@ extension NodeDriver {
 
   /// Starts a reload that was requested when none could start.
   func reloadIfAsked() {
-    guard mustReloadAgain, changeBlocker == nil else { return }
+    guard mustReloadAgain, !isStopping else { return }
     mustReloadAgain = false
     reloadAsked()
   }
@@ -51,11 +51,8 @@ extension NodeDriver {
     guard !isReloading else {
       return .failure(ControlFailure("a reload is already in progress (try again when it has ended)"))
     }
-    if let changeBlocker {
-      // If the upgrade fails, the file is read afterwards.
-      mustReloadAgain = true
-      return .failure(changeBlocker)
-    }
+    let stopping = ControlFailure("vipd is stopping")
+    guard !isStopping else { return .failure(stopping) }
     isReloading = true
     defer {
       isReloading = false
@@ -66,10 +63,7 @@ extension NodeDriver {
       try examine(loaded.cluster)
       await checkTrackers(of: loaded.cluster)
       await stopAllUnits(except: loaded.cluster.virtualRouters(for: setup.node).map(\.vrid))
-      if let changeBlocker {
-        mustReloadAgain = true
-        throw changeBlocker
-      }
+      guard !isStopping else { throw stopping }
       // Again, because the host may have changed in the meantime.
       try examine(loaded.cluster)
       let message = put(loaded)

@@ -8,22 +8,10 @@ import HostTools
 import NetworkTypes
 import TextOutput
 
-struct SwarmMembers: Codable, Sendable {
-  private static let variable = "VIPD_SWARM"
-
+struct SwarmMembers: Sendable {
   var managers: [SwarmManager]
   /// This host's ID in the Swarm.
   var own: String
-
-  /// What the previous version of vipd knew.
-  static var inherited: SwarmMembers? {
-    getenv(variable).flatMap { try? JSON.decode(Self.self, from: String(cString: $0).utf8) }
-  }
-
-  /// For the program that replaces this one.
-  func save() {
-    if let text = try? JSON.line(self) { setenv(Self.variable, text, 1) }
-  }
 
   /// Waits up to 20 s, because managers do not respond while they elect a leader. Starts no thread.
   static func find(_ connect: HelperLink.Connect) throws(ControlFailure) -> SwarmMembers {

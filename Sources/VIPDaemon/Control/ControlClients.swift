@@ -75,10 +75,10 @@ actor ControlClients {
   }
 
   /// Closes all connections. Responses in progress get up to 300 ms.
-  func close(isUpgrade: Bool) async {
+  func close(isRestart: Bool) async {
     let empty = eventLoop.makePromise(of: Void.self)
     whenEmpty = empty
-    reports.stop(isUpgrade: isUpgrade)
+    reports.stop(isRestart: isRestart)
     for connection in connections.values { connection.finish() }
     if connections.isEmpty { empty.succeed() }
     let timeout = eventLoop.scheduleTask(in: .milliseconds(300)) { empty.succeed() }

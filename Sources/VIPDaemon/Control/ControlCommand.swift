@@ -17,7 +17,6 @@ package enum ControlCommand: Sendable {
   /// Ends a drain, or a move to this node.
   case resume
   /// Switches to the installed version of vipd.
-  case upgrade
 
   /// Its name in messages.
   var verb: String {
@@ -27,7 +26,6 @@ package enum ControlCommand: Sendable {
     case .move: "move"
     case .forget(let node): "forget \(node)"
     case .resume: "resume"
-    case .upgrade: "upgrade"
     }
   }
 }

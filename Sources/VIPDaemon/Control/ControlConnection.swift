@@ -143,7 +143,6 @@ final class ControlConnection: ChannelInboundHandler {
     case .success(.history): send(clients.assumeIsolated { $0.history })
     case .success(.reload): perform(.reload)
     case .success(.resume): perform(.resume)
-    case .success(.upgrade): perform(.upgrade)
     case .success(.move): perform(query, as: ControlCommand.move(query:))
     case .success(.forget): perform(query, as: ControlCommand.forget(query:))
     case .success(.drain): perform(query, as: ControlCommand.drain(query:))

@@ -1,5 +1,5 @@
 // Decides who may send commands. The socket's file mode controls who can connect and read the status. Commands are
-// only for root and admins, and an upgrade is only for root, because `vipctl upgrade` must first check the new program.
+// only for root and admins.
 
 import CLinux
 import Glibc
@@ -47,7 +47,6 @@ struct ControlPermissions: Sendable {
   /// An error message with the fix; nil if the caller may send this command. May block, but not for root.
   func refusal(of caller: PeerCredentials, to verb: String) -> String? {
     if caller.user == 0 || caller.user == owner { return nil }
-    if verb == "upgrade" { return "\(caller.name) may not upgrade: only root may (sudo vipctl upgrade)" }
     if adminGroup().map(caller.groups.contains) == true { return nil }
     return "\(caller.name) may not \(verb): only root and members of the group \(Self.adminGroup) may"
       + " (usermod -aG \(Self.adminGroup) NAME, then log in again)"

@@ -18,13 +18,12 @@ enum ControlRoute: String, CaseIterable, Sendable {
   case forget = "/v1/forget"
   case drain = "/v1/drain"
   case resume = "/v1/resume"
-  case upgrade = "/v1/upgrade"
 
   /// Whether it changes something. Commands are POST requests, and accepted only on the Unix socket, which identifies the client.
   var isCommand: Bool {
     switch self {
     case .index, .health, .metrics, .status, .events, .history: false
-    case .reload, .move, .forget, .drain, .resume, .upgrade: true
+    case .reload, .move, .forget, .drain, .resume: true
     }
   }
 
@@ -43,7 +42,6 @@ enum ControlRoute: String, CaseIterable, Sendable {
     case .forget: "stop waiting for a voter that is gone; ?node=NAME (Unix socket only)"
     case .drain: "move the addresses to other nodes; ?for=SECONDS&force=true (Unix socket only)"
     case .resume: "end a drain or a move (Unix socket only)"
-    case .upgrade: "switch to the installed version (Unix socket only)"
     }
   }
 

@@ -22,7 +22,7 @@ package final class ControlServer: Sendable {
   /// threads behind, one of which wakes up every second for as long as vipd runs.
   ///
   /// - Parameters:
-  ///   - socket: ``stop(leavingFile:)`` closes it and removes its file.
+  ///   - socket: ``stop(isRestart:)`` closes it and removes its file.
   ///   - listen: IP address and port for TCP, which is read-only; nil for none. With port 0, the kernel chooses one.
   ///   - source: The daemon.
   ///   - permissions: Who may send commands.
@@ -55,12 +55,12 @@ package final class ControlServer: Sendable {
 
   /// Stops the server: closes event streams, waits a moment for responses in progress, and removes the socket's file.
   ///
-  /// - Parameter leavingFile: Keeps the socket's file, because the new version continues to use the socket after an upgrade.
-  func stop(leavingFile: Bool = false) async {
-    if !leavingFile { socket.removeFile() }
+  /// - Parameter isRestart: whether the next vipd follows at once. The other nodes are then not told that this one has stopped.
+  func stop(isRestart: Bool = false) async {
+    socket.removeFile()
     await unixListener.close()
     await tcpListener.withLock { $0 }?.close()
-    await clients.close(isUpgrade: leavingFile)
+    await clients.close(isRestart: isRestart)
     // Fails only if it was shut down before.
     try? await group.shutdownGracefully()
   }

@@ -56,19 +56,6 @@ package struct ControlSocket: Sendable, Hashable {
     }
   }
 
-  /// Continues with the socket that the old version of the program created.
-  static func adopt(_ descriptor: CInt) -> ControlSocket {
-    let path = RawSocketAddress.path(ofSocket: descriptor)
-    _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
-    var file = stat()
-    let isThere = lstat(path, &file) == 0 && file.st_mode & S_IFMT == S_IFSOCK
-    return ControlSocket(
-      descriptor: descriptor, path: path, device: isThere ? file.st_dev : 0, inode: isThere ? file.st_ino : 0)
-  }
-
-  /// Whether clients can find it: the file may have been removed.
-  var hasFile: Bool { inode != 0 }
-
   /// Another descriptor for the same socket, which still works after the first one is closed; nil if no descriptors are left.
   func duplicated() -> ControlSocket? {
     let copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 3)

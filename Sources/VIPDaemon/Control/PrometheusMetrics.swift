@@ -24,7 +24,6 @@ enum PrometheusMetrics {
       "build_info", "Always 1; the daemon's version, cluster and node are in the labels.", 1,
       ["version": status.version, "cluster": status.cluster, "node": status.node])
     page.add("uptime_seconds", "Time since the daemon started.", status.uptime)
-    page.add("upgrades_total", "In-place upgrades of the running process.", status.upgrades)
     page.add("drained", "Whether an admin has drained this node.", status.drain != nil)
     page.add("healthy", "Whether this node can hold all its addresses.", status.health.isHealthy)
     if let configuration = status.configuration {

@@ -110,7 +110,7 @@ extension AddressWorker {
   }
 
   /// Lets old connections continue until the next vipd has started.
-  func suspendConnections() {
+  private func suspendConnections() {
     work()
     connections?.tell([.suspended], waits: true)
   }
@@ -240,7 +240,7 @@ extension AddressWorker {
     case .install(let change, _): withinMajority(change) { install([change], $0) }
     case .renew(let change, _): withinMajority(change) { renew(change.places, $0) }
     case .announce, .connections: break  // Performed in rounds.
-    case .filter, .watch, .probe, .upgrade, .remember, .drainEnded, .transition, .repeatPrograms, .stopUnits,
+    case .filter, .watch, .probe, .remember, .drainEnded, .transition, .repeatPrograms, .stopUnits,
       .log,
       .publish:
       break  // Performed by the driver.
@@ -348,7 +348,7 @@ func startThread(named name: String, priority: CInt, _ body: @escaping @Sendable
     var all = sigset_t()
     sigfillset(&all)
     pthread_sigmask(SIG_BLOCK, &all, nil)
-    // After an upgrade, new threads do not inherit real-time scheduling. LimitRTPRIO allows this thread to request it.
+    // With its own priority. LimitRTPRIO allows this thread to request it.
     if isUrgent { HostThread.becomeRealTime(priority: priority) }
     body()
   }

@@ -75,7 +75,6 @@ private struct Snapshot: Sendable {
     status.timerDelay = timerDelay
     status.pid = Int(getpid())
     status.strays?.unexamined = Int(clamping: unexamined)
-    status.upgrades = setup.succession?.count ?? 0
     status.clock = clock
     status.connections = setup.connections?.status
     status.health.problems += keepalivedProblems + meshProblems + (status.connections?.problems ?? [])

@@ -32,10 +32,6 @@ actor NodeDriver {
     var connections: ConnectionWorker?
     /// Nil if there is no watchdog.
     var watchdog: Watchdog?
-    /// Ends the control server before an upgrade. Nil if vipd cannot be upgraded in place.
-    var endControl: (@Sendable () async -> Void)?
-    /// Set after an in-place upgrade.
-    var succession: Succession?
   }
 
   let setup: Setup
@@ -67,8 +63,6 @@ actor NodeDriver {
   var nextFollowerReview: Instant? = .now()
   /// Whether virtual routers without any transition have been given their role.
   var hasToldAllRoles = false
-  /// The state of each virtual router before an in-place upgrade. Entering the same state again is not reported.
-  var inherited: [VRID: StateName]
 
   var timerDelay = TimerDelayStatus.none
   var clockSteps = ClockSteps()
@@ -85,8 +79,8 @@ actor NodeDriver {
   /// Whether the loop has ended because of ``stop(because:)``.
   private(set) var hasStopped = false
   private var isEnding = false
-  /// Set during an in-place upgrade. When the loop has ended, exec follows.
-  var isUpgrading = false
+  /// Whether the addresses stay in the kernel for the next vipd.
+  private(set) var isRestarting = false
 
   /// - Parameter host: the VRRP thread and the worker's thread share it from now on.
   init(_ setup: Setup, loop: VRRPLoop, host: any HostNetwork) throws {
@@ -99,10 +93,8 @@ actor NodeDriver {
     history = setup.history
     let now = Instant.now()
     loadedAt = now
-    startedAt = setup.succession?.startedAt ?? now
-    inherited = setup.succession?.states ?? [:]
+    startedAt = now
     saved = setup.memory?.load() ?? SavedState()
-    if let succession = setup.succession { (saved.drain, saved.boot) = (succession.drain, BootIdentifier.current) }
     node = Node(
       name: setup.node.rawValue, configurations: setup.configuration.cluster.virtualRouters(for: setup.node),
       memory: saved.members ?? MemberMemory(key: .random()), clock: .random(in: 0 ... .max))
@@ -144,14 +136,10 @@ extension NodeDriver {
     saveNode()
     startTrackers()
     recallDrain(at: .now())
-    for (tracker, isUp) in setup.succession?.trackers ?? [:] {
-      handle(.tracker(tracker, isUp: isUp, weight: setup.succession?.weights[tracker]))
-    }
-    handle(.start(interfaces, predecessor: setup.succession?.predecessor ?? Predecessor()))
+    handle(.start(interfaces))
     updateFollowers(because: "vipd has started without the addresses") { $0.needsMajority }
-    let how = setup.succession == nil ? "started" : "continues"
-    logger.notice("vipd \(setup.version) \(how) as \(setup.node)")
-    publish(.daemon, "vipd \(setup.version) \(how) as \(setup.node) of \(configuration.name)")
+    logger.notice("vipd \(setup.version) started as \(setup.node)")
+    publish(.daemon, "vipd \(setup.version) started as \(setup.node) of \(configuration.name)")
     rearm()
   }
 
@@ -159,8 +147,6 @@ extension NodeDriver {
   func stop(because reason: String) {
     guard !isStopping else { return }
     isStopping = true
-    // Stopping takes precedence over an upgrade.
-    isUpgrading = false
     logger.notice("stopping: \(reason)")
     publish(.daemon, "vipd is stopping: \(reason)")
     trackers.cancel()
@@ -169,6 +155,20 @@ extension NodeDriver {
       await stopAllUnits()
       leave()
     }
+  }
+
+  /// Ends without a release, as in a crash, but with whole leases and with the connections kept. No other node takes over before the
+  /// leases end, so a vipd that starts by then continues as the holder. Addresses without a lease are handed over instead.
+  func endForRestart() {
+    guard !isStopping else { return }
+    guard node.routers.allSatisfy({ router in !router.isActive || router.configuration.lease != nil }) else {
+      return stop(because: "a restart, and addresses without a lease cannot wait for it")
+    }
+    logger.notice("ending for a restart; the addresses stay until their lease ends")
+    handle(.refresh)
+    (isStopping, isRestarting) = (true, true)
+    trackers.cancel()
+    endWorker()
   }
 
   private func leave() {
@@ -180,11 +180,7 @@ extension NodeDriver {
   /// Sets the loop's timer to the next deadline, or ends the loop if this node has stopped and its last programs have run.
   func rearm() {
     if isStopping, node.hasStopped, !areProgramsRunning {
-      guard !isEnding else { return }
-      isEnding = true
-      // The worker may still be removing the last addresses.
-      worker.end { self.loop.execute { self.assumeIsolated { $0.end() } } }
-      return
+      return endWorker()
     }
     nextDeadline = Self.nextDeadline(of: &node)
     loop.setDeadline(earliest(nextDeadline, nextFeed, nextFollowerReview))
@@ -192,6 +188,13 @@ extension NodeDriver {
 
   /// Without `inout`, Swift copies the whole node after each event.
   @inline(never) private static func nextDeadline(of node: inout Node) -> Instant? { node.nextDeadline }
+
+  /// The worker may still be changing the last addresses.
+  private func endWorker() {
+    guard !isEnding else { return }
+    isEnding = true
+    worker.end { self.loop.execute { self.assumeIsolated { $0.end() } } }
+  }
 
   private func end() {
     hasStopped = true
@@ -328,7 +331,6 @@ extension NodeDriver {
     case .probe(let probes):
       // If a probe cannot be sent (the link is down), the next one follows anyway.
       for outgoing in probes { try? host.sendFrame(outgoing.probe.frame, interfaceIndex: outgoing.interfaceIndex) }
-    case .upgrade: Task { await prepareExec() }
     case .remember(let memory):
       saved.members = memory
       save()
@@ -353,7 +355,6 @@ extension NodeDriver {
     var cause = MessageFormatter(configuration: configuration, now: now).cause(of: transition.reason, health: health)
     if case .superseded = transition.reason { cause += failures(of: health) }
     follow(transition, of: configuration, reason: cause)
-    if inherited.removeValue(forKey: configuration.vrid) == transition.to { return }
     let message = "\(configuration.name): \(transition.from) → \(transition.to): \(cause)"
     logger.notice("\(message)")
     for family in configuration.families {

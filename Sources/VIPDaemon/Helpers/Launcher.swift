@@ -8,8 +8,6 @@ import HostTools
 import TextOutput
 
 struct Launcher {
-  /// Has the descriptor that leads to the launcher, for the next version of vipd.
-  private static let variable = "VIPD_LAUNCHER"
   private static let socketType = CInt(SOCK_SEQPACKET.rawValue | SOCK_CLOEXEC.rawValue)
 
   private let program: String
@@ -23,11 +21,10 @@ struct Launcher {
   static func start(allowsRoot: Bool) throws(ControlFailure) -> HelperLink.Connect {
     // The kernel reaps the orphans that come to process 1 of a container.
     signal(SIGCHLD, SIG_IGN)
-    if let inherited = getenv(variable).flatMap({ CInt(String(cString: $0)) }) { return { ask(inherited, for: $0) } }
     if geteuid() != 0, access(systemdSocket(.checks), W_OK) == 0 { return { askSystemd(for: $0) } }
     var ends: [CInt] = [0, 0]
-    guard let program = RunningProgram.path("/proc/self"),
-      socketpair(AF_UNIX, CInt(SOCK_SEQPACKET.rawValue), 0, &ends) == 0,
+    guard let program = RunningProgram.path,
+      socketpair(AF_UNIX, socketType, 0, &ends) == 0,
       case let child = clinux_fork(), child >= 0
     else { throw ControlFailure("cannot start the launcher: \(systemError(errno))") }
     if child == 0 {
@@ -36,7 +33,6 @@ struct Launcher {
       launcher.run()
     }
     close(ends[1])
-    setenv(variable, "\(ends[0])", 1)
     return { [launcher = ends[0]] in ask(launcher, for: $0) }
   }
 
@@ -70,7 +66,6 @@ extension Launcher {
     _ = "vipd-launcher".withCString { prctl_int(PR_SET_NAME, UInt(bitPattern: $0)) }
     _ = prctl_int(PR_SET_CHILD_SUBREAPER, 1)
     for name in ["NOTIFY_SOCKET", "WATCHDOG_USEC"] { unsetenv(name) }
-    SignalDescriptor.hold(false)
     guard allowsRoot && geteuid() == 0 || (try? Privileges.dropForLauncher()) != nil else { _exit(71) }
     var number: UInt8 = 0
     while case let socket = clinux_receive_descriptor(STDIN_FILENO, &number), socket >= 0 {

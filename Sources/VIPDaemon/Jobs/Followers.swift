@@ -34,8 +34,6 @@ struct Followers: Sendable {
   var haveStopped: Bool { order.role != .active && isDone }
   /// Whether a planned move must wait. A unit that fails to stop does not keep the addresses here.
   var mustStop: Bool { hasUnits && order.role == .active && (!order.isLeaving || progress[.root] == .running) }
-  /// Names what is done, for the next version of vipd.
-  var mark: String { "\(order.digest) \(order.role) \(order.isLeaving)" }
 
   func status(of name: String, at now: Instant) -> FollowerStatus {
     let failures = HelperKind.allCases.compactMap { if case .failed(let text) = progress[$0] { text } else { nil } }
@@ -104,7 +102,6 @@ extension NodeDriver {
       priority: Int((node.router(router.vrid)?.core.priority ?? router.priority).rawValue), reason: reason, peer: peer,
       lease: router.lease, controlSocket: setup.controlSocket)
     var new = Followers(vrid: router.vrid, order: order, hasUnits: entry?.units.isEmpty == false, progress: [:])
-    new.order.isDone = old == nil && !isReloading && setup.succession?.followed?.contains(new.mark) == true
     for kind in helpers { new.progress[kind] = .running }
     followers[router.name] = new
     limitFollowers(of: router.vrid)

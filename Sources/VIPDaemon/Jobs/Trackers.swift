@@ -20,8 +20,6 @@ struct TrackerTask {
   var lastReport: TrackerReport?
   /// When it went up or down.
   var since = Instant.now()
-  /// Its state in the previous version of vipd.
-  var inheritedState: Bool?
   /// Whether the helper has it.
   var isAssigned = false
   /// The service in Swarm's routing mesh that it checks, if any.
@@ -91,8 +89,7 @@ extension NodeDriver {
     watchMesh(for: check)
     return assigned(
       TrackerTask(
-        check: check, generation: trackers.lastGeneration, helper: helper(HelperKind(for: check)),
-        inheritedState: isReloading ? nil : setup.succession?.trackers[check.name.rawValue]))
+        check: check, generation: trackers.lastGeneration, helper: helper(HelperKind(for: check))))
   }
 
   /// Gives a tracker to its helper, for the first time or because the mesh has changed its meaning.
@@ -102,7 +99,7 @@ extension NodeDriver {
     let mesh = configuration.meshService(of: check, among: trackers.mesh.services ?? [])
     guard !task.isAssigned || mesh != task.mesh else { return task }
     if mesh?.name != task.mesh?.name { tell(check, isThrough: mesh) }
-    let job = Job.tracker(digest: check.digest, wasUp: task.lastReport?.isUp ?? task.inheritedState, mesh: mesh)
+    let job = Job.tracker(digest: check.digest, wasUp: task.lastReport?.isUp, mesh: mesh)
     task.helper.start("\(generation)", job) { [loop] result in
       guard let report = TrackerReport(result, of: check) else { return }
       // The loop keeps the reports in order; separate tasks might not.
@@ -133,9 +130,7 @@ extension NodeDriver {
     // The failover comes before the messages.
     handle(.tracker(report.name, isUp: isUp, weight: report.dynamicWeight, isStopping: report.isStopping))
     rearm()
-    // The old version of vipd has reported it already.
-    let isNews = tracker.lastReport?.isUp != nil || setup.succession?.trackers[report.name] != isUp
-    if hasChanged, isNews { tell(report, isUp) }
+    if hasChanged { tell(report, isUp) }
   }
 
   private func tell(_ report: TrackerReport, _ isUp: Bool) {

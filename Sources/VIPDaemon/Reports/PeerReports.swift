@@ -104,10 +104,10 @@ actor PeerReports {
   nonisolated func start() { eventLoop.execute { self.assumeIsolated { $0.report(in: .zero) } } }
 
   /// Call this on the event loop.
-  nonisolated func stop(isUpgrade: Bool) { assumeIsolated { $0.end(isUpgrade: isUpgrade) } }
+  nonisolated func stop(isRestart: Bool) { assumeIsolated { $0.end(isRestart: isRestart) } }
 
-  private func end(isUpgrade: Bool) {
-    if !isUpgrade { reportStop() }
+  private func end(isRestart: Bool) {
+    if !isRestart { reportStop() }
     timer?.cancel()
     if let listener { events.removeListener(listener) }
     timer = nil

@@ -69,7 +69,7 @@ final class StateFile: NodeMemory {
 }
 
 /// A file that outlives vipd, and with systemd also the host's next boot. It belongs to the user that vipd runs as, who may not create
-/// files there, but can open it again after an upgrade.
+/// files there, but can open it again if it is started as that user.
 final class LastingFile: Sendable {
   let path: String
   let descriptor: CInt

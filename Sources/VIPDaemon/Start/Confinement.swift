@@ -1,4 +1,4 @@
-// Limits the files that the process that reads packets can open and execute, with Landlock. It works the same with systemd, without it, and
+// Limits the files that the process that reads packets can open, with Landlock. It can execute none. It works the same with systemd, without it, and
 // in a container.
 //
 // The rules name directories: a rule for a file would not apply to the one that replaces it.
@@ -10,8 +10,6 @@ import Logging
 import TextOutput
 
 enum Confinement {
-  /// The rules stay after an upgrade, and the kernel takes only 16 sets of them.
-  private static let variable = "VIPD_CONFINED"
   /// Users and groups, kernel settings, and the number of processors.
   private static let system = ["/etc", "/proc", "/sys", "/var/lib/sss/mc", "/dev/urandom"]
 
@@ -21,8 +19,6 @@ enum Confinement {
   ///   - read: files that vipd reads again later.
   ///   - written: files that it changes.
   static func apply(reading read: [String], writing written: [String], _ logger: Logger) {
-    guard getenv(variable) == nil else { return }
-    setenv(variable, "1", 1)
     let rules = file_rules_create()
     guard rules >= 0 else {
       // The kernel lacks it, has it turned off, or an older systemd or Docker filters its system calls.
@@ -30,15 +26,13 @@ enum Confinement {
     }
     defer { close(rules) }
     let credentials = getenv("CREDENTIALS_DIRECTORY").map { [String(cString: $0)] } ?? []
-    for path in system + credentials + (read + read.map(resolved)).map(directory) {
-      file_rules_allow(rules, path, false, false)
-    }
-    for path in written.map(directory) { file_rules_allow(rules, path, true, false) }
-    for path in Set(mappedFiles.map(directory)) { file_rules_allow(rules, path, false, true) }
+    let readable = system + credentials + (read + read.map(resolved) + mappedFiles).map(directory)
+    for path in Set(readable) { file_rules_allow(rules, path, false) }
+    for path in written.map(directory) { file_rules_allow(rules, path, true) }
     if file_rules_enforce(rules) != 0 { logger.warning("access to files is not limited: \(systemError(errno))") }
   }
 
-  /// This program, its libraries, and their loader.
+  /// This program and its libraries. libnftables, which is loaded later, is beside them.
   private static var mappedFiles: [String] {
     (SmallFile.text("/proc/self/maps") ?? "").split(separator: "\n").filter { $0.contains(" r-xp ") }
       .compactMap { line in line.firstIndex(of: "/").map { String(line[$0...]) } }

@@ -26,7 +26,7 @@ package final class Daemon: Sendable {
   private let nodeOption: String?
   private let controlOption: String?
   private let logger: Logger
-  /// The running control server; nil before it has started, and after an upgrade has stopped it.
+  /// The running control server; nil before its start, and after its end.
   private let server = Mutex<ControlServer?>(nil)
 
   /// - Parameters:
@@ -43,18 +43,7 @@ package final class Daemon: Sendable {
   ///
   /// - Returns: The process's exit status. Errors have those of sysexits(3), for the service manager.
   package func run() -> Int32 {
-    // After exec, `ps` would show "exe".
-    _ = "vipd".withCString { prctl_int(PR_SET_NAME, UInt(bitPattern: $0)) }
-    return reportingFailure { try operate(try assemble()) }
-  }
-
-  /// Checks whether vipd could start like this. Changes nothing.
-  package func check() -> Int32 {
-    reportingFailure {
-      _ = try load(SwarmMembers.inherited)
-      print("vipd \(vipdVersion)")
-      return 0
-    }
+    reportingFailure { try operate(try assemble()) }
   }
 
   private func reportingFailure(_ body: () throws -> Int32) -> Int32 {
@@ -93,21 +82,20 @@ package final class Daemon: Sendable {
   }
 
   private func assemble() throws -> Parts {
-    let inherited = Succession.take()
-    if inherited == nil, let addresses = source.arguments { try checkArguments(addresses) }
+    if let addresses = source.arguments { try checkArguments(addresses) }
     let file = try? source.outcome()
     let connect = try Launcher.start(allowsRoot: file?.configuration?.needsRoot == true)
-    let swarm = try file?.followsSwarm == true ? SwarmMembers.inherited ?? SwarmMembers.find(connect) : nil
+    let swarm = try file?.followsSwarm == true ? SwarmMembers.find(connect) : nil
     let loaded = try load(swarm)
     let signals = try SignalDescriptor.open()
     let host = try LinuxHost()
     let identity = try Privileges.identity()
-    let control = try openControl(loaded.cluster.control, identity, inheriting: inherited?.socket)
+    let control = try openControl(loaded.cluster.control, identity)
     let state = openFile("state.json", beside: control.path, identity, "a restart ends a drain")
     let stateFile = state.map(StateFile.init)
     let node: NodeName
     do {
-      node = try findNode(of: loaded.cluster, on: host, inheriting: inherited?.values, after: stateFile?.load())
+      node = try findNode(of: loaded.cluster, on: host, after: stateFile?.load())
     } catch {
       control.removeFile()
       throw error
@@ -131,8 +119,7 @@ package final class Daemon: Sendable {
         source: source, configuration: loaded, node: node, version: vipdVersion, logger: logger, connect: connect,
         controlSocket: control.path, memory: stateFile,
         history: history, connections: try ConnectionWorker(cluster: "\(loaded.cluster.name)", logger: logger),
-        watchdog: ServiceManager.watchdog,
-        endControl: { await self.stopControl(leavingFile: true) }, succession: inherited?.values),
+        watchdog: ServiceManager.watchdog),
       loop: loop, host: host)
     // The threads for addresses and connections keep real-time scheduling too. All others get normal scheduling.
     RealTime.keepToThisThread()
@@ -152,43 +139,34 @@ package final class Daemon: Sendable {
     }
     try driver.assumeIsolated { driver throws in try driver.start() }
     if let swarm = parts.swarm { driver.assumeIsolated { $0.followSwarm(as: swarm.own) } }
-    runUntilStopped(parts)
+    let started = startControl(parts)
+    server.withLock { $0 = started }
+    ServiceManager.notify("READY=1\nSTATUS=node \(driver.name)")
+    driver.loop.run()
     ServiceManager.notify("STOPPING=1")
-    BoundedWait.run(atMost: .milliseconds(1000)) { await self.stopControl(leavingFile: false) }
+    if driver.assumeIsolated({ $0.isRestarting }) { finishForRestart(parts) } else { finish(parts) }
+    return 0
+  }
+
+  private func finish(_ parts: Parts) {
+    BoundedWait.run(atMost: .milliseconds(1000)) { await self.stopControl(isRestart: false) }
     parts.control.removeFile()
-    let helpers = driver.assumeIsolated { Array($0.helpers.values) }
+    let helpers = parts.driver.assumeIsolated { Array($0.helpers.values) }
     BoundedWait.run(atMost: .milliseconds(1500)) { for helper in helpers { await helper.finish() } }
     _ = parts.finishWriting(within: .milliseconds(2000))
-    return 0
+  }
+
+  /// The leases are running out, so this waits for little. The helpers keep units running until the next vipd has started.
+  private func finishForRestart(_ parts: Parts) {
+    BoundedWait.run(atMost: .milliseconds(100)) { await self.stopControl(isRestart: true) }
+    parts.control.removeFile()
+    _ = parts.finishWriting(within: .milliseconds(100))
   }
 }
 
 // MARK: - Steps
 
 extension Daemon {
-  /// Returns when the addresses are released. The control server still runs.
-  private func runUntilStopped(_ parts: Parts) {
-    while true {
-      let started = startControl(parts)
-      server.withLock { $0 = started }
-      ServiceManager.notify("READY=1\nSTATUS=node \(parts.driver.name)")
-      parts.driver.loop.run()
-      // If vipd was asked to stop just before exec, the loop runs until the addresses are released.
-      while parts.driver.assumeIsolated({ !$0.isUpgrading && !$0.hasStopped }) { parts.driver.loop.run() }
-      guard let succession = parts.driver.assumeIsolated({ $0.isUpgrading ? $0.succession : nil }) else { return }
-      if let swarm = parts.swarm { SwarmMembers(managers: source.lastManagers ?? [], own: swarm.own).save() }
-      // exec waits for all threads, also for one that waits for a disk.
-      let failure =
-        parts.finishWriting(within: .milliseconds(100))
-        ? succession.exec(passing: parts.control.descriptor, parts.signals)
-        : (reason: "the disk with the log or the state is too slow now", signal: nil)
-      parts.driver.assumeIsolated { driver in
-        driver.upgradeFailed(because: failure.reason)
-        if let signal = failure.signal { driver.signalled(signal) }
-      }
-    }
-  }
-
   /// Without its domain.
   private var hostName: String {
     var system = utsname()
@@ -222,8 +200,7 @@ extension Daemon {
     }
   }
 
-  /// Mistakes in the command of a Swarm's service, which would otherwise look like a working one. Not after an upgrade: a holder must not
-  /// end because its host's address is missing for a moment.
+  /// Mistakes in the command of a Swarm's service, which would otherwise look like a working one.
   private func checkArguments(_ addresses: [InterfaceAddress]) throws {
     let own = try LinuxHost().interfaces().flatMap { $0.addresses.map(\.address) }
       .filter { !$0.address.isLoopback && !$0.address.isLinkLocal }
@@ -243,10 +220,8 @@ extension Daemon {
   /// Finds this host's node in the file: the one from the command line, the one whose address this host has, or, if the network
   /// is not up yet, the one with the host's name or with the name from the last run.
   private func findNode(
-    of cluster: ClusterConfiguration, on host: LinuxHost, inheriting values: Succession?, after saved: SavedState?
+    of cluster: ClusterConfiguration, on host: LinuxHost, after saved: SavedState?
   ) throws -> NodeName {
-    // After an upgrade the node stays the same. If the file no longer names it, it holds no address.
-    if let known = values.flatMap({ NodeName($0.node) }) { return known }
     if let nodeOption {
       guard let name = NodeName(nodeOption), cluster.node(named: name) != nil else {
         let known = cluster.nodes.map(\.name.rawValue).joined(separator: ", ")
@@ -271,27 +246,17 @@ extension Daemon {
     }
   }
 
-  private func openControl(
-    _ control: ClusterConfiguration.Control, _ identity: Privileges.Identity, inheriting descriptor: CInt?
-  ) throws -> ControlSocket {
-    let inherited = descriptor.map(ControlSocket.adopt)
-    // If the file has a new path, it takes effect at the next start. Until then clients use the old one.
-    if let inherited, inherited.hasFile { return inherited }
-    do throws(ControlFailure) {
-      return try ControlSocket.bind(
-        path: controlOption ?? control.socket, owner: identity.isChange ? (0, identity.group) : nil)
-    } catch {
-      // Continue with the old socket: this error is not a reason to release the addresses.
-      if let inherited { return inherited }
-      throw error
-    }
+  private func openControl(_ control: ClusterConfiguration.Control, _ identity: Privileges.Identity) throws
+    -> ControlSocket
+  {
+    try ControlSocket.bind(path: controlOption ?? control.socket, owner: identity.isChange ? (0, identity.group) : nil)
   }
 
   /// Starts the control server. If it cannot listen on the TCP address, it uses only the Unix socket.
   private func startControl(_ parts: Parts) -> ControlServer? {
     for endpoint in [parts.listen, nil] {
       do throws(ControlFailure) {
-        // A copy, because the server closes its descriptor when it stops, and an upgrade needs the other one.
+        // A copy, because the server closes its descriptor if it fails, and the second attempt needs one.
         let server = try ControlServer(
           socket: parts.control.duplicated() ?? parts.control, listen: endpoint, source: parts.driver, logger: logger,
           permissions: parts.permissions, limits: Descriptors.clientLimits)
@@ -304,8 +269,8 @@ extension Daemon {
     return nil
   }
 
-  private func stopControl(leavingFile: Bool) async {
-    await server.withLock { $0.take() }?.stop(leavingFile: leavingFile)
+  private func stopControl(isRestart: Bool) async {
+    await server.withLock { $0.take() }?.stop(isRestart: isRestart)
   }
 
   /// Tries again for five minutes. The vipd before this one may still be stopping, for example in another container.
@@ -332,6 +297,7 @@ extension NodeDriver {
   fileprivate func signalled(_ signal: Int32) {
     switch signal {
     case SIGHUP: reloadAsked()
+    case SIGUSR2: endForRestart()
     case SIGINT: stop(because: "SIGINT")
     default: stop(because: "SIGTERM")
     }

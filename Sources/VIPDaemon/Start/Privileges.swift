@@ -125,24 +125,6 @@ enum Privileges {
     return cap_get_flag(state, capability, set, &value) == 0 && value == CAP_SET
   }
 
-  /// Keeps the two capabilities during the next exec. If the user is not root, only ambient capabilities survive it. The next
-  /// `drop` clears the ambient ones.
-  ///
-  /// - Returns: False if it failed; errno has the cause.
-  static func keepAcrossExec() -> Bool {
-    guard let current = cap_get_proc() else { return false }
-    defer { cap_free(UnsafeMutableRawPointer(current)) }
-    if !needed.allSatisfy({ isSet($0, CAP_INHERITABLE, in: current) }) {
-      guard cap_set_flag(current, CAP_INHERITABLE, CInt(needed.count), needed, CAP_SET) == 0,
-        cap_set_proc(current) == 0
-      else { return false }
-    }
-    return needed.allSatisfy { cap_set_ambient($0, CAP_SET) == 0 }
-  }
-
-  /// Called after a failed exec.
-  static func clearAmbientCapabilities() { _ = prctl_int(PR_CAP_AMBIENT, UInt(PR_CAP_AMBIENT_CLEAR_ALL)) }
-
   private static func attempt(_ what: String, _ result: CInt) throws(ControlFailure) {
     guard result != 0 else { return }
     throw ControlFailure("cannot \(what): \(String(cString: strerror(errno)))")
@@ -154,7 +136,7 @@ enum RealTime {
   /// Requests SCHED_RR for the calling thread, and locks the process's memory. New threads inherit SCHED_RR until
   /// ``keepToThisThread()``.
   static func request(_ logger: Logger) {
-    // After an upgrade the thread may already have it.
+    // The service manager may have set it already.
     if !is_real_time(), become_real_time(realTimePriority) != 0 {
       let cause = String(cString: strerror(errno))
       logger.notice("no real-time scheduling: \(cause) (needs CAP_SYS_NICE or LimitRTPRIO); continuing without")

@@ -8,26 +8,16 @@ import Glibc
 struct SignalDescriptor: Sendable {
   let number: CInt
 
-  /// Receives signals from now on, and those that were blocked during an upgrade. SIGPIPE is ignored: a client that
-  /// closes its connection must not end vipd.
+  /// Receives signals from now on. SIGPIPE is ignored: a client that closes its connection must not end vipd.
   static func open() throws(ControlFailure) -> SignalDescriptor {
     signal(SIGPIPE, SIG_IGN)
     let descriptor = clinux_signals_as_bytes(taken, CInt(taken.count))
     guard descriptor >= 0 else { throw ControlFailure("cannot receive signals: \(String(cString: strerror(errno)))") }
-    hold(false)
     return SignalDescriptor(number: descriptor)
   }
 
-  /// Blocks or unblocks signals, also across exec. Otherwise a signal could end the new program before it can receive signals.
-  static func hold(_ isHeld: Bool) {
-    var set = sigset_t()
-    sigemptyset(&set)
-    for signal in taken { sigaddset(&set, signal) }
-    sigprocmask(isHeld ? SIG_BLOCK : SIG_UNBLOCK, &set, nil)
-  }
-
   /// The signals that vipd handles.
-  static let taken = [SIGTERM, SIGINT, SIGHUP]
+  private static let taken = [SIGTERM, SIGINT, SIGHUP, SIGUSR2]
 
   /// The next signal that has arrived; nil if there is none.
   func next() -> CInt? {

@@ -53,9 +53,6 @@ struct ControlClient: Sendable {
 
   func resume() async throws(ClientFailure) -> String { try await command("resume") }
 
-  /// - Returns: a message with the new version.
-  func upgrade() async throws(ClientFailure) -> String { try await withLongTimeout.command("upgrade") }
-
   /// Before vipd responds to these commands, it stops units, or checks new trackers, whose timeout can be an hour.
   private var withLongTimeout: ControlClient {
     ControlClient(endpoint: endpoint, timeout: max(timeout, .seconds(3620)))

@@ -96,7 +96,7 @@ struct DrainCommand: AsyncParsableCommand {
   private func oldConnections(after before: NodeStatus) async throws -> ConnectionsStatus? {
     let status = try await daemon.client.status()
     guard let connections = status.connections else {
-      throw failure("vipd \(status.version): does not keep connections (vipctl upgrade)")
+      throw failure("vipd \(status.version): does not report its connections")
     }
     if let held = status.virtualRouters.first(where: { $0.state == .active }) {
       throw failure("\(held.name): this node holds it again (`vipctl status` says why)")

@@ -9,7 +9,6 @@ struct HandOverChecker: Checker {
   /// The Active Router of each virtual router when the cluster was last settled.
   private var settled: [VRID: String] = [:]
   private var expectedTakeovers: [VRID: ExpectedTakeover] = [:]
-  private var lastUpgrade: Instant?
 
   private struct ExpectedTakeover {
     var candidates: [String]
@@ -32,14 +31,9 @@ struct HandOverChecker: Checker {
       // A node that had failed repeatedly may preempt the holder much later.
       if settled[vrid] != nil { settled[vrid] = node }
     }
-    // An upgrade restarts a Backup's timer, so another one may be faster.
-    for case .incident(.upgrade) in step.trace {
-      expectedTakeovers = [:]
-      lastUpgrade = step.time
-    }
     if picture.lastDisturbance == step.time, step.trace.contains(where: \.isDisturbance) {
       expectedTakeovers = [:]  // After a disturbance, earlier deadlines no longer apply.
-      if picture.quietSince != nil, lastUpgrade != step.time { step.trace.forEach { expectTakeover($0, picture) } }
+      if picture.quietSince != nil { step.trace.forEach { expectTakeover($0, picture) } }
       settled = [:]
     } else if picture.isSettled, settled.isEmpty {
       for vrid in picture.vrids {

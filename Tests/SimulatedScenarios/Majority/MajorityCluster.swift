@@ -131,7 +131,7 @@ extension MajorityCluster {
       .stop(node),
       .start(any), .start(any), .start(any), .start(node), .freeze(node), .thaw(any), .thaw(node), .linkDown(node),
       .linkUp(any),
-      .linkUp(any), .upgrade(node), .drain(node, isForced: side.count > 1), .resume(any), .move(any, to: other),
+      .linkUp(any), .drain(node, isForced: side.count > 1), .resume(any), .move(any, to: other),
       .flush(node),
       .tracker("db", on: node, isUp: side.count > 1), .stall(node, .seconds(3)),
       reload(1 + random.below(names.count), with: (1...names.count).filter { $0 != without }),

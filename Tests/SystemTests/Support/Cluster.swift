@@ -1,6 +1,7 @@
 // A cluster under test: three hosts in namespaces, each with a real `vipd` and an HTTP service, and a client.
 
 import ControlAPI
+import Glibc
 import NetworkTypes
 import Rehearsal
 import Synchronization
@@ -82,6 +83,14 @@ final class Cluster: Sendable {
   func stop(_ node: String) async throws {
     try daemon(node).terminate()
     try await daemon(node).wait()
+  }
+
+  /// Restarts vipd on a node as `systemctl restart` does.
+  func restart(_ node: String) async throws {
+    try daemon(node).send(SIGUSR2)
+    try await daemon(node).wait()
+    try start(node)
+    try await wait(until: "vipd responds on \(node)") { try status(node).node == node }
   }
 
   /// Writes another file to all nodes that are alive, for reloads and later starts.
