@@ -16,7 +16,9 @@ let strict: [SwiftSetting] =
 func tests(
   _ name: String, _ dependencies: [Target.Dependency], exclude: [String] = [], resources: [Resource] = []
 ) -> Target {
-  .testTarget(name: name, dependencies: dependencies, exclude: exclude, resources: resources, swiftSettings: strict)
+  .testTarget(
+    name: name, dependencies: dependencies + ["Repository"], exclude: exclude, resources: resources,
+    swiftSettings: strict)
 }
 
 func module(
@@ -142,6 +144,7 @@ let package = Package(
     .systemLibrary(name: "CLibyaml", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
     .target(name: "CLinux"),
 
+    .target(name: "Repository", path: "Tests/Support/Repository", swiftSettings: strict),
     // System calls that only tests need.
     .target(name: "CTestTools", path: "Tests/CTestTools"),
     // A clock that a test can set for one process alone.

@@ -3,6 +3,7 @@
 import ClusterConfiguration
 import FoundationEssentials
 import NetworkTypes
+import Repository
 import Testing
 import VRRP
 
@@ -27,7 +28,7 @@ import VRRP
 
   /// The README, the tutorial, and the package have the same example, which `Packaging/rehearse` rehearses.
   @Test(arguments: ["README.md", "Sources/vipd/Documentation.docc/Tutorial.md"]) func isTheSame(page: String) throws {
-    let text = try String(contentsOfFile: "\(packageRoot)/\(page)", encoding: .utf8)
+    let text = try String(contentsOfFile: "\(Repository.root)/\(page)", encoding: .utf8)
     let lines = text.split(separator: "\n").map { $0.hasPrefix("> ") ? $0.dropFirst(2) : $0 }
     let example = lines.drop { !$0.hasPrefix("cluster: ") }.prefix { $0 != "```" && $0 != "END" }
     let cluster = try ClusterFile.parse(text: example.joined(separator: "\n") + "\n", fileName: page).get()
@@ -49,9 +50,9 @@ import VRRP
       "\($0)" == "/nonexistent/vipd.yaml: cannot open: no such file or directory"
     }
     #expect {
-      try ClusterFile.load(path: packageRoot)
+      try ClusterFile.load(path: Repository.root)
     } throws: {
-      "\($0)" == "\(packageRoot): is a directory (add the name of the cluster file)"
+      "\($0)" == "\(Repository.root): is a directory (add the name of the cluster file)"
     }
     #expect {
       try ClusterFile.load(path: "/dev/zero")

@@ -1,5 +1,6 @@
 // Diagnostics exactly as a terminal shows them.
 
+import Repository
 import Testing
 import TextOutput
 
@@ -35,7 +36,7 @@ import TextOutput
 
   @Test func theDesignsFile() throws {
     #expect(
-      CheckReport(try load(fixture: "design")).text().replacing(packageRoot, with: "").replacing(
+      CheckReport(try load(fixture: "design")).text().replacing(Repository.root, with: "").replacing(
         "/Tests/ClusterConfigurationTests/Fixtures/", with: "") == """
           cluster swarm-prod
             swarm1  10.0.10.31  priority 200

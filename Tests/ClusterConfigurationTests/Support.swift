@@ -2,20 +2,18 @@
 
 import ClusterConfiguration
 import NetworkTypes
+import Repository
 import Testing
 import VRRP
-
-/// The root of this package. The tests read the example files from it.
-let packageRoot = #filePath.split(separator: "/").dropLast(3).map { "/\($0)" }.joined()
 
 let exampleNames = ["swarm", "nginx-pair", "two-interfaces", "two-addresses"]
 
 func load(example name: String) throws -> ClusterFile.Outcome {
-  try ClusterFile.load(path: "\(packageRoot)/Packaging/examples/\(name).yaml")
+  try ClusterFile.load(path: "\(Repository.root)/Packaging/examples/\(name).yaml")
 }
 
 func load(fixture name: String) throws -> ClusterFile.Outcome {
-  try ClusterFile.load(path: "\(packageRoot)/Tests/ClusterConfigurationTests/Fixtures/\(name).yaml")
+  try ClusterFile.load(path: "\(Repository.root)/Tests/ClusterConfigurationTests/Fixtures/\(name).yaml")
 }
 
 /// A valid file. Tests replace parts of it with invalid ones.

@@ -2,6 +2,7 @@
 
 import Glibc
 import Rehearsal
+import Repository
 import Testing
 
 @Suite("Packages")
@@ -82,7 +83,7 @@ struct PackageContentsTests {
   @Test("The programs' own code uses no function that came after glibc 2.34")
   func glibcSymbols() throws {
     // `0000000000099a40 g DF .text 0000000000000025 (GLIBC_2.2.5) name`, a line for each version of a symbol.
-    let table = try shell("objdump -T $(ldd \(Packages.root)/.build/debug/vipd | grep -oE '/\\S+/lib[cm]\\.so\\.6')")
+    let table = try shell("objdump -T $(ldd \(Repository.root)/.build/debug/vipd | grep -oE '/\\S+/lib[cm]\\.so\\.6')")
     let all = table.matches(of: /GLIBC_([0-9.]+)\)?\s+(\w+)/).map {
       (name: $0.output.2, version: numbers(in: String($0.output.1)))
     }
@@ -90,7 +91,7 @@ struct PackageContentsTests {
     // Newer headers turn `strtol` into `__isoc23_strtol`.
     let new = Set(all.map(\.name)).subtracting(old).filter { !$0.hasPrefix("__isoc23_") }
     let objects =
-      "$(for module in $(ls \(Packages.root)/Sources); do find \(Packages.root)/.build/debug/$module.build -name '*.o'; done 2>/dev/null)"
+      "$(for module in $(ls \(Repository.root)/Sources); do find \(Repository.root)/.build/debug/$module.build -name '*.o'; done 2>/dev/null)"
     let used = Set(try shell("nm --undefined-only --format just-symbols \(objects)").split(separator: "\n"))
     try #require(used.contains("setresuid") && old.contains("setresuid"))
     #expect(used.intersection(new) == [])
@@ -103,7 +104,7 @@ struct PackageContentsTests {
     "systemd accepts the units, and rates their exposure as low",
     arguments: ["vipd": 2.0, "vipd-checks@": 1.6, "vipd-docker@": 1.0])
   func unit(_ name: String, _ limit: Double) throws {
-    let unit = "\(Packages.root)/Systemd/\(name).service"
+    let unit = "\(Repository.root)/Systemd/\(name).service"
     // The programs are not installed on this machine, so warnings about missing programs are ignored.
     let warnings = try shell("systemd-analyze verify --man=no \(unit) 2>&1 || true").split(separator: "\n").filter {
       !$0.contains("is not executable")

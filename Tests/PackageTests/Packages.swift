@@ -2,12 +2,11 @@
 // these tests.
 
 import Glibc
+import Repository
 import Testing
 
 enum Packages {
-  /// The root of the repository.
-  static let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
-  static let directory = "\(root)/.build/packages"
+  static let directory = "\(Repository.root)/.build/packages"
 
   /// The last file there with this ending, in alphabetical order.
   static func find(_ ending: String) throws -> String {
@@ -17,7 +16,7 @@ enum Packages {
 
   /// The system that hosts boot.
   static func image() throws -> String {
-    let hosts = "\(root)/.build/hosts"
+    let hosts = "\(Repository.root)/.build/hosts"
     let complete = try #require(names(in: hosts).first { $0.hasSuffix(".complete") }, "no system in \(hosts)")
     return "\(hosts)/\(complete.dropLast(".complete".count))"
   }

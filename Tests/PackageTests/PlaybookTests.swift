@@ -1,6 +1,7 @@
 // The Ansible playbook of the examples, on two booted hosts.
 
 import Rehearsal
+import Repository
 import TestbedTools
 import Testing
 
@@ -59,7 +60,7 @@ private struct ControlMachine {
     let cases = hosts.map { host in "\(host.name)) exec \(host.entrance) sh -c \"$2\" ;;" }
     try node.write(
       "#!/bin/sh\nshift $(($# - 2))\ncase $1 in\n\(cases.joined(separator: "\n"))\nesac\n", toRun: "play/ssh")
-    try node.perform("chmod +x /run/play/ssh", "cp \(Packages.root)/Packaging/examples/playbook.yml /run/play/")
+    try node.perform("chmod +x /run/play/ssh", "cp \(Repository.root)/Packaging/examples/playbook.yml /run/play/")
   }
 
   func play(_ file: String) throws -> CommandResult {

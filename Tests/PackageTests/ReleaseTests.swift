@@ -5,13 +5,14 @@
 
 import FoundationEssentials
 import Rehearsal
+import Repository
 import TestbedTools
 import Testing
 
 @Suite("Releases")
 struct ReleaseTests {
   private static func text(of path: String) throws -> String {
-    try String(contentsOfFile: "\(Packages.root)/\(path)", encoding: .utf8)
+    try String(contentsOfFile: "\(Repository.root)/\(path)", encoding: .utf8)
   }
 
   @Test("The workflow runs the README's test command, and builds for the Dockerfile's distributions")
@@ -52,7 +53,7 @@ struct ReleaseTests {
       // The client of Debian's package, which goes with its dockerd.
       func shell(_ script: String) throws -> String {
         let result = try node.run(
-          "sh", ["-ec", script, "sh", Packages.root], environment: ["PATH": "/usr/sbin:/usr/bin", "HOME": "/run"])
+          "sh", ["-ec", script, "sh", Repository.root], environment: ["PATH": "/usr/sbin:/usr/bin", "HOME": "/run"])
         try #require(result.status.isSuccess, "\(script): \(result.output)")
         return result.output
       }

@@ -2,13 +2,13 @@
 
 import FoundationEssentials
 import Rehearsal
+import Repository
 import TestbedTools
 import Testing
 
 @Suite("Monitoring", .runsClusters, .printsDaemonLogs)
 struct MonitoringTests {
-  private static let directory =
-    "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/") + "/Packaging/monitoring"
+  private static let directory = Repository.root + "/Packaging/monitoring"
 
   /// Runs `body` with the metrics of two daemons: one is Active, and one is a Backup.
   private func metrics(_ body: ([String], Cluster) throws -> Void) async throws {

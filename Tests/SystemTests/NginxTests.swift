@@ -3,6 +3,7 @@
 import ControlAPI
 import Glibc
 import Rehearsal
+import Repository
 import Testing
 
 @Suite("nginx through the virtual address", .runsClusters, .printsDaemonLogs)
@@ -51,8 +52,7 @@ struct NginxTests {
     try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
       let node = cluster["n1"]
       try startNginx(on: node).terminate()  // writes the configuration
-      let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
-      let page = try node.run("cat", ["\(root)/Sources/vipd/Documentation.docc/SwarmService.md"]).output
+      let page = try node.run("cat", ["\(Repository.root)/Sources/vipd/Documentation.docc/SwarmService.md"]).output
       let command = try #require(page.firstMatch(of: /sh -c '(trap .+)'/)).output.1
         .replacing("nginx -", with: "nginx -e stderr -c /run/nginx/nginx.conf -")
       let proxy = try node.spawn("sh", ["-c", String(command)])

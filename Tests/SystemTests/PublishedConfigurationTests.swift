@@ -4,6 +4,7 @@
 import ControlAPI
 import Glibc
 import Rehearsal
+import Repository
 import TestbedTools
 import Testing
 
@@ -11,8 +12,7 @@ import Testing
 struct PublishedConfigurationTests {
   /// The fixture with shorter intervals, so that a failover does not take half a minute. The priorities are the same.
   private func published() throws -> String {
-    let path = #filePath.replacing(
-      "SystemTests/PublishedConfigurationTests.swift", with: "ClusterConfigurationTests/Fixtures/published.yaml")
+    let path = Repository.root + "/Tests/ClusterConfigurationTests/Fixtures/published.yaml"
     let file = try #require(fopen(path, "r"), "\(path)")
     defer { fclose(file) }
     var bytes = [UInt8](repeating: 0, count: 1 << 16)

@@ -2,6 +2,7 @@
 
 import ControlAPI
 import Rehearsal
+import Repository
 import TestbedTools
 import Testing
 import TextOutput
@@ -198,7 +199,7 @@ struct SwarmServiceTests {
 private final class SwarmHosts {
   let testbed: Testbed
   private(set) var engines: [String: DockerEngine] = [:]
-  static let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
+  static let root = Repository.root
   private var first = ""
   private var token = ""
 

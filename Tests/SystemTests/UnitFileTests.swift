@@ -4,13 +4,14 @@
 import ControlAPI
 import Glibc
 import Rehearsal
+import Repository
 import Testing
 
 @Suite("Unit file", .runsClusters, .printsDaemonLogs)
 struct UnitFileTests {
   /// The capabilities in a line of the unit file, such as `CAP_NET_ADMIN CAP_NET_RAW`.
   private func capabilities(of key: String) throws -> [String] {
-    let path = #filePath.split(separator: "/").dropLast(3).map { "/" + $0 }.joined() + "/Systemd/vipd.service"
+    let path = Repository.root + "/Systemd/vipd.service"
     let file = try #require(fopen(path, "r"), "\(path) cannot be read")
     defer { fclose(file) }
     var buffer = [CChar](repeating: 0, count: 4096)

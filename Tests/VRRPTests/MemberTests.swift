@@ -3,6 +3,7 @@
 import FoundationEssentials
 import NetworkTypes
 import ProtocolFixtures
+import Repository
 import Testing
 
 @testable import VRRP
@@ -151,7 +152,7 @@ struct DecisionTableTests {
 
   @Test("Every row is in the documentation, and the state machine does what it says")
   func documented() throws {
-    let path = #filePath.replacing("Tests/VRRPTests/MemberTests.swift", with: "Sources/VRRP/VRRP.docc/VRRP.md")
+    let path = Repository.root + "/Sources/VRRP/VRRP.docc/VRRP.md"
     let text = String(decoding: try Data(contentsOf: URL(filePath: path)), as: UTF8.self)
     let table = Self.rows.map { row in
       "| \(row.state) | \(row.input) | **\(decision(of: row))** | \(row.explanation) |"

@@ -3,6 +3,7 @@
 import ControlAPI
 import FoundationEssentials
 import Glibc
+import Repository
 import Testing
 import TextOutput
 
@@ -50,11 +51,11 @@ import TextOutput
   /// Users copy the cluster files in the documentation, so all of them must be valid. A block that begins with `cluster:` counts
   /// as one.
   @Test func findsTheFilesGoodThatPagesShow() async throws {
-    let documentation = "\(packageRoot)/Sources/vipd/Documentation.docc"
+    let documentation = "\(Repository.root)/Sources/vipd/Documentation.docc"
     let pages = try FileManager.default.contentsOfDirectory(atPath: documentation).filter { $0.hasSuffix(".md") }
       .map { "\(documentation)/\($0)" }
     var count = 0
-    for page in pages + ["\(packageRoot)/README.md"] {
+    for page in pages + ["\(Repository.root)/README.md"] {
       let text = try String(contentsOfFile: page, encoding: .utf8)
       let blocks = text.split(separator: "```yaml\n").dropFirst().compactMap { $0.split(separator: "```").first }
       for block in blocks where block.hasPrefix("cluster:") {

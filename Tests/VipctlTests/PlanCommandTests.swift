@@ -2,6 +2,7 @@
 
 import ControlAPI
 import FoundationEssentials
+import Repository
 import Testing
 import TextOutput
 
@@ -23,7 +24,7 @@ import TextOutput
   }
 
   @Test func marksThePublishedMistake() async throws {
-    let file = "\(packageRoot)/Tests/ClusterConfigurationTests/Fixtures/published.yaml"
+    let file = "\(Repository.root)/Tests/ClusterConfigurationTests/Fixtures/published.yaml"
     let run = try await vipctl("plan", file)
     #expect(run.code == 1)
     #expect(run.output.contains("NEVER MOVES"))
@@ -45,7 +46,7 @@ import TextOutput
   }
 
   @Test func refusesWhatCheckRefuses() async throws {
-    let refused = try await vipctl("plan", "\(packageRoot)/README.md")
+    let refused = try await vipctl("plan", "\(Repository.root)/README.md")
     #expect(refused.code == 2)
     #expect(refused.errors.contains("error:"))
     #expect(try await vipctl("plan", "/nonexistent/vipd.yaml").code == 1)
@@ -78,7 +79,7 @@ import TextOutput
     }
   }
 
-  private var examples: String { packageRoot + "/Packaging/examples" }
+  private var examples: String { Repository.root + "/Packaging/examples" }
 
   private static let swarm = """
     virtual router ingress: 192.168.20.39/24, advertised every 300ms, held by swarm1

@@ -125,8 +125,3 @@ final class Spawned: Sendable {
     }
   }
 }
-
-/// The root of this package.
-var packageRoot: String {
-  #filePath.split(separator: "/").dropLast(3).reduce("") { $0 + "/" + $1 }
-}

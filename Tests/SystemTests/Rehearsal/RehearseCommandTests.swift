@@ -4,6 +4,7 @@
 import FoundationEssentials
 import Glibc
 import HostTools
+import Repository
 import TestbedTools
 import Testing
 
@@ -41,8 +42,7 @@ struct RehearseCommandTests {
     var virtual_routers: [Router]
   }
 
-  private static let example =
-    "/" + #filePath.split(separator: "/").dropLast(4).joined(separator: "/") + "/Packaging/examples/swarm.yaml"
+  private static let example = Repository.root + "/Packaging/examples/swarm.yaml"
 
   @Test("The example in the README runs completely, and writes a JSON report and an SVG picture")
   func whole() async throws {

@@ -2,6 +2,7 @@
 // between.
 
 import FoundationEssentials
+import Repository
 import Testing
 
 struct DocumentationPage: Sendable, CustomTestStringConvertible {
@@ -34,8 +35,7 @@ struct DocumentationPage: Sendable, CustomTestStringConvertible {
 
   var testDescription: String { name }
 
-  static let directory =
-    "/" + #filePath.split(separator: "/").dropLast(4).joined(separator: "/") + "/Sources/vipd/Documentation.docc"
+  static let directory = Repository.root + "/Sources/vipd/Documentation.docc"
 
   static func all() throws -> [DocumentationPage] {
     let names = try FileManager.default.contentsOfDirectory(atPath: directory).filter { $0.hasSuffix(".md") }.sorted()
