@@ -257,3 +257,30 @@ if isFuzzed {
       // The linker named gold cannot link libFuzzer.
       linker: [.unsafeFlags(["-sanitize=fuzzer,address", "-use-ld=lld"])]))
 }
+
+let places: [String: (path: String, exclude: [String])] = [
+  "VRRPWire": ("Sources/VRRP/Packets", []),
+  "FailoverNode": ("Sources/Failover", []),
+  "FailoverSimulation": ("Sources/Simulator", []),
+  "ClusterConfiguration": ("Sources/Configuration", []),
+  "HealthProbes": ("Sources/HealthChecks", ["HTTPClient"]),
+  "HTTPClient": ("Sources/HealthChecks/HTTPClient", []),
+  "VIPDaemon": ("Sources/Daemon", []),
+  "Diagnosis": ("Sources/vipctl/Doctor", []),
+  "KeepalivedConversion": ("Sources/vipctl/Convert", []),
+  "TextOutput": ("Sources/Support/TextOutput", []),
+  "NetworkTypes": ("Sources/Support/NetworkTypes", []),
+  "HostTools": ("Sources/Support/HostTools", []),
+  "CLibcap": ("Sources/CLibraries/CLibcap", []),
+  "CLibnl": ("Sources/CLibraries/CLibnl", []),
+  "CLibssl": ("Sources/CLibraries/CLibssl", []),
+  "CLibyaml": ("Sources/CLibraries/CLibyaml", []),
+  "CLinux": ("Sources/CLibraries/CLinux", []),
+  "VRRP": ("Sources/VRRP", ["Packets"]),
+  "vipctl": ("Sources/vipctl", ["Doctor", "Convert"]),
+]
+for target in package.targets {
+  guard let place = places[target.name] else { continue }
+  target.path = place.path
+  target.exclude += place.exclude
+}
