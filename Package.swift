@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// For `Tests/Fuzz/run`: vipd's own code is instrumented, and its dependencies are not.
+/// For `Tests/Tools/fuzz/run`: vipd's own code is instrumented, and its dependencies are not.
 let isFuzzed = Context.environment["VIPD_FUZZ"] != nil
 
 /// Every target speaks Swift 6 and takes a warning for an error.
@@ -146,41 +146,41 @@ let package = Package(
 
     .target(name: "Repository", path: "Tests/Support/Repository", swiftSettings: strict),
     // System calls that only tests need.
-    .target(name: "CTestTools", path: "Tests/CTestTools"),
+    .target(name: "CTestTools", path: "Tests/Support/CTestTools"),
     // A clock that a test can set for one process alone.
-    .target(name: "ShiftedClock", path: "Tests/ShiftedClock"),
+    .target(name: "ShiftedClock", path: "Tests/Support/ShiftedClock"),
     // What tests and the benchmark add to the rehearsal's test bed: keepalived's configuration, floods, forged packets.
     .target(
       name: "TestbedTools",
       dependencies: ["Rehearsal", "ClusterConfiguration", "HostTools", "NetworkTypes", "CLinux", "CTestTools"],
-      path: "Tests/TestbedTools",
+      path: "Tests/Support/Testbed/Tools",
       swiftSettings: strict),
     // Faults of a holder, for the tests and for the benchmark.
     .target(
       name: "FaultTable", dependencies: ["TestbedTools", "Rehearsal", "HostTools", "NetworkTypes"],
-      path: "Tests/FaultTable", swiftSettings: strict),
-    // Failovers in numbers, beside keepalived's: `Tests/Benchmark/run`.
+      path: "Tests/Support/Testbed/Faults", swiftSettings: strict),
+    // Failovers in numbers, beside keepalived's: `Tests/Tools/benchmark/run`.
     program(
-      "benchmark", path: "Tests/Benchmark", exclude: ["run"],
+      "benchmark", path: "Tests/Tools/benchmark", exclude: ["run"],
       [
         "FaultTable", "TestbedTools", "Rehearsal", "HostTools", "NetworkTypes", "ControlAPI", "FailoverSimulation",
         "TextOutput", argumentParser,
       ]),
 
-    // Simulated runs that chance draws: the tests look at some, `Tests/Explore/run` at any number.
+    // Simulated runs that chance draws: the tests look at some, `Tests/Tools/explore/run` at any number.
     .target(
       name: "SimulatedScenarios",
       dependencies: ["FailoverSimulation", "FailoverNode", "VRRPWire", "VRRP", "NetworkTypes"],
-      path: "Tests/SimulatedScenarios", swiftSettings: strict + optimized),
+      path: "Tests/Support/SimulatedScenarios", swiftSettings: strict + optimized),
     program(
-      "explore", path: "Tests/Explore", exclude: ["run"], ["SimulatedScenarios", "FailoverSimulation", "CLinux"]),
+      "explore", path: "Tests/Tools/explore", exclude: ["run"], ["SimulatedScenarios", "FailoverSimulation", "CLinux"]),
 
     // Pictures for the documentation, of transcripts of simulated runs: `Packaging/documentation`.
-    program("draw", path: "Tests/Draw", ["Rehearsal"]),
+    program("draw", path: "Tests/Tools/draw", ["Rehearsal"]),
 
     // Three nodes and what they say to each other.
     .target(
-      name: "ProtocolFixtures", dependencies: ["VRRP", "NetworkTypes"], path: "Tests/ProtocolFixtures",
+      name: "ProtocolFixtures", dependencies: ["VRRP", "NetworkTypes"], path: "Tests/Support/ProtocolFixtures",
       swiftSettings: strict),
     // What must hold for any input from outside.
     .target(
@@ -188,7 +188,7 @@ let package = Package(
       dependencies: [
         "VRRPWire", "VRRP", "NetworkTypes", "ClusterConfiguration", "VIPDaemon", "ControlAPI", "TextOutput", logging,
       ],
-      path: "Tests/FuzzTargets", exclude: ["Corpus"], swiftSettings: strict),
+      path: "Tests/Support/FuzzTargets", exclude: ["Corpus"], swiftSettings: strict),
 
     // Pure modules.
     tests("TextOutputTests", ["TextOutput"]),
@@ -253,7 +253,7 @@ let package = Package(
 if isFuzzed {
   package.targets.append(
     program(
-      "fuzz", path: "Tests/Fuzz", exclude: ["run"], ["FuzzTargets"],
+      "fuzz", path: "Tests/Tools/fuzz", exclude: ["run"], ["FuzzTargets"],
       // The linker named gold cannot link libFuzzer.
       linker: [.unsafeFlags(["-sanitize=fuzzer,address", "-use-ld=lld"])]))
 }
@@ -278,6 +278,24 @@ let places: [String: (path: String, exclude: [String])] = [
   "CLinux": ("Sources/CLibraries/CLinux", []),
   "VRRP": ("Sources/VRRP", ["Packets"]),
   "vipctl": ("Sources/vipctl", ["Doctor", "Convert"]),
+  "FailoverSimulationTests": ("Tests/Simulation", []),
+  "SystemTests": ("Tests/System", []),
+  "PackageTests": ("Tests/Packages", []),
+  "TextOutputTests": ("Tests/Unit/TextOutputTests", []),
+  "NetworkTypesTests": ("Tests/Unit/NetworkTypesTests", []),
+  "VRRPTests": ("Tests/Unit/VRRPTests", ["Packets"]),
+  "VRRPWireTests": ("Tests/Unit/VRRPTests/Packets", []),
+  "FailoverNodeTests": ("Tests/Unit/FailoverTests", []),
+  "ClusterConfigurationTests": ("Tests/Unit/ConfigurationTests", []),
+  "KeepalivedConversionTests": ("Tests/Unit/ConvertTests", []),
+  "HealthProbesTests": ("Tests/Unit/HealthChecksTests", []),
+  "LinuxNetworkTests": ("Tests/Unit/LinuxNetworkTests", []),
+  "ControlAPITests": ("Tests/Unit/ControlAPITests", []),
+  "VIPDaemonTests": ("Tests/Unit/DaemonTests", []),
+  "FuzzTargetsTests": ("Tests/Unit/FuzzTargetsTests", []),
+  "VipctlTests": ("Tests/Unit/VipctlTests", ["Doctor"]),
+  "DiagnosisTests": ("Tests/Unit/VipctlTests/Doctor", []),
+  "Rehearsal": ("Tests/Support/Testbed", ["Tools", "Faults"]),
 ]
 for target in package.targets {
   guard let place = places[target.name] else { continue }

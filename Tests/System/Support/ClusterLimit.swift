@@ -1,0 +1,90 @@
+// Limits how many tests run clusters at the same time. Tests spend most of their time waiting for protocol timers, so several
+// share the machine. No test may depend on the speed of the machine; measurements belong in Tests/Tools/benchmark.
+
+import Dispatch
+import HostTools
+import NetworkTypes
+import Rehearsal
+import Testing
+
+package struct ClusterLimit: TestTrait, SuiteTrait, TestScoping {
+  var isLong = false
+  package var isRecursive: Bool { true }
+
+  package func provideScope(
+    for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void
+  ) async throws {
+    await Slots.shared.acquire(isLong: isLong)
+    let begin = Instant.now()
+    let result: Result<Void, any Error>
+    do {
+      result = .success(try await withTaskExecutorPreference(OwnThreadExecutor()) { try await function() })
+    } catch {
+      result = .failure(error)
+    }
+    // Tests/run lists the slowest tests. The testing library's own times include the wait for a slot.
+    print("took \((Instant.now() - begin) / .milliseconds(1)) ms: \(Self.name(of: test))")
+    await Slots.shared.release(isLong: isLong)
+    try result.get()
+  }
+
+  /// The name that Tests/run accepts: `SystemTests.DrainTests/end()`.
+  private static func name(of test: Test) -> String {
+    "\(test.id)".split(separator: "/").dropLast().joined(separator: "/")
+  }
+}
+
+extension Trait where Self == ClusterLimit {
+  package static var runsClusters: ClusterLimit { ClusterLimit() }
+  /// For tests that take a minute or more.
+  package static var runsClustersForMinutes: ClusterLimit { ClusterLimit(isLong: true) }
+}
+
+/// Runs one test's tasks on their own thread. Tests block while they wait for programs. On the shared pool, which has one thread
+/// for each processor, they would block other tests.
+private final class OwnThreadExecutor: TaskExecutor {
+  private let queue = DispatchQueue(label: "test")
+
+  func enqueue(_ job: consuming ExecutorJob) {
+    let job = UnownedJob(job)
+    queue.async { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+  }
+}
+
+private actor Slots {
+  static let shared = Slots()
+
+  private var free = 16
+  private var freeForLong = 4
+  private var waiting: [(isLong: Bool, test: CheckedContinuation<Void, Never>)] = []
+
+  func acquire(isLong: Bool) async {
+    await withCheckedContinuation {
+      waiting.append((isLong, $0))
+      startNext()
+    }
+  }
+
+  func release(isLong: Bool) {
+    free += cost(isLong: isLong)
+    if isLong { freeForLong += 1 }
+    startNext()
+  }
+
+  /// Most long tests run Docker on several hosts, which needs a lot of CPU time.
+  private func cost(isLong: Bool) -> Int { isLong ? 3 : 2 }
+
+  /// The index of the test that starts next. Long ones start first, so that none runs alone for minutes at the end.
+  private var next: Int? {
+    waiting.firstIndex { $0.isLong && freeForLong > 0 } ?? waiting.firstIndex { !$0.isLong }
+  }
+
+  private func startNext() {
+    while let next, free >= cost(isLong: waiting[next].isLong) {
+      let (isLong, test) = waiting.remove(at: next)
+      free -= cost(isLong: isLong)
+      if isLong { freeForLong -= 1 }
+      test.resume()
+    }
+  }
+}

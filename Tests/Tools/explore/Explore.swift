@@ -1,0 +1,145 @@
+// `explore FIRST-LAST`: simulates every seed of a range with all checkers, and prints the progress and the failures.
+// ExplorationTests does the same for a fixed set of seeds. `explore FILE` runs one scenario, and prints the transcript.
+// For `when_cut_off: release`: `explore majority FIRST-LAST` with whole nodes, `explore votes FIRST-LAST` with the vote alone, and
+// `explore orders DEPTH` for every order of events.
+
+import CLinux
+import FailoverSimulation
+import Glibc
+import SimulatedScenarios
+
+@main struct Explore {
+  static func main() {
+    let words = CommandLine.arguments.dropFirst()
+    if let path = words.first, path.hasSuffix(".txt") { runFile(path) }
+    if words.count == 2, let kind = words.first, let range = words.last.flatMap(range(of:)) { runMajority(kind, range) }
+    guard let range = range(of: words.first ?? "1-20000"), words.count <= 1 else {
+      fail("usage: explore [[majority | votes] FIRST-LAST | orders DEPTH | FILE.txt], for example: explore 1-20000")
+    }
+    let failures = explore(range) {
+      ScenarioGenerator.scenario(seed: $0).run(detail: .nothing).examination.violations.first?.rule
+    }
+    for failure in failures.prefix(reportLimit) { print(report(failure)) }
+    let rest = failures.dropFirst(reportLimit)
+    if !rest.isEmpty { print("… and \(rest.count) more: \(rest.map { "\($0.seed)" }.joined(separator: ", "))") }
+    let rules = Dictionary(grouping: failures, by: \.rule).mapValues(\.count).sorted { $0.key < $1.key }
+    let list = rules.map { "\($0.key) \($0.value)" }.joined(separator: ", ")
+    print("\(range.count) seeds, \(failures.count) violated an invariant" + (list.isEmpty ? "" : ": \(list)"))
+    exit(failures.isEmpty ? 0 : 1)
+  }
+
+  /// Only this many failures are printed in full.
+  private static let reportLimit = 5
+}
+
+/// Returns if it does not know the kind.
+private func runMajority(_ kind: String, _ range: ClosedRange<UInt64>) {
+  if kind == "orders" {
+    let orders = AllOrders(depth: Int(range.upperBound))
+    print(orders.violation ?? "\(orders.count) orders, none with two holders")
+    exit(orders.violation == nil ? 0 : 1)
+  }
+  guard kind == "votes" || kind == "majority" else { return }
+  let failures = explore(range) {
+    kind == "votes" ? DrawnVote.violation(seed: $0) : MajorityCluster.drawn(seed: $0).violation
+  }
+  if kind == "majority", let first = failures.first { print(MajorityCluster.drawn(seed: first.seed).transcript) }
+  print("\(range.count) seeds, \(failures.count) violated an invariant")
+  exit(failures.isEmpty ? 0 : 1)
+}
+
+private func runFile(_ path: String) -> Never {
+  guard let file = fopen(path, "r") else { fail("\(path): \(String(cString: strerror(errno)))") }
+  var text = ""
+  while let line = readLine(from: file), line != "----" { text += line + "\n" }
+  do {
+    let outcome = try Scenario(text: text).run()
+    print(outcome.examination.transcript.text + outcome.complaints.joined(separator: "\n"))
+    exit(outcome.complaints.isEmpty ? 0 : 1)
+  } catch {
+    fail("\(path): \(error)")
+  }
+}
+
+/// The next line without its end; nil at the end of the file.
+private func readLine(from file: UnsafeMutablePointer<FILE>) -> String? {
+  var buffer: UnsafeMutablePointer<CChar>?
+  var capacity = 0
+  defer { free(buffer) }
+  guard getline(&buffer, &capacity, file) > 0, let buffer else { return nil }
+  let line = String(cString: buffer)
+  return line.last == "\n" ? String(line.dropLast()) : line
+}
+
+private struct Failure: Sendable {
+  var seed: UInt64
+  var rule: String
+}
+
+/// Uses a process for each core, not a thread: without threads, `run` can build with reference counts that are not atomic.
+private func explore(_ range: ClosedRange<UInt64>, _ violation: (UInt64) -> String?) -> [Failure] {
+  var ends: [CInt] = [0, 0]
+  guard pipe(&ends) == 0, let results = fdopen(ends[0], "r") else { fail("pipe: \(String(cString: strerror(errno)))") }
+  let cores = max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))
+  for core in 0..<cores where clinux_fork() == 0 {
+    close(ends[0])
+    for seed in stride(from: range.lowerBound + UInt64(core), through: range.upperBound, by: cores) {
+      write("\(seed) \(violation(seed) ?? "")\n", to: ends[1])
+    }
+    exit(0)
+  }
+  close(ends[1])
+  var failures: [Failure] = []
+  var finished = 0
+  while let words = readLine(from: results)?.split(separator: " ", maxSplits: 1) {
+    finished += 1
+    if words.count == 2, let seed = UInt64(words[0]) {
+      failures.append(Failure(seed: seed, rule: String(words[1])))
+      show("")
+      write("seed \(seed): \(words[1])\n")
+    }
+    if finished % 50 == 0 { show("\(finished) of \(range.count) seeds, \(failures.count) violated an invariant") }
+  }
+  show("")
+  guard finished == range.count else { fail("only \(finished) of \(range.count) seeds ran: a simulation crashed") }
+  return failures.sorted { $0.seed < $1.seed }
+}
+
+private func report(_ failure: Failure) -> String {
+  let reduced = ScenarioGenerator.scenario(seed: failure.seed).reduced()
+  let outcome = reduced.run()
+  return """
+    seed \(failure.seed): \(outcome.complaints.joined(separator: "\n"))
+    To repeat: Tests/Tools/explore/run \(failure.seed)
+    Reduced, as a file for Tests/Simulation/Scenarios:
+    \(reduced.text)
+    ----
+    \(outcome.examination.transcript.text)
+
+    """
+}
+
+/// `4711` or `1-20000`.
+private func range(of text: String) -> ClosedRange<UInt64>? {
+  let bounds = text.split(separator: "-", omittingEmptySubsequences: false).map { UInt64($0) }
+  guard let first = bounds.first ?? nil, let last = bounds.last ?? nil, bounds.count <= 2, first <= last,
+    last < Int64.max
+  else { return nil }
+  return first...last
+}
+
+/// Shows progress on a terminal, in a line that is overwritten. Logs do not get it.
+private func show(_ line: String) {
+  guard isatty(STDERR_FILENO) == 1 else { return }
+  write("\r\u{1b}[K" + line)
+}
+
+private func fail(_ words: String) -> Never {
+  write(words + "\n")
+  exit(2)
+}
+
+private func write(_ text: String, to descriptor: CInt = STDERR_FILENO) {
+  let bytes = Array(text.utf8)
+  _ = Glibc.write(descriptor, bytes, bytes.count)
+}
