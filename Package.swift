@@ -12,38 +12,49 @@ let strict: [SwiftSetting] =
     .enableUpcomingFeature("ExistentialAny"),
   ] + (isFuzzed ? [.unsafeFlags(["-sanitize=fuzzer,address"])] : [])
 
-/// Tests hold fixtures that are known to be right, so a force unwrap there is an assertion.
-func tests(
-  _ name: String, _ dependencies: [Target.Dependency], exclude: [String] = [], resources: [Resource] = []
-) -> Target {
-  .testTarget(
-    name: name, dependencies: dependencies + ["Repository"], exclude: exclude, resources: resources,
-    swiftSettings: strict)
-}
-
-func module(
-  _ name: String, _ dependencies: [Target.Dependency] = [], resources: [Resource]? = nil, settings: [SwiftSetting] = []
-) -> Target {
-  .target(name: name, dependencies: dependencies, resources: resources, swiftSettings: strict + settings)
-}
-
 /// Optimized in debug builds too: tests simulate thousands of clusters, seven times as fast.
 let optimized: [SwiftSetting] = [.unsafeFlags(["-O"])]
 
-/// No clock, no I/O, and no randomness of its own: `.ci/check` holds these modules to it.
-func pureModule(
-  _ name: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = optimized
+/// A library that is named like its folder.
+func module(
+  _ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [], resources: [Resource]? = nil,
+  settings: [SwiftSetting] = []
 ) -> Target {
-  module(name, dependencies, settings: settings)
+  .target(
+    name: folder(of: path), dependencies: dependencies, path: path, exclude: exclude, resources: resources,
+    swiftSettings: strict + settings)
 }
 
+/// No clock, no I/O, and no randomness of its own: `.ci/check` holds these modules to it.
+func pureModule(
+  _ path: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = optimized
+) -> Target {
+  module(path, dependencies, settings: settings)
+}
+
+/// A program that is named like its folder.
 func program(
-  _ name: String, path: String? = nil, exclude: [String] = [], _ dependencies: [Target.Dependency],
-  linker: [LinkerSetting] = []
+  _ path: String, _ dependencies: [Target.Dependency], exclude: [String] = [], linker: [LinkerSetting] = []
 ) -> Target {
   .executableTarget(
-    name: name, dependencies: dependencies, path: path, exclude: exclude, swiftSettings: strict, linkerSettings: linker)
+    name: folder(of: path), dependencies: dependencies, path: path, exclude: exclude, swiftSettings: strict,
+    linkerSettings: linker)
 }
+
+func systemLibrary(_ name: String, pkgConfig: String, apt: [String]) -> Target {
+  .systemLibrary(name: name, path: "Sources/CLibraries/\(name)", pkgConfig: pkgConfig, providers: [.apt(apt)])
+}
+
+/// - Parameter path: Default: the folder of that name in Tests/Unit.
+func tests(_ name: String, in path: String? = nil, _ dependencies: [Target.Dependency], exclude: [String] = [])
+  -> Target
+{
+  .testTarget(
+    name: name, dependencies: dependencies + ["Repository"], path: path ?? "Tests/Unit/\(name)", exclude: exclude,
+    swiftSettings: strict)
+}
+
+func folder(of path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
 /// For `Tests/run`: links Swift's libraries into the programs that it has built, so that they run on hosts that have none.
 /// `--static-swift-stdlib` would compile everything again.
@@ -61,6 +72,9 @@ let nio: [Target.Dependency] =
 let subprocess = Target.Dependency.product(name: "Subprocess", package: "swift-subprocess")
 /// The paths and error numbers in Subprocess's interface.
 let systemPackage = Target.Dependency.product(name: "SystemPackage", package: "swift-system")
+
+/// The modules in Sources/Support.
+let support: [Target.Dependency] = ["NetworkTypes", "TextOutput", "HostTools"]
 
 let package = Package(
   name: "vipd",
@@ -81,170 +95,103 @@ let package = Package(
     .package(url: "https://github.com/swiftlang/swift-subprocess", exact: "1.0.2", traits: []),
   ],
   targets: [
-    module("TextOutput"),
-    pureModule("NetworkTypes"),
-    pureModule("VRRP", ["NetworkTypes"]),
-    pureModule("VRRPWire", ["VRRP", "NetworkTypes", "CLibssl"]),
-    pureModule("FailoverNode", ["VRRPWire", "VRRP", "NetworkTypes", "TextOutput"]),
-    module("ClusterConfiguration", ["VRRP", "NetworkTypes", "TextOutput", "CLibyaml"]),
-    pureModule("KeepalivedConversion", ["ClusterConfiguration", "VRRP", "NetworkTypes", "TextOutput"], settings: []),
+    // MARK: What decides
+    pureModule("Sources/VRRP", ["NetworkTypes", "CLibssl"]),
+    pureModule("Sources/Failover", ["VRRP", "NetworkTypes", "TextOutput"]),
     pureModule(
-      "FailoverSimulation",
-      [
-        "FailoverNode", "ClusterConfiguration", "VRRPWire", "VRRP", "NetworkTypes",
-        .product(name: "HeapModule", package: "swift-collections"),
-      ]),
+      "Sources/Simulator",
+      ["Failover", "Configuration", "VRRP", "NetworkTypes", .product(name: "HeapModule", package: "swift-collections")]),
+    module("Sources/Configuration", ["VRRP", "NetworkTypes", "TextOutput", "CLibyaml"]),
 
-    // The host.
-    module("HostTools", ["NetworkTypes", "CLinux"]),
-    module("HTTPClient", ["HostTools", "NetworkTypes", "TextOutput", "CLibssl", "CLinux"] + nio),
+    // MARK: The host
     module(
-      "HealthProbes",
-      [
-        "ClusterConfiguration", "HTTPClient", "HostTools", "NetworkTypes", "TextOutput", "CLinux", subprocess,
-        systemPackage,
-      ]),
-    module("LinuxNetwork", ["HostTools", "NetworkTypes", "CLibnl", "CLinux"], settings: optimized),
+      "Sources/HealthChecks", ["Configuration", "HTTPClient", "CLinux", subprocess, systemPackage] + support,
+      exclude: ["HTTPClient"]),
+    module("Sources/HealthChecks/HTTPClient", ["CLibssl", "CLinux"] + support + nio),
+    module("Sources/LinuxNetwork", ["HostTools", "NetworkTypes", "CLibnl", "CLinux"], settings: optimized),
 
-    // The programs.
-    module("ControlAPI", ["FailoverNode", "ClusterConfiguration", "VRRP", "NetworkTypes", "TextOutput"]),
+    // MARK: The programs
+    module("Sources/ControlAPI", ["Failover", "Configuration", "VRRP", "NetworkTypes", "TextOutput"]),
     module(
-      "VIPDaemon",
-      [
-        "FailoverNode", "VRRPWire", "VRRP", "NetworkTypes", "ClusterConfiguration", "ControlAPI", "HealthProbes",
-        "HostTools", "LinuxNetwork", "TextOutput", "CLibcap", "CLinux", logging,
-      ] + nio, resources: [.embedInCode("Control/LivePage.html")]),
-    module(
-      "Rehearsal",
-      ["FailoverSimulation", "ClusterConfiguration", "HostTools", "NetworkTypes", "ControlAPI", "TextOutput", "CLinux"]),
-    module(
-      "Diagnosis",
-      [
-        "ClusterConfiguration", "VRRPWire", "VRRP", "HostTools", "NetworkTypes", "ControlAPI", "TextOutput",
-        "LinuxNetwork",
-        subprocess, systemPackage,
-      ]),
-    program("vipd", ["VIPDaemon", "ClusterConfiguration", "ControlAPI", argumentParser, logging], linker: standalone),
+      "Sources/Daemon",
+      ["Failover", "VRRP", "Configuration", "ControlAPI", "HealthChecks", "LinuxNetwork", "CLibcap", "CLinux", logging]
+        + support + nio, resources: [.embedInCode("Control/LivePage.html")]),
+    program("Sources/vipd", ["Daemon", "Configuration", "ControlAPI", argumentParser, logging], linker: standalone),
     program(
-      "vipctl",
+      "Sources/vipctl",
       [
-        "ControlAPI", "FailoverSimulation", "KeepalivedConversion", "ClusterConfiguration", "Diagnosis", "Rehearsal",
-        "VRRPWire", "VRRP", "NetworkTypes", "HealthProbes", "HTTPClient", "HostTools", "TextOutput", "CLinux",
-        argumentParser,
-      ], linker: standalone),
+        "ControlAPI", "Simulator", "Convert", "Configuration", "Doctor", "Testbed", "VRRP", "HealthChecks",
+        "HTTPClient",
+        "CLinux", argumentParser,
+      ] + support, exclude: ["Convert", "Doctor"], linker: standalone),
+    pureModule("Sources/vipctl/Convert", ["Configuration", "VRRP", "NetworkTypes", "TextOutput"], settings: []),
+    module(
+      "Sources/vipctl/Doctor",
+      ["Configuration", "VRRP", "ControlAPI", "LinuxNetwork", subprocess, systemPackage] + support),
 
-    // Both programs, for `swift build --target programs`.
-    .target(name: "programs", dependencies: ["vipd", "vipctl"], path: "Packaging/programs"),
+    // MARK: What all of them use
+    pureModule("Sources/Support/NetworkTypes"),
+    module("Sources/Support/TextOutput"),
+    module("Sources/Support/HostTools", ["NetworkTypes", "CLinux"]),
+    systemLibrary("CLibnl", pkgConfig: "libnl-route-3.0", apt: ["libnl-3-dev", "libnl-route-3-dev"]),
+    systemLibrary("CLibcap", pkgConfig: "libcap", apt: ["libcap-dev"]),
+    systemLibrary("CLibssl", pkgConfig: "openssl", apt: ["libssl-dev"]),
+    systemLibrary("CLibyaml", pkgConfig: "yaml-0.1", apt: ["libyaml-dev"]),
+    // The calls that Glibc's module lacks.
+    .target(name: "CLinux", path: "Sources/CLibraries/CLinux"),
 
-    // The system's libraries, and the calls that Glibc's module lacks.
-    .systemLibrary(
-      name: "CLibnl", pkgConfig: "libnl-route-3.0", providers: [.apt(["libnl-3-dev", "libnl-route-3-dev"])]),
-    .systemLibrary(name: "CLibcap", pkgConfig: "libcap", providers: [.apt(["libcap-dev"])]),
-    .systemLibrary(name: "CLibssl", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
-    .systemLibrary(name: "CLibyaml", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
-    .target(name: "CLinux"),
+    // MARK: Tests of one module
+    tests("TextOutputTests", ["TextOutput"]),
+    tests("NetworkTypesTests", ["NetworkTypes"]),
+    tests("VRRPTests", ["ProtocolFixtures", "VRRP", "NetworkTypes"]),
+    tests("FailoverTests", ["Failover", "Simulator", "ProtocolFixtures", "VRRP", "NetworkTypes", "TextOutput"]),
+    tests("ConfigurationTests", ["Configuration", "VRRP", "NetworkTypes", "TextOutput"], exclude: ["Fixtures"]),
+    tests("ConvertTests", ["Convert", "Configuration", "VRRP", "NetworkTypes"]),
+    tests("ControlAPITests", ["ControlAPI", "VRRP", "TextOutput"]),
+    tests("HealthChecksTests", ["HealthChecks", "HTTPClient", "Configuration", "CLinux", "CLibssl"] + support + nio),
+    tests("LinuxNetworkTests", ["LinuxNetwork", "NetworkTypes", "CLinux", "CLibcap"]),
+    tests(
+      "DaemonTests",
+      ["Daemon", "Failover", "VRRP", "Configuration", "ControlAPI", "HealthChecks", logging] + support + nio),
+    tests(
+      "VipctlTests",
+      ["vipctl", "Doctor", "Configuration", "ControlAPI", "VRRP", "HTTPClient", "Daemon", "CLinux", logging] + support
+        + nio),
+    tests("FuzzTargetsTests", ["FuzzTargets"]),
 
-    .target(name: "Repository", path: "Tests/Support/Repository", swiftSettings: strict),
+    // MARK: Tests of whole clusters
+    tests(
+      "SimulationTests", in: "Tests/Simulation",
+      ["SimulatedScenarios", "Simulator", "Failover", "Configuration", "VRRP", "NetworkTypes"], exclude: ["Scenarios"]),
+    tests(
+      "SystemTests", in: "Tests/System", ["Testbed", "Configuration", "Simulator", "VRRP", "ControlAPI"] + support),
+    tests("PackageTests", in: "Tests/Packages", ["Testbed", "ControlAPI", "VRRP", "TextOutput"], exclude: ["image"]),
+
+    // MARK: What tests and tools share
+    // Hosts in network namespaces, with clients, stubs, and faults.
+    module("Tests/Support/Testbed", ["Simulator", "Configuration", "ControlAPI", "CLinux", "CTestTools"] + support),
+    // Simulated runs that chance draws: the tests look at some, `explore` at any number.
+    module("Tests/Support/SimulatedScenarios", ["Simulator", "Failover", "VRRP", "NetworkTypes"], settings: optimized),
+    // Three nodes and what they say to each other.
+    module("Tests/Support/ProtocolFixtures", ["VRRP", "NetworkTypes"]),
+    // What must hold for any input from outside.
+    module(
+      "Tests/Support/FuzzTargets",
+      ["VRRP", "NetworkTypes", "Configuration", "Daemon", "ControlAPI", "TextOutput", logging],
+      exclude: ["Corpus"]),
+    module("Tests/Support/Repository"),
     // System calls that only tests need.
     .target(name: "CTestTools", path: "Tests/Support/CTestTools"),
     // A clock that a test can set for one process alone.
     .target(name: "ShiftedClock", path: "Tests/Support/ShiftedClock"),
-    // What tests and the benchmark add to the rehearsal's test bed: keepalived's configuration, floods, forged packets.
-    .target(
-      name: "TestbedTools",
-      dependencies: ["Rehearsal", "ClusterConfiguration", "HostTools", "NetworkTypes", "CLinux", "CTestTools"],
-      path: "Tests/Support/Testbed/Tools",
-      swiftSettings: strict),
-    // Faults of a holder, for the tests and for the benchmark.
-    .target(
-      name: "FaultTable", dependencies: ["TestbedTools", "Rehearsal", "HostTools", "NetworkTypes"],
-      path: "Tests/Support/Testbed/Faults", swiftSettings: strict),
-    // Failovers in numbers, beside keepalived's: `Tests/Tools/benchmark/run`.
+
+    // MARK: Tools, which are not installed
     program(
-      "benchmark", path: "Tests/Tools/benchmark", exclude: ["run"],
-      [
-        "FaultTable", "TestbedTools", "Rehearsal", "HostTools", "NetworkTypes", "ControlAPI", "FailoverSimulation",
-        "TextOutput", argumentParser,
-      ]),
-
-    // Simulated runs that chance draws: the tests look at some, `Tests/Tools/explore/run` at any number.
-    .target(
-      name: "SimulatedScenarios",
-      dependencies: ["FailoverSimulation", "FailoverNode", "VRRPWire", "VRRP", "NetworkTypes"],
-      path: "Tests/Support/SimulatedScenarios", swiftSettings: strict + optimized),
-    program(
-      "explore", path: "Tests/Tools/explore", exclude: ["run"], ["SimulatedScenarios", "FailoverSimulation", "CLinux"]),
-
-    // Pictures for the documentation, of transcripts of simulated runs: `Packaging/documentation`.
-    program("draw", path: "Tests/Tools/draw", ["Rehearsal"]),
-
-    // Three nodes and what they say to each other.
-    .target(
-      name: "ProtocolFixtures", dependencies: ["VRRP", "NetworkTypes"], path: "Tests/Support/ProtocolFixtures",
-      swiftSettings: strict),
-    // What must hold for any input from outside.
-    .target(
-      name: "FuzzTargets",
-      dependencies: [
-        "VRRPWire", "VRRP", "NetworkTypes", "ClusterConfiguration", "VIPDaemon", "ControlAPI", "TextOutput", logging,
-      ],
-      path: "Tests/Support/FuzzTargets", exclude: ["Corpus"], swiftSettings: strict),
-
-    // Pure modules.
-    tests("TextOutputTests", ["TextOutput"]),
-    tests("NetworkTypesTests", ["NetworkTypes"]),
-    tests("VRRPTests", ["ProtocolFixtures", "VRRP", "NetworkTypes"]),
-    tests(
-      "FailoverNodeTests",
-      ["FailoverNode", "FailoverSimulation", "ProtocolFixtures", "VRRPWire", "VRRP", "NetworkTypes"]),
-    tests("VRRPWireTests", ["VRRPWire", "VRRP", "NetworkTypes"]),
-    tests(
-      "ClusterConfigurationTests", ["ClusterConfiguration", "VRRP", "NetworkTypes", "TextOutput"],
-      exclude: ["Fixtures"]),
-    tests("KeepalivedConversionTests", ["KeepalivedConversion", "ClusterConfiguration", "VRRP", "NetworkTypes"]),
-    tests(
-      "FailoverSimulationTests",
-      [
-        "SimulatedScenarios", "FailoverSimulation", "FailoverNode", "ClusterConfiguration", "VRRPWire", "VRRP",
-        "NetworkTypes",
-      ],
-      exclude: ["Scenarios"]),
-    // The host, in namespaces of the tests' own.
-    tests(
-      "HealthProbesTests",
-      [
-        "HealthProbes", "HTTPClient", "ClusterConfiguration", "HostTools", "NetworkTypes", "TextOutput", "CLinux",
-        "CLibssl",
-      ] + nio),
-    tests("LinuxNetworkTests", ["LinuxNetwork", "NetworkTypes", "CLinux", "CLibcap"]),
-    tests("ControlAPITests", ["ControlAPI", "VRRP", "TextOutput"]),
-    tests(
-      "DiagnosisTests",
-      ["Diagnosis", "ClusterConfiguration", "VRRPWire", "VRRP", "NetworkTypes", "ControlAPI"]),
-    tests(
-      "VIPDaemonTests",
-      [
-        "VIPDaemon", "FailoverNode", "VRRPWire", "VRRP", "NetworkTypes", "ClusterConfiguration", "ControlAPI",
-        "HealthProbes", "HostTools", "TextOutput", logging,
-      ]
-        + nio),
-    tests("FuzzTargetsTests", ["FuzzTargets"]),
-    tests(
-      "VipctlTests",
-      [
-        "vipctl", "ClusterConfiguration", "ControlAPI", "HTTPClient", "HostTools", "TextOutput",
-        "VIPDaemon", "CLinux", logging,
-      ]
-        + nio),
-    // Three real daemons, real traffic, real faults.
-    tests(
-      "SystemTests",
-      [
-        "FaultTable", "TestbedTools", "Rehearsal", "VRRPWire", "VRRP", "HostTools", "NetworkTypes", "ControlAPI",
-        "TextOutput",
-      ]),
-    // What is installed, on hosts that run systemd.
-    tests("PackageTests", ["TestbedTools", "Rehearsal", "ControlAPI", "VRRP", "TextOutput"], exclude: ["image"]),
+      "Tests/Tools/benchmark", ["Testbed", "ControlAPI", "Simulator", argumentParser] + support, exclude: ["run"]),
+    program("Tests/Tools/explore", ["SimulatedScenarios", "Simulator", "CLinux"], exclude: ["run"]),
+    program("Tests/Tools/draw", ["Testbed"]),
+    // For `swift build --target programs`.
+    .target(name: "programs", dependencies: ["vipd", "vipctl"], path: "Packaging/programs"),
   ]
 )
 
@@ -253,52 +200,7 @@ let package = Package(
 if isFuzzed {
   package.targets.append(
     program(
-      "fuzz", path: "Tests/Tools/fuzz", exclude: ["run"], ["FuzzTargets"],
+      "Tests/Tools/fuzz", ["FuzzTargets"], exclude: ["run"],
       // The linker named gold cannot link libFuzzer.
       linker: [.unsafeFlags(["-sanitize=fuzzer,address", "-use-ld=lld"])]))
-}
-
-let places: [String: (path: String, exclude: [String])] = [
-  "VRRPWire": ("Sources/VRRP/Packets", []),
-  "FailoverNode": ("Sources/Failover", []),
-  "FailoverSimulation": ("Sources/Simulator", []),
-  "ClusterConfiguration": ("Sources/Configuration", []),
-  "HealthProbes": ("Sources/HealthChecks", ["HTTPClient"]),
-  "HTTPClient": ("Sources/HealthChecks/HTTPClient", []),
-  "VIPDaemon": ("Sources/Daemon", []),
-  "Diagnosis": ("Sources/vipctl/Doctor", []),
-  "KeepalivedConversion": ("Sources/vipctl/Convert", []),
-  "TextOutput": ("Sources/Support/TextOutput", []),
-  "NetworkTypes": ("Sources/Support/NetworkTypes", []),
-  "HostTools": ("Sources/Support/HostTools", []),
-  "CLibcap": ("Sources/CLibraries/CLibcap", []),
-  "CLibnl": ("Sources/CLibraries/CLibnl", []),
-  "CLibssl": ("Sources/CLibraries/CLibssl", []),
-  "CLibyaml": ("Sources/CLibraries/CLibyaml", []),
-  "CLinux": ("Sources/CLibraries/CLinux", []),
-  "VRRP": ("Sources/VRRP", ["Packets"]),
-  "vipctl": ("Sources/vipctl", ["Doctor", "Convert"]),
-  "FailoverSimulationTests": ("Tests/Simulation", []),
-  "SystemTests": ("Tests/System", []),
-  "PackageTests": ("Tests/Packages", []),
-  "TextOutputTests": ("Tests/Unit/TextOutputTests", []),
-  "NetworkTypesTests": ("Tests/Unit/NetworkTypesTests", []),
-  "VRRPTests": ("Tests/Unit/VRRPTests", ["Packets"]),
-  "VRRPWireTests": ("Tests/Unit/VRRPTests/Packets", []),
-  "FailoverNodeTests": ("Tests/Unit/FailoverTests", []),
-  "ClusterConfigurationTests": ("Tests/Unit/ConfigurationTests", []),
-  "KeepalivedConversionTests": ("Tests/Unit/ConvertTests", []),
-  "HealthProbesTests": ("Tests/Unit/HealthChecksTests", []),
-  "LinuxNetworkTests": ("Tests/Unit/LinuxNetworkTests", []),
-  "ControlAPITests": ("Tests/Unit/ControlAPITests", []),
-  "VIPDaemonTests": ("Tests/Unit/DaemonTests", []),
-  "FuzzTargetsTests": ("Tests/Unit/FuzzTargetsTests", []),
-  "VipctlTests": ("Tests/Unit/VipctlTests", ["Doctor"]),
-  "DiagnosisTests": ("Tests/Unit/VipctlTests/Doctor", []),
-  "Rehearsal": ("Tests/Support/Testbed", ["Tools", "Faults"]),
-]
-for target in package.targets {
-  guard let place = places[target.name] else { continue }
-  target.path = place.path
-  target.exclude += place.exclude
 }

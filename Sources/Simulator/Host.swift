@@ -1,9 +1,8 @@
 // One simulated host: its kernel's state, its files, and vipd.
 
-import FailoverNode
+import Failover
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 package struct Host: Sendable {
   let name: String

@@ -1,6 +1,6 @@
 // Converts a cluster file to a simulated cluster.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import VRRP
 

@@ -1,9 +1,8 @@
 // The simulated kernels and network: addresses with a lease, datagrams, and frames.
 
-import FailoverNode
+import Failover
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 // MARK: - Addresses
 
@@ -129,7 +128,7 @@ extension Simulation {
       ? hosts.indices.filter { $0 != node } : owners[destination].map { [$0] } ?? []
   }
 
-  mutating func announce(_ announcement: FailoverNode.Announcement, of vrid: VRID, from node: Int) {
+  mutating func announce(_ announcement: Failover.Announcement, of vrid: VRID, from node: Int) {
     let frame = claim(of: announcement.address, at: announcement.hardwareAddress)
     var passages: [Passage] = []
     for client in clients.indices {

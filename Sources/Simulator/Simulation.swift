@@ -1,10 +1,9 @@
-// A whole cluster in virtual time. Every node is a `Node`, as in the daemon, and every message goes through VRRPWire. Only the
+// A whole cluster in virtual time. Every node is a `Node`, as in the daemon, and every message is encoded and decoded. Only the
 // kernels and the network are simulated. The same cluster, events, and seed always give exactly the same run.
 
-import FailoverNode
+import Failover
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 /// Sends packets for ``ExternalEvent/attack(packets:within:)``. Only tests have one.
 package protocol Attacker: Sendable {

@@ -1,7 +1,7 @@
 // vipctl inspects and controls vipd. Each command has its own file in Commands.
 
 import ArgumentParser
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import TextOutput
 

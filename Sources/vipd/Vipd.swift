@@ -1,11 +1,11 @@
-// The command line of vipd. Everything else is in VIPDaemon: closures in the `main` of an `@main` type would belong to the main actor
+// The command line of vipd. Everything else is in Daemon: closures in the `main` of an `@main` type would belong to the main actor
 // and crash on other threads.
 
 import ArgumentParser
-import ClusterConfiguration
+import Configuration
 import ControlAPI
+import Daemon
 import Logging
-import VIPDaemon
 
 @main
 struct Vipd: ParsableCommand {

@@ -3,8 +3,7 @@
 
 import ControlAPI
 import Glibc
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 import TextOutput
 import VRRP

@@ -4,9 +4,8 @@
 import ControlAPI
 import FoundationEssentials
 import Glibc
-import Rehearsal
 import Repository
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Three booted hosts with the package")

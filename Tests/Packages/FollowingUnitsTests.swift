@@ -1,8 +1,7 @@
 // A mount and a service follow the address on two hosts that run systemd.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Units that follow the address")

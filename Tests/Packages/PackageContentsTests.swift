@@ -1,8 +1,8 @@
 // The contents of the packages, and the results of lintian and similar tools.
 
 import Glibc
-import Rehearsal
 import Repository
+import Testbed
 import Testing
 
 @Suite("Packages")
@@ -90,8 +90,10 @@ struct PackageContentsTests {
     let old = Set(all.filter { ![2, 34].lexicographicallyPrecedes($0.version) }.map(\.name))
     // Newer headers turn `strtol` into `__isoc23_strtol`.
     let new = Set(all.map(\.name)).subtracting(old).filter { !$0.hasPrefix("__isoc23_") }
+    // Each module is named like its folder.
+    let modules = "$(find \(Repository.root)/Sources -mindepth 1 -type d -printf '%f\\n')"
     let objects =
-      "$(for module in $(ls \(Repository.root)/Sources); do find \(Repository.root)/.build/debug/$module.build -name '*.o'; done 2>/dev/null)"
+      "$(for module in \(modules); do find \(Repository.root)/.build/debug/$module.build -name '*.o'; done 2>/dev/null)"
     let used = Set(try shell("nm --undefined-only --format just-symbols \(objects)").split(separator: "\n"))
     try #require(used.contains("setresuid") && old.contains("setresuid"))
     #expect(used.intersection(new) == [])

@@ -1,8 +1,7 @@
 // The Ansible playbook of the examples, on two booted hosts.
 
-import Rehearsal
 import Repository
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("The Ansible playbook")

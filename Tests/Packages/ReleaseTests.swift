@@ -4,9 +4,8 @@
 // the Dockerfile runs copy what `Tests/run` has made with the real ones.
 
 import FoundationEssentials
-import Rehearsal
 import Repository
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Releases")

@@ -4,8 +4,8 @@
 import NetworkTypes
 import Testing
 
-@testable import FailoverSimulation
 @testable import SimulatedScenarios
+@testable import Simulator
 @testable import VRRP
 
 /// Two nodes, with priorities a:200 and b:100. Tests write the trace events.

@@ -1,8 +1,8 @@
 // The same seed gives the same run, down to the last advertisement.
 
-import FailoverSimulation
 import NetworkTypes
 import SimulatedScenarios
+import Simulator
 import Testing
 
 struct DeterminismTests {

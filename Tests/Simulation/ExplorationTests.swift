@@ -1,8 +1,8 @@
 // Random scenarios, each with all checkers. The seeds are the same every time. `Tests/Tools/explore/run 1-100000` runs more seeds, and
 // `Tests/Tools/explore/run 4711` repeats one.
 
-import FailoverSimulation
 import SimulatedScenarios
+import Simulator
 import Testing
 
 struct ExplorationTests {

@@ -1,7 +1,7 @@
 // `when_cut_off: release` in the simulator: never two kernels with the address, and how long there is none.
 
-import FailoverSimulation
 import SimulatedScenarios
+import Simulator
 import Testing
 import VRRP
 

@@ -1,8 +1,8 @@
 // The predictions of `vipctl plan` for whole cluster files.
 
-import ClusterConfiguration
-import FailoverSimulation
+import Configuration
 import SimulatedScenarios
+import Simulator
 import Testing
 
 struct PlanTests {

@@ -4,8 +4,8 @@
 import NetworkTypes
 import Testing
 
-@testable import FailoverSimulation
 @testable import SimulatedScenarios
+@testable import Simulator
 @testable import VRRP
 
 struct RivalCheckerTests {

@@ -4,9 +4,9 @@
 // After an intended change, record the transcripts again and read the diff:
 //   RECORD_SCENARIOS=1 Tests/run ScenarioTests
 
-import FailoverSimulation
 import FoundationEssentials
 import SimulatedScenarios
+import Simulator
 import Testing
 
 struct ScenarioTests {

@@ -1,9 +1,9 @@
 // When hellos replace reports, and that they never confirm a report from before a change.
 
-import FailoverNode
-import FailoverSimulation
+import Failover
 import NetworkTypes
 import SimulatedScenarios
+import Simulator
 import Testing
 
 struct SteadinessTests {

@@ -1,5 +1,5 @@
 // Which node holds a virtual router's addresses next, and which failed trackers move them there. `vipctl check` uses this to find
-// weights that are too small, and `vipctl plan` uses it to explain why the addresses stay. It has no times: FailoverSimulation
+// weights that are too small, and `vipctl plan` uses it to explain why the addresses stay. It has no times: the simulator
 // simulates those.
 
 import NetworkTypes

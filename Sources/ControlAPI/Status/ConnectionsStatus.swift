@@ -1,6 +1,6 @@
 // The connections of clients, in the status of a node.
 
-import FailoverNode
+import Failover
 import NetworkTypes
 import TextOutput
 

@@ -1,6 +1,6 @@
 // The vote on a virtual router with `when_cut_off: release`, as this node sees it.
 
-import FailoverNode
+import Failover
 import NetworkTypes
 import VRRP
 

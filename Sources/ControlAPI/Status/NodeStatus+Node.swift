@@ -1,7 +1,7 @@
 // The status of a node, from the state of its protocol. vipd adds what it knows about itself and the host.
 
-import ClusterConfiguration
-import FailoverNode
+import Configuration
+import Failover
 import NetworkTypes
 import VRRP
 

@@ -1,9 +1,9 @@
 // Where the cluster file comes from: from disk, or made from vipd's arguments. With `nodes: swarm`, its nodes are the managers of the
 // Docker Swarm, and follow it.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
-import HealthProbes
+import HealthChecks
 import NetworkTypes
 import Synchronization
 

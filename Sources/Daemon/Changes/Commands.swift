@@ -1,7 +1,7 @@
 // Carries out an admin's commands. The longer ones have files of their own in this folder.
 
 import ControlAPI
-import FailoverNode
+import Failover
 import HostTools
 import NetworkTypes
 

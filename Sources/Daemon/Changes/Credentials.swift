@@ -1,7 +1,7 @@
 // Reads passwords and keys that are not in the cluster file, which other users may read. systemd provides credentials as files in a directory
 // that only this service can access (systemd.exec(5), "Credentials").
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import Glibc
 import HostTools

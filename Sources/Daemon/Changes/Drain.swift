@@ -4,7 +4,7 @@
 
 import ControlAPI
 import Dispatch
-import FailoverNode
+import Failover
 import HostTools
 import LinuxNetwork
 import NetworkTypes

@@ -1,8 +1,8 @@
 // `vipctl move`: an admin chooses the node that holds the addresses. ``Node`` moves them; this waits until it has happened.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
-import FailoverNode
+import Failover
 import HostTools
 import NetworkTypes
 import VRRP

@@ -1,8 +1,8 @@
 // Reads the cluster file again. An invalid file is rejected, and the current one stays in effect.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
-import FailoverNode
+import Failover
 import NetworkTypes
 import VRRP
 

@@ -1,9 +1,9 @@
 // With `nodes: swarm`, vipd needs the list of managers before it can start, and follows it afterwards. A helper asks Docker.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import Glibc
-import HealthProbes
+import HealthChecks
 import HostTools
 import NetworkTypes
 import TextOutput

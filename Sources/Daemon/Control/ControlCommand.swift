@@ -1,6 +1,6 @@
 // The commands that admins give to the daemon, and their options in a request's query.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 
 package enum ControlCommand: Sendable {

@@ -1,7 +1,7 @@
 // The control server: HTTP on the Unix socket for vipctl, and on TCP for monitoring. It has one NIO thread, which sleeps until
 // there is a request. The VRRP thread never waits for it.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import Glibc
 import HostTools

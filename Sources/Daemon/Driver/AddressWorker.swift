@@ -4,14 +4,13 @@
 // may itself wait for CPU time: renewing an address then took up to half a second. VRRP must not wait for that.
 
 import CLinux
-import FailoverNode
+import Failover
 import Glibc
 import HostTools
 import Logging
 import NetworkTypes
 import Synchronization
 import VRRP
-import VRRPWire
 
 actor AddressWorker {
   /// Receives the result of a directive, or the kernel's links and addresses, and the number of address changes made before.

@@ -3,13 +3,13 @@
 
 import ControlAPI
 import Dispatch
-import FailoverNode
+import Failover
 import HostTools
 import LinuxNetwork
 import Logging
 import NetworkTypes
 import Synchronization
-import VRRPWire
+import VRRP
 
 actor ConnectionWorker {
   /// A failure if its sockets could not be opened.

@@ -1,10 +1,10 @@
 // The response of `GET /v1/status`.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
-import FailoverNode
+import Failover
 import Glibc
-import HealthProbes
+import HealthChecks
 import HostTools
 import NetworkTypes
 

@@ -4,14 +4,13 @@
 // The path of an advertisement: raw socket → `receive` reads the clock → `Node` checks it and returns directives → `perform`.
 // `AddressWorker` does everything that may have to wait for the kernel, on a separate thread.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
-import FailoverNode
+import Failover
 import HostTools
 import Logging
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 /// A running node.
 actor NodeDriver {

@@ -1,8 +1,8 @@
 // What a role means for one helper: which programs run, with which arguments, and which units start or stop.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
-import HealthProbes
+import HealthChecks
 import NetworkTypes
 import TextOutput
 import VRRP

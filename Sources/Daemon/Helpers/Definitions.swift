@@ -1,9 +1,9 @@
 // Finds what a job means in the cluster file. A helper runs nothing else, whatever vipd sends.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import Glibc
-import HealthProbes
+import HealthChecks
 import TextOutput
 
 struct Definitions {

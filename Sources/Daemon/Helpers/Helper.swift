@@ -2,11 +2,11 @@
 // with that connection.
 
 import CLinux
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import Dispatch
 import Glibc
-import HealthProbes
+import HealthChecks
 import HostTools
 import NetworkTypes
 

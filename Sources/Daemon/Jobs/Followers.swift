@@ -1,9 +1,9 @@
 // Tells the helpers each virtual router's present role, and keeps what they report about its programs and units. A failover never waits
 // for them. A planned move waits until the units have stopped.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
-import FailoverNode
+import Failover
 import HostTools
 import NetworkTypes
 import TextOutput

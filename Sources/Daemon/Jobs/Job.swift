@@ -3,8 +3,8 @@
 // A job is a state, not an event: a helper that was started again gets all jobs again. A job has no commands, only the digest of a part of
 // the cluster file, which the helper reads itself. So a vipd that an attacker controls cannot choose what runs.
 
-import ClusterConfiguration
-import HealthProbes
+import Configuration
+import HealthChecks
 import NetworkTypes
 import VRRP
 

@@ -1,10 +1,10 @@
 // Gives the file's trackers to the helpers. The VRRP thread receives their reports in order.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
-import FailoverNode
+import Failover
 import Glibc
-import HealthProbes
+import HealthChecks
 import HostTools
 import NetworkTypes
 import VRRP

@@ -1,7 +1,7 @@
 // Why this node took over or lost the addresses, in a few words, and from which node. ``AddressMove`` combines those of the two nodes.
 
 import ControlAPI
-import FailoverNode
+import Failover
 import NetworkTypes
 import VRRP
 

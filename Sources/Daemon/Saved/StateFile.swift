@@ -1,13 +1,13 @@
 // What survives a restart of vipd, as JSON in one file: the node's name, the secrets that members have exchanged, and a drain. It is written on a separate thread, because disks may be slow.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import Dispatch
-import FailoverNode
+import Failover
 import Glibc
 import HostTools
 import TextOutput
-import VRRPWire
+import VRRP
 
 struct SavedState: Codable, Sendable, Hashable {
   /// This node's name in the file.

@@ -4,7 +4,7 @@
 // the kernel keeps them per thread. The control server, which has its own thread, comes last.
 
 import CLinux
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import Dispatch
 import Glibc

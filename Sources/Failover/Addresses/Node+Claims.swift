@@ -3,7 +3,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 /// Another host that claims an address of this node.
 package struct AddressClaim: Sendable, Hashable {

@@ -1,7 +1,7 @@
 // What follows from the lists: rules for the kernel, and numbers for people.
 
 import NetworkTypes
-import VRRPWire
+import VRRP
 
 extension Connections {
   /// A Backup has rules too. They have no effect until its kernel has the address, and then they are needed immediately.

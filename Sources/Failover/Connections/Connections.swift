@@ -8,7 +8,7 @@
 // A value without a clock or I/O, like `Node`. It has a thread of its own, and no influence on any election.
 
 import NetworkTypes
-import VRRPWire
+import VRRP
 
 public struct Connections: Sendable {
   public enum Event: Sendable, Hashable {

@@ -4,7 +4,7 @@
 // uses what it has.
 
 import NetworkTypes
-import VRRPWire
+import VRRP
 
 struct ListExchange: Sendable {
   /// The member's list.

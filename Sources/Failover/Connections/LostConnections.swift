@@ -1,7 +1,7 @@
 // Connections that no node serves any longer. Their clients would wait for hours, so the next holder of the address tells them.
 
 import NetworkTypes
-import VRRPWire
+import VRRP
 
 struct LostConnections: Sendable {
   /// For each address, until a node holds it.

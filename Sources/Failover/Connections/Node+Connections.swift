@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 /// What ``Connections`` must know about the cluster and this host.
 public struct ConnectionSettings: Sendable, Hashable {

@@ -3,7 +3,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 extension Member {
   /// How its reports start.

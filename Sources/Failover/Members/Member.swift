@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 /// Another node that the cluster file names. Or a host whose own file names this node: it gets answers, but what it says does not
 /// count.

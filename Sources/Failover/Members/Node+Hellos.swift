@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 /// When to send hellos to all members.
 struct HelloSchedule: Sendable {

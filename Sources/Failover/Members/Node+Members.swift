@@ -7,7 +7,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 // MARK: - Who the members are
 

@@ -3,7 +3,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 extension Node {
   /// The networks of the addresses that this host can serve, and for how long nothing was received there.

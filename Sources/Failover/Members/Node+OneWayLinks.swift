@@ -3,7 +3,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 /// Two nodes between which advertisements are lost.
 package struct OneWayLink: Sendable, Hashable {

@@ -3,7 +3,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 /// The secrets for hellos and reports that follow from the keys.
 struct KeyedSecrets: Sendable {

@@ -10,7 +10,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 extension Node {
   /// Asks all members, and the kernels of their hosts, if it is time to do so.

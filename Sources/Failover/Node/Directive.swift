@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 /// Performed in order, except that advertisements do not wait for address changes unless ``Transmission/isAfterRelease`` is set.
 public enum Directive: Sendable, Hashable {

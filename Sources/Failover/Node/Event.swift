@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 extension Node {
   public enum Event: Sendable {

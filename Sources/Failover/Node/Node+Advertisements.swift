@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 // MARK: - Receiving
 

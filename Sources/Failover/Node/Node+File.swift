@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 extension Node {
   /// Why the file would take addresses from a healthy node; nil if it would not. A misspelled interface, for example, would take

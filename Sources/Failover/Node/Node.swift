@@ -40,7 +40,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 public struct Node: Sendable {
   /// This node's name in the cluster file.

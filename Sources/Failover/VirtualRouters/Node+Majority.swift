@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 extension Node {
   /// How long a node that was removed from the file waits for another question. The others must learn that it has left.

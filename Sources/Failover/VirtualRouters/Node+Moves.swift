@@ -7,7 +7,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 /// An admin on this node wants a member to take over.
 struct Offer: Sendable {

@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 package struct Router: Sendable {
   package internal(set) var core: VirtualRouter { didSet { updateNextProbe() } }

@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 /// One address that advertisements for a virtual router come from.
 package struct Sender: Sendable {

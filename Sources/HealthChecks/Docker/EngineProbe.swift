@@ -3,7 +3,7 @@
 // This uses Docker's API, because a dockerd process can also be stopped, deadlocked, or starting, which takes seconds. Listing
 // the containers does not need a Swarm quorum. A service in the routing mesh needs no container on this host.
 
-import ClusterConfiguration
+import Configuration
 import Glibc
 import HTTPClient
 import HostTools

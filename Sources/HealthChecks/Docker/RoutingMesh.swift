@@ -1,6 +1,6 @@
 // Docker Swarm's routing mesh: which services use it, and how a port in it is checked. `MeshService` says why that differs.
 
-import ClusterConfiguration
+import Configuration
 import HTTPClient
 import TextOutput
 

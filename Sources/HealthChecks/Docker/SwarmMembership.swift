@@ -1,6 +1,6 @@
 // The managers of the Swarm that this host belongs to, for a cluster file with `nodes: swarm`.
 
-import ClusterConfiguration
+import Configuration
 import HTTPClient
 
 /// What Docker says about this host and the Swarm's managers.

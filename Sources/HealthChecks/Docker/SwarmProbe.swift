@@ -1,7 +1,7 @@
 // The tracker kind `swarm`: is this node a manager of a Swarm with a quorum? While a healthy Swarm elects a leader, its managers
 // do not respond for up to 15 s. So signs of a lost quorum count only after the grace period.
 
-import ClusterConfiguration
+import Configuration
 import Glibc
 import HTTPClient
 import NetworkTypes

@@ -2,7 +2,7 @@
 // node's priority this way.
 
 import CLinux
-import ClusterConfiguration
+import Configuration
 import Glibc
 import HostTools
 import NetworkTypes

@@ -3,7 +3,7 @@
 // While enough run, this watches only them: a pidfd reports the end of a process immediately, and each interval checks them
 // again. When one is missing, it searches all of /proc, immediately and then at each interval.
 import CLinux
-import ClusterConfiguration
+import Configuration
 import Glibc
 import HostTools
 import NetworkTypes

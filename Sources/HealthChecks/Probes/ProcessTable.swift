@@ -1,6 +1,6 @@
 // The processes that /proc shows, found by name.
 import CLinux
-import ClusterConfiguration
+import Configuration
 import Glibc
 import HostTools
 import TextOutput

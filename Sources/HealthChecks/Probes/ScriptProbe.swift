@@ -1,7 +1,7 @@
 // The tracker kind `script`. There is at most one run at a time, and a result at the timeout at the latest, even if the script,
 // its children, or the file system hang.
 
-import ClusterConfiguration
+import Configuration
 import TextOutput
 
 struct ScriptProbe: Probe {

@@ -1,6 +1,6 @@
 // The tracker kinds `http` and `tcp`: does a service respond, and with the right answer?
 
-import ClusterConfiguration
+import Configuration
 import Glibc
 import HTTPClient
 import TextOutput

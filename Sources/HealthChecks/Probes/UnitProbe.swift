@@ -1,7 +1,7 @@
 // The tracker kind `unit`: does a systemd unit have a process? The unit's control group has the unit's name, and reports
 // immediately when its last process ends. This works even if systemd does not respond.
 
-import ClusterConfiguration
+import Configuration
 import Glibc
 import HostTools
 import NetworkTypes

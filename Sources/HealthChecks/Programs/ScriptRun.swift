@@ -95,5 +95,5 @@ struct OutputTail: Sendable {
   var text: String? { bytes.isEmpty ? nil : String(decoding: bytes, as: UTF8.self) }
 
   /// Nil if there was no printable output.
-  var lastLine: String? { HealthProbes.lastLine(of: bytes) }
+  var lastLine: String? { HealthChecks.lastLine(of: bytes) }
 }

@@ -1,7 +1,7 @@
 // Explains why a script could not be started. The system's error numbers do not distinguish a missing script from a missing
 // interpreter, so this examines the file.
 import CLinux
-import ClusterConfiguration
+import Configuration
 import Glibc
 import HostTools
 import Subprocess

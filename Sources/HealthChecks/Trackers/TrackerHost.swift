@@ -1,5 +1,5 @@
 // Runs trackers: one call for each, until its task is cancelled. The caller starts, stops, and replaces them.
-import ClusterConfiguration
+import Configuration
 import HostTools
 import NetworkTypes
 

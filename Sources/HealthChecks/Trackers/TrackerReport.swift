@@ -1,6 +1,6 @@
 // The result of a tracker's checks, for `vipctl status` and for the node's priority.
 
-import ClusterConfiguration
+import Configuration
 
 /// The state of one tracker after its latest check.
 public struct TrackerReport: Codable, Sendable, Hashable {

@@ -1,7 +1,7 @@
 // The failover plan of a cluster: for each fault on each node, which node holds the addresses before and after, and how
 // long no node does. It is simulated with vipd's own code.
 
-import ClusterConfiguration
+import Configuration
 import VRRP
 
 public struct FailoverPlan: Sendable, Hashable {

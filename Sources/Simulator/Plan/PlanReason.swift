@@ -1,6 +1,6 @@
 // Why the addresses moved or stayed, in one line.
 
-import ClusterConfiguration
+import Configuration
 import VRRP
 
 struct PlanReason {

@@ -1,7 +1,7 @@
 // One virtual router in a simulated cluster, and which nodes held its addresses when. A value: each copy can be given
 // another fault.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import VRRP
 

@@ -1,6 +1,6 @@
 // Simulates every fault of one virtual router, and warns of what the admin should change.
 
-import ClusterConfiguration
+import Configuration
 import VRRP
 
 struct Planner {

@@ -1,7 +1,7 @@
 // One virtual router with all its nodes in the simulation: predicts what a fault or a repair does to the addresses.
 // `vipctl plan` prints these predictions; `vipctl rehearse` compares its measurements with them.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import VRRP
 

@@ -10,7 +10,6 @@
 //   |                 Authentication Data, 8 bytes                  |   version 2 only
 
 import NetworkTypes
-import VRRP
 
 /// IP protocol number 112. RFC 9568 §5.1.1.4, §5.1.2.4
 public let vrrpProtocolNumber: UInt8 = 112

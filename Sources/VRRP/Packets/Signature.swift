@@ -5,7 +5,6 @@
 // Only the packet's length shows that there is one.
 
 import NetworkTypes
-import VRRP
 
 public struct Signature: Sendable, Hashable {
   public static let length = 28

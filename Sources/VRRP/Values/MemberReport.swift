@@ -1,4 +1,4 @@
-// What another node in the cluster file says about a virtual router. `FailoverNode` has checked that the node itself said it, and when.
+// What another node in the cluster file says about a virtual router. `Failover` has checked that the node itself said it, and when.
 
 import NetworkTypes
 

@@ -1,8 +1,8 @@
 // vipctl check: reports the errors in a cluster file, and summarizes what it does. Needs neither privileges nor a running vipd.
 
 import ArgumentParser
-import ClusterConfiguration
-import Diagnosis
+import Configuration
+import Doctor
 
 struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 // For commands that need a valid cluster file.
 
 import ArgumentParser
-import ClusterConfiguration
+import Configuration
 import TextOutput
 
 extension ClusterConfiguration {

@@ -1,11 +1,11 @@
 // vipctl convert: converts the keepalived.conf of several hosts to one cluster file, and reports everything that differs.
 
 import ArgumentParser
-import ClusterConfiguration
-import Diagnosis
+import Configuration
+import Convert
+import Doctor
 import Glibc
 import HostTools
-import KeepalivedConversion
 import NetworkTypes
 import TextOutput
 

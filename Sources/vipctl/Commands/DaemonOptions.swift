@@ -1,7 +1,7 @@
 // The options for connecting to vipd.
 
 import ArgumentParser
-import ClusterConfiguration
+import Configuration
 import HTTPClient
 
 struct DaemonOptions: ParsableArguments {

@@ -1,12 +1,12 @@
 // vipctl doctor: finds problems on this host and its network, and says what to do.
 
 import ArgumentParser
-import ClusterConfiguration
+import Configuration
 import ControlAPI
-import Diagnosis
+import Doctor
 import Glibc
 import HTTPClient
-import HealthProbes
+import HealthChecks
 import NetworkTypes
 import TextOutput
 

@@ -1,7 +1,7 @@
 // vipctl explain: describes the keys of the cluster file.
 
 import ArgumentParser
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import TextOutput
 

@@ -1,7 +1,7 @@
 // vipctl forget: stops waiting for a voter that is gone.
 
 import ArgumentParser
-import ClusterConfiguration
+import Configuration
 import TextOutput
 
 struct ForgetCommand: AsyncParsableCommand {

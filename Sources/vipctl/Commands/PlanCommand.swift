@@ -1,9 +1,9 @@
 // vipctl plan: simulates what each failure does to the addresses. Needs neither privileges nor a running vipd.
 
 import ArgumentParser
-import ClusterConfiguration
-import FailoverSimulation
+import Configuration
 import Glibc
+import Simulator
 import TextOutput
 
 struct PlanCommand: ParsableCommand {

@@ -1,9 +1,9 @@
 // vipctl rehearse: runs a temporary copy of the cluster on this machine and measures each failover.
 
 import ArgumentParser
-import ClusterConfiguration
+import Configuration
 import Glibc
-import Rehearsal
+import Testbed
 
 struct RehearseCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 // `vipctl stub …`: runs on the nodes of a rehearsal in place of a proxy, dockerd, or a check script. Hidden from users.
 
 import ArgumentParser
-import Rehearsal
+import Testbed
 
 struct StubCommand: ParsableCommand {
   static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 // Durations on the command line. They are written as in the cluster file.
 
 import ArgumentParser
-import ClusterConfiguration
+import Configuration
 import TextOutput
 
 /// `500ms`, `1.5s`, `30m`, `2h`, or `0`. At most a year.

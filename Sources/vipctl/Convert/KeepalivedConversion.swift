@@ -1,7 +1,7 @@
 // Converts the keepalived.conf of several hosts to one cluster file. `Reading` finds out what each file means to keepalived, and `Merging`
 // makes one cluster of that. If something has no exact equivalent, a finding names its line in keepalived.conf.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import TextOutput
 

@@ -1,6 +1,6 @@
 // Renders the findings of `vipctl doctor`, each with what was seen, why it matters, and what to do. Pure.
 
-import Diagnosis
+import Doctor
 import TextOutput
 
 struct DoctorPage {

@@ -1,8 +1,8 @@
 // The output of `vipctl plan --json`. Durations are in seconds; those that depend on the moment of the fault are
 // [minimum, maximum]. Pure.
 
-import ClusterConfiguration
-import FailoverSimulation
+import Configuration
+import Simulator
 import TextOutput
 
 extension FailoverPlan {

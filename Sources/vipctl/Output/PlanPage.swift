@@ -1,8 +1,8 @@
 // Renders the output of `vipctl plan`: a table for each virtual router, with the faults on its holder and all others that move the
 // address. Pure.
 
-import ClusterConfiguration
-import FailoverSimulation
+import Configuration
+import Simulator
 import TextOutput
 
 struct PlanPage {

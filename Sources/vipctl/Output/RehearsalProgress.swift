@@ -2,8 +2,8 @@
 
 import HostTools
 import NetworkTypes
-import Rehearsal
 import Synchronization
+import Testbed
 import TextOutput
 
 final class RehearsalProgress: Sendable {

@@ -6,7 +6,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 enum AdvertisementTarget: FuzzTarget {
   static let name = "advertisement"

@@ -1,6 +1,6 @@
 // The parser of the cluster file, with arbitrary bytes.
 
-import ClusterConfiguration
+import Configuration
 
 enum ClusterFileTarget: FuzzTarget {
   static let name = "cluster-file"

@@ -2,10 +2,10 @@
 // must keep answering other clients.
 
 import ControlAPI
+import Daemon
 import Glibc
 import Logging
 import TextOutput
-import VIPDaemon
 
 enum ControlTarget: FuzzTarget {
   static let name = "control"

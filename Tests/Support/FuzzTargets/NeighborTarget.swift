@@ -4,7 +4,7 @@
 // random bytes almost never have a valid one.
 
 import NetworkTypes
-import VRRPWire
+import VRRP
 
 enum NeighborTarget: FuzzTarget {
   static let name = "neighbors"

@@ -1,7 +1,7 @@
 // A short description of a cluster for tests, and the configuration of each node that follows from it.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 package struct Blueprint: Equatable, Sendable {

@@ -1,7 +1,7 @@
 // A simulation that checkers observe at every step.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 /// An invariant that every run must keep. Checkers see only the trace and the `ClusterPicture` that is made from it, not the

@@ -1,7 +1,7 @@
 // Which hosts reach each other on which network, as the checkers see it.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 extension ClusterPicture {

@@ -1,7 +1,7 @@
 // Which node should hold the addresses: priorities and preemption, calculated from the cluster files alone.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 extension ClusterPicture {

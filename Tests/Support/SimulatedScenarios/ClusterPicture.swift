@@ -1,8 +1,8 @@
 // The state of the simulated cluster as the checkers see it. It is built from trace events only, with its own priority and
 // preemption rules, so that the checkers do not rely on the code they check.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 package struct ClusterPicture: Sendable {

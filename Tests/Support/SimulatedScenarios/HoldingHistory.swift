@@ -1,7 +1,7 @@
 // Which nodes held a virtual router's addresses, and when, as far as clients could reach them.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 package struct HoldingHistory: Sendable {

@@ -1,8 +1,8 @@
 // Random faults of single networks, unknown hosts, and attackers, for some of the scenarios that ScenarioGenerator draws. The numbers
 // are of their own, so that all other scenarios stay as they are.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 struct NetworkFaults {

@@ -1,7 +1,7 @@
 // The simulated networks as checkers see them: which frames can arrive, and how late.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 struct NetworkPicture: Sendable {

@@ -1,11 +1,10 @@
 // An attacker on a simulated network. It sees broadcast frames there, and sends packets of all kinds to the hosts: repeated and forged hellos,
 // claims to addresses, and advertisements.
 
-import FailoverNode
-import FailoverSimulation
+import Failover
 import NetworkTypes
+import Simulator
 import VRRP
-import VRRPWire
 
 struct RandomAttacker: Attacker {
   /// What it knows on each network that it has attacked, by interface.

@@ -1,7 +1,7 @@
 // What an attacker achieves: the difference from the same run without it.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 extension Scenario {

@@ -1,7 +1,7 @@
 // A cluster, the events that happen to it, and the expected results.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 package struct Scenario: Equatable, Sendable {

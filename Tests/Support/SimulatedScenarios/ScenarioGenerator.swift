@@ -1,7 +1,7 @@
 // Random scenarios: a small cluster and a few random events. At the end, all faults are removed.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 /// Generates scenarios. The same seed gives the same scenario.

@@ -12,8 +12,8 @@
 // The first addresses of a node are on the network that VRRP uses. Events are written like `ExternalEvent.description`. `preempt` is
 // true, false, rfc, or a delay.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 /// A line that cannot be parsed.

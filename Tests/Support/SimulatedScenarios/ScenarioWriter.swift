@@ -1,7 +1,7 @@
 // Writes scenarios as text, so that a random run can be saved as a file.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 extension Scenario {

@@ -1,7 +1,7 @@
 // A run as text, with one line for each notable event.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 package struct Transcript: Sendable {

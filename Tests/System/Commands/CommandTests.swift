@@ -1,7 +1,7 @@
 // vipctl on a node of a real cluster, with the commands that an admin uses during an outage.
 
 import ControlAPI
-import Rehearsal
+import Testbed
 import Testing
 import TextOutput
 

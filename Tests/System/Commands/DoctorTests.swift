@@ -1,7 +1,6 @@
 // Causes each problem that `vipctl doctor` can find, does what it says, and checks that the problem is gone.
 
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @testable import ControlAPI

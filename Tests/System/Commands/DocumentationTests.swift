@@ -5,8 +5,7 @@
 // nothing. BootedHostsTests uses the real ones.
 
 import FoundationEssentials
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("The documentation", .runsClustersForMinutes)

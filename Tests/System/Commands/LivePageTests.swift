@@ -1,8 +1,7 @@
 // The live page in a real browser: what a person sees during a failover.
 
 import FoundationEssentials
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite(

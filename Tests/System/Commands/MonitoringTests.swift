@@ -1,9 +1,8 @@
 // The Prometheus rules and the dashboard, checked with promtool and with the metrics of real daemons.
 
 import FoundationEssentials
-import Rehearsal
 import Repository
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Monitoring", .runsClusters, .printsDaemonLogs)

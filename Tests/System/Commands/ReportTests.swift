@@ -1,6 +1,6 @@
 // Nodes report to each other, so that each one shows the whole cluster: which node is next, and whether it would serve.
 
-import Rehearsal
+import Testbed
 import Testing
 
 @testable import ControlAPI

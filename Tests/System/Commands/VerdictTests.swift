@@ -1,8 +1,7 @@
 // What an admin reads first when woken at night: the same words in `vipctl status`, `vipctl probe`, `vipctl doctor`, and on the live page.
 
 import FoundationEssentials
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("The verdict", .runsClusters, .printsDaemonLogs)

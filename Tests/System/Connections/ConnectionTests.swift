@@ -1,8 +1,7 @@
 // Open connections while addresses move: they continue after a planned move, and their clients are told after a failure.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Open connections", .runsClusters, .printsDaemonLogs)

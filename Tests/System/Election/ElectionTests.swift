@@ -1,7 +1,6 @@
 // Which node holds the address in a healthy cluster, and the daemons' status.
 
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @testable import ControlAPI

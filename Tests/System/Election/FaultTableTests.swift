@@ -1,9 +1,7 @@
 // Runs each row of the fault table once. The address must move to the right node and back. `Tests/Tools/benchmark/run --fault-cases N`
 // measures how long that takes.
 
-import FaultTable
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("The fault table", .runsClusters)

@@ -2,8 +2,7 @@
 // faults take only seconds.
 
 import Glibc
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 import TextOutput
 

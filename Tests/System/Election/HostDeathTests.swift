@@ -1,6 +1,6 @@
 // The holder's host dies. The next node takes over after Active_Down_Interval. RFC 9568 §6.1
 
-import Rehearsal
+import Testbed
 import Testing
 
 @Suite("The holder's death", .runsClusters, .printsDaemonLogs)

@@ -1,7 +1,6 @@
 // What else happens on a host must not cost vipd its addresses: a disk that hangs, files that others empty, too few descriptors.
 
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("A host in trouble", .runsClusters, .printsDaemonLogs)

@@ -4,8 +4,7 @@ import ControlAPI
 import Glibc
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("One holder in any partition", .runsClusters, .printsDaemonLogs)

@@ -1,8 +1,7 @@
 // Planned moves, while a client opens a thousand connections per second.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Planned moves", .runsClusters, .printsDaemonLogs)

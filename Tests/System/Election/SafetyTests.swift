@@ -1,8 +1,7 @@
 // There must be exactly one holder, even if the holder's vipd fails or another program removes its address.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("A holder whose vipd fails", .runsClusters, .printsDaemonLogs)

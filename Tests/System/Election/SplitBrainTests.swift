@@ -1,7 +1,6 @@
 // Two holders that could not receive each other's advertisements, and what happens when they can.
 
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @testable import ControlAPI

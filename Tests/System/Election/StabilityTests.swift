@@ -2,8 +2,7 @@
 // does the same at 10 ms.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Stability", .runsClusters, .printsDaemonLogs)

@@ -1,8 +1,7 @@
 // The proxy's container ends: Docker stops it, or it dies.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("The end of a container", .runsClusters, .printsDaemonLogs)

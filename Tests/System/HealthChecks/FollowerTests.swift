@@ -1,8 +1,7 @@
 // What follows the address, with real daemons: programs that fail, are slow, or are overtaken; routes; and helpers that die or hang.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("What follows the address", .runsClusters, .printsDaemonLogs)

@@ -2,8 +2,8 @@
 
 import ControlAPI
 import Glibc
-import Rehearsal
 import Repository
+import Testbed
 import Testing
 
 @Suite("nginx through the virtual address", .runsClusters, .printsDaemonLogs)

@@ -1,8 +1,7 @@
 // Trackers for processes, scripts, and files, and the priorities that follow from their weights.
 
 import Glibc
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @testable import ControlAPI

@@ -1,8 +1,7 @@
 // FRR's vrrpd as a peer, as holder and as Backup: VRRPv3 with multicast, both families.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("FRR as a peer", .runsClustersForMinutes, .printsDaemonLogs)

@@ -4,8 +4,7 @@
 import FoundationEssentials
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("A migration with only vipctl", .runsClusters)

@@ -4,8 +4,7 @@
 import ControlAPI
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 import TextOutput
 

@@ -2,8 +2,7 @@
 // report the difference and name the other node.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Mismatches with keepalived", .runsClusters, .printsDaemonLogs)

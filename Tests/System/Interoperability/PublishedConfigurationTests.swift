@@ -3,9 +3,8 @@
 
 import ControlAPI
 import Glibc
-import Rehearsal
 import Repository
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("The published configuration", .runsClusters, .printsDaemonLogs)

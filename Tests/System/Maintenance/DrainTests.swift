@@ -1,7 +1,6 @@
 // A node that is drained for maintenance and then resumed.
 
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @testable import ControlAPI

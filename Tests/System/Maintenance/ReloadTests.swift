@@ -3,8 +3,7 @@
 import ControlAPI
 import Glibc
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Reload", .runsClusters, .printsDaemonLogs)

@@ -1,7 +1,6 @@
 // A planned restart, as for an upgrade: vipd ends without a release, and the next one continues within the lease.
 
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Planned restarts", .runsClusters, .printsDaemonLogs)

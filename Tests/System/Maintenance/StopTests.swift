@@ -2,8 +2,7 @@
 
 import ControlAPI
 import Glibc
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Stopping", .runsClusters, .printsDaemonLogs)

@@ -1,7 +1,6 @@
 // Addresses whose meaning depends on their interface: a node's own one on lo, and the same link-local one on several networks.
 
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Addresses and their interfaces", .runsClusters, .printsDaemonLogs)

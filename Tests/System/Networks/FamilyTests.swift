@@ -1,8 +1,7 @@
 // IPv4 and IPv6: all addresses of a virtual router move together, and neighbors are updated immediately.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Families", .runsClusters, .printsDaemonLogs)

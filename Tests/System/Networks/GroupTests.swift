@@ -1,8 +1,7 @@
 // The other forms of VRRP: multicast, and version 2 with and without a password.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Multicast and version 2", .runsClusters, .printsDaemonLogs)

@@ -1,8 +1,7 @@
 // With a default file, vipd changes nothing on a host except the virtual addresses, and disturbs no other host.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("No harm to hosts", .runsClusters, .printsDaemonLogs)

@@ -1,8 +1,7 @@
 // Links and addresses disappear and return. The node stops participating when it must, reports why, and resumes by itself.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Links and interfaces", .runsClusters, .printsDaemonLogs)

@@ -3,11 +3,9 @@
 
 import Glibc
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 import VRRP
-import VRRPWire
 
 @testable import ControlAPI
 

@@ -1,7 +1,6 @@
 // Other kinds of clusters: two networks, and two addresses that are both in use.
 
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @testable import ControlAPI

@@ -1,8 +1,7 @@
 // The packets that vipd sends, as Wireshark decodes them.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("On the wire", .runsClusters, .printsDaemonLogs)

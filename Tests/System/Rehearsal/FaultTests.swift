@@ -2,10 +2,9 @@
 
 import HostTools
 import NetworkTypes
-import TestbedTools
 import Testing
 
-@testable import Rehearsal
+@testable import Testbed
 
 @Suite("Faults", .runsClusters)
 struct FaultTests {

@@ -1,10 +1,9 @@
 // Checks the test bed and its client with keepalived, whose behavior is known. `Tests/Tools/benchmark/run` compares the times.
 
 import Glibc
-import TestbedTools
 import Testing
 
-@testable import Rehearsal
+@testable import Testbed
 
 @Suite("The test bed and its client, checked with keepalived", .runsClusters)
 struct KeepalivedTests {

@@ -1,11 +1,10 @@
 // From a cluster file to networks, faults, and predictions, without a kernel.
 
-import ClusterConfiguration
-import FailoverSimulation
-import TestbedTools
+import Configuration
+import Simulator
 import Testing
 
-@testable import Rehearsal
+@testable import Testbed
 
 @Suite("Networks of a cluster file")
 struct RehearsalNetworkTests {

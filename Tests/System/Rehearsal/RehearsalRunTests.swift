@@ -2,10 +2,9 @@
 
 import Glibc
 import Synchronization
-import TestbedTools
 import Testing
 
-@testable import Rehearsal
+@testable import Testbed
 
 @Suite("Rehearsal", .runsClusters)
 struct RehearsalRunTests {

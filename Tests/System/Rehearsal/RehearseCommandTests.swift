@@ -5,10 +5,9 @@ import FoundationEssentials
 import Glibc
 import HostTools
 import Repository
-import TestbedTools
 import Testing
 
-@testable import Rehearsal
+@testable import Testbed
 
 @Suite("vipctl rehearse", .runsClusters)
 struct RehearseCommandTests {

@@ -2,10 +2,9 @@
 
 import Glibc
 import HostTools
-import TestbedTools
 import Testing
 
-@testable import Rehearsal
+@testable import Testbed
 
 @Suite("Test bed", .runsClusters)
 struct TestbedTests {

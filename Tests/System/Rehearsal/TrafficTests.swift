@@ -1,11 +1,10 @@
 // How the measuring client evaluates its answers.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
-import TestbedTools
 import Testing
 
-@testable import Rehearsal
+@testable import Testbed
 
 @Suite("Traffic record")
 struct TrafficTallyTests {

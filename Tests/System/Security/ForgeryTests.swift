@@ -3,8 +3,7 @@
 import ControlAPI
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Forged advertisements", .runsClusters, .printsDaemonLogs)

@@ -4,8 +4,7 @@
 import ControlAPI
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("A flood of forged packets", .runsClusters, .printsDaemonLogs)

@@ -2,7 +2,7 @@
 
 import ControlAPI
 import Glibc
-import Rehearsal
+import Testbed
 import Testing
 
 @Suite("Privileges", .runsClusters, .printsDaemonLogs)

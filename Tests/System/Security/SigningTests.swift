@@ -1,8 +1,7 @@
 // Signing is introduced in a running cluster, and its key is replaced, one node after the other.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Signing", .runsClusters, .printsDaemonLogs)

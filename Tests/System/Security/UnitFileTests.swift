@@ -3,8 +3,8 @@
 
 import ControlAPI
 import Glibc
-import Rehearsal
 import Repository
+import Testbed
 import Testing
 
 @Suite("Unit file", .runsClusters, .printsDaemonLogs)

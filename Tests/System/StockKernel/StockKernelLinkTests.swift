@@ -1,7 +1,6 @@
 // VLANs, bonds, VRFs, and other links that only a distribution's kernel has for certain.
 
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Links on a stock kernel", .runsClusters, .printsDaemonLogs)

@@ -1,7 +1,6 @@
 // The routing mesh of a real Docker Swarm, which needs IPVS. `RoutingMeshTests` has the cases that a stub of Docker can show.
 
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Swarm's routing mesh on a stock kernel", .runsClusters, .printsDaemonLogs)

@@ -1,8 +1,7 @@
 // One cluster on a distribution's own kernel, which has other features than that of a build machine. The suites in this folder run in
 // an emulated machine: `Tests/run` boots one for this suite, and `Tests/run kernels` for the others.
 
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("A stock kernel", .runsClusters, .printsDaemonLogs)

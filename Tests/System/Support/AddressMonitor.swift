@@ -1,6 +1,6 @@
 // Records when a kernel added and removed an address, from its notifications.
 
-import Rehearsal
+import Testbed
 import Testing
 
 struct AddressMonitor {

@@ -1,7 +1,7 @@
 // Chromium on a host of the test bed, controlled with WebDriver (https://www.w3.org/TR/webdriver2/).
 
 import FoundationEssentials
-import Rehearsal
+import Testbed
 
 struct Browser: Sendable {
   private static let port = 9515

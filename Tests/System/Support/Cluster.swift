@@ -3,9 +3,8 @@
 import ControlAPI
 import Glibc
 import NetworkTypes
-import Rehearsal
 import Synchronization
-import TestbedTools
+import Testbed
 import Testing
 import TextOutput
 

@@ -1,6 +1,6 @@
 // The cluster file of a test, with a parameter for each setting that tests change and defaults for the rest.
 
-import Rehearsal
+import Testbed
 
 struct ClusterFile: Sendable {
   /// In the order of the nodes. With nil, the file has no priorities.

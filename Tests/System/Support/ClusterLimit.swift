@@ -4,7 +4,7 @@
 import Dispatch
 import HostTools
 import NetworkTypes
-import Rehearsal
+import Testbed
 import Testing
 
 package struct ClusterLimit: TestTrait, SuiteTrait, TestScoping {

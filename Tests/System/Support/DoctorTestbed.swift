@@ -1,7 +1,7 @@
 // Uses `vipctl doctor` as an admin does: find a problem, run the commands that it prints, and check again.
 
 import FoundationEssentials
-import Rehearsal
+import Testbed
 import Testing
 
 /// Runs `vipctl doctor` on the hosts of a test bed.
@@ -21,7 +21,7 @@ struct DoctorTestbed: Sendable {
   }
 
   struct Examination: Sendable {
-    var status: Rehearsal.ExitStatus
+    var status: ProgramExit
     var findings: [Finding]
 
     subscript(_ kind: String) -> [Finding] { findings.filter { $0.kind == kind } }
@@ -81,7 +81,7 @@ struct DoctorTestbed: Sendable {
       return found != nil
     }
     let finding = try #require(found)
-    let codes: [Rehearsal.ExitStatus] =
+    let codes: [ProgramExit] =
       switch finding.severity {
       case "error": [.exited(3)]
       case "warning": [.exited(2), .exited(3)]

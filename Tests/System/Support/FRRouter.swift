@@ -5,7 +5,7 @@
 
 import ControlAPI
 import NetworkTypes
-import Rehearsal
+import Testbed
 
 /// A VRRPv3 router with both families, using multicast on `eth0`.
 struct FRRouter {

@@ -1,7 +1,6 @@
 // Services in Swarm's routing mesh, with a stub of Docker. `StockKernelMeshTests` has a real mesh.
 
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("Swarm's routing mesh", .runsClusters, .printsDaemonLogs)

@@ -1,9 +1,8 @@
 // vipd as a service of a real Docker Swarm: the command of the tutorial, and managers that come and go.
 
 import ControlAPI
-import Rehearsal
 import Repository
-import TestbedTools
+import Testbed
 import Testing
 import TextOutput
 

@@ -4,8 +4,7 @@
 import ControlAPI
 import Glibc
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 import Testing
 
 @Suite("A Docker Swarm of three managers", .runsClustersForMinutes, .printsDaemonLogs)

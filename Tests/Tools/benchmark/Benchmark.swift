@@ -4,9 +4,8 @@
 // Everything runs in a temporary cluster of three nodes on this machine. Results are saved only with --output.
 
 import ArgumentParser
-import FaultTable
 import Glibc
-import Rehearsal
+import Testbed
 
 @main struct Benchmark: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

@@ -3,8 +3,7 @@
 import Glibc
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 
 final class BenchmarkCluster {
   let testbed: Testbed

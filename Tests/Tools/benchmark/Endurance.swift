@@ -1,7 +1,6 @@
 // The default interval on a host that is as busy as it can be: counts how often a node takes over from a healthy holder.
 
-import Rehearsal
-import TestbedTools
+import Testbed
 
 struct Endurance: Sendable, Codable {
   /// Whether vipd has real-time scheduling. The README's Swarm command does not grant it.

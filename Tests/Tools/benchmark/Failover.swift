@@ -1,11 +1,10 @@
 // One kind of failover, measured repeatedly at random phases of the timers.
 
 import ArgumentParser
-import FailoverSimulation
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Simulator
+import Testbed
 
 /// A fault or a stop of the holder, n1. n2 takes over, except after a restart.
 enum Fault: String, Sendable, CaseIterable, Codable, ExpressibleByArgument {

@@ -2,8 +2,7 @@
 
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 
 struct FalseAlarm: Sendable, Codable {
   enum Cause: String, Sendable, Codable, CaseIterable {

@@ -1,8 +1,6 @@
 // The fault table: each fault repeated, with vipd and with keepalived.
 
-import FaultTable
-import Rehearsal
-import TestbedTools
+import Testbed
 
 extension Contender {
   func candidate(interval: Int) throws -> Candidate {

@@ -3,7 +3,7 @@
 import Glibc
 import HostTools
 import NetworkTypes
-import Rehearsal
+import Testbed
 
 struct Footprint: Sendable, Codable {
   var contender: Contender

@@ -2,8 +2,7 @@
 
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 
 struct ConnectionMeasurement: Sendable, Codable {
   var contender: Contender

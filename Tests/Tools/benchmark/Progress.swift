@@ -3,8 +3,8 @@
 import Glibc
 import HostTools
 import NetworkTypes
-import Rehearsal
 import Synchronization
+import Testbed
 
 final class Progress: Sendable {
   private struct State {

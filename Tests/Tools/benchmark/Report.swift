@@ -2,7 +2,7 @@
 
 import ControlAPI
 import Glibc
-import Rehearsal
+import Testbed
 import TextOutput
 
 struct Report: Sendable, Codable {

@@ -1,8 +1,6 @@
 // The CPU time that the reports between nodes cost.
 
-import FaultTable
-import Rehearsal
-import TestbedTools
+import Testbed
 
 enum ReportCost {
   static let nodes = 7

@@ -3,8 +3,7 @@
 import Glibc
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 
 struct ScaleMeasurement: Sendable, Codable {
   var contender: Contender

@@ -4,8 +4,7 @@
 
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 
 struct SplitBrainMeasurement: Sendable, Codable {
   var contender: Contender

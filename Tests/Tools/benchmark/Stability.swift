@@ -1,8 +1,7 @@
 // Ten virtual routers at the shortest interval: counts how often a node takes over from a healthy holder.
 
 import ControlAPI
-import Rehearsal
-import TestbedTools
+import Testbed
 import TextOutput
 
 struct StabilityMeasurement: Sendable, Codable {

@@ -2,8 +2,7 @@
 
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
+import Testbed
 
 struct Standstill: Sendable, Codable {
   /// In milliseconds, like the times below.

@@ -4,9 +4,9 @@
 // `explore orders DEPTH` for every order of events.
 
 import CLinux
-import FailoverSimulation
 import Glibc
 import SimulatedScenarios
+import Simulator
 
 @main struct Explore {
   static func main() {

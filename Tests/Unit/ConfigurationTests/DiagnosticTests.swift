@@ -1,6 +1,6 @@
 // Every error and warning about values and their relations, with its position.
 
-import ClusterConfiguration
+import Configuration
 import Testing
 
 /// A file and all its expected diagnostics.

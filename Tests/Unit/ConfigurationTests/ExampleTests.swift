@@ -1,6 +1,6 @@
 // The example files of the package, and errors when a file is read from disk.
 
-import ClusterConfiguration
+import Configuration
 import FoundationEssentials
 import NetworkTypes
 import Repository

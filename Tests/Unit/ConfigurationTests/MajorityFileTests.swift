@@ -1,6 +1,6 @@
 // `when_cut_off: release` and `witness` in the cluster file.
 
-import ClusterConfiguration
+import Configuration
 import Testing
 import VRRP
 

@@ -4,7 +4,7 @@ import NetworkTypes
 import Testing
 import VRRP
 
-@testable import ClusterConfiguration
+@testable import Configuration
 
 @Suite struct ModelTests {
   @Test func defaults() throws {

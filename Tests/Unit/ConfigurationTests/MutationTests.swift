@@ -1,6 +1,6 @@
 // Randomly damaged files. The parser accepts each one, or rejects it with a reason and a position. It never traps.
 
-import ClusterConfiguration
+import Configuration
 import Testing
 
 @Suite struct MutationTests {

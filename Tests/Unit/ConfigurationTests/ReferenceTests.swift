@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import ClusterConfiguration
+@testable import Configuration
 
 @Suite("Cluster file reference")
 struct ReferenceTests {

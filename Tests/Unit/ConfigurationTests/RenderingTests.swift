@@ -4,7 +4,7 @@ import Repository
 import Testing
 import TextOutput
 
-@testable import ClusterConfiguration
+@testable import Configuration
 
 @Suite struct RenderingTests {
   private func report(_ text: String) -> CheckReport {

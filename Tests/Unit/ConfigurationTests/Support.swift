@@ -1,6 +1,6 @@
 // Helpers for the tests of the cluster file.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import Repository
 import Testing

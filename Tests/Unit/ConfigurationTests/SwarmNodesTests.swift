@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import ClusterConfiguration
+@testable import Configuration
 
 @Suite("Nodes from a Docker Swarm")
 struct SwarmNodesTests {

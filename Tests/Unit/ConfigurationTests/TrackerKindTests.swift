@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import ClusterConfiguration
+@testable import Configuration
 
 @Suite("Tracker kinds in the file")
 struct TrackerKindTests {

@@ -1,6 +1,6 @@
 // URLs in trackers: what the server is told, and what people are shown.
 
-import ClusterConfiguration
+import Configuration
 import Testing
 
 @Suite("URLs of trackers")

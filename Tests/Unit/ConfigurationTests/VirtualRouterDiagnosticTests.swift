@@ -1,6 +1,6 @@
 // Errors and warnings about virtual routers and `control`, with their positions.
 
-import ClusterConfiguration
+import Configuration
 import Testing
 
 /// A file whose virtual router has these keys. The first one is on line 9.

@@ -1,6 +1,6 @@
 // Priorities, weights, and which node holds the address after a failure.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import Testing
 import VRRP

@@ -1,6 +1,6 @@
 // Invalid YAML gives an error with a position. It never crashes the parser.
 
-import ClusterConfiguration
+import Configuration
 import Testing
 
 @Suite struct YAMLTests {

@@ -1,7 +1,7 @@
 // Pairs of hosts whose files differ, or that have several instances and networks.
 
-import ClusterConfiguration
-import KeepalivedConversion
+import Configuration
+import Convert
 import NetworkTypes
 import Testing
 import VRRP

@@ -1,11 +1,11 @@
 // Converts keepalived configurations: a whole cluster, and each pitfall separately.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import Testing
 import VRRP
 
-@testable import KeepalivedConversion
+@testable import Convert
 
 @Suite("Conversion of keepalived.conf")
 struct KeepalivedConversionTests {

@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import KeepalivedConversion
+@testable import Convert
 
 @Suite("The syntax of keepalived.conf")
 struct KeepalivedStatementTests {

@@ -5,10 +5,9 @@ import Glibc
 import NetworkTypes
 import Testing
 import VRRP
-import VRRPWire
 
-@testable import FailoverNode
-@testable import VIPDaemon
+@testable import Daemon
+@testable import Failover
 
 @Suite struct AddressClaimTests {
   private static let otherHost = MACAddress(bytes: [2, 0, 0, 0, 0, 9])!

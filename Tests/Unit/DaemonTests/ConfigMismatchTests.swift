@@ -5,7 +5,7 @@ import NetworkTypes
 import Testing
 import VRRP
 
-@testable import VIPDaemon
+@testable import Daemon
 
 @Suite struct ConfigMismatchTests {
   private func problems(_ bench: Bench) async -> [String] { await bench.agent.status().health.problems }

@@ -4,7 +4,7 @@ import ControlAPI
 import NIOCore
 import Testing
 
-@testable import VIPDaemon
+@testable import Daemon
 
 @Suite(.timeLimit(.minutes(3))) struct ControlBoundsTests {
   @Test func turnsAwayConnectionsThatAreTooMany() async throws {

@@ -5,7 +5,7 @@ import NIOCore
 import Synchronization
 import Testing
 
-@testable import VIPDaemon
+@testable import Daemon
 
 @Suite(.timeLimit(.minutes(2))) struct ControlEventsTests {
   private static func event(_ message: String) -> ControlEvent {

@@ -3,7 +3,7 @@
 import Testing
 
 @testable import ControlAPI
-@testable import VIPDaemon
+@testable import Daemon
 
 @Suite struct ControlMetricsTests {
   @Test func areThese() {

@@ -4,7 +4,7 @@ import Dispatch
 import Glibc
 import Testing
 
-@testable import VIPDaemon
+@testable import Daemon
 
 @Suite("Who may run commands")
 struct ControlCallerTests {

@@ -1,6 +1,6 @@
 // Every route and method of the control server, over TCP and the Unix socket.
 
-import ClusterConfiguration
+import Configuration
 import Glibc
 import Logging
 import NIOCore
@@ -8,7 +8,7 @@ import Testing
 import TextOutput
 
 @testable import ControlAPI
-@testable import VIPDaemon
+@testable import Daemon
 
 @Suite(.timeLimit(.minutes(2))) struct ControlServerTests {
   @Test(arguments: [ControlTransport.unix, .tcp])

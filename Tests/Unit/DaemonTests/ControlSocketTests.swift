@@ -5,7 +5,7 @@ import Glibc
 import Logging
 import Testing
 
-@testable import VIPDaemon
+@testable import Daemon
 
 @Suite(.timeLimit(.minutes(1))) struct ControlSocketTests {
   private let directory = TemporaryDirectory()

@@ -1,6 +1,6 @@
 // Helpers for the tests of the control server: a fake daemon, and a client that sends any bytes.
 
-import ClusterConfiguration
+import Configuration
 import Glibc
 import Logging
 import NIOCore
@@ -10,7 +10,7 @@ import Synchronization
 import TextOutput
 
 @testable import ControlAPI
-@testable import VIPDaemon
+@testable import Daemon
 
 /// A daemon whose status the test sets. It counts how often it is asked.
 final class FakeDaemon: ControlSource {

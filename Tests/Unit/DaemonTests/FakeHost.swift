@@ -1,9 +1,9 @@
 // A simulated host network, and a bench that runs a driver with it.
 
 import CLinux
-import ClusterConfiguration
+import Configuration
 import Dispatch
-import FailoverNode
+import Failover
 import Glibc
 import HostTools
 import Logging
@@ -11,9 +11,8 @@ import NetworkTypes
 import Synchronization
 import Testing
 import VRRP
-import VRRPWire
 
-@testable import VIPDaemon
+@testable import Daemon
 
 /// What a driver did to its network, in order.
 enum HostCall: Equatable, Sendable {

@@ -4,7 +4,7 @@ import NetworkTypes
 import Testing
 import VRRP
 
-@testable import VIPDaemon
+@testable import Daemon
 
 @Suite struct GroupTests {
   private static let eth0 = NetworkInterface(

@@ -9,8 +9,8 @@ import Testing
 import TextOutput
 import VRRP
 
-@testable import FailoverNode
-@testable import VIPDaemon
+@testable import Daemon
+@testable import Failover
 
 @Suite("Hooks and history")
 struct HookTests {

@@ -8,8 +8,8 @@ import Synchronization
 import Testing
 import VRRP
 
-@testable import FailoverNode
-@testable import VIPDaemon
+@testable import Daemon
+@testable import Failover
 
 @Suite struct NodeDriverTests {
   private func state(_ bench: Bench) async -> StateName? {

@@ -6,11 +6,11 @@ import NIOPosix
 import NetworkTypes
 import Testing
 import TextOutput
-import VRRPWire
+import VRRP
 
 @testable import ControlAPI
-@testable import FailoverNode
-@testable import VIPDaemon
+@testable import Daemon
+@testable import Failover
 
 @Suite("Reports of other nodes")
 struct PeerReportsTests {

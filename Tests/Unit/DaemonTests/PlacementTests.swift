@@ -5,8 +5,8 @@ import Testing
 import TextOutput
 import VRRP
 
-@testable import FailoverNode
-@testable import VIPDaemon
+@testable import Daemon
+@testable import Failover
 
 @Suite struct PlacementTests {
   private static func interface(

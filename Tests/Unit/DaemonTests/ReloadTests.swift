@@ -1,13 +1,13 @@
 // Reloads of the cluster file in a running driver.
 
 import ControlAPI
-import FailoverNode
+import Failover
 import Glibc
 import NetworkTypes
 import Testing
 import VRRP
 
-@testable import VIPDaemon
+@testable import Daemon
 
 @Suite struct ReloadTests {
   private func activeBench() async throws -> Bench {

@@ -3,12 +3,12 @@
 import CLinux
 import Dispatch
 import Glibc
-import HealthProbes
+import HealthChecks
 import NetworkTypes
 import Synchronization
 import Testing
 
-@testable import VIPDaemon
+@testable import Daemon
 
 @Suite struct VRRPLoopTests {
   /// Runs a loop on its own thread while `body` runs.

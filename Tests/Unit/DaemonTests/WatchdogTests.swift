@@ -4,7 +4,7 @@ import Glibc
 import Synchronization
 import Testing
 
-@testable import VIPDaemon
+@testable import Daemon
 
 @Suite("Watchdog")
 struct WatchdogTests {

@@ -1,11 +1,11 @@
 // Three nodes exchange their lists in virtual time: what each keeps, forwards, and resets.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import Testing
-import VRRPWire
+import VRRP
 
-@testable import FailoverNode
+@testable import Failover
 
 struct ConnectionsTests {
   @Test func aKeeperServesUntilItsLastConnectionHasEnded() {

@@ -1,11 +1,10 @@
 // How a node takes in a changed cluster file.
 
-import FailoverNode
+import Failover
 import NetworkTypes
 import ProtocolFixtures
 import Testing
 import VRRP
-import VRRPWire
 
 @Suite("Changed cluster file")
 struct FileTests {

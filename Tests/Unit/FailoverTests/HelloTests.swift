@@ -1,11 +1,10 @@
 // Two nodes that exchange hellos, step by step, and what an attacker can do with them.
 
-import FailoverNode
+import Failover
 import NetworkTypes
 import ProtocolFixtures
 import Testing
 import VRRP
-import VRRPWire
 
 @Suite("Hellos between nodes")
 struct HelloTests {

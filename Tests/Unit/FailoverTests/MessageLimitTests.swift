@@ -5,7 +5,7 @@ import ProtocolFixtures
 import Testing
 import VRRP
 
-@testable import FailoverNode
+@testable import Failover
 
 @Suite("Limits for messages")
 struct MessageLimitTests {

@@ -1,6 +1,6 @@
 // Several virtual routers on one node: which ones an event concerns, and what trackers, links, and drains do to each.
 
-import FailoverNode
+import Failover
 import NetworkTypes
 import ProtocolFixtures
 import Testing

@@ -1,6 +1,6 @@
 // How a node counts and reports another Active Router.
 
-import FailoverNode
+import Failover
 import NetworkTypes
 import ProtocolFixtures
 import Testing

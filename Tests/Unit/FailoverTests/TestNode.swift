@@ -1,10 +1,9 @@
 // A node on a simulated host with two interfaces.
 
-import FailoverNode
+import Failover
 import NetworkTypes
 import ProtocolFixtures
 import VRRP
-import VRRPWire
 
 /// Passes events to a node as the driver does, and keeps the host's addresses up to date.
 struct TestNode {

@@ -1,9 +1,9 @@
-import ClusterConfiguration
+import Configuration
 import Glibc
 import Synchronization
 import Testing
 
-@testable import HealthProbes
+@testable import HealthChecks
 
 /// Many runs must not leak descriptors or processes. Other tests run in the same process at the same time and hold some dozens of
 /// descriptors for a moment. Hundreds of runs make a leak visible against that.

@@ -6,8 +6,8 @@ import NetworkTypes
 import Synchronization
 import Testing
 
-@testable import ClusterConfiguration
-@testable import HealthProbes
+@testable import Configuration
+@testable import HealthChecks
 
 @Suite("Docker and Swarm trackers")
 struct EngineTrackerTests {

@@ -3,7 +3,7 @@
 import Glibc
 import Testing
 
-@testable import HealthProbes
+@testable import HealthChecks
 
 @Suite("Hook runs")
 struct HookRunTests {

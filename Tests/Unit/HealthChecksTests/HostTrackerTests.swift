@@ -1,12 +1,12 @@
 // The tracker kinds `unit`, `file`, and `interface`, and processes that are found by their command lines.
 
-import ClusterConfiguration
+import Configuration
 import Glibc
 import NetworkTypes
 import Synchronization
 import Testing
 
-@testable import HealthProbes
+@testable import HealthChecks
 
 @Suite("File, interface, unit, and command line trackers")
 struct HostTrackerTests {

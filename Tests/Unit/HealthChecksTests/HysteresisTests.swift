@@ -2,7 +2,7 @@ import NetworkTypes
 import Synchronization
 import Testing
 
-@testable import HealthProbes
+@testable import HealthChecks
 
 @Suite struct HysteresisTests {
   struct Row: Sendable, CustomTestStringConvertible {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import HealthProbes
+@testable import HealthChecks
 
 @Suite struct OneLineTests {
   @Test(arguments: [

@@ -1,7 +1,7 @@
 import Glibc
 import Testing
 
-@testable import HealthProbes
+@testable import HealthChecks
 
 @Suite struct ProcessTableTests {
   /// The fields of /proc/PID/stat up to the start time. The letter is the state.

@@ -2,7 +2,7 @@ import CLinux
 import Glibc
 import Testing
 
-@testable import HealthProbes
+@testable import HealthChecks
 
 @Suite struct ProcessTrackerTests {
   @Test func deathAndBirth() async throws {

@@ -2,7 +2,7 @@ import Glibc
 import Synchronization
 import Testing
 
-@testable import HealthProbes
+@testable import HealthChecks
 
 @Suite struct ScriptTrackerTests {
   // MARK: Results

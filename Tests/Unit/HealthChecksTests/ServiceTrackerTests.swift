@@ -6,9 +6,9 @@ import Synchronization
 import Testing
 import TextOutput
 
-@testable import ClusterConfiguration
+@testable import Configuration
 @testable import HTTPClient
-@testable import HealthProbes
+@testable import HealthChecks
 
 @Suite("HTTP and TCP trackers")
 struct ServiceTrackerTests {

@@ -8,9 +8,9 @@ import NIOPosix
 import Synchronization
 import Testing
 
-@testable import ClusterConfiguration
+@testable import Configuration
 @testable import HTTPClient
-@testable import HealthProbes
+@testable import HealthChecks
 
 final class StandInServer: Sendable {
   struct Request: Sendable, Hashable {

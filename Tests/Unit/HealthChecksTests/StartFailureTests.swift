@@ -5,7 +5,7 @@ import Synchronization
 import Testing
 import TextOutput
 
-@testable import HealthProbes
+@testable import HealthChecks
 
 /// If a script cannot be started, the check fails with the reason.
 @Suite struct StartFailureTests {

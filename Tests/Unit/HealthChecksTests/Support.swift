@@ -1,13 +1,13 @@
 // Helpers for the tests of this module: a simple event loop, processes with unique names, scripts in temporary directories, and a
 // log of tracker reports that tests can wait for.
 import CLinux
-import ClusterConfiguration
+import Configuration
 import Glibc
 import Synchronization
 import Testing
 import TextOutput
 
-@testable import HealthProbes
+@testable import HealthChecks
 
 /// An event loop with one thread and poll(2).
 final class PollWaiter: DescriptorWaiting {

@@ -5,9 +5,9 @@ import CLibssl
 import Glibc
 import Testing
 
-@testable import ClusterConfiguration
+@testable import Configuration
 @testable import HTTPClient
-@testable import HealthProbes
+@testable import HealthChecks
 
 @Suite("TLS")
 struct TLSTests {

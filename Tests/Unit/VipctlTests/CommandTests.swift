@@ -1,6 +1,6 @@
 // The vipctl binary as an admin runs it, with the daemon's own control server.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import Glibc
 import Logging
@@ -10,7 +10,7 @@ import Synchronization
 import Testing
 import TextOutput
 
-@testable import VIPDaemon
+@testable import Daemon
 @testable import vipctl
 
 @Suite(.timeLimit(.minutes(3))) struct CommandTests {

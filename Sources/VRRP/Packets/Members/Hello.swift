@@ -5,7 +5,6 @@
 // type: neither firewalls nor addresses nor routes concern them.
 
 import NetworkTypes
-import VRRP
 
 public struct Hello: Sendable, Hashable {
   /// The addresses of both nodes on VRRP's own network.

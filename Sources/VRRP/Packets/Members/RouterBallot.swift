@@ -1,7 +1,6 @@
 // A ballot on the wire: the end of a hello, which signs it and carries it on every network of the cluster.
 
 import NetworkTypes
-import VRRP
 
 public struct RouterBallot: Sendable, Hashable {
   public var vrid: VRID

@@ -2,7 +2,6 @@
 
 import CLibssl
 import NetworkTypes
-import VRRP
 
 /// 128 bits that only two nodes know.
 public struct Secret: Sendable, Hashable {

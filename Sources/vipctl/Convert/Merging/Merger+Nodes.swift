@@ -1,7 +1,7 @@
 // The nodes, their addresses, and their order. keepalived does not need to know the other hosts. vipd ignores a host that its file does not
 // name, so a missing one would be a second holder.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import TextOutput
 import VRRP

@@ -1,6 +1,6 @@
 // Converts a virtual router so that it can share its election with keepalived during a migration, or says that it cannot.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import TextOutput
 import VRRP

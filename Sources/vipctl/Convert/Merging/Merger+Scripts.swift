@@ -1,6 +1,6 @@
 // Converts the commands of checks and notify scripts. keepalived starts them without a shell, and as root unless the file names a user.
 
-import ClusterConfiguration
+import Configuration
 
 extension Merger {
   mutating func programs(of router: Router) -> [ClusterConfiguration.Program] {

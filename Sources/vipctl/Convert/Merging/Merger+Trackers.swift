@@ -1,6 +1,6 @@
 // Converts checks and their weights. Each host keeps its own checks.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import TextOutput
 import VRRP

@@ -1,7 +1,7 @@
 // Makes one cluster of the settings of all hosts: first the nodes, then each virtual router with its trackers and programs, and last the
 // weights, which need the whole.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import VRRP
 

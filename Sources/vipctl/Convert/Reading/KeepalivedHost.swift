@@ -1,6 +1,6 @@
 // The VRRP settings in the keepalived.conf of one host.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import VRRP
 

@@ -1,6 +1,6 @@
 // Reads a `vrrp_instance`: its election, addresses, routes, and keys.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import VRRP
 

@@ -1,6 +1,6 @@
 // Reads the settings from the statements of keepalived.conf, and reports everything that it cannot read.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 
 struct KeepalivedReader: FindingCollector {

@@ -1,7 +1,7 @@
 // A bond loses all frames from the failure of a port until it changes to another one. If that takes longer than VRRP waits, the other
 // nodes take over from a host that works.
 
-import ClusterConfiguration
+import Configuration
 import LinuxNetwork
 import TextOutput
 

@@ -1,6 +1,6 @@
 // Problems in the status of the running vipd. Pure: the status is passed in.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import Glibc
 import HostTools

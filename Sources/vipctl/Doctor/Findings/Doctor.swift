@@ -1,7 +1,7 @@
 // Runs all checks of `vipctl doctor`: on this host, and on its network for a few seconds. Changes nothing, and works before vipd
 // is set up.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import LinuxNetwork
 import NetworkTypes

@@ -1,6 +1,6 @@
 // The input of all checks: the cluster file, this host's node and interfaces, and the status of the running vipd.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import LinuxNetwork
 import NetworkTypes

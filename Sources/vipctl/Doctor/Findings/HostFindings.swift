@@ -1,6 +1,6 @@
 // Checks this host's interfaces and scripts, and that keepalived does not have the same addresses.
 
-import ClusterConfiguration
+import Configuration
 import Glibc
 import HostTools
 import NetworkTypes

@@ -1,7 +1,7 @@
 // Advertisements that are lost between two nodes, and where. vipd knows of the loss from the other nodes' hellos, which firewalls do
 // not affect. If the doctor sees the advertisements at the link layer, this host drops them.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import NetworkTypes
 import TextOutput

@@ -1,6 +1,6 @@
 // What can go wrong between a Docker Swarm and a virtual address.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import TextOutput
 

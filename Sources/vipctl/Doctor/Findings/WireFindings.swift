@@ -1,9 +1,8 @@
 // Compares the advertisements on the network with the cluster file. Pure: the recorded advertisements are passed in.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 struct WireFindings: Sendable {
   let context: DoctorContext

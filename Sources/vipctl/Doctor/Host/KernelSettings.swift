@@ -1,7 +1,7 @@
 // Checks kernel settings (sysctl) that can break an address that moves between hosts. For many settings the kernel combines the
 // interface's value with that of `all`.
 
-import ClusterConfiguration
+import Configuration
 import HostTools
 import NetworkTypes
 

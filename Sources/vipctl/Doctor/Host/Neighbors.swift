@@ -1,11 +1,10 @@
 // Sends ARP and neighbor discovery requests to find peers that cannot be reached, and hosts that have a virtual address without
 // advertising it. The frames bypass this host's firewall.
 
-import ClusterConfiguration
+import Configuration
 import LinuxNetwork
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 struct Neighbors: Sendable {
   let context: DoctorContext

@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import VRRP
-import VRRPWire
 
 struct Observation: Sendable, Hashable {
   /// Since the doctor began to listen.

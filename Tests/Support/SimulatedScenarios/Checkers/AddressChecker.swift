@@ -2,8 +2,8 @@
 // frozen may keep them until their lease ends. A host without power, or one that vipd has left in order, has none. Addresses are
 // announced only after they are installed.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 struct AddressChecker: Checker {

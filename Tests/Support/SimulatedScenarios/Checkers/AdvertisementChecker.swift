@@ -1,7 +1,7 @@
 // Every advertisement matches the sender's cluster file and trackers, and every receiver can decode it.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 struct AdvertisementChecker: Checker {

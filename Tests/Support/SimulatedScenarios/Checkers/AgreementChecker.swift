@@ -2,8 +2,8 @@
 // differences between the cluster files split the nodes into groups, this holds for each group. Groups that differ only in the
 // transport have one holder together.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 struct AgreementChecker: Checker {

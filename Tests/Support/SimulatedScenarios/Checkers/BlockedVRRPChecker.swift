@@ -1,8 +1,8 @@
 // If VRRP is blocked, or its own interface has failed, the nodes still have one holder together, as long as they reach each other on
 // the network of the addresses. An unhealthy holder still hands over to a healthy node.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 struct BlockedVRRPChecker: Checker {

@@ -1,8 +1,8 @@
 // The duration of a failover: if the holder of a settled cluster dies, leaves, or becomes unhealthy, the next Active Router takes
 // over within the protocol's time plus the network's latency.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 struct HandOverChecker: Checker {

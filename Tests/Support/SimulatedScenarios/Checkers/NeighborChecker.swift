@@ -4,8 +4,8 @@
 // yielded to another Active Router misled the client: then the winner must announce again. If that node died unnoticed, or its
 // priority 0 was lost, only the client's own kernel can correct the entry.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 struct NeighborChecker: Checker {

@@ -2,8 +2,8 @@
 // them. Only faults that hosts can notice count: a host that still receives something on a network cannot know that clients are
 // elsewhere.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 struct NetworkChecker: Checker {

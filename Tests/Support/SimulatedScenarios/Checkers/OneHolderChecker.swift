@@ -1,8 +1,8 @@
 // As long as the nodes reach each other at the link layer, two hosts have the addresses only until they notice each other, even if
 // VRRP is blocked, or if vipd on one of them was killed or is frozen.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 struct OneHolderChecker: Checker {

@@ -2,8 +2,8 @@
 // without waiting for its next advertisement. The other one yields. Priority 0 from another router also gets an immediate
 // response. RFC 9568 §6.4.3 (FSM-10, FSM-11, FSM-12)
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 struct RivalryChecker: Checker {

@@ -2,8 +2,8 @@
 // Active Router with a higher priority that it has heard, or from a healthy one that Preempt_Mode protects. After the settling
 // time, there are no transitions.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 struct StabilityChecker: Checker {

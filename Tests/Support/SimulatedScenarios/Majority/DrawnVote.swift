@@ -1,7 +1,7 @@
 // A random run of `VotingHosts`: partitions, one-way links, lost, repeated, and late frames, frozen and killed daemons, reboots, lost
 // disks, clocks at their limits, programs that stop slowly, and cluster files that change on one host after another.
 
-import FailoverSimulation
+import Simulator
 
 public struct DrawnVote {
   private var random: SplitMix64

@@ -1,7 +1,7 @@
 // Whole nodes with `when_cut_off: release` in the simulator, and which kernels have had the addresses.
 
-import FailoverSimulation
 import NetworkTypes
+import Simulator
 import VRRP
 
 public struct MajorityCluster {

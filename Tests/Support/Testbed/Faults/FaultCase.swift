@@ -1,8 +1,6 @@
 // The rows of the fault table. Each fault happens to n1 of three nodes and is then undone, so n1 holds the address before and
 // after.
 
-import Rehearsal
-
 package enum FaultCase: String, Sendable, CaseIterable {
   case kill
   case killAndRestart = "kill-and-restart"

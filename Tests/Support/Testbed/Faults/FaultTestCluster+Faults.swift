@@ -3,8 +3,6 @@
 import Glibc
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
 
 extension FaultTestCluster {
   /// - Returns: When two holders became able to notice each other, if they were not before.

@@ -4,8 +4,6 @@
 import Glibc
 import HostTools
 import NetworkTypes
-import Rehearsal
-import TestbedTools
 
 /// A daemon that the fault table is run with.
 package struct Candidate: Sendable {

@@ -16,7 +16,7 @@ public final class NodeProcess: Sendable {
   let descriptor: Descriptor
   /// A file with its standard output and standard error.
   private let output: Descriptor
-  private let status = Mutex<ExitStatus?>(nil)
+  private let status = Mutex<ProgramExit?>(nil)
 
   /// - Parameter process: a child of this process that was not waited for.
   init(name: String, process: pid_t, output: Descriptor) throws(TestbedError) {
@@ -29,7 +29,7 @@ public final class NodeProcess: Sendable {
   public var isRunning: Bool { exitStatus == nil }
 
   /// Nil while it runs.
-  public var exitStatus: ExitStatus? { collect(WNOHANG) }
+  public var exitStatus: ProgramExit? { collect(WNOHANG) }
 
   /// Its output so far.
   public var log: String { SmallFile.text("/proc/self/fd/\(output.number)") ?? "" }
@@ -48,14 +48,14 @@ public final class NodeProcess: Sendable {
   /// Waits until it ends.
   /// - Throws: `TestbedError` if it still runs after `limit`.
   @discardableResult
-  public func wait(within limit: Duration = .seconds(30)) async throws -> ExitStatus {
+  public func wait(within limit: Duration = .seconds(30)) async throws -> ProgramExit {
     try await eventually(within: limit, "\(name) ends") { self.exitStatus != nil }
     return waitBlocking()
   }
 
   /// Waits until it ends, without a timeout. Only for processes that got SIGKILL or are about to end.
   @discardableResult
-  package func waitBlocking() -> ExitStatus { collect(0) ?? .exited(-1) }
+  package func waitBlocking() -> ProgramExit { collect(0) ?? .exited(-1) }
 
   /// Blocks until it ends. Kills it after ten minutes.
   package func result() -> CommandResult {
@@ -65,13 +65,13 @@ public final class NodeProcess: Sendable {
     return CommandResult(status: waitBlocking(), output: log)
   }
 
-  private func collect(_ options: Int32) -> ExitStatus? {
+  private func collect(_ options: Int32) -> ProgramExit? {
     status.withLock { known in
       var status: Int32 = 0
       while known == nil {
         switch waitpid(processIdentifier, &status, options) {
         case 0: return nil
-        case processIdentifier: known = ExitStatus(waitStatus: status)
+        case processIdentifier: known = ProgramExit(waitStatus: status)
         default: if errno != EINTR { known = .exited(-1) }  // already waited for elsewhere
         }
       }
@@ -81,7 +81,7 @@ public final class NodeProcess: Sendable {
 }
 
 /// How a program ended.
-public enum ExitStatus: Sendable, Hashable, CustomStringConvertible {
+public enum ProgramExit: Sendable, Hashable, CustomStringConvertible {
   case exited(Int32)
   case killed(signal: Int32)
 
@@ -102,7 +102,7 @@ public enum ExitStatus: Sendable, Hashable, CustomStringConvertible {
 
 /// The output of a program, and how it ended.
 public struct CommandResult: Sendable, Hashable {
-  public var status: ExitStatus
+  public var status: ProgramExit
   /// Standard output and standard error together.
   public var output: String
 

@@ -1,7 +1,7 @@
 // What the simulation predicts for one step of a rehearsal, as a client measures it.
 
-import ClusterConfiguration
-import FailoverSimulation
+import Configuration
+import Simulator
 
 struct Prediction: Sendable, Hashable {
   /// The node that holds the addresses afterwards; nil for no node.

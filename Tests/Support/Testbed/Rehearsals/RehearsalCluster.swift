@@ -1,7 +1,7 @@
 // The nodes of a rehearsal and what runs on them: the daemon, and a stub for each thing that a tracker checks.
 
 import CLinux
-import ClusterConfiguration
+import Configuration
 import ControlAPI
 import Glibc
 import HostTools

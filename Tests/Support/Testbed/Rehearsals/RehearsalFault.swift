@@ -1,6 +1,6 @@
 // The faults that a rehearsal injects, and the parts of the cluster file that they concern.
 
-import ClusterConfiguration
+import Configuration
 
 /// Injected on the node that holds the addresses, and repaired afterwards.
 public enum RehearsalFault: Sendable, Hashable {

@@ -1,6 +1,6 @@
 // The test bed's networks for a cluster file: the interfaces of each node, and the addresses of the nodes and the client.
 
-import ClusterConfiguration
+import Configuration
 import NetworkTypes
 import TextOutput
 

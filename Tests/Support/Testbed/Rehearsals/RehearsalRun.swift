@@ -1,7 +1,7 @@
 // A rehearsal: starts the cluster, waits until its addresses are held, injects one fault after another on the holder, and
 // compares each outage with the prediction.
 
-import ClusterConfiguration
+import Configuration
 import Glibc
 import TextOutput
 

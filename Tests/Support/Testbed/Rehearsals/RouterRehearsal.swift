@@ -1,11 +1,11 @@
 // The part of a rehearsal that concerns one virtual router: each fault on the holder, its repair, and what a client sees.
 
-import ClusterConfiguration
+import Configuration
 import ControlAPI
-import FailoverSimulation
 import Glibc
 import HostTools
 import NetworkTypes
+import Simulator
 import TextOutput
 
 struct RouterRehearsal {

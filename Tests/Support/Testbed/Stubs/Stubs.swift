@@ -1,6 +1,6 @@
 // Stubs for programs of a real host: hidden modes of `vipctl`, which a rehearsal starts on its nodes.
 
-import ClusterConfiguration
+import Configuration
 import Glibc
 import HostTools
 import TextOutput

@@ -2,7 +2,6 @@
 
 import HostTools
 import NetworkTypes
-import Rehearsal
 
 public final class Capture: Sendable {
   private let node: TestbedNode

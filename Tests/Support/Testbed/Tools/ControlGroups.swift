@@ -5,7 +5,6 @@
 
 import Glibc
 import HostTools
-import Rehearsal
 
 extension TestbedNode {
   /// Freezes processes, as if a virtual machine were paused. Only the clock shows them that they were frozen. The node's kernel still

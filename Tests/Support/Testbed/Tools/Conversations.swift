@@ -4,7 +4,6 @@ import CLinux
 import Glibc
 import HostTools
 import NetworkTypes
-import Rehearsal
 import Synchronization
 
 /// A connection to the echo service.

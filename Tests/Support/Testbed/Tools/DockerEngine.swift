@@ -2,7 +2,6 @@
 // use its API directly, so that they do not depend on the version of the `docker` command.
 
 import FoundationEssentials
-import Rehearsal
 
 package final class DockerEngine: Sendable {
   package let node: TestbedNode

@@ -1,7 +1,6 @@
 // Allows one measurement at a time on this machine, because simultaneous measurements influence each other.
 
 import Glibc
-import Rehearsal
 
 public enum ExclusiveMeasurement {
   /// Runs `body` while no other process or task on this machine is in this function. Waits for its turn without a time limit.

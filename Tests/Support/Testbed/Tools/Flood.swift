@@ -4,7 +4,6 @@ import CTestTools
 import Glibc
 import HostTools
 import NetworkTypes
-import Rehearsal
 import Synchronization
 
 /// Frames that a node sends again and again, as fast as its kernel accepts them.

@@ -1,7 +1,5 @@
 // keepalived's configuration, for benchmarks and for tests with keepalived as a peer.
 
-import Rehearsal
-
 extension DaemonUnderTest {
   /// keepalived, with a separate configuration for each node.
   public static func keepalived(_ configuration: @escaping @Sendable (TestbedNode) -> String) -> DaemonUnderTest {

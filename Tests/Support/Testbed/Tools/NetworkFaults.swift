@@ -1,8 +1,6 @@
 // Network faults that only tests and benchmarks need: one-way links, lost advertisements, removed interfaces.
 // If no interface is named, all of the node's interfaces are meant.
 
-import Rehearsal
-
 extension Testbed {
   /// Drops all packets from one node to another. The other direction works.
   public func block(from sender: TestbedNode, to receiver: TestbedNode) throws(TestbedError) {

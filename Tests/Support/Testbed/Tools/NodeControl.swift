@@ -3,7 +3,6 @@
 
 import Glibc
 import HostTools
-import Rehearsal
 
 /// A response of a daemon.
 public struct ControlAnswer: Sendable, Hashable {

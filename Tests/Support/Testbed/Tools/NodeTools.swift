@@ -5,7 +5,6 @@ import CTestTools
 import Glibc
 import HostTools
 import NetworkTypes
-import Rehearsal
 
 extension TestbedNode {
   /// Processes that use every processor, and one that allocates this much memory again and again.

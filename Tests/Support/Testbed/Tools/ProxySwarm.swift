@@ -1,7 +1,5 @@
 // A real Docker Swarm in which each node is a manager, and runs HAProxy as the global service `proxy`. It responds with the node's name.
 
-import Rehearsal
-
 package final class ProxySwarm {
   private var engines: [String: DockerEngine] = [:]
 

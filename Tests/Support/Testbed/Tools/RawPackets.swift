@@ -2,7 +2,6 @@
 
 import CLinux
 import Glibc
-import Rehearsal
 
 /// An IPv4 packet that is sent unchanged, even if the node does not have its source address.
 public struct RawPacket: Sendable, Hashable {

@@ -1,6 +1,6 @@
 // A cluster that tests rehearse and simulate.
 
-import ClusterConfiguration
+import Configuration
 
 extension ClusterConfiguration {
   /// Three managers as in the examples, but with an interval of 100 ms.

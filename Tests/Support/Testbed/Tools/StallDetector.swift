@@ -6,7 +6,6 @@ import CTestTools
 import Glibc
 import HostTools
 import NetworkTypes
-import Rehearsal
 import Synchronization
 
 public final class StallDetector: Sendable {

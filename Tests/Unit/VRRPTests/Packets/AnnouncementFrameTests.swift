@@ -1,8 +1,9 @@
 // Gratuitous ARP and the unsolicited Neighbor Advertisement, byte by byte.
 
 import NetworkTypes
+import ProtocolFixtures
 import Testing
-import VRRPWire
+import VRRP
 
 @Suite("Announcements, byte by byte")
 struct AnnouncementFrameTests {

@@ -2,9 +2,9 @@
 // including the checksum, so that only the tested check can fail.
 
 import NetworkTypes
+import ProtocolFixtures
 import Testing
 import VRRP
-import VRRPWire
 
 @Suite("Flawed advertisements")
 struct FlawedAdvertisementTests {

@@ -1,9 +1,9 @@
 // Hellos on the wire: what is read is what was written, and only the right secret fits.
 
 import NetworkTypes
+import ProtocolFixtures
 import Testing
 import VRRP
-import VRRPWire
 
 @Suite("Hellos")
 struct HelloTests {

@@ -2,27 +2,9 @@
 // reason. Seeded, so that a failure can be repeated.
 
 import NetworkTypes
+import ProtocolFixtures
 import Testing
 import VRRP
-import VRRPWire
-
-/// Steele, Lea, and Flood's SplitMix64: small, and the same on every machine.
-struct SplitMix64: RandomNumberGenerator {
-  private var state: UInt64
-
-  init(seed: UInt64) { state = seed }
-
-  mutating func next() -> UInt64 {
-    state &+= 0x9e37_79b9_7f4a_7c15
-    var mixed = state
-    mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9
-    mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-    return mixed ^ (mixed >> 31)
-  }
-
-  /// A number below `bound`. The distribution is not perfectly even.
-  mutating func below(_ bound: Int) -> Int { Int(truncatingIfNeeded: (next() >> 33) % UInt64(bound)) }
-}
 
 /// A message and the datagram that carries it.
 struct Packet: Sendable {

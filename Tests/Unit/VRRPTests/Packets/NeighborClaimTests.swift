@@ -1,9 +1,10 @@
 // Decodes claims to addresses: golden frames byte by byte, one frame for each flaw, and 100,000 almost valid ones.
 
 import NetworkTypes
+import ProtocolFixtures
 import Testing
 
-@testable import VRRPWire
+@testable import VRRP
 
 @Suite("Claims to addresses, byte by byte")
 struct NeighborClaimTests {

@@ -3,7 +3,6 @@
 import NetworkTypes
 import Testing
 import VRRP
-import VRRPWire
 
 @Suite("Signatures")
 struct SignatureTests {

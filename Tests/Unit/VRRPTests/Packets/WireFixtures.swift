@@ -1,9 +1,9 @@
 // Packets as hexadecimal text with comments, and an independent implementation of checksums.
 
 import NetworkTypes
+import ProtocolFixtures
 import Testing
 import VRRP
-import VRRPWire
 
 /// Parses hexadecimal digits. Ignores spaces, line breaks, and everything after `#`.
 func bytes(_ annotated: String) -> [UInt8] {
@@ -13,11 +13,6 @@ func bytes(_ annotated: String) -> [UInt8] {
     guard let byte = UInt8(digits[start...].prefix(2), radix: 16) else { fatalError("fixture: not hexadecimal") }
     return byte
   }
-}
-
-func ip(_ text: String) -> IPAddress {
-  guard let address = IPAddress(text) else { fatalError("fixture: \(text) is not an IP address") }
-  return address
 }
 
 func advertisement(

@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import Diagnosis
+@testable import Doctor
 
 @Suite("Firewall tools")
 struct FirewallToolTests {

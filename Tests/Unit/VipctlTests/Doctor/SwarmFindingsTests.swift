@@ -1,10 +1,10 @@
 // What `vipctl doctor` says about a Docker Swarm.
 
-import ClusterConfiguration
+import Configuration
 import Testing
 import TextOutput
 
-@testable import Diagnosis
+@testable import Doctor
 
 @Suite("Docker Swarm")
 struct SwarmFindingsTests {

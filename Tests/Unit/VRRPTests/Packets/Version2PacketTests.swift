@@ -2,12 +2,12 @@
 // `vrrp_version 2`.
 
 import NetworkTypes
+import ProtocolFixtures
 import Testing
 import VRRP
-import VRRPWire
 
 @Suite("Version 2, byte by byte")
-struct Version2Tests {
+struct Version2PacketTests {
   struct Golden: Sendable, CustomTestStringConvertible {
     var testDescription: String
     var advertisement: Advertisement
