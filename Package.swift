@@ -120,7 +120,7 @@ let package = Package(
     program(
       "Sources/vipctl",
       [
-        "ControlAPI", "Simulator", "Convert", "Configuration", "Doctor", "Testbed", "VRRP", "HealthChecks",
+        "ControlAPI", "Simulator", "Convert", "Configuration", "Doctor", "VRRP", "HealthChecks",
         "HTTPClient",
         "CLinux", argumentParser,
       ] + support, exclude: ["Convert", "Doctor"], linker: standalone),
@@ -164,12 +164,13 @@ let package = Package(
       "SimulationTests", in: "Tests/Simulation",
       ["SimulatedScenarios", "Simulator", "Failover", "Configuration", "VRRP", "NetworkTypes"], exclude: ["Scenarios"]),
     tests(
-      "SystemTests", in: "Tests/System", ["Testbed", "Configuration", "Simulator", "VRRP", "ControlAPI"] + support),
+      "SystemTests", in: "Tests/System",
+      ["Testbed", "rehearse", "Configuration", "Simulator", "VRRP", "ControlAPI"] + support),
     tests("PackageTests", in: "Tests/Packages", ["Testbed", "ControlAPI", "VRRP", "TextOutput"], exclude: ["image"]),
 
     // MARK: What tests and tools share
     // Hosts in network namespaces, with clients, stubs, and faults.
-    module("Tests/Support/Testbed", ["Simulator", "Configuration", "ControlAPI", "CLinux", "CTestTools"] + support),
+    module("Tests/Support/Testbed", ["Configuration", "ControlAPI", "CLinux", "CTestTools"] + support),
     // Simulated runs that chance draws: the tests look at some, `explore` at any number.
     module("Tests/Support/SimulatedScenarios", ["Simulator", "Failover", "VRRP", "NetworkTypes"], settings: optimized),
     // Three nodes and what they say to each other.
@@ -187,11 +188,15 @@ let package = Package(
 
     // MARK: Tools, which are not installed
     program(
+      "Tests/Tools/rehearse",
+      ["Testbed", "Simulator", "Configuration", "ControlAPI", "Repository", "CLinux", argumentParser] + support),
+    program("Tests/Tools/stub", ["Testbed"], linker: standalone),
+    program(
       "Tests/Tools/benchmark", ["Testbed", "ControlAPI", "Simulator", argumentParser] + support, exclude: ["run"]),
     program("Tests/Tools/explore", ["SimulatedScenarios", "Simulator", "CLinux"], exclude: ["run"]),
     program("Tests/Tools/draw", ["Testbed"]),
     // For `swift build --target programs`.
-    .target(name: "programs", dependencies: ["vipd", "vipctl"], path: "Packaging/programs"),
+    .target(name: "programs", dependencies: ["vipd", "vipctl", "rehearse", "stub"], path: "Packaging/programs"),
   ]
 )
 

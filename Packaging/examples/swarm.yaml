@@ -2,7 +2,6 @@
 # address in front of them. Put the same file on every manager as /etc/vipd/vipd.yaml. Each finds its own entry by its address.
 #
 #   vipctl check FILE       checks the file, and shows where each failure moves the address
-#   vipctl rehearse FILE    rehearses the failures on this machine, with the real daemon, in separate networks
 
 cluster: swarm-prod
 

@@ -3,6 +3,7 @@
 import ArgumentParser
 import Configuration
 import ControlAPI
+import HostTools
 import TextOutput
 
 @main
@@ -17,7 +18,6 @@ struct Vipctl: AsyncParsableCommand {
       `probe` has the exit codes of a monitoring plugin.
       """,
     version: "vipctl \(vipdVersion)",
-    subcommands: [StubCommand.self],
     groupedSubcommands: [
       CommandGroup(
         name: "Daemon",
@@ -31,7 +31,7 @@ struct Vipctl: AsyncParsableCommand {
       CommandGroup(
         name: "Cluster file",
         subcommands: [
-          CheckCommand.self, PlanCommand.self, ExplainCommand.self, RehearseCommand.self, ConvertCommand.self,
+          CheckCommand.self, PlanCommand.self, ExplainCommand.self, ConvertCommand.self,
         ]),
     ],
     defaultSubcommand: StatusCommand.self)
@@ -62,7 +62,7 @@ extension Vipctl {
   /// Without this, ArgumentParser would take an unknown command for an argument of `status`.
   private static func suggestCommand() {
     guard let word = CommandLine.arguments.dropFirst().first, !word.hasPrefix("-") else { return }
-    let commands = configuration.subcommands + configuration.groupedSubcommands.flatMap { $0.subcommands }
+    let commands = configuration.groupedSubcommands.flatMap { $0.subcommands }
     let names = commands.compactMap { $0.configuration.commandName } + ["help"]
     guard !names.contains(word) else { return }
     let hint = NearestWord.to(word, among: names).map { "did you mean '\($0)'?" } ?? "`vipctl --help` lists them"

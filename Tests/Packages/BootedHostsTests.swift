@@ -29,7 +29,9 @@ struct BootedHostsTests {
   func life() async throws {
     try await Testbed.with { testbed in
       var booting: [BootedHost] = []
-      for node in testbed.nodes { booting.append(try await BootedHost.boot(on: node)) }
+      for node in testbed.nodes {
+        booting.append(try await BootedHost.boot(on: node, sharing: [Programs.beside("stub")]))
+      }
       let hosts = booting
       let package = try "/packages/" + #require(Packages.find(".deb").split(separator: "/").last)
       for host in hosts { try await install(package, on: host) }
@@ -199,7 +201,7 @@ struct BootedHostsTests {
     #expect(try host.run("systemctl", "is-enabled", "vipd.service").output.hasPrefix("enabled"))
     #expect(try host.must("cat", "/proc/sys/net/ipv4/ip_nonlocal_bind") == "1\n")
     try host.write(
-      "[Service]\nExecStart=/usr/bin/vipctl stub http --port 80 --name \(host.name)\n",
+      "[Service]\nExecStart=\(try Programs.beside("stub")) http --port 80 --name \(host.name)\n",
       to: "/etc/systemd/system/web.service")
     try host.write(Self.file, to: "/etc/vipd/vipd.yaml")
     try host.must("systemctl", "daemon-reload")

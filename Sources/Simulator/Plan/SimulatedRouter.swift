@@ -1,5 +1,5 @@
 // One virtual router with all its nodes in the simulation: predicts what a fault or a repair does to the addresses.
-// `vipctl plan` prints these predictions; `vipctl rehearse` compares its measurements with them.
+// `vipctl plan` prints these predictions; `Packaging/rehearse` compares its measurements with them.
 
 import Configuration
 import NetworkTypes

@@ -3,6 +3,7 @@
 import ArgumentParser
 import Configuration
 import Doctor
+import HostTools
 
 struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(

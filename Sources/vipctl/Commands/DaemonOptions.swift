@@ -3,6 +3,7 @@
 import ArgumentParser
 import Configuration
 import HTTPClient
+import HostTools
 
 struct DaemonOptions: ParsableArguments {
   static let standardSocket = "/run/vipd/vipd.sock"

@@ -7,6 +7,7 @@ import Doctor
 import Glibc
 import HTTPClient
 import HealthChecks
+import HostTools
 import NetworkTypes
 import TextOutput
 

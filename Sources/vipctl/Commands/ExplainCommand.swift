@@ -3,6 +3,7 @@
 import ArgumentParser
 import Configuration
 import ControlAPI
+import HostTools
 import TextOutput
 
 struct ExplainCommand: ParsableCommand {

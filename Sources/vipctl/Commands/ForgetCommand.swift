@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Configuration
+import HostTools
 import TextOutput
 
 struct ForgetCommand: AsyncParsableCommand {

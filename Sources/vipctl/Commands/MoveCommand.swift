@@ -1,6 +1,7 @@
 // vipctl move: puts addresses on a certain node.
 
 import ArgumentParser
+import HostTools
 import TextOutput
 
 struct MoveCommand: AsyncParsableCommand {

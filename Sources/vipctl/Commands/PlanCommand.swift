@@ -3,6 +3,7 @@
 import ArgumentParser
 import Configuration
 import Glibc
+import HostTools
 import Simulator
 import TextOutput
 

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import ControlAPI
+import HostTools
 
 struct ProbeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import ControlAPI
+import HostTools
 import TextOutput
 
 struct WatchCommand: AsyncParsableCommand {

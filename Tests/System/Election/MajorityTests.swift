@@ -138,7 +138,7 @@ struct MajorityTests {
     try await Testbed.with(.lan(nodes: 1)) { outer in
       try outer.client.write(Self.file(), toRun: "db.yaml")
       let command = try outer.client.spawn(
-        Programs.beside("vipctl"), ["rehearse", "/run/db.yaml", "--only", "partition", "--svg", "/run/out.svg"])
+        Programs.beside("rehearse"), ["/run/db.yaml", "--only", "partition", "--svg", "/run/out.svg"])
       try await command.wait(within: .seconds(120))
       #expect(
         command.log.contains("partitioned on n1: held by n2") && command.log.contains("healed on n1: held by n1"),

@@ -5,6 +5,7 @@ import Synchronization
 import Testing
 
 @testable import Testbed
+@testable import rehearse
 
 @Suite("Rehearsal", .runsClusters)
 struct RehearsalRunTests {
@@ -31,7 +32,7 @@ struct RehearsalRunTests {
       #expect(row.before == [row.isRepair ? "swarm2" : "swarm1"], "\(row.happening)")
       #expect(row.after == [row.isRepair ? "swarm1" : "swarm2"], "\(row.happening)")
     }
-    for row in rows where row.fault == .hostKilled && !row.isRepair {
+    for row in rows where row.fault == .node(.hostKilled) && !row.isRepair {
       // Uses the kernels' reports, because a client that stalled on a busy machine may have missed the outage. keepalived's
       // last advertisement may have been late, so the time has no other lower limit.
       #expect(try #require(row.movedAfter) > .zero)

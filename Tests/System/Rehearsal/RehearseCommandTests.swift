@@ -1,4 +1,4 @@
-// `vipctl rehearse` as a user runs it, with the real vipd. Each run is a process of a node. The node's private /run shows whether
+// `Packaging/rehearse` as a user runs it, with the real vipd. Each run is a process of a node. The node's private /run shows whether
 // the run left anything behind.
 
 import FoundationEssentials
@@ -9,7 +9,7 @@ import Testing
 
 @testable import Testbed
 
-@Suite("vipctl rehearse", .runsClusters)
+@Suite("The program rehearse", .runsClusters)
 struct RehearseCommandTests {
   static let cluster = """
     cluster: rehearsed
@@ -50,8 +50,8 @@ struct RehearseCommandTests {
       let command = try outer.client.spawn(
         "sh",
         [
-          "-c", "exec \"$0\" rehearse \"$1\" --json --svg /run/out.svg > /run/out.json",
-          try Programs.beside("vipctl"), file,
+          "-c", "exec \"$0\" \"$1\" --json --svg /run/out.svg > /run/out.json",
+          try Programs.beside("rehearse"), file,
         ])
       let status = try await command.wait(within: .seconds(120))
       let json = SmallFile.text("\(outer.client.runDirectory)/out.json") ?? ""
@@ -76,8 +76,8 @@ struct RehearseCommandTests {
   func repeated() async throws {
     try await Testbed.with(.lan(nodes: 1)) { outer in
       let file = try outer.client.write(Self.cluster, toRun: "cluster.yaml")
-      let script = "exec \"$0\" rehearse \"$1\" --only process --runs 4 --json --svg /run/out.svg > /run/out.json"
-      let command = try outer.client.spawn("sh", ["-c", script, try Programs.beside("vipctl"), file])
+      let script = "exec \"$0\" \"$1\" --only process --runs 4 --json --svg /run/out.svg > /run/out.json"
+      let command = try outer.client.spawn("sh", ["-c", script, try Programs.beside("rehearse"), file])
       try await command.wait(within: .seconds(120))
       let json = SmallFile.text("\(outer.client.runDirectory)/out.json") ?? ""
       let rows = try JSONDecoder().decode(Report.self, from: Data(json.utf8)).virtual_routers.flatMap(\.rows)
@@ -89,7 +89,7 @@ struct RehearseCommandTests {
   func interrupted() async throws {
     try await Testbed.with(.lan(nodes: 1)) { outer in
       let file = try outer.client.write(Self.cluster, toRun: "cluster.yaml")
-      let command = try outer.client.spawn(Programs.beside("vipctl"), ["rehearse", file, "--svg", "/run/out.svg"])
+      let command = try outer.client.spawn(Programs.beside("rehearse"), [file, "--svg", "/run/out.svg"])
       try await eventually(within: .seconds(60), "the rehearsal has begun: \(command.log)") {
         command.log.contains("[2/11]") || !command.isRunning
       }
@@ -104,17 +104,17 @@ struct RehearseCommandTests {
   @Test("Invalid files, unknown virtual routers, and missing privileges are errors")
   func refused() async throws {
     try await Testbed.with(.lan(nodes: 1)) { outer in
-      let vipctl = try Programs.beside("vipctl")
+      let rehearse = try Programs.beside("rehearse")
       let broken = try outer.client.write("cluster: x\nnods: []\n", toRun: "broken.yaml")
-      let refusal = try outer.client.run(vipctl, ["rehearse", broken])
+      let refusal = try outer.client.run(rehearse, [broken])
       #expect(refusal.status == .exited(1) && refusal.output.contains("broken.yaml:2:1: error:"), "\(refusal.output)")
-      let absent = try outer.client.run(vipctl, ["rehearse", "/run/absent.yaml"])
+      let absent = try outer.client.run(rehearse, ["/run/absent.yaml"])
       #expect(absent.status == .exited(1) && absent.output.contains("/run/absent.yaml: "), "\(absent.output)")
       let file = try outer.client.write(Self.cluster, toRun: "cluster.yaml")
-      let unknown = try outer.client.run(vipctl, ["rehearse", file, "--virtual-router", "egress"])
+      let unknown = try outer.client.run(rehearse, [file, "--virtual-router", "egress"])
       #expect(unknown.status == .exited(1) && unknown.output.contains("no virtual router egress"), "\(unknown.output)")
       let unprivileged = try outer.client.run(
-        "setpriv", ["--reuid", "65534", "--clear-groups", vipctl, "rehearse", file])
+        "setpriv", ["--reuid", "65534", "--clear-groups", rehearse, file])
       #expect(unprivileged.status == .exited(1), "\(unprivileged.output)")
       #expect(unprivileged.output.contains("not root (run it with sudo)"), "\(unprivileged.output)")
     }

@@ -136,10 +136,10 @@ struct CleanupTests {
     #expect(!Files.exists(group) && Files.exists(own))
   }
 
-  /// Starts `vipctl rehearse` on a node, and waits until its test bed is up.
+  /// Starts `Packaging/rehearse` on a node, and waits until its test bed is up.
   private func rehearsal(on node: TestbedNode) async throws -> NodeProcess {
     let file = try node.write(RehearseCommandTests.cluster, toRun: "cluster.yaml")
-    let command = try node.spawn(Programs.beside("vipctl"), ["rehearse", file, "--svg", "/run/out.svg"])
+    let command = try node.spawn(Programs.beside("rehearse"), [file, "--svg", "/run/out.svg"])
     try await eventually("the rehearsal's test bed is up") {
       try #require(command.isRunning, "\(command.log)")
       return command.log.contains("waiting until the addresses are held")

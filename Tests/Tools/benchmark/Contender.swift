@@ -42,7 +42,7 @@ enum Contender: String, Sendable, CaseIterable, Codable {
 
     static let checkCommand = ["/usr/bin/curl", "--silent", "--fail", "--max-time", "1", "http://127.0.0.1/"]
     /// The process name of the HTTP service.
-    static let serviceProcess = "vipctl"
+    static let serviceProcess = "stub"
 
     /// The virtual address of a virtual router, counted from 0, without the prefix length.
     func address(_ number: Int = 0) -> String {

@@ -138,11 +138,14 @@ struct FailoverSeries {
   }
 
   private func happen(to node: TestbedNode, in cluster: BenchmarkCluster) throws {
+    func inject(_ fault: NodeFault) throws {
+      try fault.inject(on: node, running: cluster.daemons[node.name], in: cluster.testbed)
+    }
     switch fault {
-    case .hostDeath: try cluster.testbed.killHost(node)
-    case .stop: cluster.daemons[node.name]?.terminate()
-    case .kill, .restart: cluster.daemons[node.name]?.kill()
-    case .linkCut: try cluster.testbed.cutLink(of: node)
+    case .hostDeath: try inject(.hostKilled)
+    case .stop: try inject(.daemonStopped)
+    case .kill, .restart: try inject(.daemonKilled)
+    case .linkCut: try inject(.linkCut)
     case .container: try node.perform("pkill -KILL -x haproxy")
     case .tracker, .script: cluster.services[node.name]?.kill()
     }

@@ -12,7 +12,7 @@ package final class Namespaces: Sendable {
   private static let all = CLONE_NEWNET | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC
 
   /// Has the process ID 1 there. When it ends, the kernel kills all others, even frozen ones.
-  let first: NodeProcess
+  package let first: NodeProcess
   /// The first process ends when this is closed. The kernel closes it if this process is killed.
   private let control: Descriptor
   /// Keeps the network namespace, even without processes.

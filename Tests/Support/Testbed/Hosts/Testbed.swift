@@ -1,4 +1,4 @@
-// A temporary cluster on this machine, for `vipctl rehearse`, the system tests, and the benchmarks. Each node is a set of
+// A temporary cluster on this machine, for `Packaging/rehearse`, the system tests, and the benchmarks. Each node is a set of
 // namespaces, bridges connect them, and a client sends traffic.
 //
 // The host's own network is not used, and everything is removed at the end: see TestbedDirectory.swift.
@@ -97,7 +97,7 @@ public final class Testbed: Sendable {
   }
 }
 
-// The faults that `vipctl rehearse` injects. If no interface is named, all of the node's interfaces are meant.
+// Faults of a host and its links. If no interface is named, all of the node's interfaces are meant.
 extension Testbed {
   /// Pulls the cable: carrier is lost.
   public func cutLink(of node: TestbedNode, interface: String? = nil) throws(TestbedError) {

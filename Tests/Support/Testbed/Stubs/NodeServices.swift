@@ -1,4 +1,4 @@
-// The stubs that run on a node in addition to the daemon. They are hidden modes of `vipctl`.
+// The stubs that run on a node in addition to the daemon. They are modes of the program `stub`.
 
 import Glibc
 
@@ -7,7 +7,7 @@ extension TestbedNode {
   @discardableResult
   public func startHTTPService(port: UInt16 = 80) async throws -> NodeProcess {
     try await listening(
-      spawn(Programs.beside("vipctl"), ["stub", "http", "--port", "\(port)", "--name", name]))
+      spawn(Programs.beside("stub"), ["http", "--port", "\(port)", "--name", name]))
   }
 
   /// Starts a process with this name that does nothing.
@@ -20,10 +20,10 @@ extension TestbedNode {
   func spawnStub(named processName: String, _ arguments: [String]) throws(TestbedError) -> NodeProcess {
     let link = "\(runDirectory)/rehearsal/\(processName)"
     try Files.makeDirectory("\(runDirectory)/rehearsal")
-    guard symlink(try Programs.beside("vipctl"), link) == 0 || errno == EEXIST else {
+    guard symlink(try Programs.beside("stub"), link) == 0 || errno == EEXIST else {
       throw TestbedError("cannot make the link \(link)", errno: errno)
     }
-    return try spawn("/run/rehearsal/\(processName)", ["stub"] + arguments)
+    return try spawn("/run/rehearsal/\(processName)", arguments)
   }
 
   /// Waits until a stub accepts connections.
@@ -38,14 +38,14 @@ extension TestbedNode {
   /// Installs a stub at the path of a check script that is not on this machine. It checks the HTTP service of its own node.
   ///
   /// Only this node sees the change: an overlay, whose upper layer is in the node's `/run`, covers the directory.
-  func placeCheck(at path: String) throws(TestbedError) {
-    try require("sh", ["-c", Self.placing, path, try Programs.beside("vipctl")])
+  public func placeCheck(at path: String) throws(TestbedError) {
+    try require("sh", ["-c", Self.placing, path, try Programs.beside("stub")])
   }
 
   /// The interpreter is a bind mount, because checks run as an unprivileged user, who may have no access to the program's own path.
   private static let placing = """
     set -e
-    interpreter=/run/rehearsal/vipctl
+    interpreter=/run/rehearsal/stub
     layers=/run/rehearsal/overlay$0
     mkdir -p "$layers/upper" "$layers/work"
     if [ ! -e "$interpreter" ]; then
@@ -56,7 +56,7 @@ extension TestbedNode {
     while [ ! -d "$covered/" ]; do covered=${covered%/*}; done
     mount -t overlay overlay -o "lowerdir=$covered/,upperdir=$layers/upper,workdir=$layers/work" "$covered/"
     mkdir -p "${0%/*}/"
-    echo "#!$interpreter stub" >"$0"
+    echo "#!$interpreter" >"$0"
     chmod 755 "$0"
     """
 }

@@ -1,4 +1,4 @@
-// Stubs for programs of a real host: hidden modes of `vipctl`, which a rehearsal starts on its nodes.
+// Stubs for programs of a real host: the modes of the program `stub`, which a test bed starts on its nodes.
 
 import Configuration
 import Glibc

@@ -2,6 +2,7 @@
 
 import Configuration
 import Simulator
+import Testbed
 
 struct Prediction: Sendable, Hashable {
   /// The node that holds the addresses afterwards; nil for no node.
@@ -41,10 +42,10 @@ extension SimulatedRouter {
     let faults: [FailoverPlan.Fault] =
       switch fault {
       case .stubKilled(_, let trackers): trackers.map { .trackerFails($0) }
-      case .daemonStopped: [.stopped]
-      case .hostKilled: [.hostDies]
-      case .linkCut: [.linkCut]
-      case .partition: [.cutOff]
+      case .node(.daemonStopped), .node(.daemonKilled): [.stopped]
+      case .node(.hostKilled): [.hostDies]
+      case .node(.linkCut): [.linkCut]
+      case .node(.partition): [.cutOff]
       }
     return Prediction(apply(faults, on: node, isRepair: isRepair), of: fault, isRepair: isRepair, interval: interval)
   }

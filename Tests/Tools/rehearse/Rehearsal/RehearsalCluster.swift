@@ -1,5 +1,6 @@
 // The nodes of a rehearsal and what runs on them: the daemon, and a stub for each thing that a tracker checks.
 
+import Testbed
 import CLinux
 import Configuration
 import ControlAPI
@@ -58,16 +59,10 @@ actor RehearsalCluster {
     let node = testbed[name]
     switch fault {
     case .stubKilled(let stub, _): try await kill(stub, on: node)
-    case .daemonStopped:
-      stopping[name] = daemons.removeValue(forKey: name)
-      stopping[name]?.terminate()
-    case .linkCut:
-      try testbed.cutLink(of: node)
-    case .partition: try testbed.partition(node)
-    case .hostKilled:
-      try testbed.killHost(node)
-      daemons[name] = nil
-      stubs[name] = nil
+    case .node(let fault):
+      try fault.inject(on: node, running: daemons[name], in: testbed)
+      if fault.endsDaemon { stopping[name] = daemons.removeValue(forKey: name) }
+      if fault == .hostKilled { (stubs[name], stopping[name]) = (nil, nil) }
     }
   }
 
@@ -86,8 +81,8 @@ actor RehearsalCluster {
   func forgetEarlierFailures(than fault: RehearsalFault, on name: NodeName, isHolder: Bool) async throws {
     guard ![.stop, .host, .partition].contains(fault.keyword), daemon.name == "vipd" else { return }
     if failed.contains(name.rawValue), !isHolder {
-      try await inject(.daemonStopped, on: name.rawValue)
-      try await repair(.daemonStopped, on: name.rawValue)
+      try await inject(.node(.daemonStopped), on: name.rawValue)
+      try await repair(.node(.daemonStopped), on: name.rawValue)
       try await eventually(within: .seconds(60), "\(name) has checked each tracker") { @Sendable in
         trackers()[name]?.allSatisfy { $0.pending != true } ?? false
       }
@@ -99,16 +94,14 @@ actor RehearsalCluster {
     let node = testbed[name]
     switch fault {
     case .stubKilled(let stub, _): try await start(stub, on: node)
-    case .daemonStopped:
+    case .node(let fault):
       try await stopping.removeValue(forKey: name)?.wait()
-      try startDaemon(on: node)
-    case .linkCut: try testbed.restoreLink(of: node)
-    case .partition: try testbed.heal(node)
-    case .hostKilled:
-      try testbed.bootHost(node)
-      try watch.begin(node)
-      try await startStubs(on: node)
-      try startDaemon(on: node)
+      try fault.repair(on: node, in: testbed)
+      if fault == .hostKilled {
+        try watch.begin(node)
+        try await startStubs(on: node)
+      }
+      if fault.endsDaemon { try startDaemon(on: node) }
     }
   }
 

@@ -1,10 +1,11 @@
 // The report as JSON. Times are in seconds since the start of the virtual router's rehearsal.
 
 import NetworkTypes
+import Testbed
 import TextOutput
 
 extension RehearsalReport {
-  public func json() throws -> String {
+  func json() throws -> String {
     let report: JSONObject = [
       "cluster": cluster, "as_predicted": isAsPredicted, "tolerance_seconds": Self.tolerance.inSeconds,
       "notes": notes, "virtual_routers": routers.map(\.json),

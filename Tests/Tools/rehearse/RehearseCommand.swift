@@ -1,10 +1,14 @@
-// vipctl rehearse: runs a temporary copy of the cluster on this machine and measures each failover.
+// `Packaging/rehearse`: runs a temporary copy of the cluster on this machine and measures each failover.
 
 import ArgumentParser
 import Configuration
 import Glibc
+import HostTools
+import Repository
 import Testbed
+import TextOutput
 
+@main
 struct RehearseCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "rehearse",
@@ -21,10 +25,10 @@ struct RehearseCommand: AsyncParsableCommand {
       Exit codes: 0 every address moved as predicted; 1 one did not, or the rehearsal failed.
       """)
 
-  @Argument(help: ArgumentHelp("The cluster file.", valueName: "file"), completion: .file(extensions: ["yaml", "yml"]))
-  var file: String
+  @Argument(help: "The cluster file.")
+  var file = Repository.root + "/Packaging/examples/swarm.yaml"
 
-  @Option(help: ArgumentHelp("The vipd to run. Default: the one in vipctl's directory.", valueName: "path"))
+  @Option(help: ArgumentHelp("The vipd to run. Default: the one beside this program.", valueName: "path"))
   var vipd: String?
 
   @Option(help: ArgumentHelp("Rehearse only this virtual router. Can be repeated.", valueName: "name"))
@@ -50,7 +54,7 @@ struct RehearseCommand: AsyncParsableCommand {
   @Flag(help: "Keep the cluster running afterwards, until Ctrl-C.")
   var keep = false
 
-  @OptionGroup var color: ColorOptions
+  private var style: TextStyle { TextStyle(isColored: Terminal.wantsColors) }
 
   mutating func validate() throws {
     guard (1...1000).contains(runs) else { throw ValidationError("--runs \(runs): give a number from 1 to 1000") }
@@ -58,7 +62,7 @@ struct RehearseCommand: AsyncParsableCommand {
 
   func run() async throws {
     do {
-      let report = try await rehearse(try ClusterConfiguration.read(file, color.style))
+      let report = try await rehearse(try readFile())
       if !report.isAsPredicted { throw ExitCode.failure }
     } catch is CancellationError {
       Terminal.report("interrupted: everything was removed")
@@ -66,15 +70,26 @@ struct RehearseCommand: AsyncParsableCommand {
     }
   }
 
+  private func readFile() throws -> ClusterConfiguration {
+    let outcome = try ClusterFile.load(path: file)
+    for diagnostic in outcome.diagnostics { Terminal.tell(diagnostic.rendered(style)) }
+    guard let configuration = outcome.configuration else { throw ExitCode.failure }
+    return configuration
+  }
+
   private func rehearse(_ configuration: ClusterConfiguration) async throws -> RehearsalReport {
-    let routers = try selection(
-      virtualRouter, of: "virtual router", from: configuration.virtualRouters.map(\.name), in: file)
+    let routers = try virtualRouter.map { word in
+      guard let router = configuration.virtualRouters.first(where: { $0.name.rawValue == word }) else {
+        throw TestbedError(file, cause: "there is no virtual router \(word)")
+      }
+      return router.name
+    }
     let executable = try vipd.map(Files.absolutePath) ?? Programs.beside("vipd")
     // Not the file itself: standard input cannot be read twice, and the nodes have no Docker to ask for the managers of a Swarm.
     let daemon = DaemonUnderTest.vipd(file: configuration.withoutFollowers.fileText, executable: executable)
     let progress = RehearsalProgress(isTerminal: isatty(STDERR_FILENO) == 1)
     var run = RehearsalRun(configuration, daemon: daemon) { progress.tell($0) }
-    run.routers = routers ?? []
+    run.routers = Set(routers)
     run.faults = Set(only)
     run.runs = runs
     run.keep = keep
@@ -90,7 +105,7 @@ struct RehearseCommand: AsyncParsableCommand {
   private func publish(_ report: RehearsalReport) throws {
     let picture = svg ?? "rehearsal-\(report.cluster).svg"
     try Files.write(report.picture(), to: picture)
-    let text = report.text(width: Terminal.columns, style: color.style)
+    let text = report.text(width: Terminal.columns, style: style)
     Terminal.write(json ? try report.json() : text + "Timeline: \(picture)\n")
   }
 }

@@ -6,6 +6,7 @@ import Glibc
 import HostTools
 import NetworkTypes
 import Simulator
+import Testbed
 import TextOutput
 
 struct RouterRehearsal {

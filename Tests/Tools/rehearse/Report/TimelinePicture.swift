@@ -2,11 +2,12 @@
 // needs no other files, and works on light and dark backgrounds.
 
 import NetworkTypes
+import Testbed
 import TextOutput
 
 extension RehearsalReport {
   /// The whole document.
-  public func picture() -> String {
+  func picture() -> String {
     var panels = ""
     var height = 54.0
     // A node has the same color in all panels.

@@ -1,10 +1,11 @@
 // The report as text: for each virtual router a table of the injected faults, with the outages that a client measured.
 
+import Testbed
 import TextOutput
 
 extension RehearsalReport {
   /// Ends with a newline.
-  public func text(width: Int, style: TextStyle = .plain) -> String {
+  func text(width: Int, style: TextStyle = .plain) -> String {
     let notes = notes.isEmpty ? [] : [notes.map { "note: \($0)\n" }.joined()]
     return (routers.map { $0.text(width: width, style: style) } + notes + [verdict + "\n"]).joined(separator: "\n")
   }

@@ -1,20 +1,17 @@
 // The faults that a rehearsal injects, and the parts of the cluster file that they concern.
 
 import Configuration
+import Testbed
 
 /// Injected on the node that holds the addresses, and repaired afterwards.
-public enum RehearsalFault: Sendable, Hashable {
+enum RehearsalFault: Sendable, Hashable {
   /// The stub that these trackers check is killed.
   case stubKilled(Stub, trackers: [TrackerName])
-  /// vipd gets SIGTERM.
-  case daemonStopped
-  case hostKilled
-  case linkCut
-  /// The link keeps its carrier, but nothing passes. Only with `when_cut_off: release`.
-  case partition
+  /// A partition is injected only with `when_cut_off: release`.
+  case node(NodeFault)
 
   /// What a rehearsal runs on each node for the trackers to check.
-  public enum Stub: Sendable, Hashable {
+  enum Stub: Sendable, Hashable {
     case service(port: UInt16)
     case process(name: String)
     /// A service in a container. The container engine reports its state.
@@ -34,28 +31,29 @@ public enum RehearsalFault: Sendable, Hashable {
   private var words: (keyword: Keyword, subject: String, happening: String, repair: String) {
     switch self {
     case .stubKilled(let stub, _): (stub.words.keyword, stub.words.subject, "killed", "back")
-    case .daemonStopped: (.stop, "vipd", "stopped", "started")
-    case .hostKilled: (.host, "host", "killed", "booted")
-    case .linkCut: (.link, "link", "cut", "restored")
-    case .partition: (.partition, "network", "partitioned", "healed")
+    case .node(.daemonStopped): (.stop, "vipd", "stopped", "started")
+    case .node(.daemonKilled): (.stop, "vipd", "killed", "started")
+    case .node(.hostKilled): (.host, "host", "killed", "booted")
+    case .node(.linkCut): (.link, "link", "cut", "restored")
+    case .node(.partition): (.partition, "network", "partitioned", "healed")
     }
   }
 
   /// The text before "on swarm1".
-  public var happening: String {
+  var happening: String {
     let text = "\(words.subject) \(words.happening)"
     guard case .stubKilled(_, let trackers) = self else { return text }
     return "\(trackers.map(\.rawValue).joined(separator: ", ")): \(text)"
   }
 
   /// The same for the repair.
-  public var repair: String { "\(words.subject) \(words.repair)" }
+  var repair: String { "\(words.subject) \(words.repair)" }
 
   /// Selects it in `--only`.
-  public var keyword: Keyword { words.keyword }
+  var keyword: Keyword { words.keyword }
 
   /// In the order in which faults are injected.
-  public enum Keyword: String, Sendable, Hashable, CaseIterable {
+  enum Keyword: String, Sendable, Hashable, CaseIterable {
     case service
     case process
     case engine
@@ -75,7 +73,8 @@ extension ClusterConfiguration {
     let killed = Dictionary(grouping: stubs, by: \.stub).map { stub, uses in
       RehearsalFault.stubKilled(stub, trackers: uses.map(\.tracker))
     }.sorted { $0.happening < $1.happening }
-    let all = killed + [.daemonStopped, .hostKilled, .linkCut] + (router.needsMajority ? [.partition] : [])
+    let ofNode: [NodeFault] = [.daemonStopped, .hostKilled, .linkCut] + (router.needsMajority ? [.partition] : [])
+    let all = killed + ofNode.map(RehearsalFault.node)
     return RehearsalFault.Keyword.allCases.flatMap { keyword in all.filter { $0.keyword == keyword } }
   }
 

@@ -2,6 +2,7 @@
 
 import Configuration
 import NetworkTypes
+import Testbed
 import TextOutput
 
 extension ClusterConfiguration {

@@ -1,68 +1,69 @@
 // The results of a rehearsal, for the table, the picture, and JSON.
 
 import NetworkTypes
+import Testbed
 import TextOutput
 
-public struct RehearsalReport: Sendable, Hashable {
-  public var cluster: String
-  public var routers: [Router] = []
+struct RehearsalReport: Sendable, Hashable {
+  var cluster: String
+  var routers: [Router] = []
   /// What a reader needs to know about the rows, for example which programs were stubs, and which checks failed from the start.
-  public var notes: [String] = []
+  var notes: [String] = []
 
   /// Whether everything moved as predicted.
-  public var isAsPredicted: Bool { routers.allSatisfy { $0.rows.allSatisfy { $0.complaints.isEmpty } } }
+  var isAsPredicted: Bool { routers.allSatisfy { $0.rows.allSatisfy { $0.complaints.isEmpty } } }
 
   /// Results that are later than predicted by up to this time still count as predicted, because the machine may be busy.
-  public static let tolerance = Duration.milliseconds(100)
+  static let tolerance = Duration.milliseconds(100)
 
   /// The results for one virtual router.
-  public struct Router: Sendable, Hashable {
-    public var name: String
+  struct Router: Sendable, Hashable {
+    var name: String
     /// The addresses that clients used, without prefix length.
-    public var addresses: [String]
-    public var port: UInt16
-    public var interval: Duration
+    var addresses: [String]
+    var port: UInt16
+    var interval: Duration
     /// In order of preference.
-    public var nodes: [String]
-    public var rows: [Row] = []
-    public var started: Instant
-    public var ended: Instant
+    var nodes: [String]
+    var rows: [Row] = []
+    var started: Instant
+    var ended: Instant
     /// Which node held the first address at which time, as reported by the nodes' kernels.
-    public var holdings: [HolderWatch.Holding] = []
+    var holdings: [HolderWatch.Holding] = []
     /// The record of each address's client.
-    public var traffic: [TrafficRecord] = []
+    var traffic: [TrafficRecord] = []
     /// The longest time without a response while the same node held the address: the machine was too busy. The rows do not
     /// include it.
-    public var longestHiccup: Duration = .zero
+    var longestHiccup: Duration = .zero
   }
 
   /// One step: a fault or its repair.
-  public struct Row: Sendable, Hashable {
+  struct Row: Sendable, Hashable {
     /// 1, 2, …, also in the picture.
-    public var number: Int
+    var number: Int
     /// Which repetition: 1, 2, …
-    public var run: Int
-    public var fault: RehearsalFault
+    var run: Int
+    var fault: RehearsalFault
     /// Whether this is the repair of the fault.
-    public var isRepair: Bool
-    public var node: String
-    public var moment: Instant
+    var isRepair: Bool
+    var node: String
+    var moment: Instant
     /// The nodes that held the addresses before and afterwards. More than one is an error.
-    public var before: [String]
-    public var after: [String]
+    var before: [String]
+    var after: [String]
     /// Time from the fault until all addresses were on their final node; nil if they did not move, or never settled.
-    public var movedAfter: Duration?
+    var movedAfter: Duration?
     /// The longest time without a response for a client. An outage that does not end counts up to the repair.
-    public var outage: Duration
+    var outage: Duration
     /// How long two nodes held the address at the same time.
-    public var twoHolders: Duration
+    var twoHolders: Duration
     /// What became of a connection that was open at that moment; nil if none could be opened.
-    package var connection: SlowRequest.Outcome?
+    var connection: SlowRequest.Outcome?
     var prediction: Prediction
     /// Differences from the prediction.
-    public var complaints: [String]
+    var complaints: [String]
 
-    public var happening: String { isRepair ? fault.repair : fault.happening }
+    var happening: String { isRepair ? fault.repair : fault.happening }
   }
 }
 

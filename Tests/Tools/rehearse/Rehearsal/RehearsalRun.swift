@@ -3,24 +3,25 @@
 
 import Configuration
 import Glibc
+import Testbed
 import TextOutput
 
-public struct RehearsalRun: Sendable {
-  public var configuration: ClusterConfiguration
+struct RehearsalRun: Sendable {
+  var configuration: ClusterConfiguration
   /// Only these virtual routers. Default: all.
-  public var routers: Set<VirtualRouterName> = []
+  var routers: Set<VirtualRouterName> = []
   /// Only these faults. Default: all.
-  public var faults: Set<RehearsalFault.Keyword> = []
+  var faults: Set<RehearsalFault.Keyword> = []
   /// How often each fault is injected.
-  public var runs = 1
+  var runs = 1
   /// Keeps the cluster running at the end, until the task is cancelled.
-  public var keep = false
+  var keep = false
 
   private let daemon: DaemonUnderTest
   private let tell: @Sendable (News) -> Void
 
   /// Progress reports.
-  public enum News: Sendable {
+  enum News: Sendable {
     /// A step has begun: its number and the number of steps.
     case step(Int, of: Int, String)
     /// The state of the step; changes several times a second.
@@ -31,7 +32,7 @@ public struct RehearsalRun: Sendable {
   }
 
   /// - Parameter tell: called from any thread.
-  public init(
+  init(
     _ configuration: ClusterConfiguration, daemon: DaemonUnderTest, tell: @escaping @Sendable (News) -> Void = { _ in }
   ) {
     self.configuration = configuration
@@ -43,7 +44,7 @@ public struct RehearsalRun: Sendable {
   ///
   /// - Parameter publish: gets the complete report while the cluster is still running.
   @discardableResult
-  public func perform(
+  func perform(
     _ publish: @Sendable (RehearsalReport) throws -> Void = { _ in }
   ) async throws -> RehearsalReport {
     let stages = configuration.virtualRouters.filter { routers.isEmpty || routers.contains($0.name) }.map { router in
