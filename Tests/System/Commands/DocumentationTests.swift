@@ -5,6 +5,7 @@
 // nothing. BootedHostsTests uses the real ones.
 
 import FoundationEssentials
+import Repository
 import Testbed
 import Testing
 
@@ -27,17 +28,17 @@ struct DocumentationTests {
   func alerts() throws {
     let page = try #require(try DocumentationPage.all().first { $0.name == "Operations.md" })
     let chapters = Set(page.text.matches(of: /### (Vipd\w+)\n/).map { String($0.output.1) })
-    let rules = "\(DocumentationPage.directory)/../../../Packaging/monitoring/vipd.rules.yml"
+    let rules = "\(Repository.root)/Packaging/monitoring/vipd.rules.yml"
     let alerts = try String(contentsOfFile: rules, encoding: .utf8).matches(of: /- alert: (\w+)\n/)
     #expect(chapters == Set(alerts.map { String($0.output.1) }))
   }
 
-  @Test("The architecture page lists exactly the modules that exist")
+  @Test("The architecture page lists exactly the folders of Sources")
   func modules() throws {
     let page = try #require(try DocumentationPage.all().first { $0.name == "Architecture.md" })
     let named = Set(page.text.matches(of: /\n\| `(\w+)` \|/).map { String($0.output.1) })
-    let sources = try FileManager.default.contentsOfDirectory(atPath: "\(DocumentationPage.directory)/../..")
-    #expect(named == Set(sources.filter { $0.first?.isUppercase ?? false && !$0.hasPrefix("CLi") }))
+    let sources = try FileManager.default.contentsOfDirectory(atPath: "\(Repository.root)/Sources")
+    #expect(named == Set(sources))
   }
 }
 
@@ -109,7 +110,7 @@ private struct PageReader {
       try doctor.standIn("systemctl", on: node.name, try serviceManager(for: node))
       try doctor.standIn("apt-get", on: node.name, "true")
     }
-    let examples = "\(DocumentationPage.directory)/../../../Packaging/examples"
+    let examples = "\(Repository.root)/Packaging/examples"
     try testbed.client.write(
       try String(contentsOfFile: "\(examples)/swarm.yaml", encoding: .utf8), toRun: "work/swarm.yaml")
     switch page.environment {

@@ -26,7 +26,7 @@ struct LivePageTests {
     }
   }
 
-  /// For the documentation: `VIPD_SCREENSHOTS=Sources/vipd/Documentation.docc/Resources Tests/run LivePageTests`.
+  /// For the documentation: `VIPD_SCREENSHOTS=Packaging/Documentation/pictures Tests/run LivePageTests`.
   private let screenshots = ProcessInfo.processInfo.environment["VIPD_SCREENSHOTS"]
 
   private func record(_ name: String, _ browser: Browser) throws {

@@ -1,6 +1,7 @@
 // What follows the address, with real daemons: programs that fail, are slow, or are overtaken; routes; and helpers that die or hang.
 
 import ControlAPI
+import Repository
 import Testbed
 import Testing
 
@@ -29,7 +30,7 @@ struct FollowerTests {
       try api.shell("touch /run/broken /run/slow-31")
       try api.spawn("busybox", ["httpd", "-f", "-p", "0.0.0.0:80", "-h", "/run/www"])
       let url = "http://\(try #require(api.addresses.first { $0.address.hasPrefix("10.") }).address)/cgi-bin"
-      let script = try api.shell("cat \(DocumentationPage.directory)/../../../Packaging/hetzner-floating-ip")
+      let script = try api.shell("cat \(Repository.root)/Packaging/files/hetzner-floating-ip")
         .replacing("https://api.hetzner.cloud/v1", with: "\(url)/v1")
         .replacing("http://169.254.169.254/hetzner/v1/metadata/instance-id", with: "\(url)/id").replacing(
           "/etc/vipd", with: "/run")

@@ -35,7 +35,7 @@ struct DocumentationPage: Sendable, CustomTestStringConvertible {
 
   var testDescription: String { name }
 
-  static let directory = Repository.root + "/Sources/vipd/Documentation.docc"
+  static let directory = Repository.root + "/Packaging/Documentation"
 
   static func all() throws -> [DocumentationPage] {
     let names = try FileManager.default.contentsOfDirectory(atPath: directory).filter { $0.hasSuffix(".md") }.sorted()

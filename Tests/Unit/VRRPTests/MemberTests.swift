@@ -152,13 +152,13 @@ struct DecisionTableTests {
 
   @Test("Every row is in the documentation, and the state machine does what it says")
   func documented() throws {
-    let path = Repository.root + "/Sources/VRRP/VRRP.docc/VRRP.md"
+    let path = Repository.root + "/Packaging/Documentation/Protocol.md"
     let text = String(decoding: try Data(contentsOf: URL(filePath: path)), as: UTF8.self)
     let table = Self.rows.map { row in
       "| \(row.state) | \(row.input) | **\(decision(of: row))** | \(row.explanation) |"
     }
     let missing = table.filter { !text.contains($0) }
-    #expect(missing.isEmpty, "VRRP.md must contain:\n\(table.joined(separator: "\n"))")
+    #expect(missing.isEmpty, "Protocol.md must contain:\n\(table.joined(separator: "\n"))")
   }
 
   private func decision(of row: Row) -> String {

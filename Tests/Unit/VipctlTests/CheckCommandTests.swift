@@ -51,7 +51,7 @@ import TextOutput
   /// Users copy the cluster files in the documentation, so all of them must be valid. A block that begins with `cluster:` counts
   /// as one.
   @Test func findsTheFilesGoodThatPagesShow() async throws {
-    let documentation = "\(Repository.root)/Sources/vipd/Documentation.docc"
+    let documentation = "\(Repository.root)/Packaging/Documentation"
     let pages = try FileManager.default.contentsOfDirectory(atPath: documentation).filter { $0.hasSuffix(".md") }
       .map { "\(documentation)/\($0)" }
     var count = 0
