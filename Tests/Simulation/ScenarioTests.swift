@@ -2,9 +2,10 @@
 // line of dashes, and must be reproduced byte for byte.
 //
 // After an intended change, record the transcripts again and read the diff:
-//   RECORD_SCENARIOS=1 Tests/run ScenarioTests
+//   RECORD=1 Tests/run ScenarioTests
 
 import FoundationEssentials
+import Repository
 import SimulatedScenarios
 import Simulator
 import Testing
@@ -16,7 +17,7 @@ struct ScenarioTests {
     let outcome = scenario.run()
     let transcript = outcome.examination.transcript.text
     #expect(outcome.complaints.isEmpty, "\(outcome.complaints.joined(separator: "\n"))\n\(transcript)")
-    if ScenarioFile.isRecording {
+    if Repository.isRecording {
       try file.record(transcript)
     } else {
       #expect(transcript == file.transcript)
@@ -42,9 +43,6 @@ struct ScenarioFile: Sendable, CustomTestStringConvertible {
 
   private static let divider = "\n----\n"
   private static let directory = (#filePath.split(separator: "/").dropLast() + ["Scenarios"]).joined(separator: "/")
-  private static var recordingVariable: String? { ProcessInfo.processInfo.environment["RECORD_SCENARIOS"] }
-
-  static var isRecording: Bool { recordingVariable != nil }
 
   var testDescription: String { name }
 

@@ -82,14 +82,12 @@ extension ClusterFileReference.Section {
 // MARK: - As a document
 
 extension ClusterFileReference {
-  /// A page for DocC.
+  /// The page ClusterFile.md of the documentation.
   public var markdown: String {
     var page = """
       # The cluster file
 
       Every key, as `vipctl explain` prints it.
-
-      ## Overview
 
       One file, the same on every node, `/etc/vipd/vipd.yaml`: YAML, with two spaces for each level. Anchors, aliases, tags and \
       keys that are not listed here are errors, each with its line, column and the nearest valid word. A duration has a unit: \

@@ -89,7 +89,6 @@ struct LivePageTests {
       try cluster.testbed.killHost(cluster["n1"])
       try await see("10.0.10.48\non n2", "! WARNING, every address is held", " addresses: n1 → n2", in: browser)
       try browser.resize(width: 1440, height: 900)
-      try record("live-page-laptop", browser)
       let laptop = try #require(Int(try browser.run("return String(document.documentElement.scrollHeight)")))
       #expect(laptop <= 900)
       try browser.imitatePhone()

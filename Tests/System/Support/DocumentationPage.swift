@@ -54,8 +54,8 @@ struct DocumentationPage: Sendable, CustomTestStringConvertible {
         isConsole = line == "```console"
       } else if isConsole {
         read(String(line), index + 1)
-      } else if line.hasPrefix("@Comment { "), line.hasSuffix(" }") {
-        let words = line.dropFirst("@Comment { ".count).dropLast(2).split(separator: " ").map(String.init)
+      } else if line.hasPrefix("<!-- "), line.hasSuffix(" -->") {
+        let words = line.dropFirst("<!-- ".count).dropLast(" -->".count).split(separator: " ").map(String.init)
         guard let key = words.first?.dropLast() else { continue }
         if key == "environment" {
           environment = words[1]

@@ -68,8 +68,9 @@ struct RecordedTranscript {
         }
       }
     }
-    holdings += open.values
-    findings += found.values
+    // Sorted, so that a picture is the same each time.
+    holdings += open.values.sorted { $0.subject < $1.subject }
+    findings += found.values.sorted { $0.subject < $1.subject }
   }
 
   /// The times when a partition separates a client from a node.

@@ -1,0 +1,114 @@
+// The pages and pictures that programs generate. They are committed, so that they can be read without a build. After a change:
+//
+//   RECORD=1 Tests/run GeneratedPageTests
+
+import FoundationEssentials
+import Repository
+import Testing
+
+@testable import ControlAPI
+@testable import Daemon
+@testable import vipctl
+
+@Suite struct GeneratedPageTests {
+  @Test func clusterFile() async throws {
+    try await expectCurrent("ClusterFile.md", output(of: "vipctl", "explain", "--document", "markdown"))
+  }
+
+  @Test func commands() async throws {
+    var page = "# Commands\n\nWhat each command prints with `--help`. This page is generated from the programs.\n"
+    func add(_ title: String, _ help: String) { page += "\n## \(title)\n\n```text\n\(help)```\n" }
+    try await add("vipd", output(of: "vipd", "--help"))
+    try await add("vipctl", output(of: "vipctl", "--help"))
+    for command in Vipctl.configuration.groupedSubcommands.flatMap({ group in group.subcommands }) {
+      let name = try #require(command.configuration.commandName)
+      try await add("vipctl \(name)", output(of: "vipctl", "help", name))
+    }
+    try expectCurrent("Commands.md", page)
+  }
+
+  @Test func metrics() throws {
+    var page = """
+      # Metrics
+
+      What `GET /metrics` returns, for Prometheus. A metric is left out while it has no sample. This page is generated from the daemon.
+
+      | metric | type | labels | meaning |
+      |---|---|---|---|
+
+      """
+    let text = PrometheusMetrics.text(for: .withEveryMetric)
+    for metric in text.matches(of: /# HELP (\w+) (.*)\n# TYPE \w+ (\w+)\n(.*)/) {
+      let (_, name, meaning, type, sample) = metric.output
+      let labels = sample.matches(of: /[{,](\w+)="/).map { label in "`\(label.output.1)`" }
+      page += "| `\(name)` | \(type) | \(labels.joined(separator: ", ")) | \(meaning) |\n"
+    }
+    try expectCurrent("Metrics.md", page)
+
+    let source = "\(Repository.root)/Sources/Daemon/Control/PrometheusMetrics.swift"
+    for call in try String(contentsOfFile: source, encoding: .utf8).matches(of: /page\.\w+\(\s*"(\w+)"/) {
+      #expect(page.contains("`vipd_\(call.output.1)`"), "NodeStatus.withEveryMetric has no sample of \(call.output.1)")
+    }
+  }
+
+  /// A part of a scenario's transcript.
+  struct Picture: Sendable {
+    var name: String
+    /// Default: the one of the same name.
+    var scenario: String?
+    var seconds: ClosedRange<Double>
+  }
+
+  @Test(arguments: [
+    Picture(name: "holder-crash", seconds: 9...32),
+    Picture(name: "flapping-proxy", seconds: 18...54),
+    Picture(name: "tracker-failure", seconds: 9.5...21.5),
+    Picture(name: "planned-stop", seconds: 9.5...11),
+    Picture(name: "freeze", seconds: 9...22),
+    Picture(name: "killed-and-restarted", seconds: 9...13),
+    Picture(name: "killed-at-a-short-interval", seconds: 9.5...21.5),
+    Picture(name: "partition", scenario: "partition-heals-winner-first", seconds: 9...22),
+    Picture(name: "one-way", scenario: "one-way-link-yields", seconds: 9...17),
+    Picture(name: "firewall", scenario: "firewall-drops-vrrp", seconds: 9...33),
+  ])
+  func picture(_ picture: Picture) async throws {
+    let scenario = "\(Repository.root)/Tests/Simulation/Scenarios/\(picture.scenario ?? picture.name).txt"
+    let drawing = try await output(
+      of: "draw", scenario, "\(picture.seconds.lowerBound)", "\(picture.seconds.upperBound)")
+    try expectCurrent("pictures/\(picture.name).svg", drawing)
+  }
+
+  private func output(of program: String, _ arguments: String...) async throws -> String {
+    let process = try Spawned(String(vipctlPath.dropLast("vipctl".count)) + program, arguments)
+    try #require(await process.exitCode() == 0, "\(program) \(arguments)")
+    return try await process.output { _ in false }
+  }
+
+  private func expectCurrent(_ name: String, _ text: String) throws {
+    let path = "\(Repository.root)/Packaging/Documentation/\(name)"
+    if Repository.isRecording { try text.write(toFile: path, atomically: true, encoding: .utf8) }
+    let isCurrent = try String(contentsOfFile: path, encoding: .utf8) == text
+    #expect(isCurrent, "\(name) is out of date: RECORD=1 Tests/run GeneratedPageTests")
+  }
+}
+
+extension NodeStatus {
+  fileprivate static var withEveryMetric: NodeStatus {
+    var status = failedOver
+    status.connections = ConnectionsStatus()
+    status.timerDelay = TimerDelayStatus()
+    status.strays = StrayStatus(discarded: ["ttl": 0], unexamined: 0, malformedClaims: ["length": 0])
+    status.followers = [
+      FollowerStatus("ingress", role: "backup", isDone: false, since: .zero, failure: "exit status 1")
+    ]
+    status.addressConflicts = [
+      AddressConflictStatus(address: "", hardwareAddress: "", interface: "", since: .zero, lastHeard: .zero, claims: 1)
+    ]
+    status.virtualRouters[0].oneWayLinks = [OneWayLinkStatus(from: "swarm2", to: "swarm1")]
+    (status.trackers[0].checks, status.trackers[0].timeouts) = (1, 0)
+    (status.peers[0].protocolVersion, status.peers[0].interval) = (3, .seconds(1))
+    status.nodes = [ClusterNodeStatus(node: "swarm2", lastReport: .zero)]
+    status.summary = ClusterView(status, reports: [:]).summary
+    return status
+  }
+}

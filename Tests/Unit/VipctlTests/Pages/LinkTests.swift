@@ -1,0 +1,48 @@
+// The links and pictures of all Markdown files, as a code hosting site resolves them.
+
+import FoundationEssentials
+import Repository
+import Testing
+
+@Suite struct LinkTests {
+  private static let documentation = "Packaging/Documentation"
+
+  /// Paths from the root of the repository.
+  private static func files(in directory: String) throws -> [String] {
+    try FileManager.default.contentsOfDirectory(atPath: "\(Repository.root)/\(directory)").sorted()
+      .map { name in "\(directory)/\(name)" }
+  }
+
+  private static func pages() throws -> [String] {
+    try (["./README.md"] + files(in: ".github") + files(in: documentation)).filter { $0.hasSuffix(".md") }
+  }
+
+  private func text(of page: String) throws -> String {
+    try String(contentsOfFile: "\(Repository.root)/\(page)", encoding: .utf8)
+  }
+
+  /// What the page links to, except other sites.
+  private func targets(of page: String) throws -> [Substring] {
+    try text(of: page).matches(of: /\]\(([^)\s]+)\)/).map(\.output.1).filter { !$0.hasPrefix("https://") }
+  }
+
+  @Test("Each link leads to a file", arguments: try pages())
+  func links(of page: String) throws {
+    let directory = page.split(separator: "/").dropLast().joined(separator: "/")
+    for target in try targets(of: page) {
+      #expect(FileManager.default.fileExists(atPath: "\(Repository.root)/\(directory)/\(target)"), "\(target)")
+    }
+  }
+
+  @Test("The index lists each page, and each picture is on a page")
+  func nothingIsLost() throws {
+    let listed = try targets(of: "\(Self.documentation)/README.md") + ["README.md", "pictures"]
+    for file in try Self.files(in: Self.documentation) {
+      #expect(listed.contains { name in file.hasSuffix("/\(name)") }, "\(file)")
+    }
+    let shown = try Self.pages().flatMap(targets)
+    for picture in try Self.files(in: "\(Self.documentation)/pictures") {
+      #expect(shown.contains { target in picture.hasSuffix(target) }, "\(picture)")
+    }
+  }
+}
