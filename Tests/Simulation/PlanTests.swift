@@ -120,7 +120,7 @@ struct PlanTests {
 
   @Test(
     arguments: [
-      "version: 2", "version: 2, password: s3cret", "transport: multicast", "preempt: false", "preempt: rfc",
+      "version: 2", "version: 2, password: s3cret", "transport: multicast", "preempt: false", "preempt: true",
       "preempt: {after: 30s}", "interval: 10ms", "interval: 40s", "interface: ens160",
     ])
   func movesHoweverItIsSpoken(_ extra: String) throws {

@@ -89,7 +89,6 @@ struct ClusterSummary {
       switch router.preemption {
       case .standard: nil
       case .immediate: "a better node that comes back takes over immediately (preempt: true)"
-      case .rfc: "a better node takes over after Active_Down_Interval (preempt: rfc)"
       case .never: "a better node that comes back waits until the holder is unhealthy (preempt: false)"
       case .after(let delay): "a better node that comes back waits \(delay.written)"
       }

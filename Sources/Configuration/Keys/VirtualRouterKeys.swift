@@ -35,11 +35,11 @@ extension ClusterConfiguration.VirtualRouter {
         "interface", \.interface, .optional(.interface), example: "ens160",
         "The interface that VRRP uses. Default: the one that has the node's address."),
       Key(
-        "preempt", \.preemption, .words(["true": .immediate, "false": .never, "rfc": .rfc]).or(Preemption.keys),
+        "preempt", \.preemption, preemptionFormat.or(Preemption.keys),
         example: "{after: 30s}",
         "When a node with a higher priority takes over from a healthy holder. Default: when it has been healthy for 10 s, which is "
-          + "`{after: 10s}`. `true`: immediately. `false`: never. `rfc`: after Active_Down_Interval, as in RFC 9568. Except with "
-          + "`rfc`, repeated failures make a node wait longer. An unhealthy holder is always replaced."),
+          + "`{after: 10s}`. `true`: immediately. `false`: never. Repeated failures make a node wait longer. "
+          + "An unhealthy holder is always replaced."),
       Key(
         "version", \.version, .words(["3": .v3, "2": .v2]), example: "3",
         "The VRRP version: 3 (default), or 2 for routers that do not support version 3."),
@@ -95,6 +95,15 @@ extension ClusterConfiguration.VirtualRouter {
     ])
 
   private static let byte = Format.integer(1...255).map({ UInt8($0) }, back: { Int($0) })
+
+  private static let preemptionFormat = {
+    let words = Format<Preemption>.words(["true": .immediate, "false": .never])
+    return Format<Preemption>(
+      read: { node in
+        if node.text == "rfc" { throw node.error("'preempt: rfc' no longer exists", hint: "use 'true'") }
+        return try words.read(node)
+      }, write: words.write)
+  }()
 
   private static let trackerFormat = Format<TrackerName>.name()
     .map({ ClusterConfiguration.TrackedBy(tracker: $0, weight: 0) }, back: { $0.tracker })

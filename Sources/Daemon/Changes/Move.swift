@@ -52,12 +52,12 @@ extension NodeDriver {
     return moving
   }
 
-  /// The holder's next message, the request, and its answer. With `preempt: rfc`, three intervals more. And the units must stop.
+  /// The holder's next message, the request, and its answer. And the units must stop.
   private func longestMove(of moving: [VirtualRouterConfiguration]) -> Duration {
     let units = configuration.virtualRouters.filter { entry in
       !entry.units.isEmpty && moving.contains { $0.vrid == entry.vrid }
     }
-    let intervals = moving.map { $0.interval.duration * ($0.preemption == .rfc ? 4 : 1) }
+    let intervals = moving.map(\.interval.duration)
     return min((intervals.max() ?? .zero) + .milliseconds(500), .seconds(10)) + (units.map(\.timeout).max() ?? .zero)
       + (moving.compactMap(\.majority?.term).max() ?? .zero)
   }

@@ -147,7 +147,6 @@ public struct MessageFormatter {
     }
     if !router.core.isNamedByAll { return "but some nodes' cluster files do not name this node yet" }
     if !router.core.isElectable { return "but cannot get a majority now" }
-    if configuration.preemption == .rfc { return soon }
     if configuration.preemption == .never { return "but preempt is false" }
     if let end = router.core.dampedUntil, end > now {
       let cause = router.damping.failures > 1 ? "has failed \(router.damping.failures) times, so it " : ""

@@ -36,7 +36,7 @@ extension Node {
   mutating func choose(_ index: Int, at now: Instant) {
     guard conditions.isStarted, !routers[index].core.isChosen, routers[index].isFit else { return }
     routers[index].core.isChosen = true
-    // With `preempt: rfc`, a Backup waits for more than three intervals.
+    // A holder that sends no hellos is replaced only after its next advertisement.
     let longest = max(Offer.duration, routers[index].core.configuration.interval.duration * 5)
     if !routers[index].isActive {
       routers[index].choiceEnd = now + longest + (routers[index].configuration.followTimeout ?? .zero)

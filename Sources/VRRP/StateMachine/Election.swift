@@ -53,7 +53,7 @@ extension Preemption {
   /// Whether Preempt_Mode is false, always or for some time.
   package var protectsLowerPriority: Bool {
     switch self {
-    case .immediate, .rfc: false
+    case .immediate: false
     case .never, .after: true
     }
   }

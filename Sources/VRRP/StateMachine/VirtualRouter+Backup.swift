@@ -112,9 +112,7 @@ extension VirtualRouter {
 
   /// Asks after Skew_Time, so that the best Backup is the first one.
   private func prepareRequest(to holder: ActiveRouter, _ backup: inout BackupState, at now: Instant) {
-    let pause =
-      configuration.preemption == .rfc
-      ? activeDownInterval(backup.activeAdverInterval) : skewTime(backup.activeAdverInterval)
+    let pause = skewTime(backup.activeAdverInterval)
     var request = backup.request ?? Request(holder: holder, next: now + pause)
     if !isSame(request.holder, holder) { request = Request(holder: holder, next: now + pause) }
     request.holder = holder
@@ -148,7 +146,6 @@ extension VirtualRouter {
     let isDamped = dampedUntil.map { now < $0 } ?? false
     backup.awaitsFile = hasAnotherFile(sighting)
     switch configuration.preemption {
-    case .rfc: return true
     case .never: return isUnhealthy
     case .after where mayBeBlind: return false
     case .immediate, .after: return isUnhealthy || !isDamped && !backup.awaitsFile
@@ -195,7 +192,6 @@ extension VirtualRouter {
   /// addresses until it receives the new one's first advertisement.
   private func prepareToPreempt(_ sender: ActiveRouter, _ backup: inout BackupState, at now: Instant) {
     backup.expectation = .preemption(sender)
-    if configuration.preemption == .rfc { return }
     backup.activeDownTimer = min(backup.activeDownTimer, now + skewTime(backup.activeAdverInterval))
   }
 

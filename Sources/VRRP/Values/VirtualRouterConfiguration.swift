@@ -149,8 +149,6 @@ public struct TrackerWeight: Sendable, Hashable {
 public enum Preemption: Sendable, Hashable {
   /// Take over after Skew_Time instead of the rest of Active_Down_Interval. The same node wins, only sooner.
   case immediate
-  /// Preempt_Mode true, exactly as in the RFC: ignore its advertisements until Active_Down_Timer expires.
-  case rfc
   /// Preempt_Mode false. This never blocks a failover, because a holder that becomes unhealthy asks for a successor.
   case never
   /// Like `immediate`, but a healthy Active Router is replaced only when this node has been healthy for this time. The caller counts

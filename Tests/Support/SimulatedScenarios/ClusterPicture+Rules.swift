@@ -63,7 +63,6 @@ extension ClusterPicture {
     if priority == 255 || node.chosen.contains(vrid) { return true }
     let isDamped = node.damped[vrid].map { time < $0 } ?? false
     switch configuration.preemption {
-    case .rfc: return true
     case .immediate, .after:
       return !isDamped && !hasAnotherFile(holder, than: configuration, vrid)
         || isWorseOff(holder, theirs, than: node, priority, vrid)

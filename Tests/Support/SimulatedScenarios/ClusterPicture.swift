@@ -304,7 +304,7 @@ extension ClusterPicture {
   /// In the worst case, an Active Router with a low priority dies, and a Backup notices it (Active_Down_Interval: less than four
   /// intervals). The next Active Router is not the right one either. The right one receives its advertisement (one interval), may
   /// have to wait (`preempt: {after: …}`), receives another one (one interval), and waits for its Skew_Time (less than one
-  /// interval). With `preempt: rfc`, it waits for Active_Down_Interval, after the first hello of a node with another version.
+  /// interval).
   package var settlingTime: Duration {
     let mayWait = nodes.indices.contains {
       nodes[$0].hasManualAddresses || !nodes[$0].abandoned.isEmpty && nodes[$0].hasAbandonedAddresses

@@ -94,8 +94,7 @@ extension ScenarioGenerator {
 
   private mutating func drawPreemption() -> Preemption {
     switch random.below(8) {
-    case 0...3: .immediate
-    case 4: .rfc
+    case 0...4: .immediate
     case 5, 6: .never
     default: .after(interval.duration * random.below(5))
     }

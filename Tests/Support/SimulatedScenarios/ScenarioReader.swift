@@ -10,7 +10,7 @@
 //   end 20s
 //
 // The first addresses of a node are on the network that VRRP uses. Events are written like `ExternalEvent.description`. `preempt` is
-// true, false, rfc, or a delay.
+// true, false, or a delay.
 
 import NetworkTypes
 import Simulator
@@ -129,7 +129,6 @@ private struct Words {
   mutating func preemption() throws -> Preemption {
     if take("true") { return .immediate }
     if take("false") { return .never }
-    if take("rfc") { return .rfc }
     return .after(try duration())
   }
 

@@ -48,7 +48,6 @@ extension Preemption {
     switch self {
     case .immediate: "true"
     case .never: "false"
-    case .rfc: "rfc"
     case .after(let delay): delay.text
     }
   }

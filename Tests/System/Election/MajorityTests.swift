@@ -9,13 +9,13 @@ import Testing
 
 @Suite("One holder in any partition", .runsClusters, .printsDaemonLogs)
 struct MajorityTests {
-  /// n3 is a witness. With `preempt: rfc`, n1 takes the address back however often it has failed.
+  /// n3 is a witness.
   private static func file(_ nodes: [Int] = [1, 2, 3], _ more: String = "") -> String {
     """
     cluster: db
     nodes: [\(nodes.map { "{name: n\($0), address: 10.0.10.3\($0), witness: \($0 == 3)}" }.joined(separator: ", "))]
     virtual_routers:
-      - {name: ingress, vrid: 12, addresses: [10.0.10.39/24], interval: 200ms, preempt: rfc, when_cut_off: release, \(more)}
+      - {name: ingress, vrid: 12, addresses: [10.0.10.39/24], interval: 200ms, preempt: true, when_cut_off: release, \(more)}
 
     """
   }

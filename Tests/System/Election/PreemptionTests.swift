@@ -103,16 +103,6 @@ struct PreemptionTests {
     }
   }
 
-  @Test("preempt: rfc takes over only after Active_Down_Interval")
-  func rfc() async throws {
-    try await withoutTheBest(interval: "1s", more: ["preempt: rfc"]) { cluster in
-      let before = Instant.now()
-      try cluster.start("n1")
-      try await cluster.holder(is: "n1")
-      #expect(Instant.now() - before >= .milliseconds(3200))
-    }
-  }
-
   @Test("preempt: false does not replace the holder, unless the holder is unhealthy")
   func never() async throws {
     let docker: KeyValuePairs = ["docker": "process: dockerd, weight: -120"]

@@ -65,6 +65,7 @@ struct SwarmTests {
     try await Cluster.with(file, on: .lanAndSwarmNetwork(), services: false, daemons: false) { cluster in
       let swarm = try await ProxySwarm(on: cluster.testbed.nodes)
       for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.wait(until: "vipd runs on n1") { (try? cluster.status("n1")) != nil }
       try await swarm.settled(cluster)
       try await body(cluster, swarm)
     }
@@ -79,8 +80,7 @@ struct SwarmTests {
         "swarm": "swarm: {grace_period: \(gracePeriod)}, interval: 1s, timeout: 4s",
       ])
     file.priorities = nil
-    // Otherwise the preferred node would get the address back later after each further fault.
-    file.routers[0].more = ["preempt: rfc"]
+    file.routers[0].more = ["preempt: true"]
     return file
   }
 
@@ -127,11 +127,14 @@ extension ProxySwarm {
       let running = cluster.testbed.nodes.flatMap { (try? self[$0.name].containers(of: "proxy")) ?? [] }
       return wanted.count == cluster.testbed.nodes.count && wanted == running.sorted()
     }
+    // A new vipd knows no earlier faults. Otherwise n1 would wait longer for the address after each of them.
+    try await cluster.stop("n1")
+    try cluster.start("n1")
     for node in cluster.testbed.nodes {
       try await cluster.wait(
         within: DockerEngine.patience,
         until: "\(node.name) is healthy; \((try? cluster.status(node.name).trackers.map(\.detail)) ?? [])"
-      ) { try node.ask("/healthz").status == 200 }
+      ) { (try? node.ask("/healthz").status) == 200 }
     }
     try await cluster.holder(is: "n1")
   }

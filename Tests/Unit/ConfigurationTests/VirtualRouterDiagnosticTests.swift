@@ -129,7 +129,7 @@ private func many(_ count: Int) -> String {
       clusterFile(routerKey: "nodes: [b]"),
       "13:5: warning: virtual router 'web' has only one node, so no other node can take over"),
     Case(
-      clusterFile(routerKey: "preempt: yes"), "13:14: error: 'preempt' must be 'true' or 'false' or 'rfc', not 'yes'"),
+      clusterFile(routerKey: "preempt: yes"), "13:14: error: 'preempt' must be 'true' or 'false', not 'yes'"),
     Case(
       clusterFile(routerKey: "preempt: {after: 30}"),
       "13:22: error: 'after' must be a duration from 0s to 24h, not '30'"),
@@ -139,8 +139,8 @@ private func many(_ count: Int) -> String {
     Case(clusterFile(routerKey: "preempt: {}"), "13:14: error: missing key 'after'"),
     Case(
       clusterFile(routerKey: "preempt: [true]"),
-      "13:14: error: 'preempt' must be 'true' or 'false' or 'rfc', not a list"),
-    Case(clusterFile(routerKey: "preempt: rfc")),
+      "13:14: error: 'preempt' must be 'true' or 'false', not a list"),
+    Case(clusterFile(routerKey: "preempt: rfc"), "13:14: error: 'preempt: rfc' no longer exists"),
     Case(
       clusterFile(routerKey: "checksum: rfc5798"),
       "13:15: error: 'checksum' must be 'auto' or 'rfc9568' or 'pseudo_header', not 'rfc5798'"),

@@ -127,32 +127,6 @@ struct PreemptionTests {
       """)
   }
 
-  @Test("rfc: the holder's lower priority is ignored, and Active_Down_Timer expires")
-  func rfc() {
-    expectTranscript(
-      of: configuration(priority: 150, preempt: .rfc),
-      """
-      0s startup
-        initialize → backup: startup
-        = backup, Active_Down_Timer 3.4140625s at 1s
-      1s hear 200 from high
-        = backup, Active_Down_Timer 4.4140625s at 1s
-      2s hear 80 from high
-        = backup, Active_Down_Timer 4.4140625s at 1s, will preempt high
-      3s hear 80 from high
-        = backup, Active_Down_Timer 4.4140625s at 1s, will preempt high
-      4s hear 80 from high
-        = backup, Active_Down_Timer 4.4140625s at 1s, will preempt high
-      4.4140625s deadline
-        send 150 every 1s of 10.0.0.39 to all
-        forward connections to 10.0.0.39/24 to high
-        install 10.0.0.39/24
-        announce 10.0.0.39/24
-        backup → active: preemption of high (80)
-        = active, Adver_Timer 5.4140625s, announces 4.6140625s
-      """)
-  }
-
   @Test("never: a healthy holder stays Active, even with a lower priority")
   func never() {
     expectTranscript(
@@ -233,8 +207,8 @@ struct PreemptionTests {
 @Suite("A holder whose priority changes")
 struct HolderPriorityTests {
   @Test(
-    "immediate, after, and rfc: it advertises the new priority immediately and stays Active",
-    arguments: [Preemption.immediate, .standard, .rfc])
+    "immediate and after: it advertises the new priority immediately and stays Active",
+    arguments: [Preemption.immediate, .standard])
   func advertises(mode: Preemption) {
     expectTranscript(
       of: configuration(preempt: mode),

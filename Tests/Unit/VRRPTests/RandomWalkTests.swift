@@ -24,7 +24,7 @@ struct SplitMix64: RandomNumberGenerator {
 
 @Suite("Random walk")
 struct RandomWalkTests {
-  private static let preemptions: [Preemption] = [.immediate, .rfc, .never, .after(.seconds(2))]
+  private static let preemptions: [Preemption] = [.immediate, .never, .after(.seconds(2))]
 
   @Test(
     "After any sequence of events, the actions match the state", arguments: preemptions,

@@ -155,26 +155,6 @@ struct StateMachineTests {
       """)
   }
 
-  @Test("FSM-7: with preempt: rfc, a lower priority is ignored")
-  func discardedByTheLetter() {
-    expectTranscript(
-      of: configuration(preempt: .rfc),
-      """
-      0s startup
-        initialize → backup: startup
-        = backup, Active_Down_Timer 3.609375s at 1s
-      3s hear 99 every 2s from high                  # neither timer nor interval change
-        = backup, Active_Down_Timer 3.609375s at 1s, will preempt high
-      3.609375s deadline
-        send 100 every 1s of 10.0.0.39 to all
-        forward connections to 10.0.0.39/24 to high
-        install 10.0.0.39/24
-        announce 10.0.0.39/24
-        backup → active: preemption of high (99)
-        = active, Adver_Timer 4.609375s, announces 3.809375s
-      """)
-  }
-
   @Test("FSM-7: with fast preemption, a lower priority shortens the wait to Skew_Time")
   func fastPreemption() {
     expectTranscript(

@@ -119,13 +119,10 @@ struct HandOverChecker: Checker {
     else { return nil }
     // RFC 3768 §6.1
     let skew = (configuration.version == .v2 ? .seconds(1) : interval) * (256 - priority) / 256
-    let holderLeft = picture[holder].map { $0.drain != nil || picture.effectivePriority($0, vrid) == nil } ?? true
     switch loss {
     case .silence: return interval * 3 + skew
-    // With `preempt: rfc`, a Backup ignores lower priorities until Active_Down_Timer expires.
-    case .word where configuration.preemption == .rfc && !holderLeft: return interval * 3 + skew
     // The holder's next advertisement comes after 250/256 of an interval, and delays Backups whose priority is as low.
-    case .word where priority <= 6: return interval * (configuration.preemption == .rfc ? 4 : 1) + skew
+    case .word where priority <= 6: return interval + skew
     // Without VRRP, a Backup asks first.
     case .word:
       let first = picture.isIsolated(node, vrid) ? interval / 2 + skew : skew

@@ -27,7 +27,7 @@ virtual_routers:
     track: [docker, proxy]
     # nodes: [swarm2, swarm1]       # default: all, in order; a subset or another order for this address
     # interface: ens160             # default: the interface that holds the node's address
-    # preempt: true                 # true | false | rfc | {after: 30s}
+    # preempt: true                 # true | false | {after: 30s}
 control:
   socket: /run/vipd/vipd.sock
   listen: 127.0.0.1:9112            # read-only HTTP for monitoring; `off` to disable
