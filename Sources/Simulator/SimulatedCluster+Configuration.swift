@@ -27,7 +27,7 @@ extension VirtualRouterConfiguration {
         router.families[index].addresses[position].interface = nil
       }
       // IPv6 multicast is sent from the interface's link-local address (TX-3).
-      if transport == .multicast, family.family == .ipv6 {
+      if settings.transport == .multicast, family.family == .ipv6 {
         router.families[index].primaryAddress = .linkLocal(ofHost: number)
       }
     }

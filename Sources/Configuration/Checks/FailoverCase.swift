@@ -111,7 +111,7 @@ extension ClusterConfiguration.VirtualRouter {
   public func effectivePriority(of priority: Priority, failed: Set<TrackerName>) -> Priority? {
     let names = Set(failed.map(\.rawValue))
     let result = EffectivePriority(
-      of: priority, weights: trackerWeights, releasesWhenUnhealthy: releasesWhenUnhealthy
+      of: priority, weights: trackerWeights, releasesWhenUnhealthy: settings.releasesWhenUnhealthy
     ) { !names.contains($0) }
     return result.blocker == nil ? result.priority : nil
   }

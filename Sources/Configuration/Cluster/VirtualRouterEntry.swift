@@ -6,7 +6,7 @@ import VRRP
 
 extension ClusterConfiguration {
   /// Addresses that move together, and the nodes that may hold them.
-  public struct VirtualRouter: Sendable, Hashable {
+  public struct VirtualRouter: Sendable, Hashable, HasVirtualRouterSettings {
     public var name: VirtualRouterName
     /// Unique in the cluster. If the file has the same VRID on two networks, one virtual router gets an unused one here.
     public internal(set) var vrid: VRID
@@ -23,20 +23,9 @@ extension ClusterConfiguration {
     public var trackers: [TrackedBy] = []
     /// The interface that VRRP uses; nil for the one that has the node's address.
     public var interface: String?
-    public var preemption = Preemption.standard
-    public var version = VRRPVersion.v3
+    public var settings = VirtualRouterSettings()
     /// VRRPv2's simple password, in clear text on the wire.
     public var password: Password?
-    public var transport = Transport.unicast
-    public var checksum = ChecksumPreference.auto
-    /// The lowest TTL that is accepted (RX-1): 1–255.
-    public var minimumHopLimit: UInt8 = 255
-    /// Whether the kernel removes the addresses if vipd does not renew them.
-    public var isLeased = true
-    /// Whether clients' connections are kept in a planned move, and reset after a failure.
-    public var keepsConnections = false
-    /// Whether no node holds the addresses while every node is unhealthy. Otherwise, the best one does.
-    public var releasesWhenUnhealthy = false
     /// Whether a node holds the addresses only while a majority of all nodes agrees.
     public var needsMajority = false
     public var routes: [Route] = []
@@ -57,7 +46,7 @@ extension ClusterConfiguration {
 
     /// By default, a dead host is replaced within a second. VRRPv2 supports only whole seconds.
     public var interval: AdvertisementInterval {
-      get { chosenInterval ?? (version == .v2 ? .oneSecond : .standard) }
+      get { chosenInterval ?? (settings.version == .v2 ? .oneSecond : .standard) }
       set { chosenInterval = newValue }
     }
 

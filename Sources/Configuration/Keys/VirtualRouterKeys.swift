@@ -35,39 +35,39 @@ extension ClusterConfiguration.VirtualRouter {
         "interface", \.interface, .optional(.interface), example: "ens160",
         "The interface that VRRP uses. Default: the one that has the node's address."),
       Key(
-        "preempt", \.preemption, preemptionFormat.or(Preemption.keys),
+        "preempt", \.settings.preemption, preemptionFormat.or(Preemption.keys),
         example: "{after: 30s}",
         "When a node with a higher priority takes over from a healthy holder. Default: when it has been healthy for 10 s, which is "
           + "`{after: 10s}`. `true`: immediately. `false`: never. Repeated failures make a node wait longer. "
           + "An unhealthy holder is always replaced."),
       Key(
-        "version", \.version, .words(["3": .v3, "2": .v2]), example: "3",
+        "version", \.settings.version, .words(["3": .v3, "2": .v2]), example: "3",
         "The VRRP version: 3 (default), or 2 for routers that do not support version 3."),
       Key(
         "password", \.password, .optional(passwordFormat.or(ClusterConfiguration.Password.keys)), example: "secret",
         "VRRPv2's password: up to 8 bytes, sent in clear text. Or a mapping, to keep it out of this file."),
       Key(
-        "transport", \.transport, .words(["unicast": .unicast, "multicast": .multicast]), example: "unicast",
+        "transport", \.settings.transport, .words(["unicast": .unicast, "multicast": .multicast]), example: "unicast",
         "`unicast` between the nodes of the file (default), or `multicast`."),
       Key(
-        "checksum", \.checksum, .words(["auto": .auto, "rfc9568": .rfc9568, "pseudo_header": .pseudoHeader]),
+        "checksum", \.settings.checksum, .words(["auto": .auto, "rfc9568": .rfc9568, "pseudo_header": .pseudoHeader]),
         example: "auto",
         "The form of VRRPv3's checksum over IPv4. `auto` (default) sends each peer the form that it sends itself; `rfc9568` and "
           + "`pseudo_header` set one. Both are accepted."),
       Key(
-        "minimum_ttl", \.minimumHopLimit, byte, example: "255",
+        "minimum_ttl", \.settings.minimumHopLimit, byte, example: "255",
         "Lowest TTL accepted. Default: 255, which rejects packets that crossed a router."),
       Key(
-        "lease", \.isLeased, .words(["on": true, "off": false]), example: "off",
+        "lease", \.settings.isLeased, .words(["on": true, "off": false]), example: "off",
         "`on` (default): if vipd crashes or hangs, the kernel removes the addresses before another node takes over. `off`: they "
           + "stay."),
       Key(
-        "connections", \.keepsConnections, .words(["keep": true, "ignore": false]), example: "keep",
+        "connections", \.settings.keepsConnections, .words(["keep": true, "ignore": false]), example: "keep",
         "`ignore` (default): only the addresses move. `keep`: open TCP connections continue on the old holder after a planned "
           + "move, and their clients get a reset after a failure. This is right for web proxies, and wrong for databases. It "
           + "turns on the kernel's connection tracking."),
       Key(
-        "when_all_fail", \.releasesWhenUnhealthy, .words(["keep": false, "release": true]), example: "keep",
+        "when_all_fail", \.settings.releasesWhenUnhealthy, .words(["keep": false, "release": true]), example: "keep",
         "If every node is unhealthy: `keep` (default) leaves the addresses on the best one, `release` removes them from every "
           + "node."),
       Key(
@@ -129,6 +129,17 @@ extension ClusterConfiguration.VirtualRouter {
     return .text(password)
   } write: {
     valid($0.text).text.yaml
+  }
+}
+
+extension VirtualRouterSettings {
+  /// `key: value` for each setting that is not the default, as the cluster file has it.
+  public var lines: [String] {
+    let mapping = ClusterConfiguration.VirtualRouter.keys
+    var router = mapping.defaults
+    router.settings = self
+    let others = mapping.lines(for: mapping.defaults)
+    return mapping.lines(for: router).filter { line in !others.contains(line) }
   }
 }
 

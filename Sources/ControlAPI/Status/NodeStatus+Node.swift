@@ -79,7 +79,8 @@ private struct StatusReport {
       interval: configuration.interval.duration, protocolVersion: Int(configuration.version.rawValue),
       announcementsSent: traffic.announcements, addressesLost: router.losses.total,
       conflicts: router.splitBrain.count, problem: problem(of: router), isCutOff: router.blocker?.isCutOff,
-      oneWayLinks: links.map { OneWayLinkStatus($0) }, majority: router.majority.map { MajorityStatus($0, at: now) })
+      oneWayLinks: links.map { OneWayLinkStatus($0) }, settings: isBrief ? nil : configuration.settings.lines,
+      majority: router.majority.map { MajorityStatus($0, at: now) })
   }
 
   /// Why this node is not fit to hold the addresses; nil if it is. A failed tracker matters only to the virtual routers that use it.

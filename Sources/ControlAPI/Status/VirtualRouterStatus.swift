@@ -63,12 +63,14 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var isCutOff: Bool?
   /// One-way links that this node has detected.
   public var oneWayLinks: [OneWayLinkStatus]?
+  /// The settings that differ from the defaults, as in the cluster file: `preempt: false`.
+  public var settings: [String]?
   /// Nil unless the holder needs a majority.
   public var majority: MajorityStatus?
 
   enum CodingKeys: String, CodingKey {
     case name, family, vrid, interface, state, priority, reason, addresses, transitions, discarded, adjustments,
-      conflicts, problem, majority
+      conflicts, problem, settings, majority
     case isCutOff = "cut_off"
     case oneWayLinks = "one_way_links"
     case since = "since_seconds"

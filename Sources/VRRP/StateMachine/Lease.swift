@@ -12,7 +12,7 @@ extension VirtualRouterConfiguration {
   ///
   /// At least two seconds: on a busy host, a renewal may wait for more than half a second until other programs have changed the
   /// network.
-  public var lease: Duration? { isLeased ? lease(at: interval) : nil }
+  public var lease: Duration? { settings.isLeased ? lease(at: interval) : nil }
 
   private func lease(at interval: AdvertisementInterval) -> Duration {
     .seconds(max(2, (shortestActiveDownInterval(at: interval) - Self.kernelTardiness).components.seconds))
@@ -38,7 +38,7 @@ extension VirtualRouterConfiguration {
   var shortestActiveDownInterval: Duration { shortestActiveDownInterval(at: interval) }
 
   private func shortestActiveDownInterval(at interval: AdvertisementInterval) -> Duration {
-    interval.duration * 3 + (version == .v2 ? .seconds(1) : interval.duration) / 256
+    interval.duration * 3 + (settings.version == .v2 ? .seconds(1) : interval.duration) / 256
   }
 
   /// The shortest time between renewals. Each one makes the kernel check all addresses that have a lease.

@@ -5,10 +5,10 @@ import NetworkTypes
 extension VirtualRouterConfiguration {
   /// Why this virtual router must discard an advertisement; nil if it must not.
   package func discards(_ received: ReceivedAdvertisement) -> DiscardReason? {
-    if received.hopLimit < minimumHopLimit { return .ttl }  // RX-1
-    if received.advertisement.version != version { return .version }  // RX-2
+    if received.hopLimit < settings.minimumHopLimit { return .ttl }  // RX-1
+    if received.advertisement.version != settings.version { return .version }  // RX-2
     guard let family = family(received.family) else { return .vrid }  // RX-6: not configured for this family
-    switch transport {  // RX-10
+    switch settings.transport {  // RX-10
     case .unicast:
       if peer(at: received.source) == nil { return .peer }
       if received.destination != family.localAddress { return .destination }
@@ -16,7 +16,7 @@ extension VirtualRouterConfiguration {
       if received.source == family.primaryAddress { return .peer }
       if received.destination != received.family.vrrpGroup { return .destination }
     }
-    if version == .v2 {  // RX-11
+    if settings.version == .v2 {  // RX-11
       if received.advertisement.interval != interval { return .intervalMismatch }
       if received.advertisement.password != password { return .authentication }
     }
@@ -44,7 +44,7 @@ extension VirtualRouterConfiguration {
   /// Whether the virtual router can switch from `old` to this configuration without a restart: the protocol settings and the
   /// node's own addresses are the same.
   public func canReconfigureInPlace(from old: VirtualRouterConfiguration) -> Bool {
-    version == old.version && transport == old.transport && (majority == nil) == (old.majority == nil)
+    settings.version == old.version && settings.transport == old.transport && (majority == nil) == (old.majority == nil)
       && (priority == .addressOwner) == (old.priority == .addressOwner)
       && families.map(\.localAddress) == old.families.map(\.localAddress)
       && families.map(\.primaryAddress) == old.families.map(\.primaryAddress)

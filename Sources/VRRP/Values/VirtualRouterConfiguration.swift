@@ -7,32 +7,21 @@ import NetworkTypes
 ///
 /// On the wire, each family is a VRRP Virtual Router of its own (RFC 9568 §1). Here both share one election, so that their
 /// addresses always move together: an advertisement in either family counts for both.
-public struct VirtualRouterConfiguration: Sendable, Hashable {
+public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSettings {
   public var name: String
   /// Unique on this host.
   public var vrid: VRID
   /// The one in advertisements, which is unique on its network. The node converts them.
   public var advertisedVRID: VRID
-  public var version: VRRPVersion
+  public var settings: VirtualRouterSettings
   /// The configured priority. Trackers change the effective one.
   public var priority: Priority
   public var interval: AdvertisementInterval
-  public var preemption: Preemption
   /// At most one per address family; IPv4 first.
   public var families: [FamilyConfiguration]
   public var trackers: [TrackerWeight]
-  /// The lowest TTL or hop limit that is accepted (RX-1). Default: 255.
-  public var minimumHopLimit: UInt8
-  public var transport: Transport
-  public var checksum: ChecksumPreference
   /// VRRPv2's simple password, sent in clear text; nil for none.
   public var password: SimplePassword?
-  /// Whether the kernel removes an address that is not renewed; see ``lease``.
-  public var isLeased: Bool
-  /// Whether a node with a failed tracker does not participate, even if no other node can hold the addresses.
-  public var releasesWhenUnhealthy: Bool
-  /// Whether clients' connections are kept in a planned move, and reset after a failure.
-  public var keepsConnections: Bool
   /// Installed and removed with the addresses.
   public var routes: [Route]
   /// The time limit of each program or unit that follows the addresses; nil if there are none on any node.
@@ -43,34 +32,24 @@ public struct VirtualRouterConfiguration: Sendable, Hashable {
   public var majority: MajorityRule?
 
   public init(
-    name: String, vrid: VRID, advertisedVRID: VRID? = nil, version: VRRPVersion = .v3, priority: Priority,
-    interval: AdvertisementInterval = .oneSecond,
-    preemption: Preemption = .immediate, families: [FamilyConfiguration], trackers: [TrackerWeight] = [],
-    minimumHopLimit: UInt8 = 255, transport: Transport = .unicast, checksum: ChecksumPreference = .auto,
-    password: SimplePassword? = nil, isLeased: Bool = true, releasesWhenUnhealthy: Bool = false,
-    keepsConnections: Bool = true, routes: [Route] = [], followTimeout: Duration? = nil, signing: Signing? = nil,
-    majority: MajorityRule? = nil
+    name: String, vrid: VRID, advertisedVRID: VRID? = nil, settings: VirtualRouterSettings = VirtualRouterSettings(),
+    priority: Priority, interval: AdvertisementInterval = .oneSecond, families: [FamilyConfiguration],
+    trackers: [TrackerWeight] = [], password: SimplePassword? = nil, routes: [Route] = [],
+    followTimeout: Duration? = nil, signing: Signing? = nil, majority: MajorityRule? = nil
   ) {
     self.name = name
     self.vrid = vrid
     self.advertisedVRID = advertisedVRID ?? vrid
-    self.version = version
+    self.settings = settings
     self.priority = priority
     self.interval = interval
-    self.preemption = preemption
     self.families = families
     self.trackers = trackers
-    self.minimumHopLimit = minimumHopLimit
-    self.transport = transport
-    self.checksum = checksum
     self.password = password
-    self.isLeased = isLeased
-    self.keepsConnections = keepsConnections
     self.routes = routes
+    self.followTimeout = followTimeout
     self.signing = signing
     self.majority = majority
-    self.followTimeout = followTimeout
-    self.releasesWhenUnhealthy = releasesWhenUnhealthy
   }
 }
 
@@ -143,40 +122,6 @@ public struct TrackerWeight: Sendable, Hashable {
     self.tracker = tracker
     self.weight = weight
   }
-}
-
-/// What a Backup does if the Active Router has a lower priority. RFC 9568 §6.1 (Preempt_Mode)
-public enum Preemption: Sendable, Hashable {
-  /// Take over after Skew_Time instead of the rest of Active_Down_Interval. The same node wins, only sooner.
-  case immediate
-  /// Preempt_Mode false. This never blocks a failover, because a holder that becomes unhealthy asks for a successor.
-  case never
-  /// Like `immediate`, but a healthy Active Router is replaced only when this node has been healthy for this time. The caller counts
-  /// that time, and sets ``VirtualRouter/dampedUntil``.
-  case after(Duration)
-
-  /// vipd's default. A proxy that has just started passes its health check before it has loaded its routes.
-  public static let standard = Preemption.after(.seconds(10))
-
-  /// How long a node must be healthy before it takes over from a healthy one, after its start or a single failure.
-  public var delay: Duration { if case .after(let delay) = self { delay } else { .zero } }
-}
-
-public enum Transport: Sendable, Hashable {
-  /// One copy of each advertisement to every peer.
-  case unicast
-  /// To 224.0.0.18 and ff02::12.
-  case multicast
-}
-
-/// The checksum of version 3 advertisements over IPv4. Implementations disagree, so both forms are accepted.
-public enum ChecksumPreference: Sendable, Hashable {
-  /// The form that the peer uses. Until its first advertisement arrives: with pseudo-header.
-  case auto
-  /// RFC 9568 §5.2.8: no pseudo-header.
-  case rfc9568
-  /// With an IPv4 pseudo-header, like keepalived, FRR, and most others.
-  case pseudoHeader
 }
 
 extension VirtualRouterConfiguration {

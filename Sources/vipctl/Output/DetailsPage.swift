@@ -82,7 +82,8 @@ struct DetailsPage {
         table.addNote("programs and units, as \(followers.role): \(progress)", followers.failure == nil ? .plain : .bad)
       }
       let place = group.interfaces.isEmpty ? "no interface" : group.interfaces.joined(separator: ", ")
-      table.addNote("VRID \(group.vrid), \(group.families) on \(place)", .dim)
+      let settings = group.members[0].settings ?? []
+      table.addNote((["VRID \(group.vrid), \(group.families) on \(place)"] + settings).joined(separator: "; "), .dim)
       if !group.discarded.isEmpty {
         let counts = group.discarded.map { "\($0.count) \($0.reason)" }.joined(separator: ", ")
         table.addNote("discarded: \(counts)", .warning)

@@ -57,8 +57,13 @@ package func configuration(
   isLeased: Bool = false
 ) -> VirtualRouterConfiguration {
   let addresses = (addresses ?? ["10.0.0.39/24", "fe80::39/64", "fd00::39/64"]).map { virtual($0) }
+  var settings = VirtualRouterSettings()
+  settings.preemption = preempt
+  settings.transport = transport
+  settings.isLeased = isLeased
+  settings.keepsConnections = true
   return VirtualRouterConfiguration(
-    name: name, vrid: vrid, priority: priority(own), interval: every(interval), preemption: preempt,
+    name: name, vrid: vrid, settings: settings, priority: priority(own), interval: every(interval),
     families: families.map { family in
       FamilyConfiguration(
         localAddress: primaryAddress(of: we, family),
@@ -67,7 +72,7 @@ package func configuration(
         },
         addresses: addresses.filter { $0.address.family == family })
     },
-    trackers: trackers, transport: transport, isLeased: isLeased)
+    trackers: trackers)
 }
 
 /// An advertisement that a peer sends to `we`.

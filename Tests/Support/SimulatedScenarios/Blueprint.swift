@@ -17,20 +17,17 @@ package struct Blueprint: Equatable, Sendable {
     package var homes: [SimulatedCluster.Home] = []
   }
 
-  package struct Router: Equatable, Sendable {
+  package struct Router: Equatable, Sendable, HasVirtualRouterSettings {
     package var name: String
     package var vrid: VRID
     package var addresses: [InterfaceAddress]
     /// The nodes that participate, with their priorities.
     var members: [Member]
     var interval: AdvertisementInterval = .oneSecond
-    var preemption: Preemption = .immediate
+    package var settings = VirtualRouterSettings.simulated()
     var trackers: [TrackerWeight] = []
-    var transport: Transport = .unicast
     /// The interface that has the addresses. Default: the one that VRRP uses.
     var carrier: String?
-    var releasesWhenUnhealthy = false
-    package var version: VRRPVersion = .v3
     /// Only for version 2.
     var password: SimplePassword?
   }
@@ -74,10 +71,8 @@ package struct Blueprint: Equatable, Sendable {
         peers: peers, addresses: addresses)
     }
     return VirtualRouterConfiguration(
-      name: router.name, vrid: router.vrid, version: router.version, priority: member.priority,
-      interval: router.interval, preemption: router.preemption, families: families, trackers: router.trackers,
-      transport: router.transport, password: router.password,
-      releasesWhenUnhealthy: router.releasesWhenUnhealthy)
+      name: router.name, vrid: router.vrid, settings: router.settings, priority: member.priority,
+      interval: router.interval, families: families, trackers: router.trackers, password: router.password)
   }
 }
 
@@ -97,4 +92,14 @@ extension Blueprint.Router {
 package func given<Value>(_ value: Value?) -> Value {
   guard let value else { preconditionFailure("invalid fixture") }
   return value
+}
+
+extension VirtualRouterSettings {
+  /// What scenarios use unless they say otherwise. A delay of preemption would only make each run longer.
+  static func simulated(keepsConnections: Bool = true) -> VirtualRouterSettings {
+    var settings = VirtualRouterSettings()
+    settings.preemption = .immediate
+    settings.keepsConnections = keepsConnections
+    return settings
+  }
 }

@@ -234,9 +234,9 @@ private struct Language: Sendable, Hashable {
 
 extension VirtualRouterConfiguration {
   fileprivate var language: Language {
-    switch version {
-    case .v2: Language(version: version, transport: transport, interval: interval, password: password)
-    case .v3: Language(version: version, transport: transport)
+    switch settings.version {
+    case .v2: Language(version: settings.version, transport: settings.transport, interval: interval, password: password)
+    case .v3: Language(version: settings.version, transport: settings.transport)
     }
   }
 }

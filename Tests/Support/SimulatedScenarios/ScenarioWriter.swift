@@ -28,12 +28,12 @@ extension Blueprint.Router {
     var words = ["router \(name) vrid \(vrid) addresses \(list(addresses))"]
     words.append("members \(list(members))")
     words.append("interval \(interval.duration.text)")
-    words.append("preempt \(preemption.text)")
+    words.append("preempt \(settings.preemption.text)")
     words += trackers.map { "track \($0.tracker):\($0.weight)" }
-    if releasesWhenUnhealthy { words.append("when_all_fail release") }
-    if transport == .multicast { words.append("transport multicast") }
+    if settings.releasesWhenUnhealthy { words.append("when_all_fail release") }
+    if settings.transport == .multicast { words.append("transport multicast") }
     if let carrier { words.append("carrier \(carrier)") }
-    if version == .v2 { words.append("version 2") }
+    if settings.version == .v2 { words.append("version 2") }
     if let password { words.append("password \(password.text)") }
     return words.joined(separator: " ")
   }

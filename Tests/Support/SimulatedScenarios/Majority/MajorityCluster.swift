@@ -79,9 +79,10 @@ public struct MajorityCluster {
       localAddress: address(own), peers: peers, addresses: [VirtualAddress(given(InterfaceAddress("10.0.10.39/24")))])
     return [
       VirtualRouterConfiguration(
-        name: "db", vrid: given(VRID(rawValue: 12)), priority: priority(own) ?? .least, interval: interval,
+        name: "db", vrid: given(VRID(rawValue: 12)), settings: .simulated(keepsConnections: false),
+        priority: priority(own) ?? .least, interval: interval,
         families: [family],
-        trackers: [TrackerWeight(tracker: "db", weight: -50)], keepsConnections: false,
+        trackers: [TrackerWeight(tracker: "db", weight: -50)],
         majority: MajorityRule(
           voters: nodes.map { Voter(node: "n\($0)", address: address($0)) }, isWitness: own == witness))
     ]
