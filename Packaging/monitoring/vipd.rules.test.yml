@@ -5,16 +5,16 @@ tests:
   - name: two nodes report the same problem, which is one alert; a short one is none
     interval: 5s
     input_series:
-      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="no_holder",level="critical",node="",virtual_router="v",address="10.0.0.9"}', values: _x10 1x50}
-      - {series: 'vipd_problem{job="vipd",instance="b",cluster="c",kind="no_holder",level="critical",node="",virtual_router="v",address="10.0.0.9"}', values: _x11 1x50}
-      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="node_problem",level="warning",node="b",virtual_router="",address=""}', values: 1x10 stale}
+      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="no_holder",severity="critical",node="",virtual_router="v",address="10.0.0.9"}', values: _x10 1x50}
+      - {series: 'vipd_problem{job="vipd",instance="b",cluster="c",kind="no_holder",severity="critical",node="",virtual_router="v",address="10.0.0.9"}', values: _x11 1x50}
+      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="tracker",severity="warning",node="b",virtual_router="",address=""}', values: 1x10 stale}
     alert_rule_test:
       - {eval_time: 55s, alertname: VipdCritical, exp_alerts: []}
       - {eval_time: 4m, alertname: VipdWarning, exp_alerts: []}
       - eval_time: 90s
         alertname: VipdCritical
         exp_alerts:
-          - exp_labels: {severity: critical, cluster: c, kind: no_holder, level: critical, virtual_router: v, address: 10.0.0.9}
+          - exp_labels: {severity: critical, cluster: c, kind: no_holder, virtual_router: v, address: 10.0.0.9}
             exp_annotations:
               summary: "c: no_holder 10.0.0.9"
               action: "`vipctl status` on any node says what is wrong, and names the next step."
@@ -22,16 +22,16 @@ tests:
   - name: a failed check is a warning after two minutes; a drain only after a day
     interval: 1m
     input_series:
-      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="node_problem",level="warning",node="b",virtual_router="",address=""}', values: 1x5}
-      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="drained_node",level="warning",node="a",virtual_router="",address=""}', values: 1x1500}
+      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="tracker",severity="warning",node="b",virtual_router="",address=""}', values: 1x5}
+      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="drained_node",severity="warning",node="a",virtual_router="",address=""}', values: 1x1500}
       - {series: 'up{job="vipd",instance="b"}', values: 0x5}
     alert_rule_test:
       - eval_time: 4m
         alertname: VipdWarning
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: c, kind: node_problem, level: warning, node: b}
+          - exp_labels: {severity: warning, cluster: c, kind: tracker, node: b}
             exp_annotations:
-              summary: "c: node_problem b"
+              summary: "c: tracker b"
               action: "`vipctl status` on any node says what is wrong, and names the next step."
       - eval_time: 4m
         alertname: VipdDown
@@ -44,7 +44,7 @@ tests:
       - eval_time: 1450m
         alertname: VipdDrained
         exp_alerts:
-          - exp_labels: {severity: info, cluster: c, kind: drained_node, level: warning, node: a}
+          - exp_labels: {severity: info, cluster: c, kind: drained_node, node: a}
             exp_annotations:
               summary: "c: a has been drained for a day"
               action: "`vipctl resume` on that node, if it was forgotten."

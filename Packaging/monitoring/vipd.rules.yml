@@ -6,11 +6,11 @@ groups:
   - name: vipd
     rules:
       - record: vipd:problem
-        expr: max by (cluster, kind, level, node, virtual_router, address) (vipd_problem)
+        expr: max by (cluster, kind, severity, node, virtual_router, address) (vipd_problem)
 
       # Clients of an address are not served, or may not be.
       - alert: VipdCritical
-        expr: vipd:problem{level="critical"} == 1
+        expr: vipd:problem{severity="critical"} == 1
         for: 10s
         labels: {severity: critical}
         annotations:
@@ -18,7 +18,7 @@ groups:
           action: "`vipctl status` on any node says what is wrong, and names the next step."
       # Clients are served, but the next failure may hurt.
       - alert: VipdWarning
-        expr: vipd:problem{level="warning", kind!="drained_node"} == 1
+        expr: vipd:problem{severity="warning", kind!="drained_node"} == 1
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -7,6 +7,7 @@ import Glibc
 import Repository
 import Testbed
 import Testing
+import TextOutput
 
 @Suite("Three booted hosts with the package")
 struct BootedHostsTests {
@@ -86,7 +87,7 @@ struct BootedHostsTests {
 
       try host.must("systemctl", "stop", "vipd")
       let down = try host.run("vipctl", "doctor", "--listen", "0", "--json")
-      #expect(down.output.contains("\"seen\" : \"it is enabled but inactive\""), "\(down.output)")
+      #expect(down.output.contains("\"text\" : \"it is enabled but inactive\""), "\(down.output)")
       try host.must("systemctl", "start", "vipd")
       #expect(try !host.run("vipctl", "doctor", "--listen", "0", "--json").output.contains("it is enabled"))
     }
@@ -142,9 +143,9 @@ struct BootedHostsTests {
     try host.write(
       "[Match]\nName=eth0\n[Network]\nAddress=10.0.10.31/24\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n",
       to: "/etc/systemd/network/10-lan.network")
-    func finding() throws -> Finding? {
+    func finding() throws -> Problem? {
       let output = try host.run("vipctl", "doctor", "--listen", "0", "--json").output
-      return try JSONDecoder().decode([Finding].self, from: Data(output.utf8)).first { $0.kind == "network_manager" }
+      return try JSONDecoder().decode([Problem].self, from: Data(output.utf8)).first { $0.kind == .networkManager }
     }
     func configured() async throws {
       try await eventually(within: .seconds(30), "networkd has configured eth0") {
@@ -174,9 +175,9 @@ struct BootedHostsTests {
 
     let found = try #require(try finding())
     #expect(try await removesOtherAddresses(), "networkd must remove the address before the fix")
-    for command in found.fix { try host.must("sh", "-c", command) }
+    for command in found.fix.commands { try host.must("sh", "-c", command) }
     let dropIns = "/etc/systemd/network/10-lan.network.d"
-    #expect(found.advice?.hasSuffix("add `KeepConfiguration=yes` to [Network] in a file in \(dropIns)") == true)
+    #expect(found.fix.advice?.hasSuffix("add `KeepConfiguration=yes` to [Network] in a file in \(dropIns)") == true)
     try host.must("mkdir", dropIns)
     try host.write("[Network]\nKeepConfiguration=yes\n", to: "\(dropIns)/vipd.conf")
     try host.must("networkctl", "reload")
@@ -186,12 +187,6 @@ struct BootedHostsTests {
   }
 
   /// A part of `vipctl doctor --json`.
-  private struct Finding: Decodable, Equatable {
-    var kind: String
-    var advice: String?
-    var fix: [String]
-  }
-
   // MARK: Steps
 
   private func install(_ package: String, on host: BootedHost) async throws {

@@ -3,6 +3,7 @@
 import ControlAPI
 import Testbed
 import Testing
+import TextOutput
 
 @Suite("Units that follow the address")
 struct FollowingUnitsTests {
@@ -29,7 +30,7 @@ struct FollowingUnitsTests {
     let one = try await boot(testbed["n1"])
     try one.must("sh", "-c", "touch /broken; systemctl start vipd")
     try await wait(for: "the failure", on: one) {
-      try one.status().health.problems.contains {
+      try one.status().health.problems.map(\.sentence).contains {
         $0.hasSuffix("db.service does not start: exit status 1: no such table")
       }
     }

@@ -39,7 +39,7 @@ extension AddressMove {
     var event: ControlEvent
     var time: Duration
 
-    var cause: String { event.cause ?? event.message.split(separator: ": ", maxSplits: 2).last.map(String.init) ?? "" }
+    var cause: String { event.cause ?? event.message }
   }
 
   /// - Parameter events: the transitions of one virtual router, the oldest first.

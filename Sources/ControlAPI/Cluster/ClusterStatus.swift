@@ -100,7 +100,13 @@ extension NodeReport {
     func short(_ text: String) -> String { printable(String(text.unicodeScalars.prefix(Self.longestDetail))) }
     version = short(version)
     digest = digest.map(short)
-    health.problems = health.problems.prefix(Self.mostDetails).map(short)
+    health.problems = health.problems.prefix(Self.mostDetails).map { problem in
+      // Without commands: what another node says must not end up in an admin's shell.
+      Problem(
+        Problem.Kind(rawValue: short(problem.kind.rawValue)), virtualRouter: problem.virtualRouter.map(short),
+        address: problem.address.map(short), subject: problem.subject.map(short), short(problem.text),
+        advice: problem.fix.advice.map(short))
+    }
     for index in virtualRouters.indices { virtualRouters[index].problem = virtualRouters[index].problem.map(short) }
     trackers = trackers.prefix(Self.mostDetails).map {
       TrackerResult(name: short($0.name), isUp: $0.isUp, detail: $0.detail.map(short))
@@ -161,11 +167,11 @@ public struct ClusterNodeStatus: Codable, Sendable, Hashable {
   public var clockError: Int?
 
   /// Why the times in its logs cannot be compared with this host's; nil if they can.
-  public var clockProblem: String? {
-    clockError.map { error in
-      "its clock is about \(Duration.seconds(error.magnitude).inWords) \(error > 0 ? "ahead of" : "behind") this host's"
-        + " (`timedatectl` on both)"
-    }
+  public var clockProblem: Problem? {
+    guard let clockError else { return nil }
+    let difference = "\(Duration.seconds(clockError.magnitude).inWords) \(clockError > 0 ? "ahead of" : "behind")"
+    return Problem(
+      .clockSkew, node: node, "its clock is about \(difference) this host's", advice: "`timedatectl` on both")
   }
 
   /// Older reports are ignored.

@@ -4,7 +4,7 @@
 import TextOutput
 
 public struct ClusterSummary: Codable, Sendable, Hashable {
-  /// How bad a problem is for clients.
+  /// How the cluster is for its clients.
   public enum Level: String, Codable, Sendable, Hashable, CaseIterable {
     case ok
     /// Clients are served, but the next failure may hurt.
@@ -13,18 +13,18 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
     case critical
   }
 
-  /// The level of the worst problem.
+  /// That of the worst problem.
   public var level: Level
   /// `every address is held`, or how many are not; nil if this node cannot know it.
   public var service: String?
   /// The worst first.
-  public var problems: [ClusterProblem]
+  public var problems: [Problem]
   /// One for each virtual router, in the cluster file's order.
   public var addresses: [AddressSummary]
 
-  init(problems: [ClusterProblem], addresses: [AddressSummary]) {
-    self.problems = Level.allCases.reversed().flatMap { level in problems.filter { $0.level == level } }
-    level = self.problems.first?.level ?? .ok
+  init(problems: [Problem], addresses: [AddressSummary]) {
+    self.problems = problems.worstFirst
+    level = problems.isEmpty ? .ok : problems.contains { $0.severity == .critical } ? .critical : .warning
     self.addresses = addresses
     let lost = addresses.count { $0.holders.isEmpty }
     if !isCutOff, !addresses.isEmpty {
@@ -36,54 +36,10 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   public var isCutOff: Bool { problems.contains { $0.kind == .cutOff } }
 }
 
-/// One line for a person, and its parts for an alert.
-public struct ClusterProblem: Codable, Sendable, Hashable {
-  /// Not an enum, because a newer vipd may know kinds that an older vipctl does not.
-  public struct Kind: RawRepresentable, Codable, Sendable, Hashable {
-    public var rawValue: String
-
-    public init(rawValue: String) { self.rawValue = rawValue }
-
-    /// No node holds an address.
-    public static let noHolder = Kind(rawValue: "no_holder")
-    /// Two nodes hold the same address.
-    public static let severalHolders = Kind(rawValue: "several_holders")
-    /// The holder's host lacks one of the addresses.
-    public static let missingAddress = Kind(rawValue: "missing_address")
-    /// The holder's service has failed, and no other node is better.
-    public static let unhealthyHolder = Kind(rawValue: "unhealthy_holder")
-    /// This node has lost its network, and knows nothing of the others.
-    public static let cutOff = Kind(rawValue: "cut_off")
-    /// The node that is next would not serve, although it is healthy: it has another file, for example.
-    public static let unreadyStandby = Kind(rawValue: "unready_standby")
-    /// A program or a unit that follows an address fails. It is critical on the holder.
-    public static let failedFollower = Kind(rawValue: "failed_follower")
-    public static let silentNode = Kind(rawValue: "silent_node")
-    public static let stoppedNode = Kind(rawValue: "stopped_node")
-    public static let drainedNode = Kind(rawValue: "drained_node")
-    /// A node's service, network, or file has a problem.
-    public static let nodeProblem = Kind(rawValue: "node_problem")
-  }
-
-  public var kind: Kind
-  public var level: ClusterSummary.Level
-  /// The node that has it; nil if it concerns all.
-  public var node: String?
-  /// The virtual router; nil if it concerns all.
-  public var virtualRouter: String?
-  /// `web1: proxy fails: connection refused`. Names the next step, if there is one.
-  public var text: String
-
-  enum CodingKeys: String, CodingKey {
-    case kind, level, node, text
-    case virtualRouter = "virtual_router"
-  }
-}
-
 /// Where the addresses of one virtual router are, and which node takes over next.
 public struct AddressSummary: Codable, Sendable, Hashable {
   public var virtualRouter: String
-  /// Without prefix lengths and link-local addresses.
+  /// Without prefix lengths, and without link-local addresses if there are others.
   public var addresses: [String]
   /// Usually one. None if no holder is known.
   public var holders: [String]
@@ -102,7 +58,7 @@ public struct AddressSummary: Codable, Sendable, Hashable {
     case isReady = "ready"
   }
 
-  /// `10.0.10.39`, or the virtual router's name if it has only link-local addresses.
+  /// `10.0.10.39`, or the virtual router's name if its addresses are not known.
   public var title: String { addresses.first ?? virtualRouter }
 
   /// `web2 is next, and ready`

@@ -159,10 +159,11 @@ extension ClusterView {
 // MARK: - What is wrong
 
 extension ClusterView {
-  private func problems(of summary: AddressSummary) -> [ClusterProblem] {
-    func problem(_ kind: ClusterProblem.Kind, _ level: ClusterSummary.Level, _ text: String) -> ClusterProblem {
-      ClusterProblem(
-        kind: kind, level: level, virtualRouter: summary.virtualRouter, text: "\(summary.title): \(text)")
+  private func problems(of summary: AddressSummary) -> [Problem] {
+    func problem(_ kind: Problem.Kind, _ severity: Problem.Severity, _ text: String, advice: String? = nil) -> Problem {
+      Problem(
+        kind, severity: severity, virtualRouter: summary.virtualRouter, address: summary.addresses.first,
+        "\(summary.title): \(text)", advice: advice)
     }
     guard let holder = summary.holders.first else {
       if isCutOff { return [] }
@@ -177,12 +178,18 @@ extension ClusterView {
         let side = majority.votes.contains { $0.state == .silent } ? " that \(status.node) reaches" : ""
         return [problem(.noHolder, .critical, "no node\(side) holds it: \(obstacle)")]
       }
+      let present = nodes.filter { !isSilent($0.node) }.compactMap(\.report)
+      if !present.isEmpty, present.allSatisfy(\.isDrained) {
+        let text = "no node holds it: every node is drained"
+        return [problem(.noHolder, .critical, text, advice: "`vipctl resume` on one of them")]
+      }
       return [problem(.noHolder, .critical, "no node holds it" + desertion(in: summary.virtualRouter))]
     }
     if summary.holders.count > 1 {
       return [
         problem(
-          .severalHolders, .critical, "\(summary.holders.inWords) hold it at the same time (`vipctl doctor` on both)")
+          .severalHolders, .critical, "\(summary.holders.inWords) hold it at the same time",
+          advice: "`vipctl doctor` on both")
       ]
     }
     if holder == status.node, let missing = missingAddress(in: summary.virtualRouter) {
@@ -207,30 +214,29 @@ extension ClusterView {
 
   /// Why no node holds the addresses.
   private func desertion(in router: String) -> String {
-    let present = nodes.filter { !isSilent($0.node) }.compactMap(\.report)
-    if !present.isEmpty, present.allSatisfy(\.isDrained) {
-      return ": every node is drained (`vipctl resume` on one of them)"
-    }
     let causes = nodes.compactMap { node in member(node.node, in: router)?.role.problem.map { "\(node.node): \($0)" } }
     return causes.isEmpty ? " now" : " (\(causes.joined(separator: "; ")))"
   }
 
-  private func problems(of name: String) -> [ClusterProblem] {
+  private func problems(of name: String) -> [Problem] {
     guard let known = reports[name], !isSilent(name) else { return [silence(of: name)].compactMap(\.self) }
-    let rejected = name == status.node ? status.configuration?.rejected : nil
-    let file = rejected.map { $0.split(separator: "\n").map { "the last reload was rejected: \($0)" } } ?? []
-    let clock = nodes.first { $0.node == name }?.clockProblem
-    return (known.report.health.problems + file + [clock].compactMap(\.self)).map { text in
-      if let role = known.report.virtualRouters.first(where: { text.hasPrefix(FollowerStatus.problemStart($0.name)) }) {
-        return ClusterProblem(
-          kind: .failedFollower, level: role.state == .active ? .critical : .warning, node: name,
-          virtualRouter: role.name,
-          text: "\(name): \(text)")
+    let held = known.report.virtualRouters.filter { $0.state == .active }.map(\.name)
+    var problems = known.report.health.problems.map { reported in
+      var problem = reported
+      problem.node = name
+      // The holder's programs and units are a part of the service.
+      if problem.kind == .failedFollower, problem.virtualRouter.map(held.contains) == true {
+        problem.severity = .critical
       }
-      let isDrain = known.report.isDrained && text.hasPrefix(NodeHealth.drain)
-      return ClusterProblem(
-        kind: isDrain ? .drainedNode : .nodeProblem, level: .warning, node: name, text: "\(name): \(text)")
+      return problem
     }
+    if name == status.node, let rejection = status.configuration?.rejected {
+      problems += rejection.split(separator: "\n").map { line in
+        Problem(.notReloaded, node: name, "the last reload was rejected: \(line)")
+      }
+    }
+    if let clock = nodes.first(where: { $0.node == name })?.clockProblem { problems.append(clock) }
+    return problems
   }
 
   /// Whether a node does not answer. The report of a holder that was replaced is older than its successor's first one.
@@ -251,22 +257,20 @@ extension ClusterView {
   }
 
   /// Nil for a host that runs another VRRP implementation, and for one that may only be about to start.
-  private func silence(of node: String) -> ClusterProblem? {
+  private func silence(of node: String) -> Problem? {
     if let known = reports[node] {
       let isStopped = known.report.isStopped == true
       if !isStopped, known.age >= ClusterNodeStatus.validity,
         status.peers.contains(where: { $0.node == node && $0.areHellosArriving })
       {
-        return ClusterProblem(
-          kind: .silentNode, level: .warning, node: node,
-          text: "\(node): its vipd runs, but no report has arrived for \(known.age.ageInWords)"
-            + " (does a firewall, here or there, drop UDP port \(NodeReport.port)?)")
+        return Problem(
+          .silentNode, node: node, "its vipd runs, but no report has arrived for \(known.age.ageInWords)",
+          advice: "does a firewall, here or there, drop UDP port \(NodeReport.port)?")
       }
-      return ClusterProblem(
-        kind: isStopped ? .stoppedNode : .silentNode, level: .warning, node: node,
-        text:
-          "\(node): \(isStopped ? "vipd was stopped" : "it stopped answering") \(known.age.ageInWords) ago (check vipd\(isStopped ? "" : ", and the host,") there)"
-      )
+      let age = known.age.ageInWords
+      return isStopped
+        ? Problem(.stoppedNode, node: node, "vipd was stopped \(age) ago", advice: "check vipd there")
+        : Problem(.silentNode, node: node, "it stopped answering \(age) ago", advice: "check vipd, and the host, there")
     }
     let peers = status.peers.filter { $0.node == node }
     let known = min(status.uptime, status.configuration?.loaded ?? .zero)
@@ -276,9 +280,9 @@ extension ClusterView {
     else { return nil }
     let silence =
       peers.contains { $0.sendsHellos == true } ? "none of its reports arrived" : "it has never answered this vipd"
-    return ClusterProblem(
-      kind: .silentNode, level: .warning, node: node,
-      text: "\(node): \(silence) (does vipd run there, and does its firewall allow UDP port \(NodeReport.port)?)")
+    return Problem(
+      .silentNode, node: node, silence,
+      advice: "does vipd run there, and does its firewall allow UDP port \(NodeReport.port)?")
   }
 
   /// Whether this node has no network, and no other node has answered since. Then the others may well serve.
@@ -288,11 +292,10 @@ extension ClusterView {
       && nodes.allSatisfy { $0.node == status.node || isSilent($0.node) || $0.lastReport ?? .zero > status.steady }
   }
 
-  private var cutOffProblem: ClusterProblem {
-    let other = status.peers.first.map { " (ask \($0.node), \($0.address))" } ?? ""
-    return ClusterProblem(
-      kind: .cutOff, level: .critical, node: status.node,
-      text: "\(status.node): it is cut off from the other nodes, which may serve\(other)")
+  private var cutOffProblem: Problem {
+    Problem(
+      .cutOff, severity: .critical, node: status.node, "it is cut off from the other nodes, which may serve",
+      advice: status.peers.first.map { peer in "ask \(peer.node), \(peer.address)" })
   }
 }
 

@@ -88,12 +88,10 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
   }
 
   /// For the node's status.
-  package var problems: [String] {
-    [problem.map { "\(Self.notKept): \($0)" }, trackingWarning].compactMap(\.self)
+  package var problems: [Problem] {
+    let notKept = problem.map { cause in Problem(.connections, "connections are not kept: \(cause)") }
+    return [notKept, trackingWarning.map { text in Problem(.connectionTracking, text) }].compactMap(\.self)
   }
-
-  /// How ``problem`` begins in a node's status, and so in its reports to other nodes.
-  package static let notKept = "connections are not kept"
 
   /// `2 connections left: 10.0.10.80:51234 for 14 min`
   public var remainder: String {

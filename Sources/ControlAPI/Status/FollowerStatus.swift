@@ -30,9 +30,10 @@ extension FollowerStatus {
   }
 
   /// `ingress: failing since 2026-03-01 02:16 UTC, as active: notify /usr/local/bin/assign: exit status 22`
-  var problem: String? {
-    failure.map { "\(Self.problemStart(virtualRouter))\((Duration.wallClock - since).clockTime), as \(role): \($0)" }
+  var problem: Problem? {
+    guard let failure else { return nil }
+    return Problem(
+      .failedFollower, virtualRouter: virtualRouter,
+      "\(virtualRouter): failing since \((Duration.wallClock - since).clockTime), as \(role): \(failure)")
   }
-
-  static func problemStart(_ virtualRouter: String) -> String { "\(virtualRouter): failing since " }
 }

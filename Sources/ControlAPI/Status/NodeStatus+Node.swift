@@ -3,6 +3,7 @@
 import Configuration
 import Failover
 import NetworkTypes
+import TextOutput
 import VRRP
 
 extension NodeStatus {
@@ -13,7 +14,7 @@ extension NodeStatus {
   ///   - isBrief: whether to leave out the texts and numbers that reports to other nodes do not need.
   package init(
     of node: Node, named name: String, in configuration: ClusterConfiguration, version: String, uptime: Duration,
-    trackers: [TrackerStatus], followers: [FollowerStatus], absence: String?, isBrief: Bool, at now: Instant
+    trackers: [TrackerStatus], followers: [FollowerStatus], absence: Problem?, isBrief: Bool, at now: Instant
   ) {
     let report = StatusReport(node: node, name: name, trackers: trackers, isBrief: isBrief, now: now)
     self.init(
@@ -33,7 +34,9 @@ extension NodeStatus {
     signing = configuration.signing?.summary
     nodeNames = configuration.nodes.map(\.name.rawValue)
     // A node is healthy if it participates in all its virtual routers and has no problems of its own.
-    let failures = trackers.filter { !$0.up }.map { "\($0.name) fails: \($0.detail)" }
+    let failures = trackers.filter { !$0.up }.map { tracker in
+      Problem(.tracker, subject: tracker.name, "\(tracker.name) fails: \(tracker.detail)")
+    }
     let own =
       [absence, report.drain].compactMap(\.self) + node.problems(at: now) + failures + followers.compactMap(\.problem)
     health = NodeHealth(isHealthy: own.isEmpty, problems: own + node.foreignProblems(at: now))
@@ -48,7 +51,7 @@ private struct StatusReport {
   var now: Instant
 
   /// `drained by an admin for another 29 min, until 2026-03-01 02:16 UTC (vipctl resume)`
-  var drain: String? {
+  var drain: Problem? {
     guard let drain = node.drain else { return nil }
     let end =
       drain.end.map { end in
@@ -56,7 +59,7 @@ private struct StatusReport {
         let rest = Duration.seconds(((end - now).components.seconds / 60 + 1) * 60)
         return " for another \(rest.inWords), until \((Duration.wallClock + (end - now)).clockTime)"
       } ?? ""
-    return "\(NodeHealth.drain)\(end) (`vipctl resume` there)"
+    return Problem(.drainedNode, "drained by an admin\(end)", advice: "`vipctl resume` there")
   }
 
   func status(of router: Router, _ family: FamilyConfiguration) -> VirtualRouterStatus {
@@ -122,7 +125,7 @@ private struct StatusReport {
     return VirtualAddressStatus(
       address: address.address.description, installed: condition.isInstalled,
       interface: router.placement?.carrying[address]?.name ?? address.interface,
-      problem: router.isWitness ? nil : condition.problem)
+      problem: router.isWitness ? nil : condition.problem?.sentence)
   }
 
   var peers: [PeerStatus] {

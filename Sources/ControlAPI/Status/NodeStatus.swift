@@ -3,6 +3,8 @@
 // vipctl and vipd can have different versions: `--url` asks another host. So unknown keys are ignored, and keys that are added
 // after a release must be optional.
 
+import TextOutput
+
 /// One node's view of its cluster at one moment.
 public struct NodeStatus: Codable, Sendable, Hashable {
   public var cluster: String
@@ -61,11 +63,8 @@ public struct NodeStatus: Codable, Sendable, Hashable {
 /// Whether a node can hold its addresses.
 public struct NodeHealth: Codable, Sendable, Hashable {
   public var isHealthy: Bool
-  /// One sentence for each problem. A healthy node may have some too.
-  public var problems: [String] = []
-
-  /// How the problem of a drained node begins.
-  static let drain = "drained by an admin"
+  /// A healthy node may have some too.
+  public var problems: [Problem] = []
 
   enum CodingKeys: String, CodingKey {
     case isHealthy = "healthy"

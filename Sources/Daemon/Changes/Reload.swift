@@ -4,6 +4,7 @@ import Configuration
 import ControlAPI
 import Failover
 import NetworkTypes
+import TextOutput
 import VRRP
 
 /// A valid cluster file.
@@ -130,17 +131,18 @@ extension NodeDriver {
     let checks = configuration.trackers.filter { new in old.tracker(named: new.name).map { $0 != new } ?? false }
     let change = node.configurations.changes(
       since: before, otherFollowers: edited.map(\.vrid), otherTrackers: checks.map(\.name.rawValue))
-    let message = change + (absence.map { "; " + $0 } ?? "") + control
+    let message = change + (absence.map { "; " + $0.sentence } ?? "") + control
     for warning in loaded.warnings { logger.warning("\(warning)") }
     logger.notice("\(setup.source.name) applied: \(message)")
     publish(.configuration, "\(setup.source.name) applied: \(message)")
     return message
   }
 
-  /// A message if the file does not name this node; otherwise nil.
-  var absence: String? {
-    configuration.node(named: setup.node) == nil
-      ? "\(setup.source.name) does not name \(setup.node), so this node holds no address"
-        + " (add the node to the file, or stop and disable vipd here)" : nil
+  /// Nil if the file names this node.
+  var absence: Problem? {
+    guard configuration.node(named: setup.node) == nil else { return nil }
+    return Problem(
+      .clusterFile, "\(setup.source.name) does not name \(setup.node), so this node holds no address",
+      advice: "add the node to the file, or stop and disable vipd here")
   }
 }

@@ -138,7 +138,7 @@ struct ControlResponse: Sendable, Error {
   /// Status 200 if the node is healthy, otherwise 503. Either way, there is a line for each problem.
   static func health(_ status: NodeStatus) -> ControlResponse {
     let health = status.health
-    let lines = [health.isHealthy ? "healthy" : "unhealthy"] + health.problems
+    let lines = [health.isHealthy ? "healthy" : "unhealthy"] + health.problems.map(\.sentence)
     return text(health.isHealthy ? .ok : .serviceUnavailable, lines.joined(separator: "\n") + "\n")
   }
 

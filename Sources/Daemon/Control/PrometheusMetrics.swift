@@ -67,11 +67,16 @@ enum PrometheusMetrics {
 
   private static func cluster(_ status: NodeStatus, _ page: inout MetricsPage) {
     let addresses = status.summary?.addresses ?? []
-    let problems = Series((status.summary?.problems ?? []).uniquedForLabels) { problem in
+    // Several problems may differ only in their texts, which are not in the labels.
+    let distinct = (status.summary?.problems ?? []).map { full in
+      Problem(
+        full.kind, severity: full.severity, node: full.node, virtualRouter: full.virtualRouter, address: full.address,
+        "")
+    }
+    let problems = Series(distinct.uniqued) { problem in
       [
-        "cluster": status.cluster, "kind": problem.kind.rawValue, "level": problem.level.rawValue,
-        "node": problem.node ?? "", "virtual_router": problem.virtualRouter ?? "",
-        "address": addresses.first { $0.virtualRouter == problem.virtualRouter }?.title ?? "",
+        "cluster": status.cluster, "kind": problem.kind.rawValue, "severity": problem.severity.rawValue,
+        "node": problem.node ?? "", "virtual_router": problem.virtualRouter ?? "", "address": problem.address ?? "",
       ]
     }
     page.add("problem", "Always 1; the labels say what is wrong in the cluster, and where.", problems)
@@ -188,18 +193,6 @@ enum PrometheusMetrics {
     }
     page.add("peer_last_heard_seconds", "Time since the peer's last advertisement; absent if there was none.", all) {
       $0.lastHeard
-    }
-  }
-}
-
-extension [ClusterProblem] {
-  /// Several problems of a node may differ only in their texts, which are not in the labels.
-  fileprivate var uniquedForLabels: [ClusterProblem] {
-    var known: Set<ClusterProblem> = []
-    return filter { problem in
-      var key = problem
-      key.text = ""
-      return known.insert(key).inserted
     }
   }
 }

@@ -7,6 +7,7 @@ import Glibc
 import HealthChecks
 import HostTools
 import NetworkTypes
+import TextOutput
 
 extension NodeDriver: ControlSource {
   package nonisolated(nonsending) func status() async -> NodeStatus { await wholeStatus() }
@@ -57,7 +58,7 @@ private struct Snapshot: Sendable {
   var loadedAt: Instant
   var digest: String
   var rejected: String?
-  var absence: String?
+  var absence: Problem?
   var timerDelay: TimerDelayStatus
   var clock: ClockStatus
   var unexamined: UInt64
@@ -82,13 +83,15 @@ private struct Snapshot: Sendable {
   }
 
   /// The tracker of such a service may stay up, because no other node could serve either.
-  private var meshProblems: [String] {
+  private var meshProblems: [Problem] {
     let stopped = trackers.values.compactMap(\.mesh).filter { !$0.isRunning }.map(\.name)
-    return Set(stopped).sorted().map { name in "service \(name): no task runs on any node (docker service ps \(name))" }
+    return Set(stopped).sorted().map { name in
+      Problem(.swarm, subject: name, "service \(name): no task runs on any node", advice: "docker service ps \(name)")
+    }
   }
 
   /// Names keepalived if it has added a virtual address here. Files are read only while the host has such an address.
-  private var keepalivedProblems: [String] {
+  private var keepalivedProblems: [Problem] {
     let unmanaged = node.unmanagedAddresses
     guard !unmanaged.isEmpty else { return [] }
     let running = KeepalivedFiles.ofRunningProcesses
@@ -97,7 +100,9 @@ private struct Snapshot: Sendable {
     let unread = running.first { SmallFile.head($0) == nil }
     return unmanaged.compactMap { address in
       guard let file = files[address] ?? unread else { return nil }
-      return "keepalived runs on this host, and may have added \(address) (remove its vrrp_instance from \(file))"
+      return Problem(
+        .keepalived, address: "\(address)", "keepalived runs on this host, and may have added \(address)",
+        advice: "remove its vrrp_instance from \(file)")
     }
   }
 

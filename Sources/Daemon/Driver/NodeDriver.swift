@@ -7,6 +7,7 @@
 import Configuration
 import ControlAPI
 import Failover
+import Glibc
 import HostTools
 import Logging
 import NetworkTypes
@@ -407,7 +408,7 @@ extension HostNetwork {
   ///
   /// - Returns: An event for the node if a copy did not leave this host.
   func send(_ transmission: Transmission) -> Node.Event? {
-    var reason: String?
+    var failure: HostNetworkFailure?
     var hasLeft = false
     for datagram in transmission.datagrams {
       do throws(HostNetworkFailure) {
@@ -416,12 +417,13 @@ extension HostNetwork {
           interfaceIndex: transmission.interfaceIndex)
         hasLeft = true
       } catch {
-        reason = error.description
+        failure = error
       }
     }
-    return reason.map {
-      .notSent(transmission.advertisement.vrid, transmission.source.family, reason: $0, isTotal: !hasLeft)
-    }
+    guard let failure else { return nil }
+    return .notSent(
+      transmission.advertisement.vrid, transmission.source.family, reason: failure.description,
+      isFiltered: failure.code == EPERM, isTotal: !hasLeft)
   }
 }
 

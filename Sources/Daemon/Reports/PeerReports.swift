@@ -362,7 +362,7 @@ actor PeerReports {
       // If this node was paused or had no link, the next reports of the others are still to come.
       let isCertain = .now() - since > .milliseconds(1500)
       absences[node] = (since, isCertain)
-      if isCertain { logger.log(level: problem.kind == .stoppedNode ? .notice : .warning, "\(problem.text)") }
+      if isCertain { logger.log(level: problem.kind == .stoppedNode ? .notice : .warning, "\(problem.description)") }
     }
   }
 

@@ -226,13 +226,15 @@ extension Node {
 // MARK: - Addresses that vipd did not install
 
 extension Node {
-  /// A message if the host has the address but vipd did not install it; otherwise nil.
-  func unmanaged(_ address: VirtualAddress, _ router: Router) -> String? {
+  /// Nil unless the host has the address although vipd did not install it.
+  func unmanaged(_ address: VirtualAddress, _ router: Router) -> Problem? {
     guard let entry = present[address.address.address, on: router.placement?.carrying[address]?.index],
       !entry.held.isOurs
     else { return nil }
-    return "\(entry.held.address) is on \(entry.interface), but was not added by vipd, which will not remove it"
-      + " (if it is a leftover, remove it)"
+    return Problem(
+      .unmanagedAddress,
+      "\(entry.held.address) is on \(entry.interface), but was not added by vipd, which will not remove it",
+      advice: "if it is a leftover, remove it")
   }
 
   /// The virtual addresses that this host has although vipd did not install them.
@@ -256,27 +258,30 @@ extension Node {
   mutating func warnOfUnmanagedAddresses(at now: Instant) {
     for index in routers.indices {
       for address in routers[index].core.configuration.addresses {
-        if let text = unmanaged(address, routers[index]) { logOccasionally(text, at: now) }
+        if let problem = unmanaged(address, routers[index]) { logOccasionally(problem.sentence, at: now) }
       }
     }
   }
 
   /// Whether this host has the address, and the problem with it, if any.
-  package func condition(of address: VirtualAddress, _ router: Router) -> (isInstalled: Bool, problem: String?) {
+  package func condition(of address: VirtualAddress, _ router: Router) -> (isInstalled: Bool, problem: Problem?) {
     let carrying = router.placement?.carrying[address]
     let isInstalled = present[address.address.address, on: carrying?.index] != nil
-    let isMissed = router.isActive && !isInstalled
-    let carrier = carrying?.name ?? "any interface"
-    let failure = router.installFailure.flatMap { $0.retry == nil ? nil : $0.reasons[address.address.address] }
-    return (
-      isInstalled,
-      failure ?? unmanaged(address, router) ?? (isMissed ? "\(address.address) is not on \(carrier)" : nil)
-        ?? carrying.flatMap { outsider(address, on: $0) ?? duplicate(address, of: router, on: $0) }
-    )
+    var problem = unmanaged(address, router)
+    if let failure = router.installFailure, failure.retry != nil, let reason = failure.reasons[address.address.address]
+    {
+      problem = Problem(.missingAddress, reason)
+    } else if router.isActive, !isInstalled {
+      problem = Problem(.missingAddress, "\(address.address) is not on \(carrying?.name ?? "any interface")")
+    } else if problem == nil, let carrying {
+      problem = outsider(address, on: carrying) ?? duplicate(address, of: router, on: carrying)
+    }
+    problem?.address = address.address.address.description
+    return (isInstalled, problem)
   }
 
-  /// A message if two virtual routers have the same link-local address on one interface. The file alone may not show that.
-  private func duplicate(_ virtual: VirtualAddress, of router: Router, on interface: NetworkInterface) -> String? {
+  /// A problem if two virtual routers have the same link-local address on one interface. The file alone may not show that.
+  private func duplicate(_ virtual: VirtualAddress, of router: Router, on interface: NetworkInterface) -> Problem? {
     let address = virtual.address.address
     guard address.isLinkLocal, !router.isRemoved,
       router.configuration.families.contains(where: { $0.interface != nil }) || virtual.interface != nil,
@@ -284,20 +289,22 @@ extension Node {
         $0.vrid != router.vrid && !$0.isRemoved && $0.has(address, on: interface.index)
       })
     else { return nil }
-    return
-      "\(address) on \(interface.name) also belongs to \(other.configuration.name), so two nodes may hold it (remove one of them)"
+    return Problem(
+      .clusterFile,
+      "\(address) on \(interface.name) also belongs to \(other.configuration.name), so two nodes may hold it",
+      advice: "remove one of them")
   }
 
-  /// A message if no interface is in the address's network, which is often a typing error. A host address (/32) has no network.
-  private func outsider(_ address: VirtualAddress, on interface: NetworkInterface) -> String? {
+  /// A problem if no interface is in the address's network, which is often a typing error. A host address (/32) has no network.
+  private func outsider(_ address: VirtualAddress, on interface: NetworkInterface) -> Problem? {
     guard address.interface == nil, !address.address.address.isLinkLocal,
       address.address.prefixLength < address.address.family.addressBits,
       interface.hostAddress(covering: address.address.address) == nil,
       !address.address.sharesNetwork(with: interface.addresses.lazy.filter { !$0.isOurs }.map(\.address))
     else { return nil }
-    return
-      "\(address.address): this host has no address in that network, so neighbors may not find it (correct it, or name its"
-      + " 'interface')"
+    return Problem(
+      .clusterFile, "\(address.address): this host has no address in that network, so neighbors may not find it",
+      advice: "correct it, or name its 'interface'")
   }
 }
 

@@ -2,6 +2,7 @@
 // them if advertisements are lost, so this node watches ARP and neighbor advertisements, and sends a probe every minute.
 
 import NetworkTypes
+import TextOutput
 import VRRP
 
 /// Another host that claims an address of this node.
@@ -15,20 +16,25 @@ package struct AddressClaim: Sendable, Hashable {
   /// The member whose host has that hardware address; nil for an unknown host.
   package var node: String?
 
-  /// The message for the status, the log, and events.
-  package var text: String {
+  /// The message for the log and for events.
+  package var text: String { problem.sentence }
+
+  var problem: Problem {
+    let (text, advice): (String, String)
     if let virtualRouter, let node {
-      return
-        "\(virtualRouter): \(address), which this node holds, is also claimed by the host of \(node), "
-        + "so clients may reach that one (run `vipctl doctor` on \(node))"
-    }
-    if let virtualRouter {
-      return
+      text =
+        "\(virtualRouter): \(address), which this node holds, is also claimed by the host of \(node), so clients may reach that one"
+      advice = "run `vipctl doctor` on \(node)"
+    } else if let virtualRouter {
+      text =
         "\(virtualRouter): \(address), which this node holds, is also claimed by \(hardwareAddress) on \(interface), "
-        + "which is not a node of this cluster (remove the address there, or choose another one)"
+        + "which is not a node of this cluster"
+      advice = "remove the address there, or choose another one"
+    } else {
+      text = "\(address), this node's address, is also claimed by \(hardwareAddress) on \(interface)"
+      advice = "change the address of one host"
     }
-    return "\(address), this node's address, is also claimed by \(hardwareAddress) on \(interface) "
-      + "(change the address of one host)"
+    return Problem(.addressConflict, virtualRouter: virtualRouter, address: "\(address)", text, advice: advice)
   }
 }
 
@@ -96,6 +102,11 @@ package struct AddressClaims: Sendable {
     return gone.sorted { $0.text < $1.text }
   }
 
+  /// A claim to an address that this node no longer has is no conflict: it may come from the new holder.
+  fileprivate mutating func forgetAll(except addresses: Set<IPAddress>) {
+    if !known.isEmpty { known = known.filter { claim, _ in addresses.contains(claim.address) } }
+  }
+
   package var nextDeadline: Instant? {
     let forgotten = known.isEmpty ? nil : known.values.map(\.end).min()
     return earliest(forgotten, pause, nextProbe)
@@ -114,6 +125,7 @@ extension Node {
   mutating func watchClaims(at now: Instant) {
     let held = routers.filter(\.isActive).flatMap(\.core.configuration.addresses)
     let own = ownAddresses.union(held.map(\.address.address))
+    claims.forgetAll(except: own)
     var present: Set<WatchedAddress> = []
     for interface in interfaces {
       for address in own where self.present.holds(address, on: interface.index) {
@@ -267,15 +279,18 @@ extension Node {
 // MARK: - For status
 
 extension Node {
-  /// Other hosts that have, or seem to have, this node's addresses, as messages.
-  var claimProblems: [String] { claims.sorted.map(\.claim.text) + failedDetections }
+  /// Other hosts that have, or seem to have, this node's addresses.
+  var claimProblems: [Problem] { claims.sorted.map(\.claim.problem) + failedDetections }
 
   /// Own addresses that the kernel does not use, because another host answered for them. RFC 4862 §5.4.5
-  private var failedDetections: [String] {
+  private var failedDetections: [Problem] {
     interfaces.flatMap { interface in
-      interface.addresses.filter { ownAddresses.contains($0.address.address) && $0.isDuplicate }.map {
-        "\($0.address.address), this node's address, failed duplicate address detection on \(interface.name): "
-          + "another host has it (change the address of one host, then set the link down and up)"
+      let duplicates = interface.addresses.filter(\.isDuplicate).map(\.address.address)
+      return duplicates.filter(ownAddresses.contains).map { address in
+        Problem(
+          .addressConflict, address: "\(address)",
+          "\(address), this node's address, failed duplicate address detection on \(interface.name): another host has it",
+          advice: "change the address of one host, then set the link down and up")
       }
     }
   }

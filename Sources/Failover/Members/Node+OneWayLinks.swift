@@ -2,6 +2,7 @@
 // are lost.
 
 import NetworkTypes
+import TextOutput
 import VRRP
 
 /// Two nodes between which advertisements are lost.
@@ -62,7 +63,7 @@ extension Node {
       let new = links.filter { !routers[index].reportedLinks.contains($0) }
       routers[index].reportedLinks = links
       for link in new {
-        let text = messages(about: index, at: now).text(for: link)
+        let text = messages(about: index, at: now).problem(link).sentence
         if link.cause == .file(of: name) {
           reportUnknownHost(text, .peer, about: index, at: now)
           continue

@@ -1,13 +1,14 @@
 // Explains a vote to an admin.
 
 import NetworkTypes
+import TextOutput
 import VRRP
 
 extension Majority {
   /// Why no node on this side of the network has a majority.
   package func obstacle(at now: Instant) -> String {
     let votes = votes(at: now)
-    if !lists.isConfirmed, let problem = listProblem(at: now) { return problem }
+    if !lists.isConfirmed, let problem = listProblem(at: now) { return problem.sentence }
     for list in lists.lists.reversed() {
       let silent = votes.filter { vote in vote.state == .silent && list.contains { $0.address == vote.voter.address } }
       guard silent.count * 2 >= list.count else { continue }
@@ -24,13 +25,15 @@ extension Majority {
   }
 
   /// Nil unless this node waits for others to confirm its list of voters.
-  func listProblem(at now: Instant) -> String? {
+  func listProblem(at now: Instant) -> Problem? {
     let awaited = votes(at: now).filter(\.isAwaited)
     guard !awaited.isEmpty else { return nil }
     let fix = awaited.first { $0.state == .silent && !lists.isInFile($0.voter.address) }.map {
       "; if it is gone for good, `vipctl forget \($0.voter.node)`"
     }
-    return "\(awaited.names) must confirm the list of nodes (run vipd there with the same cluster file\(fix ?? ""))"
+    return Problem(
+      .majority, "\(awaited.names) must confirm the list of nodes",
+      advice: "run vipd there with the same cluster file\(fix ?? "")")
   }
 }
 

@@ -49,7 +49,20 @@ public struct MessageFormatter {
     }
   }
 
-  package func text(for blocker: Blocker) -> String {
+  package func text(for blocker: Blocker) -> String { problem(blocker).sentence }
+
+  func problem(_ blocker: Blocker) -> Problem { Problem(.blocked, situation(blocker), advice: advice(for: blocker)) }
+
+  private func advice(for blocker: Blocker) -> String? {
+    switch blocker {
+    case .addressOnLoopback: "use its address on the network"
+    case .peersElsewhere: "use addresses of one network, or set 'minimum_ttl'"
+    case .linkLocalMissing(let name): "see net.ipv6.conf.\(name).disable_ipv6 and addr_gen_mode"
+    default: nil
+    }
+  }
+
+  private func situation(_ blocker: Blocker) -> String {
     switch blocker {
     case .stopped: "vipd is stopping"
     case .drained(isForced: true): "drained by an admin: it holds no address (until `vipctl resume`)"
@@ -65,13 +78,11 @@ public struct MessageFormatter {
       "interface \(interface) does not hold this node's address \(address)"
     case .addressNotHeld(let address): "no interface holds this node's address \(address)"
     case .addressOnLoopback(let interface, let address):
-      "this node's address \(address) is on \(interface), where VRRP reaches no other node (use its address on the network)"
+      "this node's address \(address) is on \(interface), where VRRP reaches no other node"
     case .peersElsewhere(let own):
       "no other node is in the network of this one's address \(own), and VRRP does not pass routers"
-        + " (use addresses of one network, or set 'minimum_ttl')"
     case .linkLocalMissing(let name):
       "\(name) has no usable link-local IPv6 address, which multicast needs"
-        + " (see net.ipv6.conf.\(name).disable_ipv6 and addr_gen_mode)"
     case .groupJoinFailed(let cause): "cannot receive advertisements: \(cause)"
     case .networkMissing(let address): "no interface of this host is in the network of \(address)"
     case .networkFailed(let cause): "\(cause), so it holds the addresses only if no other node can"
@@ -235,16 +246,20 @@ extension MessageFormatter {
     }
   }
 
-  func text(for link: OneWayLink) -> String {
-    let loss = "\(configuration.name): \(link.to) does not receive the advertisements of \(link.from)"
-    return switch link.cause {
-    case .unknown: "\(loss) (`vipctl doctor` on \(link.to))"
+  func problem(_ link: OneWayLink) -> Problem {
+    var text = "\(configuration.name): \(link.to) does not receive the advertisements of \(link.from)"
+    let advice: String
+    switch link.cause {
+    case .unknown:
+      advice = "`vipctl doctor` on \(link.to)"
     case .file(let node):
-      "\(loss): the cluster file of \(node) does not name \(node == link.from ? link.to : link.from) (`vipctl reload` on \(node),"
-        + " if its file is new)"
+      text += ": the cluster file of \(node) does not name \(node == link.from ? link.to : link.from)"
+      advice = "`vipctl reload` on \(node), if its file is new"
     case .vrid(let theirs):
-      "\(loss): \(link.from) uses VRID \(theirs), but \(link.to) uses \(configuration.advertisedVRID) ('vrid' must be the same on all nodes)"
+      text += ": \(link.from) uses VRID \(theirs), but \(link.to) uses \(configuration.advertisedVRID)"
+      advice = "'vrid' must be the same on all nodes"
     }
+    return Problem(.oneWay, virtualRouter: configuration.name, text, advice: advice)
   }
 }
 

@@ -50,7 +50,7 @@ extension Node {
     /// The driver could renew a virtual router's lease only after it had ended.
     case renewedLate(VRID)
     /// - Parameter isTotal: whether no copy left this host.
-    case notSent(VRID, IPFamily, reason: String, isTotal: Bool)
+    case notSent(VRID, IPFamily, reason: String, isFiltered: Bool = false, isTotal: Bool)
     /// Follows each ``Directive/join(_:sampled:)``.
     case notJoined([GroupMembership: String])
   }

@@ -1,6 +1,7 @@
 // Passes received advertisements to the protocol, and turns the protocol's actions into directives.
 
 import NetworkTypes
+import TextOutput
 import VRRP
 
 // MARK: - Receiving
@@ -218,10 +219,9 @@ extension Node {
     hellos.sendSoon(at: now)
   }
 
-  mutating func notSent(_ vrid: VRID, _ family: IPFamily, _ reason: String, _ isTotal: Bool, at now: Instant) {
-    logOccasionally(reason, at: now)
+  mutating func notSent(_ vrid: VRID, _ family: IPFamily, _ problem: Problem, isTotal: Bool) {
     guard let index = index(of: vrid) else { return }
-    routers[index].statistics[family].sendFailure = reason
+    routers[index].statistics[family].sendFailure = problem
     if isTotal { routers[index].statistics[family].sent -= 1 }
   }
 

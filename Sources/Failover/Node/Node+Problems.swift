@@ -1,46 +1,65 @@
-// Problem messages for `vipctl status`, /healthz and alerts.
+// The problems that a node knows of, derived from its present state.
 
 import NetworkTypes
+import TextOutput
 import VRRP
 
 extension Node {
   /// Problems that keep this node from holding its addresses.
-  package func problems(at now: Instant) -> [String] {
-    routers.indices.flatMap { problems(of: $0, at: now) }
+  package func problems(at now: Instant) -> [Problem] {
+    routers.indices.flatMap { index in named(problems(of: index, at: now), after: index) }
   }
 
-  private func problems(of index: Int, at now: Instant) -> [String] {
+  private func problems(of index: Int, at now: Instant) -> [Problem] {
     let router = routers[index]
     guard !router.hasLeft else { return [] }
-    let configuration = router.core.configuration
-    let lists = votingProblems(of: index, at: now).map { "\(configuration.name): \($0)" }
-    guard !router.isWitness else { return lists }
+    guard !router.isWitness else { return votingProblems(of: index, at: now) }
+    let messages = messages(about: index, at: now)
+    var problems: [Problem] = []
+    switch router.blocker {
     // A drain is a problem of the whole node.
-    var blocker = router.blocker.map { [messages(about: index, at: now).text(for: $0)] } ?? []
-    if case .drained? = router.blocker { blocker = [] }
-    let sending = configuration.families.compactMap { router.statistics[$0.family].sendFailure }
-    // An address that the kernel rejected is already reported as the blocker.
-    let addresses = configuration.addresses.compactMap { condition(of: $0, router).problem }
-      .filter { !blocker.contains($0) }
-    let failure = router.vrrpFailure.map {
-      ["\(messages(about: index, at: now).text(for: $0)), so VRRP can be neither sent nor received"]
+    case nil, .drained?: break
+    case let blocker?: problems.append(messages.problem(blocker))
     }
-    return
-      (blocker + (failure ?? []) + sending.map { "cannot send advertisements: \($0)" } + addresses
-      + router.routes.failures)
-      .map { "\(configuration.name): \($0)" } + lists
+    if let failure = router.vrrpFailure {
+      problems.append(Problem(.blocked, "\(messages.text(for: failure)), so VRRP can be neither sent nor received"))
+    }
+    // A Backup sends nothing, so it cannot know whether sending would still fail.
+    if router.isActive {
+      problems += router.configuration.families.compactMap { router.statistics[$0.family].sendFailure }
+    }
+    var addresses = router.configuration.addresses.compactMap { address in condition(of: address, router).problem }
+    // An address that the kernel rejected is already reported as the blocker.
+    if case .addressesRefused? = router.blocker { addresses.removeAll { $0.kind == .missingAddress } }
+    problems += addresses
+    problems += router.routes.failures.map { failure in Problem(.route, failure) }
+    return problems + votingProblems(of: index, at: now)
   }
 
   /// Problems that other hosts cause. Any host on the network can forge them, so they do not make this node unhealthy.
-  package func foreignProblems(at now: Instant) -> [String] {
-    let conflicts = routers.indices.compactMap { splitBrainProblem(of: $0, at: now) }
+  package func foreignProblems(at now: Instant) -> [Problem] {
+    let conflicts = routers.indices.compactMap { index in
+      splitBrainProblem(of: index, at: now).map { text in
+        Problem(.splitBrain, virtualRouter: routers[index].configuration.name, text)
+      }
+    }
     let links = routers.indices.flatMap { index in
-      oneWayLinks(of: routers[index].vrid, at: now).map { messages(about: index, at: now).text(for: $0) }
+      oneWayLinks(of: routers[index].vrid, at: now).map { link in messages(about: index, at: now).problem(link) }
     }
     let mismatches = routers.indices.flatMap { index in
-      senderProblems(of: index, at: now).map { "\(routers[index].core.configuration.name): \($0)" }
+      named(senderProblems(of: index, at: now).map { text in Problem(.peerMismatch, text) }, after: index)
     }
     return conflicts + links + mismatches + claimProblems
+  }
+
+  /// The problems, each with the name of its virtual router.
+  private func named(_ problems: [Problem], after index: Int) -> [Problem] {
+    problems.map { problem in
+      var named = problem
+      named.virtualRouter = routers[index].configuration.name
+      named.text = "\(routers[index].configuration.name): \(problem.text)"
+      return named
+    }
   }
 
   /// Why this node should not hand over its addresses: all other nodes are unhealthy, so clients would reach a failed service. Nil if

@@ -39,6 +39,7 @@
 //     LogRateLimiter, RateLimit   limits for messages and for packets
 
 import NetworkTypes
+import TextOutput
 import VRRP
 
 public struct Node: Sendable {
@@ -172,7 +173,10 @@ public struct Node: Sendable {
     case .followers(let vrid, let progress): if let index = index(of: vrid) { note(progress, of: index, at: now) }
     case .notRemoved(let change): notRemoved(change, at: now)
     case .renewedLate(let vrid): if let index = index(of: vrid) { routers[index].renewedLate = now }
-    case .notSent(let vrid, let family, let reason, let isTotal): notSent(vrid, family, reason, isTotal, at: now)
+    case .notSent(let vrid, let family, let reason, let isFiltered, let isTotal):
+      logOccasionally(reason, at: now)
+      let problem = Problem(isFiltered ? .firewall : .notSent, "cannot send advertisements: \(reason)")
+      notSent(vrid, family, problem, isTotal: isTotal)
     case .notJoined(let failures): notJoined(failures, at: now)
     }
     sendDueBallots(at: now)

@@ -1,6 +1,7 @@
 // Connects `Majority` with the virtual router, the members, and the kernel's lease. Only for `when_cut_off: release`.
 
 import NetworkTypes
+import TextOutput
 import VRRP
 
 extension Node {
@@ -115,7 +116,7 @@ extension Node {
 // MARK: - Voters that are missing
 
 extension Node {
-  func votingProblems(of index: Int, at now: Instant) -> [String] {
+  func votingProblems(of index: Int, at now: Instant) -> [Problem] {
     guard let majority = routers[index].majority else { return [] }
     let abstaining = members.filter { member in
       guard member.isNamed, member.isHeard(at: now), let voter = routers[index].voter(member),
@@ -124,8 +125,10 @@ extension Node {
       return received - majority.lastBallot(of: voter) > .seconds(3)
     }
     return [majority.listProblem(at: now)].compactMap(\.self)
-      + abstaining.map {
-        "\($0.node) runs, but does not vote, so a partition may give two holders (does it have the same cluster file?)"
+      + abstaining.map { member in
+        Problem(
+          .majority, "\(member.node) runs, but does not vote, so a partition may give two holders",
+          advice: "does it have the same cluster file?")
       }
   }
 

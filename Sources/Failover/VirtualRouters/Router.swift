@@ -1,6 +1,7 @@
 // One virtual router on this node: the protocol's state machine, and everything else that the node knows about it.
 
 import NetworkTypes
+import TextOutput
 import VRRP
 
 package struct Router: Sendable {
@@ -187,7 +188,7 @@ package struct RouterStatistics: Sendable {
     package var received = 0
     package var announcements = 0
     /// Why the last advertisement could not be sent; nil if it was sent.
-    package var sendFailure: String?
+    package var sendFailure: Problem?
     package var discarded: [DiscardReason: Int] = [:]
   }
 

@@ -64,19 +64,19 @@ struct DoctorCommand: AsyncParsableCommand {
   }
 
   /// The running vipd's status, or a finding if vipd does not respond. It is not a problem if vipd does not run.
-  private func askDaemon() async -> (NodeStatus?, [Finding]) {
+  private func askDaemon() async -> (NodeStatus?, [Problem]) {
     do throws(ClientFailure) {
       return (try await daemon.client(for: config ?? ClusterFile.standardPath).status(), [])
     } catch {
-      let finding: Finding? =
+      let finding: Problem? =
         switch error {
         case .unreachable(_, code: ENOENT): nil
         case .unreachable(_, code: EACCES), .unreachable(_, code: EPERM):
-          Finding(
+          Problem(
             .notChecked, .note, "vipd", seen: error.description, why: "vipd's status was not checked",
             fix: ["sudo vipctl doctor"])
         default:
-          Finding(
+          Problem(
             .daemon, .error, "vipd", seen: error.description,
             why: "vipd may be hanging, and then its addresses move to another node",
             advice: "restart vipd if it still does not respond", fix: ["systemctl status vipd"])
@@ -85,9 +85,9 @@ struct DoctorCommand: AsyncParsableCommand {
     }
   }
 
-  private func examine(_ path: String, _ status: NodeStatus?) async throws -> [Finding] {
-    func unusable(_ seen: String, _ why: String, _ fix: String) -> [Finding] {
-      [Finding(.clusterFile, .error, path, seen: seen, why: why, fix: [fix])]
+  private func examine(_ path: String, _ status: NodeStatus?) async throws -> [Problem] {
+    func unusable(_ seen: String, _ why: String, _ fix: String) -> [Problem] {
+      [Problem(.clusterFile, .error, path, seen: seen, why: why, fix: [fix])]
     }
     let text: String
     do throws(UnreadableFile) {
@@ -175,12 +175,12 @@ struct DoctorCommand: AsyncParsableCommand {
   }
 }
 
-extension Finding {
+extension Problem {
   /// The image has only vipctl: other commands are for the host.
-  fileprivate var inContainer: Finding {
-    guard on == nil, fix.contains(where: { !$0.hasPrefix("vipctl ") }) else { return self }
+  fileprivate var inContainer: Problem {
+    guard fix.host == nil, fix.commands.contains(where: { !$0.hasPrefix("vipctl ") }) else { return self }
     var finding = self
-    finding.on = "the host"
+    finding.fix.host = "the host"
     return finding
   }
 }

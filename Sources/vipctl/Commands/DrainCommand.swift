@@ -52,9 +52,9 @@ struct DrainCommand: AsyncParsableCommand {
     let summary = before.clusterSummary
     let successors = summary.addresses.filter { $0.holders == [before.node] }.map(\.next)
     for problem in summary.problems
-    where successors.contains(problem.node) && problem.text.contains(ConnectionsStatus.notKept) {
+    where successors.contains(problem.node) && problem.kind == .connections {
       throw failure(
-        "\(before.node) was not drained: \(problem.text). To drain it anyway, run `vipctl drain` without --wait")
+        "\(before.node) was not drained: \(problem). To drain it anyway, run `vipctl drain` without --wait")
     }
   }
 

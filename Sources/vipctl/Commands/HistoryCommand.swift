@@ -44,7 +44,7 @@ struct HistoryCommand: AsyncParsableCommand {
       Terminal.write(json ? try page.json : page.text(width: Terminal.columns, color.style))
     }
     for node in status.nodes ?? [] {
-      if let problem = node.clockProblem { Terminal.report(printable("\(node.node): \(problem)")) }
+      if let problem = node.clockProblem { Terminal.report(printable(problem.description)) }
     }
     if record.transitions.isEmpty, record.moves?.isEmpty != false {
       Terminal.report("there has been no transition yet")

@@ -54,7 +54,7 @@ struct DetailsPage {
   private func notes(about node: ClusterNodeStatus) -> [String] {
     guard node.node != status.node, let report = node.report, node.isCurrent else { return [] }
     let others = report.version == status.version ? [] : ["vipd \(report.version), and \(status.version) here"]
-    return (report.health.isHealthy ? [] : report.health.problems) + others
+    return (report.health.isHealthy ? [] : report.health.problems.map(\.sentence)) + others
   }
 
   /// Clusters may have hundreds of virtual routers.

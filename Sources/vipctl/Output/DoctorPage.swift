@@ -4,7 +4,7 @@ import Doctor
 import TextOutput
 
 struct DoctorPage {
-  let findings: [Finding]
+  let findings: [Problem]
   let file: String
   let hasDaemon: Bool
   let width: Int
@@ -15,29 +15,30 @@ struct DoctorPage {
 
   private var summary: String {
     let suffix = hasDaemon ? "" : "; vipd did not respond, so its status and the firewall were not checked"
-    let counts = Finding.Severity.allCases.reversed().compactMap { severity -> String? in
+    let counts = Problem.Severity.allCases.reversed().compactMap { severity -> String? in
       let count = findings.count { $0.severity == severity }
       guard count > 0 else { return nil }
-      return counted(count, severity.rawValue)
+      return counted(count, severity == .critical ? "critical problem" : severity.rawValue)
     }
     let verdict = counts.isEmpty ? "no problems found" : counts.joined(separator: ", ")
-    return style(printable("\(file): \(verdict)\(suffix)"), tone(findings.worst)) + "\n"
+    return style(printable("\(file): \(verdict)\(suffix)"), findings.worstFirst.first?.severity.tone ?? .good) + "\n"
   }
 
-  private func page(_ finding: Finding) -> String {
+  private func page(_ finding: Problem) -> String {
     let symbol =
       switch finding.severity {
-      case .error: "✗"
+      case .error, .critical: "✗"
       case .warning: "!"
       case .note: "·"
       }
-    let title = style("\(symbol) \(finding.severity.rawValue): \(printable(finding.subject))", tone(finding.severity))
+    let subject = finding.node ?? finding.subject ?? finding.virtualRouter ?? finding.kind.rawValue
+    let title = style("\(symbol) \(finding.severity.rawValue): \(printable(subject))", finding.severity.tone)
     // Commands are not wrapped, so that they can be copied.
-    let commands = finding.fix.map { style(printable($0), .bold) }
-    let advice = finding.advice.map { printable($0).wrapped(to: width - 8) } ?? []
-    return title + "\n" + lines("seen", printable(finding.seen).wrapped(to: width - 8))
-      + lines("why", printable(finding.why).wrapped(to: width - 8))
-      + lines("fix", advice) + lines(finding.on.map { "on \($0)" } ?? (advice.isEmpty ? "fix" : "see"), commands)
+    let commands = finding.fix.commands.map { style(printable($0), .bold) }
+    let advice = finding.fix.advice.map { printable($0).wrapped(to: width - 8) } ?? []
+    return title + "\n" + lines("seen", printable(finding.text).wrapped(to: width - 8))
+      + lines("why", printable(finding.consequence ?? "").wrapped(to: width - 8))
+      + lines("fix", advice) + lines(finding.fix.host.map { "on \($0)" } ?? (advice.isEmpty ? "fix" : "see"), commands)
   }
 
   /// Lines below each other, with a label before the first one.
@@ -45,14 +46,5 @@ struct DoctorPage {
     lines.enumerated().map { index, line in
       "  " + style((index == 0 ? label : "").padded(to: max(5, label.count)), .dim) + " " + line + "\n"
     }.joined()
-  }
-
-  private func tone(_ severity: Finding.Severity?) -> Tone {
-    switch severity {
-    case nil: .good
-    case .note?: .plain
-    case .warning?: .warning
-    case .error?: .bad
-    }
   }
 }

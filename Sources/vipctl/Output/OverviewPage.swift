@@ -23,8 +23,8 @@ struct OverviewPage {
     let gap = verdict.displayWidth + viewer.displayWidth > width ? "\n" : ""
     var text = style(printable(verdict), summary.level.tone) + gap + style(viewer, .dim) + "\n"
     for problem in summary.problems {
-      for (index, line) in printable(problem.text).wrapped(to: width - 4).enumerated() {
-        text += (index == 0 ? "  " : "    ") + style(line, problem.level.tone) + "\n"
+      for (index, line) in printable(problem.description).wrapped(to: width - 4).enumerated() {
+        text += (index == 0 ? "  " : "    ") + style(line, problem.severity.tone) + "\n"
       }
     }
     return text
@@ -83,16 +83,8 @@ struct OverviewPage {
 }
 
 extension NodeStatus {
-  /// An older vipd sends none.
-  var clusterSummary: ClusterSummary {
-    if let summary { return summary }
-    let reports = (nodes ?? []).filter { $0.node != self.node }.compactMap { node in
-      node.report.map { report in
-        (node.node, ClusterView.KnownReport(report: report, age: node.lastReport ?? .zero, steady: .seconds(60)))
-      }
-    }
-    return ClusterView(self, reports: Dictionary(reports, uniquingKeysWith: { $1 })).summary
-  }
+  /// A status without a summary has no reports of other nodes either, so this node's own state is all that is known.
+  var clusterSummary: ClusterSummary { summary ?? ClusterView(self, reports: [:]).summary }
 
   /// The address that moved; the virtual router's name if this node does not know it.
   func title(of move: AddressMove) -> String {
@@ -111,6 +103,16 @@ extension ClusterSummary.Level {
     case .ok: .good
     case .warning: .warning
     case .critical: .bad
+    }
+  }
+}
+
+extension Problem.Severity {
+  var tone: Tone {
+    switch self {
+    case .note: .plain
+    case .warning: .warning
+    case .error, .critical: .bad
     }
   }
 }

@@ -26,7 +26,7 @@ struct ProbeResult: Sendable, Hashable {
       case .critical: .critical
       }
     let places = summary.addresses.map { "\($0.title) on \($0.holders.first ?? "no node")" }
-    let text = summary.problems.isEmpty ? places : summary.problems.map(\.text)
+    let text = summary.problems.isEmpty ? places : summary.problems.map(\.description)
     line = Self.line(level, "\(status.cluster): \(text.joined(separator: "; "))", Self.performanceData(status))
   }
 

@@ -2,6 +2,7 @@
 
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ControlAPI
 
@@ -27,9 +28,9 @@ struct DoctorTests {
         try node.run("sysctl", ["-w", "net.ipv4.conf.all.promote_secondaries=1"])
         let examination = try cluster.doctor.examine(node.name)
         #expect(examination.status == .exited(0))
-        #expect(examination.findings.allSatisfy { $0.severity == "note" }, "\(examination.findings)")
+        #expect(examination.findings.allSatisfy { $0.severity == .note }, "\(examination.findings)")
         // The kernel's default, which the package changes.
-        #expect(examination["ip_nonlocal_bind"].count == 1)
+        #expect(examination["ip_nonlocal_bind"].map(\.fix.commands.first) == ["sysctl -w net.ipv4.ip_nonlocal_bind=1"])
       }
     }
   }
@@ -42,14 +43,14 @@ struct DoctorTests {
       let nobody = ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups"]
       let examination = try doctor.examine("n1", arguments, as: nobody)
       let finding = try #require(examination["capabilities"].first)
-      #expect(finding.seen.contains("NET_ADMIN") && finding.severity == "note")
-      #expect(finding.fix == ["sudo vipctl doctor"])
+      #expect(finding.text.contains("NET_ADMIN") && finding.severity == .note)
+      #expect(finding.fix.commands == ["sudo vipctl doctor"])
       #expect(try doctor.examine("n1", arguments, as: ["sudo"])["capabilities"].isEmpty)
 
       let container = ["setpriv", "--bounding-set", "-net_admin,-net_raw"]
       let confined = try #require(try doctor.examine("n1", arguments, as: container)["capabilities"].first)
       #expect(
-        confined.severity == "error" && confined.advice?.contains("--cap-add NET_ADMIN --cap-add NET_RAW") == true)
+        confined.severity == .error && confined.fix.advice?.contains("--cap-add NET_ADMIN --cap-add NET_RAW") == true)
     }
   }
 
@@ -125,7 +126,7 @@ struct DoctorTests {
       {
         try cluster["n2"].perform("ip route del 10.0.10.31/32")
       }
-      #expect(finding.fix == ["ip route"] && finding.advice?.hasPrefix("rp_filter is 1") == true)
+      #expect(finding.fix.commands == ["ip route"] && finding.fix.advice?.hasPrefix("rp_filter is 1") == true)
     }
   }
 
@@ -199,7 +200,7 @@ struct DoctorTests {
       // Without NetworkManager, the interface would have no address. The doctor reports that, but does not advise to turn it
       // off.
       let alone = try #require(try doctor.examine("n1", arguments)["network_manager"].first)
-      #expect(alone.severity == "note" && alone.advice == nil)
+      #expect(alone.severity == .note && alone.fix.advice == nil)
       try node.run(
         "sh", ["-c", "mkdir -p /etc/network && printf 'iface eth0 inet static\n' >>/etc/network/interfaces"])
       try await doctor.cure("network_manager", on: "n1", saying: "also set up elsewhere", arguments: arguments) {
@@ -227,7 +228,7 @@ struct DoctorTests {
       let finding = try await doctor.cure("foreign_vrid", on: "n1", saying: "VRID 12", arguments: arguments) {
         try doctor.testbed["n1"].perform("sed -i 's/vrid: 12/vrid: 13/' /run/vipd.yaml")
       }
-      #expect(finding.advice?.contains("such as 13") == true)
+      #expect(finding.fix.advice?.contains("such as 13") == true)
       #expect(other.isRunning)
     }
   }
@@ -239,7 +240,7 @@ struct DoctorTests {
       let finding = try await doctor.cure("peer_unreachable", on: "n1", saying: "ARP", arguments: arguments) {
         try doctor.testbed["n3"].perform("ip link set eth0 up")
       }
-      #expect(finding.on == "n3" && finding.subject.contains("10.0.10."))
+      #expect(finding.fix.host == "n3" && finding.subject?.contains("10.0.10.") == true)
     }
   }
 
@@ -292,7 +293,7 @@ struct DoctorTests {
         try testbed["n2"].write(theirs.text(for: layout), toRun: "rehearsal/vipd.yaml")
         try testbed["n2"].require(Programs.beside("vipctl"), ["reload"])
       }
-      #expect(finding.advice?.contains("set `\(difference.testDescription): ") == true, "\(finding)")
+      #expect(finding.fix.advice?.contains("set `\(difference.testDescription): ") == true, "\(finding)")
       // The nodes are one cluster again: only n1 holds the address.
       try await eventually(within: .seconds(20), "only n1 holds the address") {
         testbed.holders(of: Cluster.address).map(\.name) == ["n1"]
@@ -308,7 +309,9 @@ struct DoctorTests {
       _ = try DaemonUnderTest.vipd(file: right).start(cluster["n1"])
       _ = try DaemonUnderTest.vipd(file: wrong).start(cluster["n2"])
       func reportsDifference() throws -> Bool {
-        try cluster.doctor.examine("n1", ["--listen", "0"])["cluster"].contains { $0.seen.contains("cluster file") }
+        try cluster.doctor.examine("n1", ["--listen", "0"])["unready_standby"].contains {
+          $0.text.contains("cluster file")
+        }
       }
       try await cluster.wait(until: "the doctor reports it", reportsDifference)
       try cluster["n2"].write(right, toRun: "rehearsal/vipd.yaml")
@@ -380,7 +383,7 @@ struct DoctorTests {
       try cluster.doctor.standIn("timedatectl", on: "n1", "[ $# = 0 ]")
       let finding = try await cluster.doctor.cure(
         "clock", on: "n1", saying: "set back by 1 h", afterwards: ["--memory", "0"])
-      #expect(finding.severity == "note")
+      #expect(finding.severity == .note)
       #expect(try cluster.router(on: "n1").transitions == transitions, "the role does not depend on the clock")
     }
   }
@@ -407,7 +410,7 @@ struct DoctorTests {
       let finding = try await cluster.doctor.cure("keepalived", on: "n1", saying: "beside vipd") {
         try node.perform("rm /run/more/a.conf")
       }
-      #expect(finding.advice?.contains("/run/more/a.conf") == true)
+      #expect(finding.fix.advice?.contains("/run/more/a.conf") == true)
     }
   }
 
@@ -427,7 +430,7 @@ struct DoctorTests {
       try await cluster.holder(is: "n1")
       try cluster.testbed.separate(cluster["n1"], cluster["n2"])
       try await eventually(within: .seconds(30), "n3 receives advertisements from both") {
-        try cluster.doctor.examine("n3", ["--listen", "2s"])["split_brain"].contains { $0.seen.contains("n1 and n2") }
+        try cluster.doctor.examine("n3", ["--listen", "2s"])["split_brain"].contains { $0.text.contains("n1 and n2") }
       }
       try cluster.testbed.reunite(cluster["n1"], cluster["n2"])
       try await cluster.holder(is: "n1")
@@ -443,11 +446,11 @@ struct DoctorTests {
       frozen.suspend()
       let finding = try #require(
         try cluster.doctor.examine("n2", ["--config", "/run/rehearsal/vipd.yaml"])["daemon"].first)
-      #expect(finding.seen.contains("no response within 2 s") && finding.fix == ["systemctl status vipd"])
+      #expect(finding.text.contains("no response within 2 s") && finding.fix.commands == ["systemctl status vipd"])
       frozen.kill()
       try await frozen.wait()
       let config = ["--config", "/run/rehearsal/vipd.yaml"]
-      #expect(try cluster.doctor.examine("n2", config)["daemon"].first?.seen.contains("connection refused") == true)
+      #expect(try cluster.doctor.examine("n2", config)["daemon"].first?.text.contains("connection refused") == true)
       try cluster.start("n2")
       try await eventually("vipd responds") { try cluster.doctor.examine("n2", config)["daemon"].isEmpty }
     }
@@ -459,7 +462,7 @@ struct DoctorTests {
       try await cluster.holder(is: "n1")
       try cluster.testbed.block(from: cluster["n1"], to: cluster["n2"])
       try await eventually(within: .seconds(30), "the doctor finds the problem on n1") {
-        try cluster.doctor.examine("n1", ["--listen", "0"])["one_way"].contains { $0.on == "n2" }
+        try cluster.doctor.examine("n1", ["--listen", "0"])["one_way"].contains { $0.fix.host == "n2" }
       }
       try cluster.testbed.unblock(from: cluster["n1"], to: cluster["n2"])
       try await eventually(within: .seconds(60), "the problem is gone") {
@@ -474,18 +477,18 @@ struct DoctorTests {
       let doctor = cluster.doctor
       try doctor.makeConfigurationPrivate(on: "n1")
       let missing = try doctor.examine("n1", ["--config", "/run/none.yaml"])
-      #expect(missing.status == .exited(3) && missing["cluster_file"][0].seen.contains("cannot be read"))
+      #expect(missing.status == .exited(3) && missing["cluster_file"][0].text.contains("cannot be read"))
       try cluster["n1"].write("cluster: x\nnodes: [\n", toRun: "bad.yaml")
       let refused = try doctor.examine("n1", ["--config", "/run/bad.yaml"])
-      #expect(refused["cluster_file"][0].seen.contains("/run/bad.yaml:"))
-      #expect(refused["cluster_file"][0].fix == ["vipctl check /run/bad.yaml"])
+      #expect(refused["cluster_file"][0].text.contains("/run/bad.yaml:"))
+      #expect(refused["cluster_file"][0].fix.commands == ["vipctl check /run/bad.yaml"])
       try cluster["n1"].write(
         cluster.fileText.split(separator: "\n").map {
           $0.contains("name: n1") ? "  - {name: n1, address: 10.9.9.9, priority: 200}" : String($0)
         }
         .joined(separator: "\n"), toRun: "else.yaml")
       let elsewhere = try doctor.examine("n1", ["--config", "/run/else.yaml"])
-      #expect(elsewhere["cluster_file"][0].seen.contains("this host is not one of the cluster's nodes"))
+      #expect(elsewhere["cluster_file"][0].text.contains("this host is not one of the cluster's nodes"))
     }
   }
 }

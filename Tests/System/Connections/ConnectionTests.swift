@@ -165,7 +165,7 @@ struct ConnectionTests {
       #expect(doctor.output.contains(words))
       let open = try cluster["client"].converse(with: Cluster.address)
       func isKnownToHolder() throws -> Bool {
-        try cluster.status("n1").summary?.problems.contains { $0.text.contains(words) } == true
+        try cluster.status("n1").summary?.problems.contains { $0.description.contains(words) } == true
       }
       try await cluster.wait(until: "n1 knows it") { try isKnownToHolder() }
       let refusal = try cluster["n1"].run(Programs.beside("vipctl"), ["drain", "--wait", "1m"])

@@ -214,7 +214,9 @@ struct KeptConnectionHarmTests {
         "echo 100 >/run/limit", "mount --bind /run/limit /proc/sys/net/netfilter/nf_conntrack_max")
       try await cluster.wait(until: "n2 shows the warning") {
         let problems = try cluster.status("n2").summary?.problems ?? []
-        return problems.contains { $0.level == .warning && $0.text.hasPrefix("n1: new clients may be refused") }
+        return problems.contains {
+          $0.severity == .warning && $0.description.hasPrefix("n1: new clients may be refused")
+        }
       }
       #expect(try cluster.status("n1").health.isHealthy && open[0].isWhole)
     }

@@ -2,6 +2,7 @@
 
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ControlAPI
 
@@ -56,7 +57,7 @@ struct SplitBrainTests {
   }
 
   private func reportsLink(_ node: String, _ cluster: Cluster) throws -> Bool {
-    try cluster.status(node).health.problems.contains { $0.hasPrefix(Self.oneWay) }
+    try cluster.status(node).health.problems.map(\.sentence).contains { $0.hasPrefix(Self.oneWay) }
   }
 
   @Test("vipd reports another host with the virtual address, and its hardware address")
@@ -66,7 +67,9 @@ struct SplitBrainTests {
       try cluster.start("n1")
       // n1 sends an ARP probe for each address that it holds.
       try await cluster.wait(until: "n1 reports the address conflict") {
-        try cluster.status("n1").health.problems.contains { $0.contains("is also claimed by 02:00:00:00:03:00") }
+        try cluster.status("n1").health.problems.map(\.sentence).contains {
+          $0.contains("is also claimed by 02:00:00:00:03:00")
+        }
           == true
       }
     }

@@ -44,8 +44,9 @@ struct FollowerTests {
       let cause = #"notify /run/assign: exit status 22: {"error": {"code": "unavailable"}}"#
       try await cluster.wait(until: "the other node knows of the failure") {
         try cluster.status("n2").summary?.problems.contains {
-          $0.kind == .failedFollower && $0.level == .critical && $0.text.hasPrefix("n1: ingress: failing since 2")
-            && $0.text.hasSuffix(cause)
+          $0.kind == .failedFollower && $0.severity == .critical
+            && $0.description.hasPrefix("n1: ingress: failing since 2")
+            && $0.description.hasSuffix(cause)
         } == true
       }
       let health = try cluster["n1"].ask("/healthz")

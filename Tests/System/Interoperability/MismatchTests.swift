@@ -4,6 +4,7 @@
 import ControlAPI
 import Testbed
 import Testing
+import TextOutput
 
 @Suite("Mismatches with keepalived", .runsClusters, .printsDaemonLogs)
 struct MismatchTests {
@@ -57,7 +58,7 @@ struct MismatchTests {
         .start(cluster["n2"])
       try cluster.start("n1")
       try await cluster.wait(until: "n1 reports: \(mismatch.words)") {
-        try cluster.status("n1").health.problems.contains {
+        try cluster.status("n1").health.problems.map(\.sentence).contains {
           $0.hasPrefix("ingress: ") && $0.contains("n2 (10.0.10.32)") && $0.hasSuffix(mismatch.words)
         } == true
       }

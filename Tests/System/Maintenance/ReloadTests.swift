@@ -5,6 +5,7 @@ import Glibc
 import NetworkTypes
 import Testbed
 import Testing
+import TextOutput
 
 @Suite("Reload", .runsClusters, .printsDaemonLogs)
 struct ReloadTests {
@@ -170,7 +171,7 @@ struct ReloadTests {
       try cluster.write(new)
       try await vipctl("reload", on: "n3")
       try await cluster.wait(until: "n3 reports the difference") {
-        try cluster.status("n3").health.problems.contains { $0.contains("uses VRID 12") }
+        try cluster.status("n3").health.problems.map(\.sentence).contains { $0.contains("uses VRID 12") }
       }
       try await vipctl("drain", on: "n1")
       try await vipctl("reload", on: "n2")
@@ -211,7 +212,9 @@ struct ReloadTests {
       #expect(answer.status.isSuccess && answer.output.contains("does not name \(name)"), "\(answer)")
       try await cluster.holder(is: name == "n1" ? "n2" : "n1")
       try await cluster.wait(until: "\(name) has no virtual router") { try cluster.status(name).virtualRouters.isEmpty }
-      #expect(try cluster.status(name).health.problems.contains { $0.contains("does not name \(name)") } == true)
+      #expect(
+        try cluster.status(name).health.problems.map(\.sentence).contains { $0.contains("does not name \(name)") }
+          == true)
       if name == "n1" { try await client.waitForAnswer(from: "n2", for: .milliseconds(300)) }
       let record = client.stop()
       #expect(record.failures == [:] && record.responders == (name == "n1" ? ["n1", "n2"] : ["n1"]))

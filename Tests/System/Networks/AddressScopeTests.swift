@@ -2,6 +2,7 @@
 
 import Testbed
 import Testing
+import TextOutput
 
 @Suite("Addresses and their interfaces", .runsClusters, .printsDaemonLogs)
 struct AddressScopeTests {
@@ -107,7 +108,9 @@ struct AddressScopeTests {
       #"{name: b, vrid: 2, addresses: ["fe80::1/64"], interface: eth0}"#)
     try await Cluster.with(text: file, on: Self.gateways, services: false) { cluster in
       try await cluster.wait(until: "n1 reports it") {
-        try cluster.status("n1").health.problems.contains { $0.hasPrefix("b: fe80::1 on eth0 also belongs to a") }
+        try cluster.status("n1").health.problems.map(\.sentence).contains {
+          $0.hasPrefix("b: fe80::1 on eth0 also belongs to a")
+        }
       }
     }
   }

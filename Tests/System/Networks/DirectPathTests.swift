@@ -3,6 +3,7 @@
 
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ControlAPI
 
@@ -76,7 +77,7 @@ struct DirectPathTests {
   }
 
   private static func reports(_ node: String, _ text: String, _ cluster: Cluster) throws -> Bool {
-    try cluster.status(node).health.problems.contains { $0.contains(text) }
+    try cluster.status(node).health.problems.map(\.sentence).contains { $0.contains(text) }
   }
 
   private static func blockVRRP(on node: TestbedNode, _ hook: String) throws {

@@ -3,6 +3,7 @@
 import ControlAPI
 import Testbed
 import Testing
+import TextOutput
 
 @Suite("Multicast and version 2", .runsClusters, .printsDaemonLogs)
 struct GroupTests {
@@ -71,7 +72,7 @@ struct GroupTests {
       try cluster.write(file("beta"))
       try cluster.start("n2")
       try await cluster.wait(until: "n2 reports the different password") {
-        try cluster.status("n2").health.problems.contains(
+        try cluster.status("n2").health.problems.map(\.sentence).contains(
           "ingress: advertisements of n1 (10.0.10.31) are discarded: a different password "
             + "(only the first 8 bytes count) (RX-11)") == true
       }

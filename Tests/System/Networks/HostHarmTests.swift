@@ -3,6 +3,7 @@
 import ControlAPI
 import Testbed
 import Testing
+import TextOutput
 
 @Suite("No harm to hosts", .runsClusters, .printsDaemonLogs)
 struct HostHarmTests {
@@ -50,7 +51,7 @@ struct HostHarmTests {
       try await cluster.wait(until: "tcpdump listens") { announcements.log.contains("listening on") }
       let keepalived = try DaemonUnderTest.keepalived { _ in configuration }.start(cluster["n2"])
       try await cluster.wait(until: "n1 names n2 and keepalived") {
-        let problems = try cluster.status("n1").summary?.problems.map(\.text).joined() ?? ""
+        let problems = try cluster.status("n1").summary?.problems.map(\.description).joined() ?? ""
         return problems.contains("is also claimed by the host of n2")
           && problems.contains("n2: keepalived runs on this host, and may have added 10.0.10.39")
       }
@@ -70,7 +71,9 @@ struct HostHarmTests {
       try await cluster.holder(is: "n1")
       // A renewal may have been on its way.
       try await cluster.wait(until: "vipd knows that the address is the admin's") {
-        if try cluster.status("n1").health.problems.joined().contains("was not added by vipd") { return true }
+        if try cluster.status("n1").health.problems.map(\.sentence).joined().contains("was not added by vipd") {
+          return true
+        }
         try cluster["n1"].perform("ip address replace 10.0.10.39/24 dev eth0")
         return false
       }
@@ -98,7 +101,7 @@ struct HostHarmTests {
       try cluster.command("drain", on: "n1")
       try await cluster.wait(until: "n1 keeps nothing") { try cluster.status("n1").connections?.isKeeping == false }
       #expect(try cluster["n1"].shell(listing) == before && before.contains("10.0.10.39/32"))
-      let problems = try cluster.status("n1").health.problems.joined()
+      let problems = try cluster.status("n1").health.problems.map(\.sentence).joined()
       #expect(problems.contains("10.0.10.39 is also on lo") == (connections == "keep"), "\(problems)")
     }
   }

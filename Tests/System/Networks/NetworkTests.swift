@@ -5,6 +5,7 @@ import Glibc
 import NetworkTypes
 import Testbed
 import Testing
+import TextOutput
 import VRRP
 
 @testable import ControlAPI
@@ -124,7 +125,7 @@ struct NetworkTests {
       // First a Backup: it must not count as the next holder.
       try cluster.testbed.partition(cluster["edge2"], interface: "eth1")
       try await cluster.wait(within: .seconds(15), until: "edge2 is not ready") {
-        try cluster.status("edge2").health.problems.contains { $0.contains("nothing arrives on eth1") }
+        try cluster.status("edge2").health.problems.map(\.sentence).contains { $0.contains("nothing arrives on eth1") }
       }
       try cluster.testbed.heal(cluster["edge2"], interface: "eth1")
 

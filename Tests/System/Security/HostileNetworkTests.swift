@@ -6,6 +6,7 @@ import HostTools
 import NetworkTypes
 import Testbed
 import Testing
+import TextOutput
 
 @Suite("A flood of forged packets", .runsClusters, .printsDaemonLogs)
 struct HostileNetworkTests {
@@ -224,7 +225,7 @@ struct DuplicateAddressTests {
       let conflict =
         "\(address.prefix { $0 != "/" }), this node's address, is also claimed by 02:00:00:00:03:00 on eth0"
       try await cluster.wait(until: "n1 reports the address conflict") {
-        try cluster.status("n1").health.problems.contains { $0.hasPrefix(conflict) } == true
+        try cluster.status("n1").health.problems.map(\.sentence).contains { $0.hasPrefix(conflict) } == true
       }
     }
   }
@@ -242,7 +243,7 @@ struct DuplicateAddressTests {
         // The host opens a connection from that address. Its ARP request shows that it has the address.
         try cluster.testbed.client.run(
           "curl", ["--silent", "--max-time", "0.2", "--interface", "10.0.10.31", "http://10.0.10.77/"])
-        return try cluster.status("n1").health.problems.contains(words) == true
+        return try cluster.status("n1").health.problems.map(\.sentence).contains(words) == true
       }
       #expect(try cluster.daemon("n1").log.contains(words))
       #expect(try cluster.status("n2").health.problems == [], "only n1 reports the conflict")

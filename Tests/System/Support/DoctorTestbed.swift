@@ -3,28 +3,17 @@
 import FoundationEssentials
 import Testbed
 import Testing
+import TextOutput
 
 /// Runs `vipctl doctor` on the hosts of a test bed.
 struct DoctorTestbed: Sendable {
   let testbed: Testbed
 
-  /// A problem that `vipctl doctor --json` reports.
-  struct Finding: Decodable, Sendable, Hashable {
-    var kind: String
-    var severity: String
-    var subject: String
-    var seen: String
-    var why: String
-    var advice: String?
-    var fix: [String]
-    var on: String?
-  }
-
   struct Examination: Sendable {
     var status: ProgramExit
-    var findings: [Finding]
+    var findings: [Problem]
 
-    subscript(_ kind: String) -> [Finding] { findings.filter { $0.kind == kind } }
+    subscript(_ kind: String) -> [Problem] { findings.filter { $0.kind.rawValue == kind } }
   }
 
   func examine(_ node: String, _ arguments: [String] = [], as prefix: [String] = []) throws -> Examination {
@@ -33,8 +22,8 @@ struct DoctorTestbed: Sendable {
     guard let begin = result.output.firstIndex(of: "["), let end = result.output.lastIndex(of: "]") else {
       throw TestbedError("vipctl doctor on \(node)", cause: result.output)
     }
-    let findings = try JSONDecoder().decode([Finding].self, from: Data(result.output[begin...end].utf8))
-    for command in findings.flatMap(\.fix) {
+    let findings = try JSONDecoder().decode([Problem].self, from: Data(result.output[begin...end].utf8))
+    for command in findings.flatMap(\.fix.commands) {
       #expect(Self.harmlessCommands.contains(where: command.hasPrefix), "not known to be harmless: \(command)")
     }
     return Examination(status: result.status, findings: findings)
@@ -52,11 +41,11 @@ struct DoctorTestbed: Sendable {
   ]
 
   /// Runs the finding's commands on the host that it names.
-  func fix(_ finding: Finding, foundOn node: String) throws {
+  func fix(_ finding: Problem, foundOn node: String) throws {
     let directory = try Programs.beside("vipctl").split(separator: "/").dropLast().map { "/\($0)" }.joined()
-    for command in finding.fix {
+    for command in finding.fix.commands {
       let line = "PATH=/run/bin:\(directory):$PATH; \(command)"
-      let result = try testbed[finding.on ?? node].run("sh", ["-c", line])
+      let result = try testbed[finding.fix.host ?? node].run("sh", ["-c", line])
       try #require(result.status.isSuccess, "\(command): \(result.output)")
     }
   }
@@ -64,36 +53,36 @@ struct DoctorTestbed: Sendable {
   /// Waits for a finding, runs its commands or follows its advice, and waits until the finding is gone.
   ///
   /// - Parameters:
-  ///   - words: a part of the finding's `seen`.
+  ///   - words: a part of the finding's text.
   ///   - change: what an admin does after reading the finding. Default: its commands solve the problem.
   @discardableResult
   func cure(
     _ kind: String, on node: String, saying words: String, arguments: [String] = [], afterwards: [String]? = nil,
     within limit: Duration = .seconds(30), sourceLocation: SourceLocation = #_sourceLocation,
     by change: (() throws -> Void)? = nil
-  ) async throws -> Finding {
+  ) async throws -> Problem {
     var last: Examination?
-    var found: Finding?
+    var found: Problem?
     try await eventually(within: limit, "\(kind) is found on \(node), not \(last.map { "\($0)" } ?? "nothing")") {
       let examination = try examine(node, arguments)
       last = examination
-      found = examination[kind].first { $0.seen.contains(words) }
+      found = examination[kind].first { $0.description.contains(words) }
       return found != nil
     }
     let finding = try #require(found)
     let codes: [ProgramExit] =
       switch finding.severity {
-      case "error": [.exited(3)]
-      case "warning": [.exited(2), .exited(3)]
-      default: [.exited(0), .exited(2), .exited(3)]
+      case .error, .critical: [.exited(3)]
+      case .warning: [.exited(2), .exited(3)]
+      case .note: [.exited(0), .exited(2), .exited(3)]
       }
     #expect(codes.contains(try #require(last).status), sourceLocation: sourceLocation)
-    #expect(!finding.why.isEmpty && !finding.fix.isEmpty, sourceLocation: sourceLocation)
+    #expect(finding.consequence?.isEmpty == false && !finding.fix.commands.isEmpty, sourceLocation: sourceLocation)
     if let change { try change() } else { try fix(finding, foundOn: node) }
     try await eventually(within: limit, "\(kind) is gone on \(node), not \(last.map { "\($0)" } ?? "nothing")") {
       let examination = try examine(node, afterwards ?? arguments)
       last = examination
-      return !examination[kind].contains { $0.seen.contains(words) }
+      return !examination[kind].contains { $0.description.contains(words) }
     }
     return finding
   }

@@ -2,6 +2,7 @@
 
 import Testbed
 import Testing
+import TextOutput
 
 @Suite("Swarm's routing mesh", .runsClusters, .printsDaemonLogs)
 struct RoutingMeshTests {
@@ -31,7 +32,7 @@ struct RoutingMeshTests {
       try await cluster.holder(is: "n1")
       #expect(!daemon.log.contains("tracker proxy is down"))
       #expect(
-        try cluster.status("n1").health.problems == [
+        try cluster.status("n1").health.problems.map(\.sentence) == [
           "service proxy: no task runs on any node (docker service ps proxy)"
         ])
 

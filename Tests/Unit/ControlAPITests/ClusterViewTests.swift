@@ -28,6 +28,8 @@ struct ClusterViewTests {
       configuration: ConfigurationStatus(file: "/etc/vipd/vipd.yaml", digest: "a1", loaded: .seconds(3600)))
   }
 
+  private static let drain = Problem(.drainedNode, "drained by an admin")
+
   private static func report(
     priority: Int, state: StateName = .backup, holder: String? = "swarm1", digest: String = "a1",
     problem: String? = nil, isDrained: Bool = false, isStopped: Bool = false, age: Duration = .milliseconds(400),
@@ -39,7 +41,7 @@ struct ClusterViewTests {
     status.virtualRouters[0].activeRouter = holder.map { ActiveRouter(node: $0, address: "", priority: 200) }
     status.virtualRouters[0].problem = isDrained ? "it is drained" : problem
     status.configuration?.digest = digest
-    let problems = [problem, isDrained ? NodeHealth.drain : nil].compactMap(\.self)
+    let problems = [problem.map { Problem(.tracker, $0) }, isDrained ? drain : nil].compactMap(\.self)
     status.health = NodeHealth(isHealthy: problems.isEmpty, problems: problems)
     status.drain = isDrained ? DrainStatus(forced: false, remaining: nil) : nil
     var report = NodeReport(status)
@@ -64,7 +66,7 @@ struct ClusterViewTests {
     let reports = ["swarm2": Self.report(priority: 150), "swarm3": Self.report(priority: 100, age: .seconds(40))]
     let problems = ClusterView(status, reports: reports).summary.problems
     #expect(problems.map(\.kind) == [.silentNode])
-    #expect(problems.map { $0.text.contains("UDP port 9112") } == [areHellosArriving])
+    #expect(problems.map { $0.sentence.contains("UDP port 9112") } == [areHellosArriving])
   }
 
   struct Case: Sendable, CustomTestStringConvertible {
@@ -191,7 +193,7 @@ struct ClusterViewTests {
       testDescription: "every node is drained by force",
       status: changed(status(state: .initialize, holder: nil)) {
         $0.drain = DrainStatus(forced: true, remaining: nil)
-        $0.health = NodeHealth(isHealthy: false, problems: [NodeHealth.drain])
+        $0.health = NodeHealth(isHealthy: false, problems: [drain])
       }, swarm2: drained, swarm3: drained, holders: [],
       problems: [
         "10.0.10.39: no node holds it: every node is drained (`vipctl resume` on one of them)",
@@ -215,14 +217,15 @@ struct ClusterViewTests {
       testDescription: "a check fails that this address does not need",
       swarm2: {
         var known = standby
-        known.report.health = NodeHealth(isHealthy: false, problems: ["proxy fails: connection refused"])
+        known.report.health = NodeHealth(
+          isHealthy: false, problems: [Problem(.tracker, "proxy fails: connection refused")])
         return known
       }(), problems: ["swarm2: proxy fails: connection refused"], level: .warning),
     Situation(
       testDescription: "the service has failed everywhere",
       status: changed(status()) {
         $0.virtualRouters[0].problem = "proxy fails"
-        $0.health = NodeHealth(isHealthy: false, problems: ["proxy fails: refused"])
+        $0.health = NodeHealth(isHealthy: false, problems: [Problem(.tracker, "proxy fails: refused")])
       }, swarm2: report(priority: 30, problem: "proxy fails"), swarm3: report(priority: 20, problem: "proxy fails"),
       problems: [
         "10.0.10.39: swarm1 holds it, but proxy fails; no other node is better", "swarm1: proxy fails: refused",
@@ -248,9 +251,28 @@ struct ClusterViewTests {
     reports["swarm2"] = situation.swarm2
     reports["swarm3"] = situation.swarm3
     let summary = ClusterView(situation.status, reports: reports).summary
-    #expect(summary.problems.map(\.text) == situation.problems)
+    #expect(summary.problems.map(\.description) == situation.problems)
     #expect(summary.level == situation.level)
     #expect(summary.addresses.map(\.holders) == [situation.holders])
+  }
+
+  @Test("A problem keeps its kind on its way from another node, whatever its text says, and brings no commands")
+  func kinds() {
+    var status = Self.status()
+    var lookalike = Problem(
+      .tracker, severity: .critical, subject: "t", "ingress: failing since today, and drained by an admin")
+    lookalike.fix.commands = ["reboot"]
+    status.health.problems = [lookalike, Problem(.failedFollower, virtualRouter: "ingress", "no")]
+    var standby = Self.standby
+    standby.report.health = NodeReport(status).health
+    let problems = ClusterView(status, reports: ["swarm2": standby, "swarm3": Self.report(priority: 100)]).summary
+      .problems
+    #expect(
+      problems.map { "\($0.node ?? "") \($0.kind.rawValue) \($0.severity)" } == [
+        "swarm1 failed_follower critical", "swarm1 tracker warning", "swarm2 tracker warning",
+        "swarm2 failed_follower warning",
+      ])
+    #expect(problems.flatMap(\.fix.commands) == [])
   }
 
   @Test("A move has one line: from, to, and why")
@@ -325,7 +347,8 @@ struct ClusterViewTests {
   func size() throws {
     var status = Self.status()
     let long = String(repeating: "ä", count: 10_000)
-    status.health = NodeHealth(isHealthy: false, problems: Array(repeating: long, count: 100))
+    status.health = NodeHealth(
+      isHealthy: false, problems: Array(repeating: Problem(.tracker, subject: long, long, advice: long), count: 100))
     status.trackers = Array(
       repeating: TrackerStatus(name: "t", kind: "script", up: false, weight: -1, since: .zero, detail: long), count: 100
     )

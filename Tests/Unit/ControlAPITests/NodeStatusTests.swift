@@ -57,7 +57,7 @@ import TextOutput
     status.virtualRouters[0].since = .milliseconds(4_200)
     status.virtualRouters[0].adjustments = [PriorityAdjustment(tracker: "docker", amount: -120)]
     status.virtualRouters[0].activeRouter = nil
-    status.health = NodeHealth(isHealthy: false, problems: ["docker is down"])
+    status.health = NodeHealth(isHealthy: false, problems: [Problem(.tracker, "docker is down")])
     status.configuration = ConfigurationStatus(file: "/etc/vipd/vipd.yaml", digest: "a1b2", loaded: .seconds(3))
     status.timerDelay = TimerDelayStatus(timers: 8, maximum: .milliseconds(2), last: .zero)
     status.pid = 812

@@ -4,6 +4,7 @@ import ControlAPI
 import Glibc
 import NetworkTypes
 import Testing
+import TextOutput
 import VRRP
 
 @testable import Daemon
@@ -36,7 +37,7 @@ import VRRP
     bench.host.claim([claim(), claim()])
     try await eventually("reported") { await bench.agent.status().addressConflicts?.first?.claims == 2 }
     let status = await bench.agent.status()
-    #expect(status.health.problems == [Self.words])
+    #expect(status.health.problems.map(\.sentence) == [Self.words])
     // Any host on the network can claim an address, so claims must not make a node unhealthy.
     #expect(status.health.isHealthy == true)
     let conflict = try #require(status.addressConflicts?.first)
@@ -68,7 +69,7 @@ import VRRP
     let words =
       "ingress: 10.0.0.9, which this node holds, is also claimed by 02:00:00:00:00:09 on eth0, which is not a node of "
       + "this cluster (remove the address there, or choose another one)"
-    #expect(await bench.agent.status().health.problems == [words])
+    #expect(await bench.agent.status().health.problems.map(\.sentence) == [words])
     await bench.end()
   }
 
@@ -83,7 +84,7 @@ import VRRP
     bench.hear(from: "10.0.0.2", priority: .contending(.standard), centiseconds: 100)
     bench.hear(from: "10.0.0.2", priority: .contending(.standard), centiseconds: 100)
     let words = "ingress: n2 (10.0.0.2) is Active too, with priority 100: two nodes answer for 10.0.0.9"
-    try await eventually("reported") { await bench.agent.status().health.problems == [words] }
+    try await eventually("reported") { await bench.agent.status().health.problems.map(\.sentence) == [words] }
     #expect(await bench.agent.status().health.isHealthy == true)
     try await eventually("resolved") { await bench.agent.status().health.problems == [] }
     #expect(await bench.agent.status().virtualRouters.first?.conflicts == 1)
@@ -127,14 +128,14 @@ import VRRP
     let bench = try Bench(Bench.clusterFile(interval: "1s", priorities: [255, 150, 100]))
     bench.hear(from: "10.0.0.2", priority: AdvertisedPriority(fieldValue: 255), centiseconds: 100)
     try await eventually("the second owner is reported") {
-      await bench.agent.status().health.problems == [
+      await bench.agent.status().health.problems.map(\.sentence) == [
         "ingress: n2 (10.0.0.2) and this node both have priority 255, but only one node can own the addresses "
           + "(use 255 only for the host that permanently has them, or for none)"
       ]
     }
     bench.hear(from: "10.0.0.2", priority: AdvertisedPriority(fieldValue: 254), centiseconds: 100)
     try await eventually("the other Active Router is reported") {
-      await bench.agent.status().health.problems == [
+      await bench.agent.status().health.problems.map(\.sentence) == [
         "ingress: n2 (10.0.0.2) advertises priority 254, though this node owns the addresses (priority 255)"
       ]
     }
@@ -149,7 +150,7 @@ import VRRP
     interface.addresses[0].isDuplicate = true
     let bench = try Bench(interfaces: [interface])
     try await eventually("reported") {
-      await bench.agent.status().health.problems.contains(
+      await bench.agent.status().health.problems.map(\.sentence).contains(
         "10.0.0.1, this node's address, failed duplicate address detection on eth0: "
           + "another host has it (change the address of one host, then set the link down and up)") == true
     }

@@ -3,12 +3,13 @@
 import ControlAPI
 import NetworkTypes
 import Testing
+import TextOutput
 import VRRP
 
 @testable import Daemon
 
 @Suite struct ConfigMismatchTests {
-  private func problems(_ bench: Bench) async -> [String] { await bench.agent.status().health.problems }
+  private func problems(_ bench: Bench) async -> [String] { await bench.agent.status().health.problems.map(\.sentence) }
 
   private func priority(_ value: UInt8) -> AdvertisedPriority { AdvertisedPriority(fieldValue: value) }
 

@@ -3,6 +3,7 @@
 import ControlAPI
 import NIOCore
 import Testing
+import TextOutput
 
 @testable import Daemon
 
@@ -77,7 +78,7 @@ import Testing
     limits.writeTime = .milliseconds(300)
     try await withServer(limits: limits) { server in
       // Does not fit into the kernel's buffers.
-      server.daemon.set { $0.health.problems = [String(repeating: "x", count: 16 << 20)] }
+      server.daemon.set { $0.health.problems = [Problem(.tracker, String(repeating: "x", count: 16 << 20))] }
       let client = try await server.connect(autoRead: false)
       client.send("GET /v1/status HTTP/1.1\r\n\r\n")
       try await eventually("it is closed", within: .seconds(60)) { await server.server.connectionCount() == 0 }

@@ -46,7 +46,9 @@ import TextOutput
       #expect(healthy.body == "healthy\n")
 
       server.daemon.set {
-        $0.health = NodeHealth(isHealthy: false, problems: ["docker is down: no such process", "eth0 is down"])
+        $0.health = NodeHealth(
+          isHealthy: false,
+          problems: [Problem(.tracker, "docker is down: no such process"), Problem(.tracker, "eth0 is down")])
       }
       let unhealthy = try await untilFresh {
         try await server.ask("GET", "/healthz", transport)

@@ -2,6 +2,7 @@
 
 import NetworkTypes
 import Testing
+import TextOutput
 import VRRP
 
 @testable import Daemon
@@ -111,7 +112,7 @@ import VRRP
     bench.hear(from: "10.0.0.2", priority: higher, centiseconds: 100, to: "224.0.0.18", checksum: .rfc9568)
     bench.hear(from: "10.0.0.3", priority: higher, centiseconds: 100, to: "224.0.0.18")
     try await eventually("reported") {
-      await bench.agent.status().health.problems == [
+      await bench.agent.status().health.problems.map(\.sentence) == [
         "ingress: the group uses both checksums (pseudo_header by n3 (10.0.0.3); rfc9568 by n2 (10.0.0.2)): nodes that "
           + "accept only one discard the other's packets (set 'checksum' to what the others accept)"
       ]

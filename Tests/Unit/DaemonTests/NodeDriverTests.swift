@@ -6,6 +6,7 @@ import Glibc
 import NetworkTypes
 import Synchronization
 import Testing
+import TextOutput
 import VRRP
 
 @testable import Daemon
@@ -191,7 +192,7 @@ import VRRP
     }
     #expect(bench.host.calls.contains(.sent(.releasing, to: IPAddress("10.0.0.2")!)))
     #expect(!bench.host.calls.contains(.frame(on: 2)), "announced an address that this host does not have")
-    #expect(await bench.agent.status().health.problems == ["ingress: \(failure)"])
+    #expect(await bench.agent.status().health.problems.map(\.sentence) == ["ingress: \(failure)"])
     bench.host.failInstalling(nil)
     try await eventually("tries again", within: .seconds(30)) { await state(bench) == .active }
     await bench.end()
@@ -335,7 +336,8 @@ import VRRP
     try await bench.becomesActive()
     let status = await bench.agent.status()
     #expect(status.virtualRouters.first?.advertisementsSent == 0)
-    #expect(status.health.problems == ["ingress: cannot send advertisements: \(failure)"])
+    #expect(status.health.problems.map(\.sentence) == ["ingress: cannot send advertisements: \(failure)"])
+    #expect(status.health.problems.map(\.kind) == [.firewall])
     bench.host.failSending(nil)
     try await eventually("advertisements are sent again") { await bench.agent.status().health.isHealthy == true }
     await bench.end()

@@ -110,7 +110,7 @@ struct PeerReportsTests {
     report.virtualRouters[0].activeNode = "stranger"
     report.virtualRouters[0].began = .min
     report.clock = .max
-    report.health.problems = Array(repeating: String(repeating: "x", count: 1000), count: 50)
+    report.health.problems = Array(repeating: Problem(.tracker, String(repeating: "x", count: 1000)), count: 50)
     var odd = ["", "soon", "2026-99-01T00:00:00.000Z", "2026-02-31T00:00:00.000Z", "9999-01-01T00:00:00.000Z"].map {
       ControlEvent(time: $0, kind: .transition, message: "odd")
     }
@@ -121,7 +121,7 @@ struct PeerReportsTests {
     let known = try #require(await known("swarm2"))
     #expect(known.virtualRouters.map(\.name) == ["ingress"])
     #expect(known.virtualRouters[0].activeNode == nil && known.virtualRouters[0].began == nil && known.clock == nil)
-    #expect(known.health.problems == Array(repeating: String(repeating: "x", count: 200), count: 16))
+    #expect(known.health.problems.map(\.text) == Array(repeating: String(repeating: "x", count: 200), count: 16))
     let record = try await eventLoop.submit { [reports] in reports.record }.get()
     #expect(record.others?.map(\.message) == ["transition 1"])
   }

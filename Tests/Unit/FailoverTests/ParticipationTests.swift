@@ -299,7 +299,7 @@ struct IsolationTests {
       _ = node.handle(.frame(claim("10.0.0.32")), at: at(.seconds(second)))
       #expect(node.states == [.active])
     }
-    #expect(node.node.foreignProblems(at: at(.seconds(10))).contains { $0.contains("also claimed by") })
+    #expect(node.node.foreignProblems(at: at(.seconds(10))).contains { $0.kind == .addressConflict })
   }
 
   @Test(

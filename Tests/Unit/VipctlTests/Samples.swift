@@ -1,5 +1,7 @@
 // The status of nodes in common situations.
 
+import TextOutput
+
 @testable import ControlAPI
 
 extension NodeStatus {
@@ -50,7 +52,8 @@ extension NodeStatus {
       detail: "no process of the name dockerd")
     status.peers[0] = PeerStatus(
       node: "swarm2", address: "10.0.10.32", lastHeard: .milliseconds(430), checksum: "pseudo_header", priority: 150)
-    status.health = NodeHealth(isHealthy: false, problems: ["docker fails: no process of the name dockerd"])
+    status.health = NodeHealth(
+      isHealthy: false, problems: [Problem(.tracker, "docker fails: no process of the name dockerd")])
     return status
   }()
 
@@ -84,8 +87,11 @@ extension NodeStatus {
     status.health = NodeHealth(
       isHealthy: false,
       problems: [
-        "ingress (ipv4) does not participate: no interface holds 10.0.10.31: plug it in, or correct the node's address",
-        "ingress: fd10::39/64 is not installed", "proxy fails: exit status 1",
+        Problem(
+          .blocked,
+          "ingress (ipv4) does not participate: no interface holds 10.0.10.31: plug it in, or correct the node's address"
+        ),
+        Problem(.blocked, "ingress: fd10::39/64 is not installed"), Problem(.tracker, "proxy fails: exit status 1"),
       ])
     status.configuration?.rejected = """
       vipd.yaml:3:5: unknown key "nods"; did you mean "nodes"?

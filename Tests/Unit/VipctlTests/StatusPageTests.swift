@@ -264,7 +264,8 @@ import TextOutput
 @Suite struct ProbeResultTests {
   @Test func hasTheExitCodesOfAMonitoringPlugin() {
     var warned = NodeStatus.fine
-    warned.health = NodeHealth(isHealthy: true, problems: ["ingress: swarm2 advertises other addresses"])
+    warned.health = NodeHealth(
+      isHealthy: true, problems: [Problem(.blocked, "ingress: swarm2 advertises other addresses")])
     var refused = NodeStatus.fine
     refused.configuration?.rejected = "vipd.yaml:1:1: empty"
     let cases: [(NodeStatus, Int32)] = [

@@ -8,7 +8,7 @@ import TextOutput
 struct BondFindings {
   let context: DoctorContext
 
-  var findings: [Finding] {
+  var findings: [Problem] {
     guard let interval = context.routers.map(\.interval.duration).min() else { return [] }
     return context.vrrpInterfaces.flatMap { interface in stack(below: interface) }.uniqued.compactMap { interface in
       // With one port, there is nothing to change to.
@@ -30,17 +30,17 @@ struct BondFindings {
     context.interfaces.filter { $0.link.master == master.index }
   }
 
-  private func finding(for bond: HostLink.Bond, named name: String, interval: Duration) -> Finding? {
+  private func finding(for bond: HostLink.Bond, named name: String, interval: Duration) -> Problem? {
     let fix = ["cat /proc/net/bonding/\(name.shellWord)"]
     guard let (silence, settings) = bond.longestSilence else {
-      return Finding(
+      return Problem(
         .bond, .warning, name, seen: "miimon and arp_interval are 0, so the bond does not notice a failed port",
         why: "a failed port cuts this host off, although it has another one", advice: "set miimon to 100", fix: fix)
     }
     // The last advertisement before the silence may be an interval old, and Backups wait for three. RFC 9568 §6.1
     let tolerated = interval * 2
     guard silence >= tolerated else { return nil }
-    return Finding(
+    return Problem(
       .bond, .warning, name, seen: "it may need \(silence.written) to leave a failed port (\(settings))",
       why:
         "an interval of \(interval.written) tolerates less than \(tolerated.written), so a port change may cause a failover",

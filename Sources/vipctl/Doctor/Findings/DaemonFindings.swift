@@ -14,25 +14,33 @@ struct DaemonFindings: Sendable {
   /// Older events are ignored.
   let memory: Duration
 
-  var findings: [Finding] {
-    let others = [file, clock, connections].compactMap(\.self) + addressConflicts + silentPeers + trackers + addresses
-    return others + cluster(besides: others)
+  var findings: [Problem] {
+    [file, clock, connections].compactMap(\.self) + addressConflicts + silentPeers + trackers + addresses
   }
 
-  /// What vipd itself says about the cluster, as `vipctl status` shows it.
+  /// What the doctor finds by listening, where vipd reports a ``Problem/Kind/peerMismatch``.
+  private static let mismatches: [Problem.Kind] = [
+    .peerInterval, .peerAddresses, .peerVersion, .peerChecksum, .peerUnreadable, .foreignVRID,
+  ]
+
+  /// What vipd itself says about the cluster, as `vipctl status` shows it, with why it matters and a command.
   ///
-  /// - Parameter known: findings that may say the same about this node in more detail.
-  private func cluster(besides known: [Finding]) -> [Finding] {
+  /// - Parameter known: findings that may say the same in more detail.
+  func reported(besides known: [Problem]) -> [Problem] {
     (status.summary?.problems ?? []).compactMap { problem in
       // A vipd that has just started knows no holder yet.
-      let isStart = problem.kind == .noHolder && problem.level == .warning
-      let isElsewhere = problem.node.map { $0 != status.node } ?? false
-      let isKnown =
-        isElsewhere
-        ? known.contains { $0.kind == .peerSilent && $0.subject == problem.node }
-        : problem.kind == .nodeProblem && known.contains { problem.text.contains("\(status.node): \($0.subject) ") }
+      let isStart = problem.kind == .noHolder && problem.severity == .warning
+      let isElsewhere = problem.node != nil && problem.node != status.node
+      let isKnown = known.contains { finding in
+        if isElsewhere {
+          return [.silentNode, .stoppedNode].contains(problem.kind) && finding.kind == .peerSilent
+            && finding.subject == problem.node
+        }
+        if problem.kind == .peerMismatch { return Self.mismatches.contains(finding.kind) }
+        return finding.kind == problem.kind && (problem.subject == nil || problem.subject == finding.subject)
+      }
       guard !isStart, !isKnown else { return nil }
-      let (why, fix): (String, [String]) =
+      let (why, commands): (String, [String]) =
         switch problem.kind {
         case .noHolder: ("clients get no answer", ["vipctl status --details"])
         case .severalHolders: ("clients may reach either one", ["vipctl status --details"])
@@ -46,16 +54,19 @@ struct DaemonFindings: Sendable {
             [serviceCommand]
           )
         case .drainedNode: ("it takes over only if no other node can", ["vipctl history"])
+        case .unmanagedAddress where !isElsewhere:
+          ("clients may reach this host while another node is the holder", ["ip -brief address"])
         default:
           (
             "it may not be able to take over, or to hold its addresses",
             [isElsewhere ? "vipctl doctor" : "vipctl status --details"]
           )
         }
-      return Finding(
-        .cluster, problem.level == .critical ? .error : .warning,
-        problem.node ?? problem.virtualRouter ?? status.cluster,
-        seen: problem.text, why: why, fix: fix, on: isElsewhere ? problem.node : nil)
+      var finding = problem
+      finding.consequence = why
+      finding.fix.commands = commands
+      finding.fix.host = isElsewhere ? problem.node : nil
+      return finding
     }
   }
 
@@ -64,35 +75,35 @@ struct DaemonFindings: Sendable {
     SmallFile.text("/proc/1/comm") == "vipd\n" ? "docker service ps vipd" : "systemctl status vipd"
   }
 
-  private var file: Finding? {
+  private var file: Problem? {
     guard let configuration = status.configuration else { return nil }
     if let rejection = configuration.rejected {
-      return Finding(
+      return Problem(
         .notReloaded, .error, configuration.file, seen: "vipd rejected it at the last reload: \(rejection)",
-        why: "vipd keeps the previous configuration, and would not start again",
-        fix: ["vipctl check \(configuration.file.shellWord)"])
+        why: "vipd keeps the previous configuration, and may not start again",
+        advice: "correct the file, and run `vipctl reload`", fix: ["vipctl check \(configuration.file.shellWord)"])
     }
     guard configuration.file == context.file.path, configuration.digest != context.file.digest else { return nil }
-    return Finding(
+    return Problem(
       .notReloaded, .warning, configuration.file,
       seen: "it was changed after vipd read it \(configuration.loaded.inWords) ago",
       why: "vipd keeps the previous configuration until the next reload or restart", fix: ["vipctl reload"])
   }
 
-  private var connections: Finding? {
+  private var connections: Problem? {
     status.connections?.problem.map {
-      Finding(
+      Problem(
         .connections, .warning, "connections", seen: $0, why: ConnectionsStatus.consequence,
         fix: ["vipctl explain connections"])
     }
   }
 
-  private var clock: Finding? {
+  private var clock: Problem? {
     guard let clock = status.clock, clock.steps > 0, let since = clock.sinceLastStep, since <= memory else {
       return nil
     }
     let step = clock.lastStep ?? .zero
-    return Finding(
+    return Problem(
       .clock, .note, "clock",
       seen:
         "this host's clock was set \(step < .zero ? "back" : "forward") by \(max(step, .zero - step).inWords), \(since.inWords) ago"
@@ -102,11 +113,11 @@ struct DaemonFindings: Sendable {
       advice: "let one time service adjust the clock", fix: ["timedatectl"])
   }
 
-  private var addressConflicts: [Finding] {
+  private var addressConflicts: [Problem] {
     (status.addressConflicts ?? []).map { conflict in
       let isVirtual = context.virtualAddresses.contains { "\($0.address)" == conflict.address }
       let host = conflict.node ?? conflict.hardwareAddress
-      return Finding(
+      return Problem(
         .addressConflict, .error, conflict.address,
         seen: "\(host) on \(conflict.interface) also claims it, last seen \(conflict.lastHeard.inWords) ago",
         why: "two hosts have the same address, and \(isVirtual ? "clients" : "other nodes") may reach either one",
@@ -116,7 +127,7 @@ struct DaemonFindings: Sendable {
   }
 
   /// Peers that should be Active instead of this node, and never sent an advertisement.
-  private var silentPeers: [Finding] {
+  private var silentPeers: [Problem] {
     context.peers.compactMap { peer in
       let known = status.peers.filter { $0.node == peer.name.rawValue }
       guard !known.isEmpty, known.allSatisfy({ $0.lastHeard == nil }) else { return nil }
@@ -129,7 +140,7 @@ struct DaemonFindings: Sendable {
       guard let router = ahead.first, status.uptime > router.interval.duration * 4 + router.preemption.delay else {
         return nil
       }
-      return Finding(
+      return Problem(
         .peerSilent, .warning, peer.name.rawValue,
         seen: "it has a higher priority in \(router.name), which this node holds, and sent no advertisement for "
           + "\(status.uptime.inWords)",
@@ -144,12 +155,12 @@ struct DaemonFindings: Sendable {
     status.virtualRouters.contains { $0.name == router.name.rawValue && $0.state == .active }
   }
 
-  private var addresses: [Finding] {
+  private var addresses: [Problem] {
     status.virtualRouters.flatMap { router in
       router.addresses.compactMap { address in
         guard router.state == .active, !address.installed else { return nil }
-        return Finding(
-          .interface, .error, "\(router.name) \(address.address)",
+        return Problem(
+          .missingAddress, .error, "\(router.name) \(address.address)",
           seen: "this node is Active, but the address is not on \(address.interface ?? "any interface")"
             + (address.problem.map { ": \($0)" } ?? ""),
           why: "no host answers for it",
@@ -161,14 +172,14 @@ struct DaemonFindings: Sendable {
   // MARK: Trackers
 
   /// Trackers that were never up since vipd started: the mistake is in the file or in the host's setup.
-  private var trackers: [Finding] {
+  private var trackers: [Problem] {
     status.trackers.compactMap { tracker in
       guard !tracker.up, tracker.pending != true, (tracker.checks ?? 2) > 1,
         tracker.since > status.uptime - .seconds(5), status.uptime > .seconds(2),
         let configured = context.configuration.trackers.first(where: { $0.name.rawValue == tracker.name })
       else { return nil }
       let checks = tracker.checks.map { ", \($0) checks" } ?? ""
-      return Finding(
+      return Problem(
         .tracker, .error, tracker.name,
         seen: "it has failed since vipd started (\(status.uptime.inWords)\(checks)): \(tracker.detail)",
         why:

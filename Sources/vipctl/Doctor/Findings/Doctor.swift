@@ -5,6 +5,7 @@ import Configuration
 import ControlAPI
 import LinuxNetwork
 import NetworkTypes
+import TextOutput
 import VRRP
 
 public struct Doctor: Sendable {
@@ -27,7 +28,7 @@ public struct Doctor: Sendable {
   /// All findings, errors first; otherwise in the order of the checks.
   ///
   /// - Parameter swarm: nil if this host is not a manager of a Docker Swarm.
-  public func findings(swarm: SwarmFacts?) async -> [Finding] {
+  public func findings(swarm: SwarmFacts?) async -> [Problem] {
     let capabilities = Capabilities()
     var findings = [capabilities?.finding].compactMap(\.self)
     findings +=
@@ -44,22 +45,22 @@ public struct Doctor: Sendable {
       let advertised = observations.map { Set($0.compactMap { $0.advertisement?.vrid.rawValue }) }
       findings += Neighbors(context: context, advertised: advertised).findings()
     }
-    if let status = context.status {
-      findings += DaemonFindings(context: context, status: status, memory: memory).findings
-      findings += await LinkFindings(context: context, status: status, observations: observations).findings()
-    }
-    return Finding.Severity.allCases.reversed().flatMap { severity in findings.filter { $0.severity == severity } }
+    guard let status = context.status else { return findings.worstFirst }
+    let daemon = DaemonFindings(context: context, status: status, memory: memory)
+    findings += daemon.findings
+    findings += await LinkFindings(context: context, status: status, observations: observations).findings()
+    return (findings + daemon.reported(besides: findings)).worstFirst
   }
 
   /// The advertisements on all interfaces; a finding for each interface that cannot be opened.
-  private func listen(_ findings: inout [Finding]) -> [Observation] {
+  private func listen(_ findings: inout [Problem]) -> [Observation] {
     var listeners: [LinkListener] = []
     for interface in context.vrrpInterfaces where interface.isUp {
       do throws(HostNetworkFailure) {
         listeners.append(try LinkListener(for: .advertisements, on: interface.name))
       } catch {
         findings.append(
-          Finding(
+          Problem(
             .notChecked, .note, interface.name, seen: error.description,
             why: "another cluster with the same VRID would go unnoticed", fix: ["sudo vipctl doctor"]))
       }

@@ -4,26 +4,27 @@ import Configuration
 import Glibc
 import HostTools
 import NetworkTypes
+import TextOutput
 
 enum HostFindings {
   /// The interfaces that the file or the node's addresses refer to.
-  static func interfaces(of context: DoctorContext) -> [Finding] {
+  static func interfaces(of context: DoctorContext) -> [Problem] {
     let named = Set(context.routers.flatMap { [$0.interface] + $0.addresses.map(\.interface) }.compactMap(\.self))
     let missing = named.subtracting(context.interfaces.map(\.name)).sorted().map { name in
-      Finding(
+      Problem(
         .interface, .error, name, seen: "this host does not have this interface",
         why: "the virtual routers on it do not participate", fix: ["ip -brief link"])
     }
     let used = Set(context.vrrpInterfaces + context.interfaces.filter { named.contains($0.name) })
     let lost = context.node.addresses.filter { address in !context.interfaces.contains { $0.holds(address) } }
       .map { address in
-        Finding(
+        Problem(
           .interface, .error, "\(address)", seen: "no interface of this host has this node's address",
           why: "advertisements can be neither sent from it nor received", fix: ["ip -brief address"])
       }
     return missing + lost
       + used.filter { !$0.isUp || !$0.hasCarrier }.sorted { $0.index < $1.index }.map { interface in
-        Finding(
+        Problem(
           .interface, .error, interface.name, seen: interface.isUp ? "it has no carrier" : "it is down",
           why: (interface.isUp ? "no cable is connected, and " : "") + "the virtual routers on it do not participate",
           advice: interface.isUp ? nil : "set the interface up, unless it is down on purpose",
@@ -32,7 +33,7 @@ enum HostFindings {
   }
 
   /// A keepalived that has one of vipd's addresses: one that runs, or one that starts at the next boot.
-  static func keepalived(beside context: DoctorContext) async -> Finding? {
+  static func keepalived(beside context: DoctorContext) async -> Problem? {
     guard context.status != nil else { return nil }
     let running = KeepalivedFiles.ofRunningProcesses
     let isEnabled = await Programs.run("systemctl", ["is-enabled", "keepalived"])?.isSuccess == true
@@ -41,7 +42,7 @@ enum HostFindings {
     guard let address = context.virtualAddresses.map(\.address).first(where: files.keys.contains),
       let file = files[address]
     else { return nil }
-    return Finding(
+    return Problem(
       .keepalived, .warning, "keepalived",
       seen:
         "it \(running.isEmpty ? "starts at the next boot" : "runs on this host") beside vipd, and has \(address) too",
@@ -51,12 +52,12 @@ enum HostFindings {
   }
 
   /// KVM's clock stops while the virtual machine is paused, and the lease with it.
-  static func stoppingClock(of context: DoctorContext) -> Finding? {
+  static func stoppingClock(of context: DoctorContext) -> Problem? {
     let directory = "/sys/devices/system/clocksource/clocksource0"
     guard context.routers.contains(where: \.needsMajority), !context.node.isWitness,
       SmallFile.text("\(directory)/current_clocksource") == "kvm-clock\n"
     else { return nil }
-    return Finding(
+    return Problem(
       .clock, .note, "kvm-clock", seen: "this clock may stop while the virtual machine is paused",
       why:
         "after a pause or a snapshot with memory, two hosts may have the address for 3.3 s (or `vipctl drain` first)",
@@ -65,7 +66,7 @@ enum HostFindings {
   }
 
   /// Scripts that vipd will not be able to start.
-  static func scripts(of context: DoctorContext) -> [Finding] {
+  static func scripts(of context: DoctorContext) -> [Problem] {
     guard context.status == nil else { return [] }
     let tracked = Set(context.routers.flatMap { $0.trackers.map(\.tracker) })
     return context.configuration.trackers.filter { tracked.contains($0.name) }.compactMap { tracker in
@@ -77,7 +78,7 @@ enum HostFindings {
       guard isMissing ? errno == ENOENT : file.st_mode & permission == 0 else { return nil }
       let user = tracker.isRoot ? "root" : "the user vipd-checks"
       let alternative = tracker.isRoot ? "" : ", or give the tracker `root: true` if only root may read it"
-      return Finding(
+      return Problem(
         .tracker, .error, tracker.name.rawValue,
         seen: "\(path) is not \(isMissing ? "on this host" : "executable for \(user)")",
         why: "the tracker counts as failed, and this node does not take over from healthy nodes",

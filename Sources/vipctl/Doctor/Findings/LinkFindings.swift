@@ -12,16 +12,15 @@ struct LinkFindings: Sendable {
   /// Nil if the doctor has not listened.
   let observations: [Observation]?
 
-  func findings() async -> [Finding] {
+  func findings() async -> [Problem] {
     var findings = links.filter { !isDroppedHere($0) }.map(finding)
     let senders = links.filter(isDroppedHere).map(\.from)
     if !senders.isEmpty {
       let seen = "advertisements of \(senders.joined(separator: " and ")) reach this host, but its kernel drops them"
       findings.append(await firewall(.input, seen: seen))
     }
-    // LinuxNetwork explains the kernel's error with these words.
-    if let problem = status.health.problems.first(where: { $0.contains("rejects outgoing IP protocol 112") }) {
-      findings.append(await firewall(.output, seen: problem))
+    if let problem = status.health.problems.first(where: { $0.kind == .firewall }) {
+      findings.append(await firewall(.output, seen: problem.text))
     }
     return findings
   }
@@ -48,7 +47,7 @@ struct LinkFindings: Sendable {
     }
   }
 
-  private func firewall(_ hook: FirewallTool.Hook, seen: String) async -> Finding {
+  private func firewall(_ hook: FirewallTool.Hook, seen: String) async -> Problem {
     let tools = await FirewallTool.ofThisHost(hook, context.vrrpInterfaces)
     var commands = tools.flatMap { $0.commands(accepting: hosts(at: hook), at: hook) }
     // Also drops packets if the route to their sender uses another interface.
@@ -56,7 +55,7 @@ struct LinkFindings: Sendable {
     if isStrict { commands.append("ip route") }
     let routeAdvice = "rp_filter is 1 (strict) here: the route to each other node must use the interface of VRRP"
     let hint = " (the commands last until the next boot: add them to the host's configuration)"
-    return Finding(
+    return Problem(
       .firewall, .error, hook == .input ? "incoming VRRP" : "outgoing VRRP", seen: seen,
       why: Self.risk + (tools.contains(where: \.isTemporary) ? hint : ""), advice: isStrict ? routeAdvice : nil,
       fix: commands.isEmpty ? ["nft list ruleset"] : commands)
@@ -78,27 +77,28 @@ struct LinkFindings: Sendable {
 
   // MARK: Losses elsewhere
 
-  private func finding(_ link: OneWayLinkStatus) -> Finding {
-    var finding = Finding(
+  private func finding(_ link: OneWayLinkStatus) -> Problem {
+    var finding = Problem(
       .oneWay, .error, "\(link.from) → \(link.to)",
       seen: "\(link.to) does not receive the advertisements of \(link.from)", why: Self.risk, fix: ["vipctl doctor"],
       on: link.to)
     switch link.cause {
     case nil where link.to == status.node && observations != nil:
-      finding.seen += ", which do not reach its host"
-      finding.why =
+      finding.text += ", which do not reach its host"
+      finding.consequence =
         "the firewall of \(link.from) or the network drops them, or another host has the address of \(link.to); \(Self.risk)"
-      finding.fix = [Finding.showAdvertisements]
+      finding.fix.commands = [Problem.showAdvertisements]
     case .file:
-      finding.seen += ": its cluster file does not name \(link.from)"
-      finding.fix = ["vipctl reload"]
+      finding.text += ": its cluster file does not name \(link.from)"
+      finding.fix.commands = ["vipctl reload"]
     case .vrid:
-      finding.seen += ": their cluster files have different VRIDs"
-      finding.advice = "use the same cluster file on all nodes, and run `vipctl reload`"
-      finding.fix = ["grep -n vrid \(context.file.path.shellWord)"]
-    case nil: finding.why = "the doctor on \(link.to) sees where they are lost, if it listens as root; \(Self.risk)"
+      finding.text += ": their cluster files have different VRIDs"
+      finding.fix.advice = "use the same cluster file on all nodes, and run `vipctl reload`"
+      finding.fix.commands = ["grep -n vrid \(context.file.path.shellWord)"]
+    case nil:
+      finding.consequence = "the doctor on \(link.to) sees where they are lost, if it listens as root; \(Self.risk)"
     }
-    if finding.on == status.node { finding.on = nil }
+    if finding.fix.host == status.node { finding.fix.host = nil }
     return finding
   }
 }

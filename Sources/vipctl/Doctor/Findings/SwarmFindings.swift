@@ -38,12 +38,12 @@ struct SwarmFindings {
   let facts: SwarmFacts
   let context: DoctorContext
 
-  var findings: [Finding] { nodeAddresses + overlays + context.configuration.trackers.compactMap(mesh) }
+  var findings: [Problem] { nodeAddresses + overlays + context.configuration.trackers.compactMap(mesh) }
 
-  private var nodeAddresses: [Finding] {
+  private var nodeAddresses: [Problem] {
     let used = Set(facts.nodeAddresses.compactMap { IPAddress($0) })
     return context.virtualAddresses.map(\.address).filter(used.contains).map { address in
-      Finding(
+      Problem(
         .swarm, .error, "Docker Swarm", seen: "it uses the virtual address \(address) as a node's own address",
         why: "the node loses its connection to the Swarm when the address moves",
         advice: "choose another virtual address, or let that node join again with its own one as --advertise-addr",
@@ -52,11 +52,11 @@ struct SwarmFindings {
   }
 
   /// Only networks that exist. Docker's default pool includes each LAN in 10.0.0.0/8.
-  private var overlays: [Finding] {
+  private var overlays: [Problem] {
     facts.overlays.compactMap { overlay in
       let hidden = context.virtualAddresses.map(\.address).first(where: overlay.subnet.network(contains:))
       return hidden.map { address in
-        Finding(
+        Problem(
           .swarm, .warning, "network \(overlay.name)", seen: "it uses \(overlay.subnet), which includes \(address)",
           why: "containers on this overlay network cannot reach the virtual address",
           advice: "create the network again, with another --subnet",
@@ -66,9 +66,9 @@ struct SwarmFindings {
   }
 
   /// What the routing mesh means for a tracker; nil if it checks no service there.
-  private func mesh(of tracker: ClusterConfiguration.Tracker) -> Finding? {
-    func finding(_ severity: Finding.Severity, _ service: MeshService, why: String, advice: String) -> Finding {
-      Finding(
+  private func mesh(of tracker: ClusterConfiguration.Tracker) -> Problem? {
+    func finding(_ severity: Problem.Severity, _ service: MeshService, why: String, advice: String) -> Problem {
+      Problem(
         .swarm, severity, "tracker \(tracker.name)",
         seen: "it checks the service \(service.name), which is in the routing mesh",
         why: why, advice: advice, fix: ["docker service inspect --pretty \(service.name.shellWord)"])

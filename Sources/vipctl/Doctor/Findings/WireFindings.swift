@@ -2,13 +2,14 @@
 
 import Configuration
 import NetworkTypes
+import TextOutput
 import VRRP
 
 struct WireFindings: Sendable {
   let context: DoctorContext
   let observations: [Observation]
 
-  var findings: [Finding] {
+  var findings: [Problem] {
     splitBrain
       + senders.flatMap { sender in
         sender.node == nil ? [unknown(sender)] : known(sender)
@@ -48,7 +49,7 @@ struct WireFindings: Sendable {
   }
 
   /// Two routers that advertise one virtual router at the same time.
-  private var splitBrain: [Finding] {
+  private var splitBrain: [Problem] {
     context.routers.flatMap { router in
       let said = observations.filter { observation in
         observation.advertisement.map { advertisement in
@@ -66,7 +67,7 @@ struct WireFindings: Sendable {
           one.source.family == other.source.family
             && min(one.end, other.end) - max(one.begin, other.begin) > router.interval.duration * 3 / 2
         }.map { other in
-          Finding(
+          Problem(
             .splitBrain, .error, router.name.rawValue,
             seen: "\(name(one.source)) and \(name(other.source)) advertise at the same time: both hold the address",
             why: "clients may reach either one; the two do not receive, or discard, each other's advertisements",
@@ -80,7 +81,7 @@ struct WireFindings: Sendable {
     context.configuration.nodes.first { $0.addresses.contains(address) }?.name.rawValue ?? address.description
   }
 
-  private func unknown(_ sender: Sender) -> Finding {
+  private func unknown(_ sender: Sender) -> Problem {
     let vrid = sender.router.advertisedVRID.rawValue
     let seen = Set(observations.compactMap { $0.packet.payload.dropFirst().first })
     let taken = seen.union(context.configuration.virtualRouters.map(\.advertisedVRID.rawValue))
@@ -92,21 +93,21 @@ struct WireFindings: Sendable {
       ? "vipd ignores it, since it uses unicast, but two clusters with the same VRID are easily confused"
       : "two clusters with the same VRID on one network share one election"
     let suggestion = free.map { " such as \($0)" } ?? ""
-    return Finding(
+    return Problem(
       .foreignVRID, isUnicast ? .warning : .error, sender.router.name.rawValue,
       seen: "\(sender.source), which is not a node in the file, also advertises VRID \(vrid)",
-      why: reason, advice: "set an unused VRID\(suggestion) in every node's file", fix: [Finding.showAdvertisements])
+      why: reason, advice: "set an unused VRID\(suggestion) in every node's file", fix: [Problem.showAdvertisements])
   }
 
-  private func known(_ sender: Sender) -> [Finding] {
+  private func known(_ sender: Sender) -> [Problem] {
     let router = sender.router
     let packet = sender.observation.packet
-    var findings: [Finding] = []
+    var findings: [Problem] = []
     func report(
-      _ kind: Finding.Kind, _ severity: Finding.Severity = .error, seen: String, why: String, advice: String?,
-      fix: [String] = [Finding.showAdvertisements], on node: String? = nil
+      _ kind: Problem.Kind, _ severity: Problem.Severity = .error, seen: String, why: String, advice: String?,
+      fix: [String] = [Problem.showAdvertisements], on node: String? = nil
     ) {
-      findings.append(Finding(kind, severity, sender.name, seen: seen, why: why, advice: advice, fix: fix, on: node))
+      findings.append(Problem(kind, severity, sender.name, seen: seen, why: why, advice: advice, fix: fix, on: node))
     }
     guard let advertisement = sender.observation.advertisement else {
       report(

@@ -1,6 +1,7 @@
 // Checks for the two capabilities that vipd needs, in this process and in its container.
 
 import HostTools
+import TextOutput
 
 /// The capabilities of this process.
 struct Capabilities: Sendable {
@@ -22,10 +23,10 @@ struct Capabilities: Sendable {
 
   var mayListen: Bool { effective & (1 << 13) != 0 }
 
-  var finding: Finding? {
+  var finding: Problem? {
     let withheld = Self.needed.filter { bounding & (1 << $0.bit) == 0 }.map(\.name)
     if !withheld.isEmpty {
-      return Finding(
+      return Problem(
         .capabilities, .error, "capabilities",
         seen: "CAP_\(withheld.joined(separator: " and CAP_")) is not available here, not even to root",
         why: "vipd needs NET_RAW for VRRP and NET_ADMIN to add addresses; a container gets them when it is started",
@@ -33,7 +34,7 @@ struct Capabilities: Sendable {
     }
     let missing = Self.needed.filter { effective & (1 << $0.bit) == 0 }.map(\.name)
     guard !missing.isEmpty else { return nil }
-    return Finding(
+    return Problem(
       .capabilities, .note, "capabilities",
       seen:
         "this process does not have CAP_\(missing.joined(separator: " and CAP_")), so the network and the firewall were not, or "

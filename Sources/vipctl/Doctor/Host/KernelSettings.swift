@@ -4,11 +4,12 @@
 import Configuration
 import HostTools
 import NetworkTypes
+import TextOutput
 
 struct KernelSettings {
   let context: DoctorContext
 
-  var findings: [Finding] {
+  var findings: [Problem] {
     guard !context.node.isWitness else { return [] }
     let interfaces = context.carryingInterfaces.flatMap { [reversePathFilter($0), promoteSecondaries($0)] }
     return ([nonlocalBind] + interfaces).compactMap(\.self)
@@ -32,12 +33,12 @@ struct KernelSettings {
     }.filter { $0.family == .ipv4 && !$0.address.isLinkLocal }
   }
 
-  private var nonlocalBind: Finding? {
+  private var nonlocalBind: Problem? {
     let families = Set(context.routers.flatMap(\.families)).sorted()
     let names = families.filter { read("\($0.rawValue)/ip_nonlocal_bind") == 0 }
       .map { "net.\($0.rawValue).ip_nonlocal_bind" }
     guard !names.isEmpty else { return nil }
-    return Finding(
+    return Problem(
       .nonlocalBind, .note, names[0], seen: names.map { "\($0) is 0" }.joined(separator: ", "),
       why:
         "a service that binds to the virtual address, instead of all addresses, cannot start while another node holds it",
@@ -45,13 +46,13 @@ struct KernelSettings {
   }
 
   /// Strict reverse path filtering drops packets that arrive on a different interface than the response would leave by. RFC 3704
-  private func reversePathFilter(_ interface: HostInterface) -> Finding? {
+  private func reversePathFilter(_ interface: HostInterface) -> Problem? {
     let others = context.interfaces.filter { other in
       other != interface && !other.isLocalOnly && !NetworkInterface.isForContainers(other.name) && other.isUp
         && other.addresses.contains { $0.family == .ipv4 }
     }
     guard effective("rp_filter", interface) == 1, !others.isEmpty, !addresses(on: interface).isEmpty else { return nil }
-    return Finding(
+    return Problem(
       .reversePathFilter, .warning, interface.name,
       seen: "rp_filter is 1 (strict), and this host has other networks (\(others.map(\.name).joined(separator: ", ")))",
       why: "requests to the virtual address are dropped silently if the response would leave by another interface",
@@ -62,7 +63,7 @@ struct KernelSettings {
   /// Whether it applies to an interface that VRRP uses.
   var hasStrictReversePathFilter: Bool { context.vrrpInterfaces.contains { effective("rp_filter", $0) == 1 } }
 
-  private func promoteSecondaries(_ interface: HostInterface) -> Finding? {
+  private func promoteSecondaries(_ interface: HostInterface) -> Problem? {
     let isSecondary = addresses(on: interface).contains { virtual in
       interface.addresses.contains { own in
         context.node.addresses.contains(own.address) && own.prefixLength == virtual.prefixLength
@@ -70,7 +71,7 @@ struct KernelSettings {
       }
     }
     guard isSecondary, effective("promote_secondaries", interface) == 0 else { return nil }
-    return Finding(
+    return Problem(
       .promoteSecondaries, .warning, interface.name, seen: "promote_secondaries is 0",
       why:
         "the host's address and the virtual address share a network: when one of them is removed, for example by DHCP, the "

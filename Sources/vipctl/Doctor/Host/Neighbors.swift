@@ -4,6 +4,7 @@
 import Configuration
 import LinuxNetwork
 import NetworkTypes
+import TextOutput
 import VRRP
 
 struct Neighbors: Sendable {
@@ -15,8 +16,8 @@ struct Neighbors: Sendable {
   /// Requests are repeated, since frames can be lost.
   private static let rounds = 3
 
-  func findings() -> [Finding] {
-    context.vrrpInterfaces.flatMap { interface -> [Finding] in
+  func findings() -> [Problem] {
+    context.vrrpInterfaces.flatMap { interface -> [Problem] in
       guard interface.hasCarrier, let hardware = interface.hardwareAddress else { return [] }
       let onLink = { (address: IPAddress) in interface.addresses.contains { $0.network(contains: address) } }
       let peers = context.peers.flatMap { peer in peer.addresses.filter(onLink).map { (peer, $0) } }
@@ -39,8 +40,8 @@ struct Neighbors: Sendable {
 
   private func absent(
     _ peer: ClusterConfiguration.Node, _ address: IPAddress, _ interface: HostInterface
-  ) -> Finding {
-    Finding(
+  ) -> Problem {
+    Problem(
       .peerUnreachable, .error, "\(peer.name) (\(address))",
       seen: "it does not answer \(address.family == .ipv4 ? "ARP" : "neighbor discovery") on \(interface.name)",
       why:
@@ -48,8 +49,8 @@ struct Neighbors: Sendable {
       fix: ["ip -brief address"], on: peer.name.rawValue)
   }
 
-  private func inUse(_ virtual: InterfaceAddress, _ holder: MACAddress, _ interface: HostInterface) -> Finding {
-    Finding(
+  private func inUse(_ virtual: InterfaceAddress, _ holder: MACAddress, _ interface: HostInterface) -> Problem {
+    Problem(
       .addressInUse, .error, virtual.description,
       seen: "\(holder) answers for it on \(interface.name), but no router advertises it",
       why: "another host has the address: when a node also holds it, clients may reach either one",

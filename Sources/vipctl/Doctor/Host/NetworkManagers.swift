@@ -2,16 +2,17 @@
 // milliseconds, but connections may break.
 
 import HostTools
+import TextOutput
 
 enum NetworkManagers {
-  static func findings(for context: DoctorContext) -> [Finding] {
+  static func findings(for context: DoctorContext) -> [Problem] {
     let interfaces = Set(context.vrrpInterfaces + context.carryingInterfaces)
     return interfaces.sorted { $0.index < $1.index }
       .flatMap { [networkd($0), networkManager($0)].compactMap(\.self) }
   }
 
   /// The state of the link, and `KeepConfiguration=` in its file. systemd.network(5)
-  private static func networkd(_ interface: HostInterface) -> Finding? {
+  private static func networkd(_ interface: HostInterface) -> Problem? {
     guard let state = SmallFile.text("/run/systemd/netif/links/\(interface.index)"),
       let file = state.value(of: "NETWORK_FILE"), state.value(of: "ADMIN_STATE") != "unmanaged"
     else { return nil }
@@ -27,7 +28,7 @@ enum NetworkManagers {
     // Leased addresses have a lifetime, so `KeepConfiguration=static` does not apply to them.
     guard !["yes", "true", "1", "on"].contains(kept) else { return nil }
     let dropIn = "/etc/systemd/network/\(name).d"
-    return Finding(
+    return Problem(
       .networkManager, .warning, interface.name,
       seen: "systemd-networkd manages it (\(file)) with KeepConfiguration=\(kept)",
       why:
@@ -37,13 +38,13 @@ enum NetworkManagers {
       fix: ["networkctl status \(interface.name)"])
   }
 
-  private static func networkManager(_ interface: HostInterface) -> Finding? {
+  private static func networkManager(_ interface: HostInterface) -> Problem? {
     guard let state = SmallFile.text("/run/NetworkManager/devices/\(interface.index)"),
       state.value(of: "managed") == "true", !isUnmanaged(interface.name)
     else { return nil }
     // Otherwise the interface gets its own address from NetworkManager, so unmanaging it would cut the host off.
     let mayUnmanage = isConfiguredElsewhere(interface)
-    return Finding(
+    return Problem(
       .networkManager, mayUnmanage ? .warning : .note, interface.name,
       seen: "NetworkManager manages it" + (mayUnmanage ? ", but its address is also set up elsewhere" : ""),
       why:

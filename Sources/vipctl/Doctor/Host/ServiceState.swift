@@ -1,7 +1,9 @@
 // Checks whether vipd's service is enabled but not running.
 
+import TextOutput
+
 enum ServiceState {
-  static func findings(for context: DoctorContext) async -> [Finding] {
+  static func findings(for context: DoctorContext) async -> [Problem] {
     guard context.status == nil,
       let answer = await Programs.run(
         "systemctl", ["show", "vipd.service", "--property=UnitFileState,ActiveState"]), answer.isSuccess
@@ -10,12 +12,12 @@ enum ServiceState {
   }
 
   /// - Parameter properties: the output of `systemctl show`.
-  static func findings(in properties: String) -> [Finding] {
+  static func findings(in properties: String) -> [Problem] {
     guard properties.value(of: "UnitFileState") == "enabled", let state = properties.value(of: "ActiveState"),
       state != "active"
     else { return [] }
     return [
-      Finding(
+      Problem(
         .daemon, state == "failed" ? .error : .warning, "vipd.service", seen: "it is enabled but \(state)",
         why: "this node cannot hold or take over an address", advice: "start it, unless it was stopped on purpose",
         fix: ["journalctl --unit vipd --lines 20"])

@@ -8,7 +8,7 @@ import TextOutput
 
 @Suite("Docker Swarm")
 struct SwarmFindingsTests {
-  private static func findings(_ facts: SwarmFacts, tracker: String = "docker: {service: proxy}") throws -> [Finding] {
+  private static func findings(_ facts: SwarmFacts, tracker: String = "docker: {service: proxy}") throws -> [Problem] {
     let text = """
       cluster: a
       nodes: [{name: a, address: 10.0.10.31}, {name: b, address: 10.0.10.32}]
@@ -37,9 +37,9 @@ struct SwarmFindingsTests {
   func problems() throws {
     let findings = try Self.findings(Self.facts(node: "10.0.10.39", subnet: "10.0.10.0/24", mode: "ingress"))
     #expect(findings.map(\.severity) == [.error, .warning, .note])
-    #expect(findings[0].seen.contains("10.0.10.39") && findings[1].seen.contains("10.0.10.0/24"))
+    #expect(findings[0].text.contains("10.0.10.39") && findings[1].text.contains("10.0.10.0/24"))
     #expect(
-      findings.flatMap(\.fix) == [
+      findings.flatMap(\.fix.commands) == [
         "docker info --format '{{json .Swarm.RemoteManagers}}'", "docker network inspect web",
         "docker service inspect --pretty proxy",
       ])
@@ -48,14 +48,14 @@ struct SwarmFindingsTests {
   @Test(
     "A script that asks a port in the routing mesh gets a warning, and a tracker that knows the mesh a note",
     arguments: [
-      ("script: [/usr/bin/curl, 'http://localhost/']", [Finding.Severity.warning]), ("tcp: 127.0.0.1:80", [.note]),
+      ("script: [/usr/bin/curl, 'http://localhost/']", [Problem.Severity.warning]), ("tcp: 127.0.0.1:80", [.note]),
       ("script: [/usr/bin/curl, 'http://localhost:81/']", []), ("docker: {service: other}", []),
     ])
-  func mesh(tracker: String, expected: [Finding.Severity]) throws {
+  func mesh(tracker: String, expected: [Problem.Severity]) throws {
     let facts = try Self.facts(node: "10.0.10.31", subnet: "10.0.1.0/24", mode: "ingress")
     let findings = try Self.findings(facts, tracker: tracker)
     #expect(findings.map(\.severity) == expected)
-    #expect(findings.allSatisfy { $0.seen == "it checks the service proxy, which is in the routing mesh" })
+    #expect(findings.allSatisfy { $0.text == "it checks the service proxy, which is in the routing mesh" })
   }
 
   @Test("A LAN in Docker's default address pool is no problem while no overlay network uses it")

@@ -1,0 +1,163 @@
+// Something that is wrong, as a value. The status, the live page, `probe`, `doctor`, the metrics, and the alerts all show this type.
+// Code decides by its kind, never by its text.
+//
+// A problem is not stored: it is derived from the present state each time that someone asks. So it ends when its cause ends. The
+// cause of `not_reloaded` is the last reload, so that one ends with the next.
+
+public struct Problem: Codable, Sendable, Hashable, CustomStringConvertible {
+  public var kind: Kind
+  public var severity: Severity
+  /// The node that has it. Nil if it concerns all nodes, and where a node speaks only of itself.
+  public var node: String?
+  /// Nil if it concerns no single virtual router.
+  public var virtualRouter: String?
+  /// The IP address that it concerns, without a prefix length.
+  public var address: String?
+  /// What else it concerns: a tracker, an interface, a file, or a setting.
+  public var subject: String?
+  /// One sentence, without the node and the fix: `proxy fails: connection refused`.
+  public var text: String
+  /// Why it matters, if the text does not say so.
+  public var consequence: String?
+  public var fix: Fix
+
+  public init(
+    _ kind: Kind, severity: Severity = .warning, node: String? = nil, virtualRouter: String? = nil,
+    address: String? = nil, subject: String? = nil, _ text: String, advice: String? = nil
+  ) {
+    self.kind = kind
+    self.severity = severity
+    self.node = node
+    self.virtualRouter = virtualRouter
+    self.address = address
+    self.subject = subject
+    self.text = text
+    fix = Fix(advice: advice, commands: [])
+  }
+
+  /// The text, and the advice in parentheses.
+  public var sentence: String { text + (fix.advice.map { advice in " (\(advice))" } ?? "") }
+
+  /// `web1: drained by an admin (vipctl resume)`
+  public var description: String { (node.map { name in "\(name): " } ?? "") + sentence }
+
+  enum CodingKeys: String, CodingKey {
+    case kind, severity, node, address, subject, text, consequence, fix
+    case virtualRouter = "virtual_router"
+  }
+
+  public enum Severity: String, Codable, Sendable, Hashable, CaseIterable {
+    /// Everything works.
+    case note
+    /// Clients are served, but the next failure may hurt.
+    case warning
+    /// Something on a host does not work. Only `vipctl doctor` finds these, and does not know whether clients notice.
+    case error
+    /// Clients of an address are not served, or may not be.
+    case critical
+  }
+
+  /// People paste commands during an outage, and a diagnosis can be wrong. So a command only shows something, or adds something that
+  /// does no harm where it was not needed. Any other change is described in words.
+  public struct Fix: Codable, Sendable, Hashable {
+    /// What to change, in words.
+    public var advice: String?
+    /// Harmless shell commands, to run in this order. With `advice`, they show whether that is right.
+    public var commands: [String]
+    /// Where to run them; nil for the host that reports the problem.
+    public var host: String?
+  }
+
+  /// Not an enum, because a node may report kinds that the program that reads them does not know yet.
+  public struct Kind: RawRepresentable, Codable, Sendable, Hashable, ExpressibleByStringLiteral {
+    public var rawValue: String
+
+    public init(rawValue: String) { self.rawValue = rawValue }
+    public init(stringLiteral: String) { rawValue = stringLiteral }
+  }
+}
+
+extension [Problem] {
+  /// The most severe ones first, and otherwise in the same order.
+  public var worstFirst: [Problem] {
+    Problem.Severity.allCases.reversed().flatMap { severity in filter { $0.severity == severity } }
+  }
+}
+
+// MARK: - What vipd concludes about its cluster
+
+extension Problem.Kind {
+  public static let noHolder: Self = "no_holder"
+  public static let severalHolders: Self = "several_holders"
+  /// The holder's host lacks one of the addresses.
+  public static let missingAddress: Self = "missing_address"
+  /// The holder's service has failed, and no other node is better.
+  public static let unhealthyHolder: Self = "unhealthy_holder"
+  /// This node has lost its network, and knows nothing of the others.
+  public static let cutOff: Self = "cut_off"
+  /// The node that is next would not serve, although it is healthy: it has another file, for example.
+  public static let unreadyStandby: Self = "unready_standby"
+  public static let silentNode: Self = "silent_node"
+  public static let stoppedNode: Self = "stopped_node"
+  /// Another node's clock differs from this host's.
+  public static let clockSkew: Self = "clock_skew"
+}
+
+// MARK: - What a node knows about itself
+
+extension Problem.Kind {
+  public static let drainedNode: Self = "drained_node"
+  public static let tracker: Self = "tracker"
+  /// A program or a unit that follows an address fails.
+  public static let failedFollower: Self = "failed_follower"
+  /// The node does not participate, or only as the last resort.
+  public static let blocked: Self = "blocked"
+  /// A packet filter of this host drops VRRP.
+  public static let firewall: Self = "firewall"
+  /// The kernel does not send advertisements, for another reason.
+  public static let notSent: Self = "not_sent"
+  /// The host has a virtual address that vipd did not add.
+  public static let unmanagedAddress: Self = "unmanaged_address"
+  public static let route: Self = "route"
+  /// Another node does not vote, or must confirm the list of voters.
+  public static let majority: Self = "majority"
+  /// Connections cannot be kept or forwarded.
+  public static let connections: Self = "connections"
+  /// The kernel's table for connection tracking is nearly full.
+  public static let connectionTracking: Self = "connection_tracking"
+  public static let clusterFile: Self = "cluster_file"
+  public static let notReloaded: Self = "not_reloaded"
+  public static let keepalived: Self = "keepalived"
+  public static let swarm: Self = "swarm"
+  public static let splitBrain: Self = "split_brain"
+  public static let oneWay: Self = "one_way"
+  /// Another router's advertisements do not fit this node's cluster file.
+  public static let peerMismatch: Self = "peer_mismatch"
+  public static let addressConflict: Self = "address_conflict"
+}
+
+// MARK: - What only `vipctl doctor` finds
+
+extension Problem.Kind {
+  public static let interface: Self = "interface"
+  public static let bond: Self = "bond"
+  public static let capabilities: Self = "capabilities"
+  public static let nonlocalBind: Self = "ip_nonlocal_bind"
+  public static let reversePathFilter: Self = "rp_filter"
+  public static let promoteSecondaries: Self = "promote_secondaries"
+  public static let networkManager: Self = "network_manager"
+  public static let foreignVRID: Self = "foreign_vrid"
+  public static let peerUnreachable: Self = "peer_unreachable"
+  public static let peerSilent: Self = "peer_silent"
+  public static let peerUnreadable: Self = "peer_unreadable"
+  public static let peerVersion: Self = "peer_version"
+  public static let peerInterval: Self = "peer_interval"
+  public static let peerAddresses: Self = "peer_addresses"
+  public static let peerChecksum: Self = "peer_checksum"
+  public static let addressInUse: Self = "address_in_use"
+  /// This host's clock was set, or stops while the host sleeps.
+  public static let clock: Self = "clock"
+  public static let daemon: Self = "daemon"
+  /// A check that could not run.
+  public static let notChecked: Self = "not_checked"
+}
