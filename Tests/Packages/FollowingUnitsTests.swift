@@ -31,7 +31,7 @@ struct FollowingUnitsTests {
     try one.must("sh", "-c", "touch /broken; systemctl start vipd")
     try await wait(for: "the failure", on: one) {
       try one.status().health.problems.map(\.sentence).contains {
-        $0.hasSuffix("db.service does not start: exit status 1: no such table")
+        $0.hasSuffix("db.service does not start: exit status 1: “no such table”")
       }
     }
     try one.must("rm", "/broken")

@@ -152,7 +152,7 @@ final class ControlConnection: ChannelInboundHandler {
   private func sendStatus(_ render: @escaping (NodeStatus) -> ControlResponse) {
     setDeadline(limits.statusTime)
     clients.assumeIsolated { $0.status() }.assumeIsolated().whenSuccess { status in
-      if case .waiting = self.phase { self.send(render(status)) }
+      if case .waiting = self.phase { self.send(render(self.transport == .tcp ? status.forAnyone : status)) }
     }
   }
 
@@ -190,15 +190,16 @@ final class ControlConnection: ChannelInboundHandler {
     let isHead = if case .waiting(let head) = phase { head.method == .HEAD } else { false }
     phase = .answered
     setDeadline(limits.writeTime)
+    let body = permitted(response.body, hasStrings: response.contentType != ControlResponse.plainText)
     var headers = HTTPHeaders(response.headers)
     headers.add(name: "Content-Type", value: response.contentType)
-    headers.add(name: "Content-Length", value: String(response.body.count))
+    headers.add(name: "Content-Length", value: String(body.count))
     headers.add(name: "Cache-Control", value: "no-store")
     headers.add(name: "Connection", value: "close")
     let head = HTTPResponseHead(version: .http1_1, status: response.status, headers: headers)
     context.write(wrapOutboundOut(.head(head)), promise: nil)
-    if !isHead, !response.body.isEmpty {
-      context.write(wrapOutboundOut(.body(.byteBuffer(ByteBuffer(bytes: response.body)))), promise: nil)
+    if !isHead, !body.isEmpty {
+      context.write(wrapOutboundOut(.body(.byteBuffer(ByteBuffer(bytes: body)))), promise: nil)
     }
     let written = context.eventLoop.makePromise(of: Void.self)
     context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: written)
@@ -207,6 +208,11 @@ final class ControlConnection: ChannelInboundHandler {
       self.setDeadline(.seconds(1))
       context.close(mode: .output, promise: nil)
     }
+  }
+
+  /// Everything that is sent passes here. The socket's permissions keep other users out, but anyone can connect to the TCP port.
+  private func permitted(_ bytes: [UInt8], hasStrings: Bool) -> [UInt8] {
+    transport == .tcp ? ProgramOutput.hidden(in: bytes, hasStrings: hasStrings) : bytes
   }
 
   // MARK: The event stream
@@ -250,7 +256,8 @@ final class ControlConnection: ChannelInboundHandler {
   }
 
   private func stream(_ text: String) {
-    context?.writeAndFlush(wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: text)))), promise: nil)
+    let bytes = permitted(Array(text.utf8), hasStrings: true)
+    context?.writeAndFlush(wrapOutboundOut(.body(.byteBuffer(ByteBuffer(bytes: bytes)))), promise: nil)
   }
 
   private func keepStreamAlive() {
@@ -265,5 +272,15 @@ final class ControlConnection: ChannelInboundHandler {
     } else {
       isStuck = true
     }
+  }
+}
+
+extension NodeStatus {
+  /// Without the addresses of clients, and without the keys that have nothing but the output of scripts.
+  fileprivate var forAnyone: NodeStatus {
+    var status = self
+    status.connections?.oldest = []
+    for index in trackers.indices { status.trackers[index].output = nil }
+    return status
   }
 }

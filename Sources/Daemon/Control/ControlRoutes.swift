@@ -101,8 +101,10 @@ struct ControlResponse: Sendable, Error {
   /// Header fields in addition to those of every response.
   var headers: [(String, String)] = []
 
+  static let plainText = "text/plain; charset=utf-8"
+
   static func text(_ status: HTTPResponseStatus, _ text: String) -> ControlResponse {
-    ControlResponse(status: status, contentType: "text/plain; charset=utf-8", body: Array(text.utf8))
+    ControlResponse(status: status, contentType: plainText, body: Array(text.utf8))
   }
 
   static func json(_ status: HTTPResponseStatus, _ value: some Encodable) -> ControlResponse {

@@ -172,7 +172,7 @@ enum PrometheusMetrics {
       ["virtual_router": $0.virtualRouter, "failure": ($0.failure ?? "").replacing(/[0-9][0-9a-f:.-]{3,}/, with: "…")]
     }
     page.add(
-      "followers_failing_seconds", "For how long a program or a unit has failed; its output is in the labels.", failed
+      "followers_failing_seconds", "For how long a program or a unit has failed; the cause is in the labels.", failed
     ) { $0.since }
   }
 

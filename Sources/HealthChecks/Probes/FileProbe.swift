@@ -41,7 +41,7 @@ extension ClusterConfiguration.FileCheck {
     guard let head = SmallFile.head(path) else { return failure() }
     let word = String(decoding: head, as: UTF8.self).split(whereSeparator: \.isWhitespace).first.map(String.init) ?? ""
     guard let number = Int(word), (-254...254).contains(number) else {
-      return CheckResult(.failure, "\(path) must contain a number from -254 to 254, not \"\(word)\"")
+      return CheckResult(.failure, "\(path) must contain a number from -254 to 254, not \(ProgramOutput.quoted(word))")
     }
     return CheckResult(.success, "\(path) contains \(number)", dynamicWeight: number)
   }

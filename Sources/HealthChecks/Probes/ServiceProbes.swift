@@ -49,7 +49,7 @@ struct HTTPProbe: PortProbe {
   private func result(for response: HTTPResponse) -> CheckResult {
     let status = "HTTP status \(response.status)"
     guard check.statuses.contains(where: { $0.contains(response.status) }) else {
-      let words = lastLine(of: response.body.prefix(200)).map { ": \($0)" } ?? ""
+      let words = lastLine(of: response.body.prefix(200)).map { line in ": " + ProgramOutput.quoted(line) } ?? ""
       return CheckResult(.failure, status + (response.status < 400 ? "" : words))
     }
     guard response.containsText else {

@@ -114,7 +114,6 @@ struct ScriptExecution: Sendable {
       case .signaled(let signal):
         "killed by signal \(signal)" + (clinux_signal_name(signal).map { " (SIG\(String(cString: $0)))" } ?? "")
       }
-    let words = output.lastLine.map { ": \($0)" } ?? ""
-    return CheckResult(status.isSuccess ? .success : .failure, ending + words, output: output.text)
+    return CheckResult(status.isSuccess ? .success : .failure, ending + output.quotation, output: output.text)
   }
 }

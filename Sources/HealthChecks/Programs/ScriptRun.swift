@@ -70,7 +70,7 @@ final class ScriptRun: Sendable {
   var interruption: String {
     let (pid, output) = state.withLock { ($0.pid, $0.output) }
     guard pid != nil else { return "the system has not started it yet" }
-    return "process group killed" + (output.lastLine.map { ": \($0)" } ?? "")
+    return "process group killed" + output.quotation
   }
 
   /// The detail of a run that was killed but has not ended.
@@ -94,6 +94,6 @@ struct OutputTail: Sendable {
   /// Nil if there was no output.
   var text: String? { bytes.isEmpty ? nil : String(decoding: bytes, as: UTF8.self) }
 
-  /// Nil if there was no printable output.
-  var lastLine: String? { HealthChecks.lastLine(of: bytes) }
+  /// The last line, for the end of a message; empty if there was no printable output.
+  var quotation: String { lastLine(of: bytes).map { line in ": " + ProgramOutput.quoted(line) } ?? "" }
 }

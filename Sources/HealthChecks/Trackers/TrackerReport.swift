@@ -10,7 +10,7 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   /// The state after `rise` and `fall`. Nil until the first check has finished, or the second if the first has timed out.
   public var isUp: Bool?
   /// The latest check in one line of at most 200 characters, free of control characters: `pid 812`,
-  /// `exit status 1: connection refused`, `timed out after 500ms, process group killed`.
+  /// `exit status 1: “connection refused”`, `timed out after 500ms, process group killed`.
   public var detail: String
   /// Whether the service is being stopped on purpose, and may still finish its open connections.
   public var isStopping = false

@@ -46,10 +46,12 @@ struct OverviewPage {
   private var oldConnections: String {
     guard let connections = status.connections else { return "" }
     var lines = connections.oldElsewhere.sorted(by: <).map { "\($0) still serves \(counted($1, "old connection"))" }
-    if let oldest = connections.oldest.first {
-      lines.append(
-        "\(status.node) still serves \(counted(connections.old, "old connection")): \(oldest.client) for \(oldest.age.ageInWords)"
-          + (connections.old > 1 ? ", …" : ""))
+    if connections.old > 0 {
+      // Over TCP, vipd does not name clients.
+      let example = connections.oldest.first.map { oldest in
+        ": \(oldest.client) for \(oldest.age.ageInWords)" + (connections.old > 1 ? ", …" : "")
+      }
+      lines.append("\(status.node) still serves \(counted(connections.old, "old connection"))\(example ?? "")")
     }
     if let problem = connections.problem { lines.append("\(problem); \(ConnectionsStatus.consequence)") }
     return lines.map { style.paragraph($0, width: width) }.joined()

@@ -41,7 +41,7 @@ struct FollowerTests {
         try await cluster.holder(is: "n1")
       }
 
-      let cause = #"notify /run/assign: exit status 22: {"error": {"code": "unavailable"}}"#
+      let cause = #"notify /run/assign: exit status 22: “{"error": {"code": "unavailable"}}”"#
       try await cluster.wait(until: "the other node knows of the failure") {
         try cluster.status("n2").summary?.problems.contains {
           $0.kind == .failedFollower && $0.severity == .critical

@@ -273,9 +273,9 @@ struct ScriptTests {
       let changes = daemon.log.split(separator: "\n").filter { $0.contains("tracker check is") }
       try #require(changes.count == 3, "\(changes)")
       // The first result counts immediately, because the tracker had no state yet.
-      #expect(changes[0].contains("is up: exit status 0: run 1"), "\(changes[0])")
-      #expect(changes[1].contains("is down: exit status 1: run 22"), "\(changes[1])")
-      #expect(changes[2].contains("is up: exit status 0: run 26"), "\(changes[2])")
+      #expect(changes[0].contains("is up: exit status 0: “run 1”"), "\(changes[0])")
+      #expect(changes[1].contains("is down: exit status 1: “run 22”"), "\(changes[1])")
+      #expect(changes[2].contains("is up: exit status 0: “run 26”"), "\(changes[2])")
     }
   }
 

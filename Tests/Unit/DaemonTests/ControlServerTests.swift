@@ -23,6 +23,37 @@ import TextOutput
   }
 
   @Test(
+    "The output of scripts and the addresses of clients are shown on the socket, but not on the TCP port",
+    arguments: [ControlTransport.unix, .tcp], ["/v1/status", "/healthz", "/metrics", "/v1/history", "/v1/events"])
+  func keepsSecrets(transport: ControlTransport, path: String) async throws {
+    let message = "exit status 1: " + ProgramOutput.quoted(#"no \ "login" with ” hunter"#)
+    var status = NodeStatus.sample
+    // The second one was shortened.
+    status.health.problems = [Problem(.tracker, message), Problem(.tracker, String(message.dropLast()))]
+    status.trackers[0].output = "hunter"
+    status.followers = [FollowerStatus("ingress", role: "active", isDone: false, since: .zero, failure: message)]
+    status.connections = ConnectionsStatus()
+    status.connections?.oldest = [.init(client: "hunter:1", server: "10.0.10.39:80", age: .zero)]
+    let daemon = FakeDaemon(status)
+    let event = ControlEvent(kind: .transition, message: message)
+    daemon.history.append(event)
+    daemon.events.publish(event)
+    try await withServer(daemon) { server in
+      let client = try await server.connect(transport)
+      client.send("GET \(path) HTTP/1.0\r\nLast-Event-ID: 0\r\n\r\n")
+      let answer = try await path == "/v1/events" ? client.receive(until: "}\n") : client.everything()
+      #expect(answer.contains("exit status 1: “"), "\(answer)")
+      #expect(answer.contains("hunter") == (transport == .unix), "\(answer)")
+      if path == "/v1/status" {
+        #expect(
+          try JSON.decode(NodeStatus.self, from: RawAnswer(answer).body.utf8).health.problems.map(\.kind) == [
+            .tracker, .tracker,
+          ])
+      }
+    }
+  }
+
+  @Test(
     "A foreign domain that points at this host gets nothing but the health and the metrics",
     arguments: [
       ("/v1/status", "attacker.example:9112", 421), ("/", "swarm1.attacker.example", 421),

@@ -28,7 +28,7 @@ struct HookRunTests {
 
   @Test("Messages for failures")
   func failures() async throws {
-    #expect(await host.run(Hook(["/bin/sh", "-c", "echo oh; exit 2"]), timeout: .seconds(60)) == "exit status 2: oh")
+    #expect(await host.run(Hook(["/bin/sh", "-c", "echo oh; exit 2"]), timeout: .seconds(60)) == "exit status 2: “oh”")
     #expect(
       await host.run(Hook(["/nowhere/hook"]), timeout: .seconds(60))?.contains("no such file") ?? false)
     let slow = await host.run(Hook(["/bin/sh", "-c", "echo waiting; sleep 1000"]), timeout: .seconds(5))

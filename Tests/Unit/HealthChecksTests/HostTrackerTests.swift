@@ -37,9 +37,9 @@ struct HostTrackerTests {
       Number(text: "-30\n", dynamicWeight: -30, detail: "contains -30"),
       Number(text: " 0 # none", dynamicWeight: 0, detail: "contains 0"),
       Number(text: "+7", dynamicWeight: 7, detail: "contains 7"),
-      Number(text: "255", dynamicWeight: nil, detail: "must contain a number from -254 to 254, not \"255\""),
-      Number(text: "", dynamicWeight: nil, detail: "must contain a number from -254 to 254, not \"\""),
-      Number(text: "much\u{1b}[2J", dynamicWeight: nil, detail: "must contain a number from -254 to 254, not \"much\""),
+      Number(text: "255", dynamicWeight: nil, detail: "must contain a number from -254 to 254, not “255”"),
+      Number(text: "", dynamicWeight: nil, detail: "must contain a number from -254 to 254, not “”"),
+      Number(text: "much\u{1b}[2J", dynamicWeight: nil, detail: "must contain a number from -254 to 254, not “much”"),
     ])
   func number(_ example: Number) async throws {
     let directory = try TemporaryDirectory()

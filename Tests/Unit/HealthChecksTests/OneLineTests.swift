@@ -43,8 +43,8 @@ import Testing
     for number in 0..<100_000 {
       Array("line \(number)\n".utf8).withUnsafeBytes { tail.append($0) }
     }
-    #expect(tail.lastLine == "line 99999")
+    #expect(tail.quotation == ": “line 99999”")
     Array(repeating: UInt8(ascii: "x"), count: 1 << 20).withUnsafeBytes { tail.append($0) }
-    #expect(tail.lastLine?.count == 200)
+    #expect(tail.quotation == ": “\(String(repeating: "x", count: 199))…”")
   }
 }

@@ -16,14 +16,14 @@ import Testing
 
   @Test(arguments: [
     Ending(line: "true", isUp: true, detail: "exit status 0"),
-    Ending(line: "echo fine; echo; exit 0", isUp: true, detail: "exit status 0: fine"),
+    Ending(line: "echo fine; echo; exit 0", isUp: true, detail: "exit status 0: “fine”"),
     Ending(line: "exit 7", isUp: false, detail: "exit status 7"),
     Ending(
-      line: "echo one; echo connection refused >&2; exit 1", isUp: false, detail: "exit status 1: connection refused"),
-    Ending(line: "echo one >&2; echo two; exit 255", isUp: false, detail: "exit status 255: two"),
-    Ending(line: "printf '\\033[31mred\\033[0m\\007 \\r\\n\\n'; exit 3", isUp: false, detail: "exit status 3: red"),
+      line: "echo one; echo connection refused >&2; exit 1", isUp: false, detail: "exit status 1: “connection refused”"),
+    Ending(line: "echo one >&2; echo two; exit 255", isUp: false, detail: "exit status 255: “two”"),
+    Ending(line: "printf '\\033[31mred\\033[0m\\007 \\r\\n\\n'; exit 3", isUp: false, detail: "exit status 3: “red”"),
     Ending(line: "kill -SEGV $$", isUp: false, detail: "killed by signal 11 (SIGSEGV)"),
-    Ending(line: "echo dying; kill -KILL $$", isUp: false, detail: "killed by signal 9 (SIGKILL): dying"),
+    Ending(line: "echo dying; kill -KILL $$", isUp: false, detail: "killed by signal 9 (SIGKILL): “dying”"),
     Ending(line: "kill -TERM $$", isUp: false, detail: "killed by signal 15 (SIGTERM)"),
     Ending(line: "exec >&- 2>&-; exit 4", isUp: false, detail: "exit status 4"),
   ])
@@ -46,7 +46,7 @@ import Testing
     let directory = try TemporaryDirectory()
     let script = try directory.file("check", "#!/bin/sh\nprintf '<%s>' \"$@\"\n")
     let report = try await firstReport(program(script, ["a b", "$HOME", "*", "", "'"]))
-    #expect(report.detail == "exit status 0: <a b><$HOME><*><><'>")
+    #expect(report.detail == "exit status 0: “<a b><$HOME><*><><'>”")
   }
 
   // MARK: A script's environment
@@ -56,7 +56,7 @@ import Testing
     let script = "/usr/bin/env | sort | tr '\\n' ' '"
     let report = try await firstReport(
       program(try directory.file("check", "#!/bin/sh\nunset PWD OLDPWD\n\(script)\n")), name: "proxy-check")
-    #expect(report.detail == "exit status 0: PATH=\(TrackerHost.searchPath) VIPD_TRACKER=proxy-check")
+    #expect(report.detail == "exit status 0: “PATH=\(TrackerHost.searchPath) VIPD_TRACKER=proxy-check”")
   }
 
   @Test func signalsDescriptorsGroupAndDirectory() async throws {
@@ -65,13 +65,13 @@ import Testing
     defer { signal(SIGUSR2, SIG_DFL) }
     let signals = try await firstReport(shell("grep -E 'Sig(Blk|Ign)' /proc/self/status | tr -d '\\n\\t'"))
     // The C library uses signals 32 and 33 for its threads.
-    #expect(signals.detail == "exit status 0: SigBlk:0000000000000000SigIgn:0000000180000000")
+    #expect(signals.detail == "exit status 0: “SigBlk:0000000000000000SigIgn:0000000180000000”")
 
     // Descriptor 3 is the directory that `ls` reads.
     let descriptors = try await firstReport(program("/bin/sh", ["-c", "echo $(ls /proc/self/fd)"]))
-    #expect(descriptors.detail == "exit status 0: 0 1 2 3")
-    #expect(try await firstReport(shell("readlink /proc/self/fd/0")).detail == "exit status 0: /dev/null")
-    #expect(try await firstReport(shell("pwd")).detail == "exit status 0: /")
+    #expect(descriptors.detail == "exit status 0: “0 1 2 3”")
+    #expect(try await firstReport(shell("readlink /proc/self/fd/0")).detail == "exit status 0: “/dev/null”")
+    #expect(try await firstReport(shell("pwd")).detail == "exit status 0: “/”")
 
     let group = try await firstReport(
       shell("read -r stat </proc/$$/stat; set -- $stat; [ $5 = $$ ] && [ $5 != \(getpgrp()) ]"))
@@ -113,7 +113,7 @@ import Testing
 
   @Test func lastWordsBeforeTheTimeout() async throws {
     let report = try await firstReport(shell("echo waiting for the lock; sleep 1000"), timeout: .seconds(5))
-    #expect(report.detail == "timed out after 5s, process group killed: waiting for the lock")
+    #expect(report.detail == "timed out after 5s, process group killed: “waiting for the lock”")
   }
 
   @Test func timeoutKillsTheWholeGroup() async throws {
@@ -150,7 +150,7 @@ import Testing
   @Test func endlessOutputStaysSmall() async throws {
     let before = residentKilobytes()
     let report = try await firstReport(shell("timeout 1 yes; exit 5"))
-    #expect(report.detail == "exit status 5: y")
+    #expect(report.detail == "exit status 5: “y”")
     #expect(residentKilobytes() - before < 100_000)
   }
 
