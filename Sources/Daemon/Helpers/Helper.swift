@@ -51,11 +51,16 @@ package struct Helper {
   /// Blocks until vipd has closed the connection, and all programs have ended.
   mutating func run() {
     var next = Instant.now()
+    var received: [JobMessage<Job>] = []
     while true {
-      switch channel.receive(until: earliest(next, limits.values.min()) ?? next) {
+      // All that waits is read before anything is judged: if this process did not run for a while, newer limits are among it.
+      let hasInput = channel.hasInput
+      if !hasInput { start(all: &received) }
+      let deadline = hasInput ? .now() + .seconds(1) : earliest(next, limits.values.min()) ?? next
+      switch channel.receive(until: deadline) {
       case .message(let message):
         heard = .now()
-        start(message)
+        received.append(message)
       case .heartbeat: resume()
       case .timeout where .now() < next: abandonExpired()
       case .timeout:
@@ -65,7 +70,9 @@ package struct Helper {
         channel.sendHeartbeat()
         ServiceManager.notify("WATCHDOG=1")
         for message in refused.values { start(message) }
-      case .closed: return finish()
+      case .closed:
+        start(all: &received)
+        return finish()
       }
     }
   }
@@ -74,6 +81,13 @@ package struct Helper {
 // MARK: - Jobs
 
 extension Helper {
+  /// Starts the limits first, and empties the list.
+  private mutating func start(all messages: inout [JobMessage<Job>]) {
+    for message in messages where message.isLimit { start(message) }
+    for message in messages where !message.isLimit { start(message) }
+    messages = []
+  }
+
   private mutating func start(_ message: JobMessage<Job>) {
     let id = message.id
     let report: @Sendable (Job.Result) -> Void = { [channel] in

@@ -36,8 +36,6 @@ final class HelperLink: Sendable {
     var report: @Sendable (Job.Result) -> Void
     /// Whether the present helper has reported a result.
     var isAnswered = false
-
-    var isLimit: Bool { if case .limit? = message.content { true } else { false } }
   }
 
   init(_ kind: HelperKind, logger: Logger, connect: @escaping Connect) {
@@ -128,7 +126,7 @@ extension HelperLink {
     state.withLock { state in
       state.channel = channel
       // A follower's limit must be known before its role.
-      for (id, entry) in state.jobs.sorted(by: { $0.value.isLimit && !$1.value.isLimit }) {
+      for (id, entry) in state.jobs.sorted(by: { $0.value.message.isLimit && !$1.value.message.isLimit }) {
         state.jobs[id]?.isAnswered = false
         channel?.send(entry.message)
       }

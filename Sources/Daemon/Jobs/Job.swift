@@ -94,6 +94,10 @@ struct JobMessage<Content: Codable & Sendable>: Codable, Sendable {
   var content: Content?
 }
 
+extension JobMessage<Job> {
+  var isLimit: Bool { if case .limit? = content { true } else { false } }
+}
+
 extension ClusterConfiguration {
   var needsRoot: Bool {
     trackers.contains(where: \.isRoot)

@@ -43,6 +43,12 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
   /// The other side receives ``Reception/closed``.
   func finish() { shutdown(socket, CInt(SHUT_WR)) }
 
+  /// Whether ``receive(until:)`` has something to return at once.
+  var hasInput: Bool {
+    var watched = pollfd(fd: socket, events: Int16(POLLIN), revents: 0)
+    return poll(&watched, 1, 0) > 0
+  }
+
   /// Blocks until something arrives. For one thread only.
   func receive(until deadline: Instant) -> Reception {
     while true {

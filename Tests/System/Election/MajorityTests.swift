@@ -91,7 +91,10 @@ struct MajorityTests {
         ({ try cluster.daemon("n1").kill() }, { try cluster.start("n1") }),
       ]
       try await primary("n1")
-      #expect(try !cluster["n1"].shell("cat /run/db/roles").contains("stop"))
+      // On a busy host, the helper may not run for longer than a vote lasts, while vipd does.
+      try cluster["n1"].perform("pkill -STOP -x vipd-checks", "sleep 4", "pkill -CONT -x vipd-checks", "sleep 1")
+      let roles = try cluster["n1"].shell("cat /run/db/roles").split(separator: "\n")
+      #expect(roles.last == "active" && !roles.contains("stop"), "\(roles)")
       for (fault, repair) in faults {
         try fault()
         try await primary("n2")
