@@ -82,14 +82,16 @@ struct BootedHostsTests {
       #expect(Set(["vipd", "vipd-admin"]).isSubset(of: groups))
       // Only the package has changed settings on this host.
       let doctor = try host.run("vipctl", "doctor", "--listen", "1s", "--json")
-      #expect(!doctor.output.contains("ip_nonlocal_bind"), "\(doctor.output)")
+      let kinds = try JSON.decode([Problem].self, from: doctor.output.utf8).map(\.kind)
+      #expect(!kinds.contains(.nonlocalBind), "\(doctor.output)")
       try await keepFromNetworkd(host)
 
       try host.must("systemctl", "stop", "vipd")
       let down = try host.run("vipctl", "doctor", "--listen", "0", "--json")
       #expect(down.output.contains("\"text\" : \"it is enabled but inactive\""), "\(down.output)")
       try host.must("systemctl", "start", "vipd")
-      #expect(try !host.run("vipctl", "doctor", "--listen", "0", "--json").output.contains("it is enabled"))
+      let up = try host.run("vipctl", "doctor", "--listen", "0", "--json")
+      #expect(try !JSON.decode([Problem].self, from: up.output.utf8).contains { $0.kind == .daemon }, "\(up.output)")
     }
   }
 

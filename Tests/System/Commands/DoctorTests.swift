@@ -25,7 +25,7 @@ struct DoctorTests {
       try await cluster.holder(is: "n1")
       for node in cluster.testbed.nodes {
         // systemd's default, which differs from the kernel's.
-        try node.run("sysctl", ["-w", "net.ipv4.conf.all.promote_secondaries=1"])
+        try node.require("sysctl", ["-w", "net.ipv4.conf.all.promote_secondaries=1"])
         let examination = try cluster.doctor.examine(node.name)
         #expect(examination.status == .exited(0))
         #expect(examination.findings.allSatisfy { $0.severity == .note }, "\(examination.findings)")
@@ -66,7 +66,7 @@ struct DoctorTests {
     layout.nodes[0].interfaces.append(.init("eth1", network: "other", addresses: ["10.0.20.31/24"]))
     try await beforeSetUp(on: layout) { doctor, arguments in
       try doctor.makeConfigurationPrivate(on: "n1")
-      try doctor.testbed["n1"].run("sysctl", ["-w", setting])
+      try doctor.testbed["n1"].require("sysctl", ["-w", setting])
       let loosen = { try doctor.testbed["n1"].perform("sysctl -qw net.ipv4.conf.eth0.rp_filter=2") }
       try await doctor.cure(kind, on: "n1", saying: words, arguments: arguments, by: kind == "rp_filter" ? loosen : nil)
     }
@@ -75,7 +75,7 @@ struct DoctorTests {
   @Test("An interface that is down")
   func interfaceDown() async throws {
     try await beforeSetUp { doctor, arguments in
-      try doctor.testbed["n1"].run("ip", ["link", "set", "eth0", "down"])
+      try doctor.testbed["n1"].require("ip", ["link", "set", "eth0", "down"])
       try await doctor.cure("interface", on: "n1", saying: "down", arguments: arguments) {
         try doctor.testbed["n1"].perform("ip link set eth0 up")
       }
@@ -158,7 +158,7 @@ struct DoctorTests {
   func lostAddress() async throws {
     try await Cluster.with(ClusterFile(), services: false) { cluster in
       try await cluster.holder(is: "n1")
-      try cluster["n2"].run("ip", ["address", "del", "10.0.10.32/24", "dev", "eth0"])
+      try cluster["n2"].require("ip", ["address", "del", "10.0.10.32/24", "dev", "eth0"])
       try await Task.sleep(for: .seconds(6))
       let examination = try cluster.doctor.examine("n2")
       #expect(examination["interface"].contains { $0.subject == "10.0.10.32" }, "\(examination.findings)")
@@ -175,7 +175,7 @@ struct DoctorTests {
       let node = doctor.testbed["n1"]
       try doctor.makeConfigurationPrivate(on: "n1")
       let index = try node.run("ip", ["-o", "link", "show", "eth0"]).output.prefix(while: \.isNumber)
-      try node.run(
+      try node.require(
         "sh",
         ["-c", "mkdir -p /etc/systemd/network && printf '[Match]\\nName=eth0\\n' >/etc/systemd/network/10-lan.network"])
       try node.write(
@@ -194,14 +194,14 @@ struct DoctorTests {
     try await beforeSetUp { doctor, arguments in
       let node = doctor.testbed["n1"]
       try doctor.makeConfigurationPrivate(on: "n1")
-      try node.run("mkdir", ["-p", "/etc/NetworkManager/conf.d"])
+      try node.require("mkdir", ["-p", "/etc/NetworkManager/conf.d"])
       let index = try node.run("ip", ["-o", "link", "show", "eth0"]).output.prefix(while: \.isNumber)
       try node.write("[device]\nmanaged=true\n", toRun: "NetworkManager/devices/\(index)")
       // Without NetworkManager, the interface would have no address. The doctor reports that, but does not advise to turn it
       // off.
       let alone = try #require(try doctor.examine("n1", arguments)["network_manager"].first)
       #expect(alone.severity == .note && alone.fix.advice == nil)
-      try node.run(
+      try node.require(
         "sh", ["-c", "mkdir -p /etc/network && printf 'iface eth0 inet static\n' >>/etc/network/interfaces"])
       try await doctor.cure("network_manager", on: "n1", saying: "also set up elsewhere", arguments: arguments) {
         try node.perform(
@@ -236,7 +236,7 @@ struct DoctorTests {
   @Test("A peer whose link is down")
   func unreachable() async throws {
     try await beforeSetUp { doctor, arguments in
-      try doctor.testbed["n3"].run("ip", ["link", "set", "eth0", "down"])
+      try doctor.testbed["n3"].require("ip", ["link", "set", "eth0", "down"])
       let finding = try await doctor.cure("peer_unreachable", on: "n1", saying: "ARP", arguments: arguments) {
         try doctor.testbed["n3"].perform("ip link set eth0 up")
       }
@@ -324,7 +324,7 @@ struct DoctorTests {
   func rival() async throws {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
-      try cluster.testbed.client.run("ip", ["addr", "add", "\(Cluster.address)/24", "dev", "eth0"])
+      try cluster.testbed.client.require("ip", ["addr", "add", "\(Cluster.address)/24", "dev", "eth0"])
       try await cluster.doctor.cure("address_conflict", on: "n1", saying: "also claims it", within: .seconds(150)) {
         try cluster.testbed.client.deleteAddress("\(Cluster.address)/24")
       }
@@ -367,7 +367,7 @@ struct DoctorTests {
       let node = cluster["n1"]
       try node.write("0", toRun: "rehearsal/offset")
       try node.write(cluster.fileText, toRun: "rehearsal/vipd.yaml")
-      try node.run("mkdir", ["-p", "/run/vipd"])
+      try node.require("mkdir", ["-p", "/run/vipd"])
       // All processes share this machine's clock, so only the daemon gets another time.
       let daemon = try node.spawn(
         Programs.beside("vipd"), ["--config", "/run/rehearsal/vipd.yaml", "--control", "/run/vipd/vipd.sock"],
@@ -417,7 +417,7 @@ struct DoctorTests {
   @Test("Another host permanently has the virtual address, before vipd is set up")
   func addressInUse() async throws {
     try await beforeSetUp { doctor, arguments in
-      try doctor.testbed.client.run("ip", ["address", "add", "\(Cluster.address)/24", "dev", "eth0"])
+      try doctor.testbed.client.require("ip", ["address", "add", "\(Cluster.address)/24", "dev", "eth0"])
       try await doctor.cure("address_in_use", on: "n1", saying: "answers for it", arguments: arguments) {
         try doctor.testbed.client.deleteAddress("\(Cluster.address)/24")
       }

@@ -164,8 +164,8 @@ private struct PageReader {
 
       """
     for node in testbed.nodes {
-      try node.run("sysctl", ["-w", "net.ipv4.conf.all.promote_secondaries=1", "net.ipv4.ip_nonlocal_bind=1"])
-      try node.run("sh", ["-c", "mkdir -p /etc/vipd && cat >/etc/vipd/vipd.yaml"], input: file)
+      try node.require("sysctl", ["-w", "net.ipv4.conf.all.promote_secondaries=1", "net.ipv4.ip_nonlocal_bind=1"])
+      try node.require("sh", ["-c", "mkdir -p /etc/vipd && cat >/etc/vipd/vipd.yaml"], input: file)
       let started = try run("systemctl start vipd", on: node.name)
       try #require(started.status.isSuccess, "\(started.output)")
     }
@@ -202,10 +202,10 @@ private struct PageReader {
         }
 
         """
-      try node.run("sh", ["-c", "mkdir -p /etc/keepalived && cat >/etc/keepalived/keepalived.conf"], input: text)
+      try node.require("sh", ["-c", "mkdir -p /etc/keepalived && cat >/etc/keepalived/keepalived.conf"], input: text)
       try testbed.client.write(text, toRun: "work/\(node.name).conf")
       // A process that the check accepts as the proxy.
-      try node.run("sh", ["-c", "mkdir -p /run/bin && cp \"$(command -v sleep)\" /run/bin/haproxy"])
+      try node.require("sh", ["-c", "mkdir -p /run/bin && cp \"$(command -v sleep)\" /run/bin/haproxy"])
       try node.spawn("/run/bin/haproxy", ["100000"])
       let started = try run("systemctl start keepalived", on: node.name)
       try #require(started.status.isSuccess, "\(started.output)")

@@ -197,7 +197,7 @@ struct ConnectionTests {
       }
 
       try await cluster.stop("n3")
-      try cluster["n3"].shell("mount --bind /dev/null $(readlink -f /usr/lib/*/libnftables.so.1)")
+      try cluster["n3"].perform("mount --bind /dev/null $(readlink -f /usr/lib/*/libnftables.so.1)")
       let daemon = try cluster.start("n3")
       try await cluster.wait(until: "vipd warns") { daemon.log.contains("libnftables.so.1: cannot") }
       try await cluster.holder(is: "n2")

@@ -168,9 +168,9 @@ struct FitnessTests {
         let path = try node.write(
           "#!/bin/sh\nuntil [ -e /run/go-on ]; do sleep 0.1; done\nread json\necho \"$VIPD_STATE $1 $json\" >>/run/heard\n",
           toRun: "hook")
-        try node.run("chmod", ["755", path])
+        try node.require("chmod", ["755", path])
         try node.write("", toRun: "heard")
-        try node.run("chmod", ["666", "/run/heard"])
+        try node.require("chmod", ["666", "/run/heard"])
         try cluster.start(node.name)
       }
       try await cluster.allNodesAreHealthy()

@@ -68,7 +68,7 @@ extension TestbedNode {
   /// Writes a shell script that starts vipd.
   func script(_ lines: String) throws -> String {
     try write("#!/bin/sh\n\(lines)\n", toRun: "scripts/vipd")
-    try run("chmod", ["755", scriptPath])
+    try require("chmod", ["755", scriptPath])
     return scriptPath
   }
 }

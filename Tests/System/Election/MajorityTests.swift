@@ -155,7 +155,7 @@ struct MajorityTests {
       let settings = try "LD_PRELOAD=\(Programs.beside("libShiftedClock.so")) VIPD_CLOCK_OFFSET=/run/rehearsal/offset"
       for node in cluster.testbed.nodes.prefix(3) {
         try node.install(Self.database, as: "database")
-        try node.shell("mkdir --mode 777 /run/db")
+        try node.perform("mkdir --mode 777 /run/db")
         try cluster.start(
           node.name, executable: try node.script("exec env \(settings) \(Programs.beside("vipd")) \"$@\""))
       }

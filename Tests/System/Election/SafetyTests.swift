@@ -170,7 +170,7 @@ struct AddressGuardTests {
       // More often than vipd tolerates. It does not count an address that a lease renewal has already restored.
       try await cluster.wait(until: "n1 is no longer Active") {
         if cluster["n1"].holds(Cluster.address) {
-          try cluster["n1"].run("ip", ["address", "del", "\(Cluster.address)/24", "dev", "eth0"])
+          try cluster["n1"].require("ip", ["address", "del", "\(Cluster.address)/24", "dev", "eth0"])
         }
         return try cluster.router(on: "n1").state != .active
       }
@@ -184,7 +184,7 @@ struct AddressGuardTests {
   @Test("vipd reinstalls an address that an admin added before vipd started and removed afterwards")
   func addedByHand() async throws {
     try await Cluster.with(ClusterFile(), daemons: false) { cluster in
-      try cluster["n1"].run("ip", ["address", "add", "\(Cluster.address)/24", "dev", "eth0"])
+      try cluster["n1"].require("ip", ["address", "add", "\(Cluster.address)/24", "dev", "eth0"])
       for node in ["n1", "n2", "n3"] { try cluster.start(node) }
       try await cluster.holder(is: "n1")
       try remove(on: cluster)

@@ -63,7 +63,7 @@ struct SplitBrainTests {
   @Test("vipd reports another host with the virtual address, and its hardware address")
   func stranger() async throws {
     try await Cluster.with(ClusterFile(), daemons: false) { cluster in
-      try cluster.testbed.client.shell("ip address add \(Cluster.address)/24 dev eth0")
+      try cluster.testbed.client.perform("ip address add \(Cluster.address)/24 dev eth0")
       try cluster.start("n1")
       // n1 sends an ARP probe for each address that it holds.
       try await cluster.wait(until: "n1 reports the address conflict") {

@@ -27,7 +27,7 @@ struct FollowerTests {
       let api = cluster.testbed.client
       try api.install(Self.cloud, as: "www/cgi-bin/v1")
       try api.install("#!/bin/sh\nprintf 'HTTP/1.0 200 OK\\r\\n\\r\\n%s' \"${REMOTE_ADDR##*.}\"", as: "www/cgi-bin/id")
-      try api.shell("touch /run/broken /run/slow-31")
+      try api.perform("touch /run/broken /run/slow-31")
       try api.spawn("busybox", ["httpd", "-f", "-p", "0.0.0.0:80", "-h", "/run/www"])
       let url = "http://\(try #require(api.addresses.first { $0.address.hasPrefix("10.") }).address)/cgi-bin"
       let script = try api.shell("cat \(Repository.root)/Packaging/files/hetzner-floating-ip")
@@ -56,12 +56,12 @@ struct FollowerTests {
         metrics.contains(/vipd_followers_failing_seconds\{.*exit status 22/)
           && metrics.contains(#"kind="failed_follower""#))
 
-      try api.shell("rm /run/broken")
+      try api.perform("rm /run/broken")
       try await cluster.wait(until: "n1 asks again") { try api.shell("ls /run").contains("asked-31") }
       try #require(try cluster["n1"].ask("/v1/drain", method: "POST").status == 200)
       try await cluster.wait(until: "n2 has the floating IP") { try api.shell("cat /run/assigned").hasPrefix("32") }
       try await cluster.wait(until: "n1's program has ended") { try cluster["n1"].shell("pgrep -x curl").isEmpty }
-      try api.shell("rm /run/slow-31")
+      try api.perform("rm /run/slow-31")
       try await cluster.wait(until: "n2 has corrected n1's late call") {
         try api.shell("cat /run/assigned").contains("31 32")
       }
@@ -86,14 +86,14 @@ struct FollowerTests {
         try await cluster.wait(until: "\(end) ends \((try? node.shell("cat /run/told")) ?? "")") {
           try node.shell("cat /run/told").hasSuffix(end + "\n")
         }
-        try node.shell("rm /run/told")
+        try node.perform("rm /run/told")
       }
-      try node.shell("touch /run/slow-MASTER /run/slow-STOP; chmod o+w /run/notify")
+      try node.perform("touch /run/slow-MASTER /run/slow-STOP; chmod o+w /run/notify")
       var daemon = try cluster.start("n1")
       try await cluster.wait(until: "the script is refused") {
         try node.ask("/healthz").text.contains("chmod go-w /run/notify")
       }
-      try node.shell("chmod o-w /run/notify")
+      try node.perform("chmod o-w /run/notify")
       try await told("0 INSTANCE VI_1 MASTER 200")
 
       daemon.terminate()
@@ -101,7 +101,7 @@ struct FollowerTests {
       try await cluster.wait(until: "the script has run for 15 s") {
         try cluster.status("n1").followers?.first?.since ?? .zero > .seconds(15)
       }
-      try node.shell("rm /run/slow-*")
+      try node.perform("rm /run/slow-*")
       #expect(try await daemon.wait() == .exited(0))
       try await told("done STOP")
 
@@ -153,7 +153,7 @@ struct FollowerTests {
       try await has("n1", [])
       try #require(try cluster["n1"].ask("/v1/resume", method: "POST").status == 200)
       for damage in ["true", "ip address del 203.0.113.9/28 dev eth0", "ip route del default"] {
-        try cluster["n1"].shell(damage)
+        try cluster["n1"].perform(damage)
         try await has("n1", all)
       }
       try cluster.write(file(", {to: 10.8.0.0/16, via: 192.0.2.1}"))
@@ -176,7 +176,7 @@ struct FollowerTests {
       try await cluster.holder(is: "n1")
       for signal in ["KILL", "STOP"] {
         try await cluster.wait(until: "the helper works") { try cluster.tracker("here", on: "n1").checks ?? 0 > 4 }
-        try node.shell("pkill -\(signal) -x vipd-checks")
+        try node.perform("pkill -\(signal) -x vipd-checks")
         try await cluster.wait(until: "a new helper works") { try cluster.tracker("here", on: "n1").checks ?? 0 <= 4 }
         #expect(try node.shell("pgrep -c -x vipd-checks") == "1\n")
       }
@@ -184,11 +184,11 @@ struct FollowerTests {
       #expect(try !cluster.daemon("n1").log.contains("here is down"))
 
       let begin = ContinuousClock.now
-      try node.shell("pkill -STOP -x vipd-launcher; pkill -KILL -x vipd-checks")
+      try node.perform("pkill -STOP -x vipd-launcher; pkill -KILL -x vipd-checks")
       try await cluster.holder(is: "n2")
       #expect(.now - begin >= .seconds(10))
       #expect(try cluster.tracker("here", on: "n1").detail.hasPrefix("the process vipd-checks does not run"))
-      try node.shell("pkill -CONT -x vipd-launcher")
+      try node.perform("pkill -CONT -x vipd-launcher")
       try await cluster.allNodesAreHealthy()
     }
   }
@@ -210,12 +210,11 @@ struct FollowerTests {
 }
 
 extension TestbedNode {
-  /// - Returns: Its output.
-  @discardableResult
+  /// - Returns: Its output, whatever its exit status is.
   func shell(_ line: String) throws -> String { try run("sh", ["-c", line]).output }
 
   /// Writes a script below /run.
   func install(_ text: String, as path: String) throws {
-    try shell("chmod 755 \(write(text + "\n", toRun: path))")
+    try perform("chmod 755 \(write(text + "\n", toRun: path))")
   }
 }

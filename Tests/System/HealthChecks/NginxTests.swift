@@ -82,7 +82,7 @@ struct NginxTests {
     try await withNginx(addresses: ["10.0.10.39/24"]) { cluster in
       try expectCurl("10.0.10.39", from: cluster, answeredBy: "n1")
       try await cluster.expectMove {
-        try cluster["n1"].run("pkill", ["-KILL", "-x", "nginx"])
+        try cluster["n1"].require("pkill", ["-KILL", "-x", "nginx"])
       }
       _ = try startNginx(on: cluster["n1"])
       try await cluster.holder(is: "n1")

@@ -69,7 +69,7 @@ struct TrackerTests {
         servers.append(try serve("proxy", on: node))
         let daemon = try "#!/bin/sh\nSSL_CERT_FILE=/run/authorities.pem exec \(Programs.beside("vipd")) \"$@\"\n"
         try node.write(daemon, toRun: "trusting/vipd")
-        try node.run("chmod", ["755", "/run/trusting/vipd"])
+        try node.require("chmod", ["755", "/run/trusting/vipd"])
         try cluster.start(node.name, executable: "/run/trusting/vipd")
       }
       try await cluster.allNodesAreHealthy()
@@ -230,8 +230,8 @@ struct ScriptTests {
   /// Writes a script and returns its path. Scripts do not run as root, but may write to its directory.
   private func script(_ name: String, _ lines: String, mode: String = "755", on node: TestbedNode) throws -> String {
     let path = try node.write(lines + "\n", toRun: "checks/\(name)")
-    try node.run("chmod", [mode, path])
-    try node.run("chmod", ["777", "/run/checks"])
+    try node.require("chmod", [mode, path])
+    try node.require("chmod", ["777", "/run/checks"])
     return path
   }
 
@@ -244,7 +244,7 @@ struct ScriptTests {
         try cluster.start(node.name)
       }
       try await cluster.holder(is: "n1")
-      try cluster["n1"].run("rm", ["/run/ok"])
+      try cluster["n1"].require("rm", ["/run/ok"])
       try await cluster.holder(is: "n2")
       #expect(try cluster.tracker("ok", on: "n1").detail == "exit status 1")
       try cluster["n1"].write("", toRun: "ok")
@@ -295,7 +295,7 @@ struct ScriptTests {
       try await cluster.wait(until: "n1 reports the timeout") {
         try cluster.tracker("check", on: "n1").detail.hasPrefix("timed out after 300ms")
       }
-      try cluster["n1"].run("rm", ["/run/checks/hang"])
+      try cluster["n1"].require("rm", ["/run/checks/hang"])
       try await cluster.holder(is: "n1")
       try await cluster.wait(until: "no sleep process is left") {
         try !cluster["n1"].run("pgrep", ["-f", "sleep 400"]).status.isSuccess

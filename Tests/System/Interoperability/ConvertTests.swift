@@ -51,7 +51,7 @@ struct ConvertTests {
 
       let row = try #require(router.rows.first { $0.fault == "tracker" && $0.node == router.holder })
       let after = try #require(row.after.first)
-      try testbed[router.holder].run("rm", ["/run/ok"])
+      try testbed[router.holder].require("rm", ["/run/ok"])
       let daemon = try #require(daemons[router.holder])
       try await eventually(within: .seconds(20), "keepalived reports the failed check: \(daemon.log)") {
         daemon.log.contains("now returning 1") || daemon.log.contains("FAULT")
@@ -94,7 +94,7 @@ struct ConvertTests {
       try cluster.write(text: laptop.run("cat", ["/run/new.yaml"]).output)
       for node in ["n1", "n2"] { try cluster.start(node) }
       for (name, _, _) in instances { try await cluster.holder(of: name, is: "n1") }
-      try cluster["n1"].run("ip", ["link", "set", links[1], "down"])
+      try cluster["n1"].require("ip", ["link", "set", links[1], "down"])
       for (name, _, _) in instances { try await cluster.holder(of: name, is: "n2") }
     }
   }

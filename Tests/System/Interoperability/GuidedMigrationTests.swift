@@ -123,7 +123,7 @@ struct GuidedMigrationTests {
 
       // The cluster then behaves as `plan` predicted.
       let row = try #require(router.rows.first { $0.fault == "tracker" && $0.node == "n1" })
-      try testbed["n1"].run("rm", ["/run/web-is-fine"])
+      try testbed["n1"].require("rm", ["/run/web-is-fine"])
       try await eventually(within: .seconds(20), "\(row.after) holds the address, not \(holders())") {
         holders() == [row.after.first]
       }

@@ -54,10 +54,10 @@ struct InterfaceTests {
   func administrativelyDown() async throws {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
-      try cluster["n1"].run("ip", ["link", "set", "eth0", "down"])
+      try cluster["n1"].require("ip", ["link", "set", "eth0", "down"])
       try await expectInitialize("interface eth0 is down or has no carrier", on: "n1", in: cluster)
       try await cluster.holder(is: "n2")
-      try cluster["n1"].run("ip", ["link", "set", "eth0", "up"])
+      try cluster["n1"].require("ip", ["link", "set", "eth0", "up"])
       try await cluster.holder(is: "n1")
     }
   }
@@ -90,7 +90,7 @@ struct InterfaceTests {
         try cluster.start(node.name)
       }
       try await cluster.holder(is: "n1")
-      try cluster["n1"].run("ip", ["link", "delete", "vip0"])
+      try cluster["n1"].require("ip", ["link", "delete", "vip0"])
       let words = named ? "there is no interface vip0" : "no interface holds this node's address 10.7.0.1"
       try await expectInitialize(words, on: "n1", in: cluster)
       try await cluster.holder(is: "n2")
@@ -108,7 +108,7 @@ struct InterfaceTests {
         try cluster.start(node.name)
       }
       try await cluster.holder(is: "n1")
-      try cluster["n1"].run("ip", ["link", "delete", "public0"])
+      try cluster["n1"].require("ip", ["link", "delete", "public0"])
       try await expectInitialize("there is no interface public0", on: "n1", in: cluster)
       try await cluster.holder(is: "n2")
       try addInterface("public0", on: cluster["n1"])
@@ -123,7 +123,7 @@ struct InterfaceTests {
       for node in cluster.testbed.nodes { try cluster.start(node.name) }
       try await expectInitialize("no interface holds this node's address 10.0.10.31", on: "n1", in: cluster)
       try await cluster.holder(is: "n2")
-      try cluster["n1"].run("ip", ["addr", "add", "10.0.10.31/24", "dev", "eth0"])
+      try cluster["n1"].require("ip", ["addr", "add", "10.0.10.31/24", "dev", "eth0"])
       try await cluster.holder(is: "n1")
     }
   }
@@ -131,7 +131,7 @@ struct InterfaceTests {
   @Test("vipd does not remove an address that another program had added before vipd started")
   func foreignAddress() async throws {
     try await Cluster.with(ClusterFile(), daemons: false) { cluster in
-      try cluster["n1"].run("ip", ["addr", "add", "10.0.10.39/24", "dev", "eth0"])
+      try cluster["n1"].require("ip", ["addr", "add", "10.0.10.39/24", "dev", "eth0"])
       try cluster.start("n1")
       try await cluster.wait(until: "n1 is Active") { try cluster.router(on: "n1").state == .active }
       try await cluster.stop("n1")

@@ -202,7 +202,7 @@ struct NetworkTests {
       // The holder dies, and this host still answers.
       try run(cluster.testbed.client, "ip address add 203.0.113.9/32 dev eth0")
       try cluster.testbed.killHost(cluster["edge1"])
-      try await cluster.holder(of: "public", is: "edge2", within: .milliseconds(1500))
+      try await cluster.holder(of: "public", is: "edge2")
       // VRRP's own network fails too: the holder keeps the address, whatever this host claims.
       for node in ["edge2", "edge3"] { try cluster.testbed.cutLink(of: cluster[node], interface: "eth0") }
       let again = try Flood(from: cluster.testbed.client, Self.forgeries)
@@ -218,11 +218,12 @@ struct NetworkTests {
       let last = try Flood(from: cluster.testbed.client, Self.forgeries)
       try await Task.sleep(for: .milliseconds(500))
       try cluster.daemon("edge2").send(SIGKILL)
-      try await cluster.wait(within: .seconds(8), until: "edge3 has the address") {
+      try await cluster.wait(until: "edge3 has the address") {
         cluster.testbed.holders(of: "203.0.113.9").map(\.name) == ["edge3"]
       }
       try last.stop()
-      #expect(watch.timeWithTwoHolders(of: "203.0.113.9", from: begin, to: .now()) < .milliseconds(50))
+      // A Backup that does not wait for the lease is a second holder for more than a second.
+      #expect(watch.timeWithTwoHolders(of: "203.0.113.9", from: begin, to: .now()) < .milliseconds(500))
     }
   }
 

@@ -119,7 +119,7 @@ struct FaultTests {
   @Test("Host death, and the boot of a new host")
   func host() async throws {
     try await withTraffic { testbed, node, service, client in
-      try node.run("ip", ["addr", "add", "10.0.10.39/24", "dev", "eth0"])
+      try node.require("ip", ["addr", "add", "10.0.10.39/24", "dev", "eth0"])
       try await expectOutage(client) {
         try testbed.killHost(node)
         #expect(!node.isAlive && !service.isRunning && node.addresses.isEmpty)

@@ -30,7 +30,7 @@ struct TestbedTests {
       let result = try node.run("sh", ["-c", "cat; echo $WORD >&2; exit 3"], environment: ["WORD": "b"], input: "a ")
       #expect(result == CommandResult(status: .exited(3), output: "a b\n"))
       #expect(throws: TestbedError("no-such-program: cannot execute", cause: "no such file or directory")) {
-        try node.run("no-such-program")
+        _ = try node.run("no-such-program")
       }
       let sleeper = try node.spawn("sleep", ["1000"])
       #expect(sleeper.isRunning)
@@ -48,7 +48,7 @@ struct TestbedTests {
       let node = testbed["n3"]
       #expect(node.holds("10.0.10.33") && node.holds("fd10::33"))
       let length = address.contains(":") ? 64 : 24
-      try node.run("ip", ["addr", "add", "\(address)/\(length)", "dev", "eth0"])
+      try node.require("ip", ["addr", "add", "\(address)/\(length)", "dev", "eth0"])
       #expect(node.addresses.contains(NodeAddress(interface: "eth0", address: address, prefixLength: length)))
       #expect(testbed.holders(of: address).map(\.name) == ["n3"])
       try node.deleteAddress("\(address)/\(length)")

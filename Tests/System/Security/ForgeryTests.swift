@@ -74,7 +74,7 @@ struct ForgeryTests {
       try await cluster.holder(is: "n1")
       let client = try await cluster.client()
       let before = try cluster.testbed.nodes.map { try cluster.router(on: $0.name).transitions }
-      try cluster.testbed.client.run("ip", ["route", "add", "224.0.0.0/4", "dev", "eth0"])
+      try cluster.testbed.client.require("ip", ["route", "add", "224.0.0.0/4", "dev", "eth0"])
       let wire = try await Capture(on: cluster["n1"], "ip proto 112 and ether src 02:00:00:00:03:00")
       for forgery in Self.forgeries {
         let node = forgery.destination == "10.0.10.32" ? "n2" : "n1"

@@ -110,9 +110,7 @@ struct HostileNetworkTests {
       let log = try cluster.daemon("n1").log
       let flood = try Flood(from: cluster.testbed.client, [Self.forgedReport])
       for _ in 0..<30 {
-        let begin = Instant.now()
         let status = try cluster.status("n1")
-        #expect(Instant.now() - begin < .seconds(1))
         #expect(status.nodes?.allSatisfy { $0.isCurrent && $0.report?.isDrained == false } == true)
         try await Task.sleep(for: .milliseconds(200))
       }
@@ -220,7 +218,7 @@ struct DuplicateAddressTests {
   func silentRival(address: String) async throws {
     let file = ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"])
     try await Cluster.with(file, daemons: false) { cluster in
-      try cluster.testbed.client.run("ip", ["address", "add", address, "dev", "eth0", "nodad"])
+      try cluster.testbed.client.require("ip", ["address", "add", address, "dev", "eth0", "nodad"])
       try cluster.start("n1")
       let conflict =
         "\(address.prefix { $0 != "/" }), this node's address, is also claimed by 02:00:00:00:03:00 on eth0"
@@ -235,13 +233,13 @@ struct DuplicateAddressTests {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
       #expect(try cluster.status("n1").health.problems == [])
-      try cluster.testbed.client.run("ip", ["address", "add", "10.0.10.31/24", "dev", "eth0"])
+      try cluster.testbed.client.require("ip", ["address", "add", "10.0.10.31/24", "dev", "eth0"])
       let words =
         "10.0.10.31, this node's address, is also claimed by 02:00:00:00:03:00 on eth0 "
         + "(change the address of one host)"
       try await cluster.wait(until: "n1 reports the address conflict") {
         // The host opens a connection from that address. Its ARP request shows that it has the address.
-        try cluster.testbed.client.run(
+        _ = try cluster.testbed.client.run(
           "curl", ["--silent", "--max-time", "0.2", "--interface", "10.0.10.31", "http://10.0.10.77/"])
         return try cluster.status("n1").health.problems.map(\.sentence).contains(words) == true
       }

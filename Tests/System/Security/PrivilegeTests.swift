@@ -39,9 +39,9 @@ struct PrivilegeTests {
       ])
     try await Cluster.with(file, services: false, daemons: false) { cluster in
       let node = cluster["n1"]
-      try node.run("install", ["-d", "-m", "777", "/run/report"])
+      try node.require("install", ["-d", "-m", "777", "/run/report"])
       try addAccounts(to: node)
-      try node.run("install", ["-g", "2006", "-m", "660", "/dev/null", "/run/docker.sock"])
+      try node.require("install", ["-g", "2006", "-m", "660", "/dev/null", "/run/docker.sock"])
       let daemon = try cluster.start("n1")
       try await cluster.wait(until: "n1 is Active, and its script has run") {
         try cluster.router(on: "n1").state == .active && cluster.tracker("report", on: "n1").up
@@ -80,7 +80,7 @@ struct PrivilegeTests {
 
       // Every user may read this file, but it is not one of vipd's.
       try node.write(cluster.fileText, toRun: "report/vipd.yaml")
-      try node.run("ln", ["-sf", "/run/report/vipd.yaml", "/run/rehearsal/vipd.yaml"])
+      try node.require("ln", ["-sf", "/run/report/vipd.yaml", "/run/rehearsal/vipd.yaml"])
       let reload = try node.run(Programs.beside("vipctl"), ["reload"]).output
       #expect(reload.contains("permission denied") != daemon.log.contains("Landlock is not available"), "\(reload)")
     }
@@ -92,7 +92,7 @@ struct PrivilegeTests {
     let file = ClusterFile(trackers: ["report": "script: \"\(report)\", shell: true, weight: -10"])
     try await Cluster.with(file, services: false, daemons: false) { cluster in
       let node = cluster["n1"]
-      try node.run("install", ["-d", "-m", "777", "/run/report"])
+      try node.require("install", ["-d", "-m", "777", "/run/report"])
       try cluster.start("n1")
       try await cluster.wait(until: "the script has run") {
         try node.run("test", ["-e", "/run/report/done"]).status.isSuccess

@@ -44,7 +44,7 @@ struct SigningTests {
 
       // Without the secrets that it had learned.
       try await cluster.stop("n1")
-      try cluster["n1"].run("rm", ["/run/vipd/state.json"])
+      try cluster["n1"].require("rm", ["/run/vipd/state.json"])
       try cluster.start("n1")
       try await cluster.holder(is: "n1")
       try await cluster.wait(until: "both report") { try cluster.status("n1").nodes?.allSatisfy(\.isCurrent) == true }

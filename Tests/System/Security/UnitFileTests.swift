@@ -31,7 +31,7 @@ struct UnitFileTests {
       func start(_ name: String, credentials: String?) throws -> NodeProcess {
         let node = cluster[name]
         let path = try node.write(cluster.fileText, toRun: "rehearsal/vipd.yaml")
-        try node.run("install", ["-d", "/run/vipd"])
+        try node.require("install", ["-d", "/run/vipd"])
         if let credentials { try node.write(credentials, toRun: "credentials/vrrp") }
         return try node.spawn(
           Programs.beside("vipd"), ["--config", path, "--node", name, "--control", "/run/vipd/vipd.sock"],
@@ -67,7 +67,7 @@ struct UnitFileTests {
     try await Cluster.with(ClusterFile(trackers: [:]), services: false, daemons: false) { cluster in
       let node = cluster["n1"]
       // systemd creates this directory for the unit's user, which is `nobody` here.
-      try node.run("install", ["-d", "-m", "755", "-o", "nobody", "/run/vipd"])
+      try node.require("install", ["-d", "-m", "755", "-o", "nobody", "/run/vipd"])
       let path = try node.write(cluster.fileText, toRun: "rehearsal/vipd.yaml")
       for attempt in ["first", "second"] {
         let daemon = try node.spawn(

@@ -90,7 +90,7 @@ struct DoctorTestbed: Sendable {
   /// Installs a stub for a program that the node does not have, such as `systemctl` or `scp`.
   func standIn(_ program: String, on node: String, _ script: String) throws {
     try testbed[node].write("#!/bin/sh\n\(script)\n", toRun: "bin/\(program)")
-    try testbed[node].run("chmod", ["755", "/run/bin/\(program)"])
+    try testbed[node].require("chmod", ["755", "/run/bin/\(program)"])
   }
 }
 

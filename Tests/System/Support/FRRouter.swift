@@ -29,7 +29,7 @@ struct FRRouter {
   /// - Returns: the processes of zebra and vrrpd, which run until they are stopped.
   func start() throws -> [NodeProcess] {
     // Otherwise the kernel of a Backup answers ARP requests on eth0 for the addresses of the macvlan devices.
-    _ = try node.run("sysctl", ["-w", "net.ipv4.conf.eth0.arp_ignore=1"])
+    try node.require("sysctl", ["-w", "net.ipv4.conf.eth0.arp_ignore=1"])
     let hex = (vrid < 16 ? "0" : "") + String(vrid, radix: 16)
     try makeDevice("vrrp4-\(vrid)", "00:00:5e:00:01:\(hex)", [ipv4])
     try makeDevice("vrrp6-\(vrid)", "00:00:5e:00:02:\(hex)", ipv6)
@@ -48,7 +48,7 @@ struct FRRouter {
     try node.write("\n", toRun: "frr/zebra.conf")
     try node.write("\n", toRun: "frr/vtysh.conf")
     // They run as the user frr, which creates files there.
-    _ = try node.run("chown", ["-R", "frr:frr", "/run/frr"])
+    try node.require("chown", ["-R", "frr:frr", "/run/frr"])
     return try ["zebra", "vrrpd"].map { daemon in
       try node.spawn(
         "/usr/lib/frr/\(daemon)",

@@ -56,7 +56,7 @@ struct SplitBrainMeasurement: Sendable, Codable {
     case .firewall: try drop("ip protocol 112", on: testbed["n2"])
     case .oneWay: try drop("ip saddr 10.0.10.31 ip protocol 112", on: testbed["n2"])
     case .newNode: _ = try daemon(contender, interval: cause.interval, among: testbed.nodes).start(testbed["n1"])
-    case .kill: try testbed["n1"].run("pkill", ["-KILL", "-x", contender.rawValue])
+    case .kill: try testbed["n1"].require("pkill", ["-KILL", "-x", contender.rawValue])
     }
   }
 

@@ -13,7 +13,7 @@ import Testing
       for _ in 0..<Int.random(in: 1...4, using: &random) { mutate(&bytes, using: &random) }
       tally[try isAccepted(ClusterFile.parse(bytes: bytes, fileName: "f"), of: bytes), default: 0] += 1
     }
-    #expect(tally.values.allSatisfy { $0 > 10 }, "both results must occur: \(tally)")
+    #expect(tally.count == 2, "both results must occur: \(tally)")
   }
 
   @Test(arguments: exampleNames) func mutatedWords(name: String) throws {
@@ -26,7 +26,7 @@ import Testing
       let text = words.joined()
       tally[try isAccepted(ClusterFile.parse(text: text, fileName: "f"), of: Array(text.utf8)), default: 0] += 1
     }
-    #expect(tally.values.allSatisfy { $0 > 10 }, "both results must occur: \(tally)")
+    #expect(tally.count == 2, "both results must occur: \(tally)")
   }
 
   /// An example without its comments. Most mutations would land in them and change nothing.

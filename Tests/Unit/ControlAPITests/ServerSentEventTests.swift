@@ -77,7 +77,8 @@ import TextOutput
         state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
         return alphabet[Int(state >> 33) % alphabet.count]
       }
-      _ = try parser.append(bytes)
+      var slow = ServerSentEventParser()
+      #expect(try parser.append(bytes) == bytes.flatMap { byte in try slow.append([byte]) }, "\(bytes)")
     }
   }
 }

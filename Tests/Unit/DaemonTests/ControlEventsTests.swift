@@ -138,6 +138,7 @@ import Testing
       _ = try await client.receive(until: ": vipd's events")
       server.daemon.events.publish(Self.event("plain"))
       let text = try await client.receive(until: "plain")
+      #expect(text.hasPrefix("HTTP/1.0 200") && text.contains("\r\n\r\n: vipd's events"), "\(text)")
       #expect(!text.lowercased().contains("chunked"))
     }
   }

@@ -362,6 +362,7 @@ import VRRP
     interface.addresses.append(Bench.held("10.0.0.9" + prefix))
     let bench = try Bench(interfaces: [interface])
     try await bench.becomesActive()
+    #expect(await bench.agent.status().health.problems.map(\.kind) == [.unmanagedAddress])
     await bench.end()
     let touched = bench.host.calls.contains { call in
       switch call {

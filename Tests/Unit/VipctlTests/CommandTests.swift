@@ -97,7 +97,7 @@ import TextOutput
     fputs(SwarmCommand(["192.0.2.39/24"])?.fileText ?? "", file)
     fclose(file)
     let run = try await vipctl("doctor", "--listen", "0", "--config", path, "--control", "/nonexistent/vipd.sock")
-    #expect(!run.output.isEmpty && !run.output.contains("vipd rejects it"), "\(run)")
+    #expect(run.code == 3 && run.output.contains("this host is not a manager of a Docker Swarm"), "\(run)")
   }
 
   @Test("Managers are read from Docker's list as vipd does: by address and labels, and without workers")

@@ -116,7 +116,7 @@ extension FaultTestCluster {
 
   private func diskFull() async throws {
     // Fills the disk until less than a page is free.
-    try holder.run("sh", ["-c", "dd if=/dev/zero of=/run/vipd/full bs=4k 2>/run/dd; :"])
+    try holder.require("sh", ["-c", "dd if=/dev/zero of=/run/vipd/full bs=4k 2>/run/dd; :"])
     try await drained()
     try require(holder.run("rm", ["/run/vipd/full"]), "rm")
   }

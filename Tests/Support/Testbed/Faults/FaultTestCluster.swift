@@ -63,7 +63,7 @@ package final class FaultTestCluster {
       for node in testbed.nodes {
         try await node.startHTTPService()
         // A small file system, which a test can fill.
-        try node.run("sh", ["-c", "mkdir -p /run/vipd && mount -t tmpfs -o size=256k,mode=755 tmpfs /run/vipd"])
+        try node.require("sh", ["-c", "mkdir -p /run/vipd && mount -t tmpfs -o size=256k,mode=755 tmpfs /run/vipd"])
         try start(node)
       }
       try await settle()
@@ -88,7 +88,7 @@ package final class FaultTestCluster {
 
   /// Sends a signal to all processes of the daemon on a node.
   func signal(_ signal: String, _ node: TestbedNode) throws {
-    try node.run("pkill", ["-\(signal)", "-x", candidate.processName])
+    try node.require("pkill", ["-\(signal)", "-x", candidate.processName])
   }
 
   /// Waits until only n1 has held the address for three intervals, at least 300 ms, in which the other nodes become Backups.

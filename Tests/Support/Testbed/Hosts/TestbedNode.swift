@@ -57,8 +57,7 @@ public final class TestbedNode: Sendable {
     return process
   }
 
-  /// Runs a program and blocks until it ends, so only for short ones.
-  @discardableResult
+  /// Runs a program and blocks until it ends, so only for short ones. The caller must look at its status.
   public func run(
     _ program: String, _ arguments: [String] = [], environment: [String: String] = [:], input: String = ""
   ) throws(TestbedError) -> CommandResult {
@@ -68,7 +67,7 @@ public final class TestbedNode: Sendable {
   /// Runs a program that must succeed.
   ///
   /// - Parameter onlyNetwork: whether it joins only the node's network namespace.
-  package func require(
+  public func require(
     _ program: String, _ arguments: [String], input: String = "", onlyNetwork: Bool = false
   ) throws(TestbedError) {
     try living().start(program, arguments, input: input, onlyNetwork: onlyNetwork).result()

@@ -13,7 +13,7 @@ public final class Capture: Sendable {
   /// - Parameter filter: in the syntax of pcap-filter(7).
   public init(on node: TestbedNode, interface: String = "eth0", _ filter: String) async throws {
     self.node = node
-    try node.run("mkdir", ["-p", "/run/capture"])
+    try node.require("mkdir", ["-p", "/run/capture"])
     path = "/run/capture/\(interface)-\(Instant.now().sinceBoot.components.attoseconds).pcap"
     // Write each packet immediately. Packets in a buffer would be lost at the end of the recording. The kernel's buffer holds
     // what hundreds of virtual routers send at once: 20,000 KiB for packets of at most 2,048 bytes.

@@ -19,7 +19,7 @@ extension TestbedNode {
 
   func signalAll(_ signal: String) throws(TestbedError) {
     // `kill` fails if there are no other processes.
-    try run("sh", ["-c", "kill -\(signal) -1; :"])
+    try require("sh", ["-c", "kill -\(signal) -1; :"])
   }
 
   /// Whether the node has an address now, which is given without prefix length.

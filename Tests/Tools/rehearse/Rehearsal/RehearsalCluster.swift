@@ -1,12 +1,12 @@
 // The nodes of a rehearsal and what runs on them: the daemon, and a stub for each thing that a tracker checks.
 
-import Testbed
 import CLinux
 import Configuration
 import ControlAPI
 import Glibc
 import HostTools
 import NetworkTypes
+import Testbed
 import TextOutput
 
 actor RehearsalCluster {
@@ -32,7 +32,7 @@ actor RehearsalCluster {
   /// Starts the stubs and the daemon on every node.
   func start() async throws {
     for route in configuration.routesForClient {
-      try testbed.client.run("ip", ["route", "add", route.address.description, "dev", route.interface])
+      try testbed.client.require("ip", ["route", "add", route.address.description, "dev", route.interface])
     }
     for node in testbed.nodes { try await startStubs(on: node) }
     for node in testbed.nodes { try startDaemon(on: node) }
