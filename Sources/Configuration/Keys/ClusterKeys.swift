@@ -99,8 +99,7 @@ extension ClusterConfiguration.Control {
         "The Unix socket that `vipctl` connects to. Default: `\(standardSocket)`."),
       Key(
         "listen", \.listen, listenFormat, example: "127.0.0.1:9112",
-        "The IP address and port for monitoring, read-only, or `off`. Default: `127.0.0.1:9112`. If the other nodes can reach it, "
-          + "`vipctl doctor` compares the nodes' files."),
+        "The IP address and port for monitoring, read-only, or `off`. Default: `127.0.0.1:9112`."),
     ])
 
   /// `sockaddr_un.sun_path` has 108 bytes, and the last one is 0.
