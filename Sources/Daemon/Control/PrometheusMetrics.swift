@@ -127,7 +127,7 @@ enum PrometheusMetrics {
       ["active_node": $0.node ?? "", "active_address": $0.address]
     }
     page.add("virtual_router_active_router_info", "Always 1; the labels name the holder that this node knows.", holders)
-    let addresses = all.each(\.addresses) { ["address": $0.address, "interface": $0.interface ?? ""] }
+    let addresses = all.each(\.addresses) { ["address": $0.address, "address_interface": $0.interface ?? ""] }
     page.add("virtual_address_installed", "Whether this host's kernel holds the virtual address.", addresses) {
       $1.installed
     }

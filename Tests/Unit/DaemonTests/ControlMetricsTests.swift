@@ -60,7 +60,7 @@ import Testing
         vipd_virtual_router_active_router_info{\(router),active_node="swarm1",active_address="10.0.10.31"} 1
         # HELP vipd_virtual_address_installed Whether this host's kernel holds the virtual address.
         # TYPE vipd_virtual_address_installed gauge
-        vipd_virtual_address_installed{\(router),address="10.0.10.39/24",interface=""} 1
+        vipd_virtual_address_installed{\(router),address="10.0.10.39/24",address_interface=""} 1
         # HELP vipd_virtual_router_transitions_total Changes of state.
         # TYPE vipd_virtual_router_transitions_total counter
         vipd_virtual_router_transitions_total{\(router)} 1
@@ -143,6 +143,8 @@ import Testing
       var names: Set<String> = []
       for line in PrometheusMetrics.text(for: status).split(separator: "\n") where !line.hasPrefix("#") {
         #expect(line.wholeMatch(of: /vipd_[a-z_]+(\{([a-z_]+="[^"\\]*",?)+\})? -?[0-9.]+/) != nil, "\(line)")
+        let labels = line.matches(of: /(\w+)="/).map(\.output.1)
+        #expect(Set(labels).count == labels.count, "a label appears twice: \(line)")
         #expect(names.insert(String(line.prefix { $0 != " " })).inserted, "duplicate: \(line)")
       }
     }
