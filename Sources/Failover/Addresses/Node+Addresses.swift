@@ -206,7 +206,11 @@ extension Node {
     let expected = Set(
       routers.flatMap { $0.installed.map(\.place) } + pendingRemovals.flatMap(\.places))
     for stray in present.ours where !expected.contains(stray) && (isStart || !present.isLeased(stray)) {
-      let router = routers.first { router in router.has(stray.address.address, on: stray.interfaceIndex) }
+      let router = routers.first { router in
+        // Without a placement, it is not known on which interface a link-local address was.
+        router.has(stray.address.address, on: stray.interfaceIndex)
+          || router.placement == nil && router.configuration.addresses.contains { $0.address == stray.address }
+      }
       // Addresses that are not in the file may belong to another vipd on this host.
       guard let router else {
         if isStart, !present.isLeased(stray) {
