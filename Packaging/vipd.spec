@@ -37,11 +37,12 @@ exit 0
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload || :
 if [ "$1" -gt 1 ] && systemctl is-active --quiet vipd.service; then
-  # A restart moves no address. If the new version rejects the cluster file, the old one keeps running.
-  if vipctl check >/dev/null; then
+  # A restart moves no address. The old version keeps running if the new one rejects the cluster file, or if
+  # the reload shows that the user vipd cannot read the file or its keys.
+  if vipctl check >/dev/null && vipctl reload >/dev/null; then
     systemctl restart vipd.service || :
   else
-    echo "vipd: the old version is still running (vipctl check, then systemctl restart vipd)" >&2
+    echo "vipd: the old version is still running (vipctl check, vipctl reload, then systemctl restart vipd)" >&2
   fi
 fi
 /usr/lib/systemd/systemd-sysctl --prefix=/net/ipv4/ip_nonlocal_bind --prefix=/net/ipv6/ip_nonlocal_bind || :

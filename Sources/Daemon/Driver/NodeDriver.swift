@@ -158,12 +158,25 @@ extension NodeDriver {
   }
 
   /// Ends without a release, as in a crash, but with whole leases and with the connections kept. No other node takes over before the
-  /// leases end, so a vipd that starts by then continues as the holder. Addresses without a lease are handed over instead.
+  /// leases end, so a vipd that starts by then continues as the holder. Without a lease, or if the cluster file has changed, this stops in order instead.
   func endForRestart() {
     guard !isStopping else { return }
     guard node.routers.allSatisfy({ router in !router.isActive || router.configuration.lease != nil }) else {
       return stop(because: "a restart, and addresses without a lease cannot wait for it")
     }
+    Task {
+      // The next vipd knows only its own file, so it would not stop the units and remove the routes of this one's. And the helpers
+      // look for it at the present socket.
+      let next = try? await readFile().get()
+      guard next?.digest == digest, next?.cluster.control.socket == setup.configuration.cluster.control.socket else {
+        return stop(because: "a restart with another cluster file")
+      }
+      leaveToSuccessor()
+    }
+  }
+
+  private func leaveToSuccessor() {
+    guard !isStopping else { return }
     logger.notice("ending for a restart; the addresses stay until their lease ends")
     handle(.refresh)
     (isStopping, isRestarting) = (true, true)

@@ -49,6 +49,19 @@ struct RestartTests {
     }
   }
 
+  @Test("With a changed cluster file, vipd stops in order, because the next one would not know the old routes")
+  func changedFile() async throws {
+    let file = ClusterFile(more: ["routes: [{to: 192.0.2.0/24, via: 10.0.10.1, source: 10.0.10.31}]"])
+    try await Cluster.with(file, services: false) { cluster in
+      try await cluster.wait(until: "n1 has the route") { try cluster["n1"].shell("ip route").contains("192.0.2.0/24") }
+      try cluster.write(ClusterFile())
+      try cluster["n1"].perform("pkill -USR2 -o -x vipd")
+      try await cluster.daemon("n1").wait()
+      #expect(try !cluster["n1"].shell("ip route").contains("192.0.2.0/24"))
+      #expect(try cluster.daemon("n1").log.contains("stopping: a restart with another cluster file"))
+    }
+  }
+
   @Test("Addresses without a lease are handed over, because nothing would remove them")
   func withoutLease() async throws {
     try await Cluster.with(ClusterFile(more: ["lease: off"]), services: false) { cluster in
