@@ -101,7 +101,7 @@ let package = Package(
     pureModule(
       "Sources/Simulator",
       ["Failover", "Configuration", "VRRP", "NetworkTypes", .product(name: "HeapModule", package: "swift-collections")]),
-    module("Sources/Configuration", ["VRRP", "NetworkTypes", "TextOutput", "CLibyaml"]),
+    module("Sources/Configuration", ["VRRP", "NetworkTypes", "TextOutput", "CLibyaml"], settings: optimized),
 
     // MARK: The host
     module(
