@@ -196,7 +196,7 @@ let package = Package(
     program("Tests/Tools/explore", ["SimulatedScenarios", "Simulator", "CLinux"], exclude: ["run"]),
     program("Tests/Tools/draw", ["Testbed"]),
     // For `swift build --target programs`.
-    .target(name: "programs", dependencies: ["vipd", "vipctl", "rehearse", "stub"], path: "Packaging/programs"),
+    .target(name: "programs", dependencies: ["vipd", "vipctl", "rehearse", "stub"], path: "Tests/Tools/programs"),
   ]
 )
 

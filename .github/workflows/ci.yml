@@ -31,7 +31,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      - run: Packaging/artifacts ${{ matrix.artifact }} "$RUNNER_TEMP/release"
+      - run: Packaging/scripts/artifacts ${{ matrix.artifact }} "$RUNNER_TEMP/release"
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.artifact }}-${{ matrix.runner }}
@@ -48,7 +48,7 @@ jobs:
         with:
           path: ${{ runner.temp }}/release
           merge-multiple: true
-      - run: Packaging/artifacts checksums "$RUNNER_TEMP/release"
+      - run: Packaging/scripts/artifacts checksums "$RUNNER_TEMP/release"
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes "$RUNNER_TEMP"/release/*
         env:
           GH_TOKEN: ${{ github.token }}

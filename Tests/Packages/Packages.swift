@@ -1,4 +1,4 @@
-// The packages of `Packaging/deb` and `Packaging/rpm`, and the system that hosts boot. `Tests/run` builds them before it runs
+// The packages of `Packaging/scripts/deb` and `Packaging/scripts/rpm`, and the system that hosts boot. `Tests/run` builds them before it runs
 // these tests.
 
 import Glibc

@@ -1,4 +1,4 @@
-// The way from a tag to the files of a release: the workflow, `Packaging/artifacts`, and the Dockerfile, with a real Docker.
+// The way from a tag to the files of a release: the workflow, `Packaging/scripts/artifacts`, and the Dockerfile, with a real Docker.
 //
 // Swift's images cannot be downloaded here, and a build in them takes ten minutes. So the base image is busybox, and the scripts that
 // the Dockerfile runs copy what `Tests/run` has made with the real ones.
@@ -18,8 +18,8 @@ struct ReleaseTests {
   func workflow() throws {
     let workflow = try Self.text(of: ".github/workflows/ci.yml")
     let programs = workflow.matches(of: /- run: (\S+)/).map(\.output.1)
-    #expect(programs == ["git", "Tests/run", "Packaging/artifacts", "Packaging/artifacts", "gh"])
-    let dockerfile = try Self.text(of: "Packaging/Dockerfile")
+    #expect(programs == ["git", "Tests/run", "Packaging/scripts/artifacts", "Packaging/scripts/artifacts", "gh"])
+    let dockerfile = try Self.text(of: "Packaging/docker/Dockerfile")
     let artifacts = try #require(workflow.firstMatch(of: /artifact: \[image, (.+)\]/)).output.1.split(separator: ", ")
     #expect(artifacts.filter { !dockerfile.contains(" \($0) (") } == [])
     let swift = try #require(Self.text(of: "README.md").firstMatch(of: /Swift ([0-9]+\.[0-9]+)/)).output.1
@@ -28,11 +28,11 @@ struct ReleaseTests {
 
   /// A copy of the repository's build files, and base images with and without apt.
   private static let setUp = """
-    mkdir -p /run/clone/Packaging /run/clone/built /run/base/bin /run/base/usr/bin
+    mkdir -p /run/clone/Packaging/scripts /run/clone/built /run/base/bin /run/base/usr/bin
     cd "$1"
-    cp --parents .dockerignore Packaging/Dockerfile Packaging/artifacts Sources/ControlAPI/Messages/Version.swift /run/clone
+    cp --parents .dockerignore Packaging/docker/Dockerfile Packaging/scripts/artifacts Sources/ControlAPI/Messages/Version.swift /run/clone
     cp .build/packages/*.deb .build/packages/*.rpm .build/image/files.tar /run/clone/built
-    cd /run/clone/Packaging
+    cd /run/clone/Packaging/scripts
     echo '#!/bin/sh' | tee release deb rpm image
     for kind in deb rpm; do echo "mkdir \\$1 && cp built/*.$kind \\$1" >>$kind; done
     echo 'mkdir $1 && tar -xf built/files.tar -C $1' >>image
@@ -59,7 +59,8 @@ struct ReleaseTests {
       _ = try await DockerEngine.start(on: node)
       _ = try shell(Self.setUp)
       _ = try shell(
-        "for each in bookworm rhel-ubi9 image checksums; do /run/clone/Packaging/artifacts $each /run/release; done")
+        "for each in bookworm rhel-ubi9 image checksums; do /run/clone/Packaging/scripts/artifacts $each /run/release; done"
+      )
 
       let verified = try shell("cd /run/release && sha256sum --check SHA256SUMS").split(separator: "\n")
       let kinds = verified.map { line in line.firstMatch(of: /(bookworm\.deb|rhel-ubi9\.rpm|\.tar\.gz): OK$/)?.output.1

@@ -28,7 +28,7 @@ struct DocumentationTests {
   func alerts() throws {
     let page = try #require(try DocumentationPage.all().first { $0.name == "Operations.md" })
     let chapters = Set(page.text.matches(of: /## (Vipd\w+)\n/).map { String($0.output.1) })
-    let rules = "\(DocumentationPage.directory)/../../../Packaging/monitoring/vipd.rules.yml"
+    let rules = "\(Repository.root)/Packaging/monitoring/vipd.rules.yml"
     let alerts = try String(contentsOfFile: rules, encoding: .utf8).matches(of: /- alert: (\w+)\n/)
     #expect(chapters == Set(alerts.map { String($0.output.1) }))
   }

@@ -222,7 +222,7 @@ private final class SwarmHosts {
 
   /// `Tests/run` makes the image's files. Its settings are those that the Dockerfile's last stage adds to them.
   func loadImage(on node: String) throws {
-    let settings = "sed '1,/^COPY --from=files /d; /^#/d' \(Self.root)/Packaging/Dockerfile"
+    let settings = "sed '1,/^COPY --from=files /d; /^#/d' \(Self.root)/Packaging/docker/Dockerfile"
     try run("docker import --change \"$(\(settings))\" \(Self.root)/.build/image/files.tar vipd", on: node)
   }
 

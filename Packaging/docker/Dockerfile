@@ -1,10 +1,10 @@
 # Builds vipd on a machine that has only Docker. This is the only definition of the image:
 #
-#   docker build --file Packaging/Dockerfile --tag vipd .
+#   docker build --file Packaging/docker/Dockerfile --tag vipd .
 #
 # The .deb or the .rpm, built on the distribution that it is for, in the current directory (Docker before 23 needs DOCKER_BUILDKIT=1):
 #
-#   docker build --file Packaging/Dockerfile --target package --build-arg DISTRIBUTION=jammy --output . .
+#   docker build --file Packaging/docker/Dockerfile --target package --build-arg DISTRIBUTION=jammy --output . .
 #
 # DISTRIBUTION is a variant of Swift's official image: bookworm (Debian 12, Raspberry Pi OS), jammy (Ubuntu 22.04), noble (Ubuntu
 # 24.04), or rhel-ubi9 (RHEL, Rocky, and Alma 9).
@@ -13,16 +13,16 @@ ARG DISTRIBUTION=bookworm
 FROM swift:6.3-${DISTRIBUTION} AS build
 WORKDIR /vipd
 COPY . .
-RUN Packaging/release vipd vipctl
+RUN Packaging/scripts/release vipd vipctl
 
 FROM build AS packaging
-RUN if command -v apt-get; then Packaging/deb /package; else Packaging/rpm /package; fi
+RUN if command -v apt-get; then Packaging/scripts/deb /package; else Packaging/scripts/rpm /package; fi
 
 FROM scratch AS package
 COPY --from=packaging /package/ /
 
 FROM build AS files
-RUN Packaging/image /image
+RUN Packaging/scripts/image /image
 
 FROM scratch AS image
 COPY --from=files /image/ /

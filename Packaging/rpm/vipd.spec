@@ -1,4 +1,4 @@
-# The package for RHEL-like hosts. Packaging/rpm builds it from the files of Packaging/stage.
+# The package for RHEL-like hosts. Packaging/scripts/rpm builds it from the files of Packaging/scripts/stage.
 Name: vipd
 Version: %{version}
 Release: 1
