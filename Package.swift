@@ -116,7 +116,9 @@ let package = Package(
       "Sources/Daemon",
       ["Failover", "VRRP", "Configuration", "ControlAPI", "HealthChecks", "LinuxNetwork", "CLibcap", "CLinux", logging]
         + support + nio, resources: [.embedInCode("Control/LivePage.html")]),
-    program("Sources/vipd", ["Daemon", "Configuration", "ControlAPI", argumentParser, logging], linker: standalone),
+    program(
+      "Sources/vipd", ["Daemon", "Configuration", "ControlAPI", "TextOutput", argumentParser, logging],
+      linker: standalone),
     program(
       "Sources/vipctl",
       [
@@ -132,7 +134,7 @@ let package = Package(
     // MARK: What all of them use
     pureModule("Sources/Support/NetworkTypes"),
     module("Sources/Support/TextOutput"),
-    module("Sources/Support/HostTools", ["NetworkTypes", "CLinux"]),
+    module("Sources/Support/HostTools", ["NetworkTypes", "TextOutput", "CLinux"]),
     systemLibrary("CLibnl", pkgConfig: "libnl-route-3.0", apt: ["libnl-3-dev", "libnl-route-3-dev"]),
     systemLibrary("CLibcap", pkgConfig: "libcap", apt: ["libcap-dev"]),
     systemLibrary("CLibssl", pkgConfig: "openssl", apt: ["libssl-dev"]),

@@ -55,7 +55,7 @@ extension Vipctl {
   /// A monitoring system takes any code but 0 to 3 for a broken plugin.
   private static func reportWrongUsage(_ error: any Error) -> Never {
     Terminal.tell(fullMessage(for: error).hidingPasswords)
-    let isProbe = CommandLine.arguments.dropFirst().first == ProbeCommand.configuration.commandName
+    let isProbe = CommandLine.arguments.dropFirst().contains { $0 == ProbeCommand.configuration.commandName }
     exit(withError: isProbe ? ExitCode(3) : ExitCode.validationFailure)
   }
 

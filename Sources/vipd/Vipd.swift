@@ -6,6 +6,7 @@ import Configuration
 import ControlAPI
 import Daemon
 import Logging
+import TextOutput
 
 @main
 struct Vipd: ParsableCommand {
@@ -64,9 +65,14 @@ struct Vipd: ParsableCommand {
         "--interval and --keep-connections need addresses as arguments"
           + " (in a cluster file, give the virtual router `interval: 1s` or `connections: keep`)")
     }
+    if let swarmCommand {
+      // Now, and not after vipd has waited for Docker.
+      let diagnostics = ClusterFile.parse(text: swarmCommand.fileText, fileName: "").diagnostics
+      if let error = diagnostics.first(where: { $0.severity == .error }) { throw ValidationError(error.message) }
+    }
     guard !words.isEmpty, swarmCommand == nil else { return }
     throw ValidationError(
-      "\(words.joined(separator: " ")): not addresses with their prefix lengths and then a service, such as 192.168.20.39/24 proxy"
+      "\(words.joined(separator: " ").hidingPasswords): not addresses with their prefix lengths and then a service, such as 192.168.20.39/24 proxy"
         + " (the last number of the first address is the VRID, 1 to 255)")
   }
 

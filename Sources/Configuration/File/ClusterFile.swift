@@ -21,6 +21,8 @@ public enum ClusterFile {
     public let digest: String
     /// Whether the nodes are the managers of a Docker Swarm.
     public let followsSwarm: Bool
+    /// `control.socket`, even if other keys have errors: vipctl must still reach the vipd that has rejected them.
+    public let controlSocket: String?
 
     /// The configuration.
     /// - Throws: `InvalidClusterFile` with all diagnostics if there is none.
@@ -48,10 +50,12 @@ public enum ClusterFile {
     var problems = Problems()
     var configuration: ClusterConfiguration?
     var followsSwarm = false
+    var controlSocket: String?
     var content = bytes
     do {
       var root = try YAMLParser.parse(source, problems: &problems)
       followsSwarm = root.followsSwarm
+      controlSocket = root["control"]?["socket"]?.text
       if followsSwarm { root = root.withNodes(managers ?? root.exampleManagers) }
       // The list must be the same on all nodes too.
       if followsSwarm, managers != nil {
@@ -75,7 +79,7 @@ public enum ClusterFile {
     // Sorting is stable: at the same position, they stay in the order in which they were found.
     return Outcome(
       fileName: fileName, configuration: configuration, diagnostics: diagnostics.sorted { $0.position < $1.position },
-      digest: digest(of: content), followsSwarm: followsSwarm)
+      digest: digest(of: content), followsSwarm: followsSwarm, controlSocket: controlSocket)
   }
 
   /// FNV-1a, 64 bits.

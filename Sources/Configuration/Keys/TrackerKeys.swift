@@ -253,6 +253,8 @@ extension ClusterConfiguration.HTTPCheck {
     ])
 
   private static let urlFormat = Format<Self>.text("a URL that starts with http:// or https://") { text in
+    text.contains("@") ? "a user and a password are not supported (use a script)" : nil
+  } parse: { text in
     guard text.isVisibleASCII, let scheme = ["http://", "https://"].first(where: { text.lowercased().hasPrefix($0) })
     else { return nil }
     let rest = text.dropFirst(scheme.count).prefix { $0 != "#" }

@@ -1,6 +1,7 @@
 // Standard output and standard error of a command, and what its terminal supports.
 
 import Glibc
+import TextOutput
 
 package enum Terminal {
   package static var isTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
@@ -45,7 +46,7 @@ package enum Terminal {
   }
 
   /// Writes an error message to standard error.
-  package static func report(_ text: String) { tell("\(programName): \(text)") }
+  package static func report(_ text: String) { tell("\(programName): \(text.hidingPasswords)") }
 
   private static var programName: Substring { CommandLine.arguments.first?.split(separator: "/").last ?? "" }
 

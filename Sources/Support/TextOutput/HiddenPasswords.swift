@@ -4,7 +4,8 @@ extension String {
   /// With a `*` for each character of a password in `scheme://user:password@host`, so that columns stay where they are.
   public var hidingPasswords: String {
     guard contains("@") else { return self }
-    return replacing(#/(://[^\s:/@]*:)([^\s/]*)@/#) { match in
+    // The user may be an e-mail address, and the password may contain a slash. Digits before a slash are a port.
+    return replacing(#/(://[^\s:/]*:)(?!\d+/)([^\s'"]*)@/#) { match in
       match.output.1 + String(repeating: "*", count: match.output.2.count) + "@"
     }
   }

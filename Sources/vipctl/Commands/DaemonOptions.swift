@@ -34,7 +34,7 @@ struct DaemonOptions: ParsableArguments {
 
   /// - Parameter file: the cluster file whose `control.socket` applies if no option names one.
   func client(for file: String) -> ControlClient {
-    var socketOfFile: String? { try? ClusterFile.load(path: file).configuration?.control.socket }
+    var socketOfFile: String? { try? ClusterFile.load(path: file).controlSocket }
     let endpoint =
       url ?? .unix(path: control ?? Terminal.variable("VIPD_SOCKET") ?? socketOfFile ?? Self.standardSocket)
     return ControlClient(endpoint: endpoint, timeout: timeout.duration)

@@ -20,7 +20,9 @@ struct DrainCommand: AsyncParsableCommand {
       the command failed.
       """)
 
-  @Option(name: .customLong("for"), help: "Resume automatically after this time, such as 90s, 30m or 2h.")
+  @Option(
+    name: .customLong("for"),
+    help: ArgumentHelp("Resume automatically after this time, such as 90s, 30m or 2h.", valueName: "time"))
   var duration: TimeSpan?
 
   @Flag(help: "Release the addresses even if no other node takes over, and never hold them.")

@@ -69,6 +69,12 @@ struct CommandTests {
       try await cluster.wait(until: "vipctl shows the status") {
         try node.run(Programs.beside("vipctl"), ["status"]).output.contains("as n1 sees it")
       }
+      // A mistake in another key does not hide the socket.
+      try node.write(cluster.fileText + "control: {socket: /run/other.sock}\nbad: 1\n", toRun: "etc/vipd/vipd.yaml")
+      let reload = try node.run(Programs.beside("vipctl"), ["reload"])
+      #expect(reload.status == .exited(1) && reload.output.contains("unknown key 'bad'"), "\(reload)")
+      let usage = try node.run(Programs.beside("vipd"), ["10.0.10.39/24", "--interval", "banana"])
+      #expect(usage.status == .exited(64) && usage.output.contains("'interval' must be"), "\(usage)")
     }
   }
 

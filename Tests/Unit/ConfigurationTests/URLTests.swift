@@ -2,6 +2,7 @@
 
 import Configuration
 import Testing
+import TextOutput
 
 @Suite("URLs of trackers")
 struct URLTests {
@@ -30,4 +31,10 @@ struct URLTests {
     #expect(text.contains("http://admin:******@localhost/") && !text.contains("s3cret"), "\(text)")
     #expect(!"\(outcome(tracker).diagnostics)".contains("s3cret"))
   }
+
+  @Test(arguments: [
+    ("http://u:a/b@host/", "http://u:***@host/"), ("http://me@x.org:abc@host", "http://me@x.org:***@host"),
+    ("http://host:80/a@b", "http://host:80/a@b"),
+  ])
+  func unusualPassword(url: String, shown: String) { #expect(url.hidingPasswords == shown) }
 }
