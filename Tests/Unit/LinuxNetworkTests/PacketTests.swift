@@ -186,7 +186,17 @@ struct PacketTests {
     let packets = 5_000
     let frame = pair.forgedFrame(
       advertisement(vrid: 12), from: ip("192.0.2.66"), to: TestPair.right4, hopLimit: 255)
-    for _ in 0..<packets { try pair.left.sendFrame(frame, interfaceIndex: pair.leftLink.index) }
+    var sent = 0
+    while sent < packets {
+      do throws(HostNetworkFailure) {
+        try pair.left.sendFrame(frame, interfaceIndex: pair.leftLink.index)
+        sent += 1
+      } catch {
+        // With one processor, the socket is full until the kernel's thread has delivered the earlier frames.
+        guard error.code == EAGAIN else { throw error }
+        await Task.yield()
+      }
+    }
     try pair.forge(advertisement(vrid: 12), from: TestPair.left4, to: TestPair.right4)
     #expect(pair.right.waitForDatagram()?.source == TestPair.left4)
     #expect(pair.right.nextDatagram() == nil)
