@@ -10,7 +10,7 @@ extension Node {
     for configuration in configurations {
       if let (address, old) = addressOfAnotherRouter(in: configuration, file: configurations) {
         return "\(address) would change from \(old) to \(configuration.name), and two nodes could hold it meanwhile"
-          + " (first remove it from the file and reload all nodes, then add it to \(configuration.name) and reload them again)"
+          + " (first remove it from the file and reload all nodes, then add it to \(configuration.name) and reload them again; a restart is no safer)"
       }
       guard let router = router(configuration.vrid), router.blocker == nil else { continue }
       do throws(Blocker) {
