@@ -64,6 +64,6 @@ package final class ClusterSource: Sendable {
     }
   }
 
-  /// Continues with the list of the program that was replaced.
+  /// Takes the list with which vipd starts.
   func adopt(_ known: [SwarmManager]) { managers.withLock { $0 = known } }
 }

@@ -158,7 +158,8 @@ extension NodeDriver {
   }
 
   /// Ends without a release, as in a crash, but with whole leases and with the connections kept. No other node takes over before the
-  /// leases end, so a vipd that starts by then continues as the holder. Without a lease, or if the cluster file has changed, this stops in order instead.
+  /// leases end, so a vipd that starts by then continues as the holder. Without a lease, or if the cluster file has changed,
+  /// this stops in order instead.
   func endForRestart() {
     guard !isStopping else { return }
     guard node.routers.allSatisfy({ router in !router.isActive || router.configuration.lease != nil }) else {
