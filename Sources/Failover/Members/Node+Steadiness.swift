@@ -1,5 +1,5 @@
 // Finds out whether anything changes in the cluster. Most of the time nothing does, and then a flag in the hellos replaces the reports
-// that nodes send each other for the status (`Daemon/Reports/PeerReports.swift`). For elections, it only matters
+// that nodes send each other for the status (`Daemon/Reports/ClusterWatch.swift`). For elections, it only matters
 // in that hellos may then be sent up to 90 ms early.
 
 import NetworkTypes

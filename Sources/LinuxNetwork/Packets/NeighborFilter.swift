@@ -30,7 +30,7 @@ extension PacketSocket {
       subject: family == .ipv4 ? "ARP" : "neighbor discovery")
   }
 
-  /// Receives vipd's own frames (`VRRP/Packets/Members/Hello.swift`). No other program uses their type, so this costs nothing else.
+  /// Receives vipd's own frames (`VRRP/Packets/Channel/Hello.swift`). No other program uses their type, so this costs nothing else.
   static func forHellos() throws(HostNetworkFailure) -> PacketSocket {
     let socket = try PacketSocket(.ipv4, SOCK_RAW, etherType: 0x88b5, queueBytes: 1 << 18, subject: "hellos")
     try socket.attach(.hellos)

@@ -4,7 +4,7 @@
 // Reports are for people. They never influence an election: lost reports cost knowledge, not addresses. A host without vipd ignores
 // them. They run on the control server's thread; the VRRP thread only fills in a short status.
 //
-// Each report is signed for its receiver (`VRRP/Packets/Members/SignedReport.swift`). So it does not matter on which interface it arrives, or with
+// Each report is signed for its receiver (`VRRP/Packets/Channel/SignedReport.swift`). So it does not matter on which interface it arrives, or with
 // which TTL: other hosts cannot write one, and a repeated one is old.
 
 import ControlAPI
