@@ -180,7 +180,7 @@ let package = Package(
     // What must hold for any input from outside.
     module(
       "Tests/Support/FuzzTargets",
-      ["VRRP", "NetworkTypes", "Configuration", "Daemon", "ControlAPI", "TextOutput", logging],
+      ["VRRP", "Failover", "NetworkTypes", "Configuration", "Daemon", "ControlAPI", "TextOutput", logging],
       exclude: ["Corpus"]),
     module("Tests/Support/Repository"),
     // System calls that only tests need.

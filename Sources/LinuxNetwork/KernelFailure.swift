@@ -27,6 +27,9 @@ struct Attempt {
 
   static let openRawSocket = Attempt("open a raw socket", needsRaw)
   static let openPacketSocket = Attempt("open a packet socket", needsRaw)
+  static let openUDPPort = Attempt(
+    "open it",
+    [EADDRINUSE: "another program on this host has it: `ss -uanp sport = :\(EnvelopeCarrier.udpPort)` shows which"])
   static let openNetlinkSocket = Attempt("open a netlink socket", netlink)
   static let readInterfaces = Attempt("read the interfaces", netlink)
   static let changeAddresses = Attempt("change addresses", netlink)

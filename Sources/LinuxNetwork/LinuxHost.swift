@@ -17,9 +17,11 @@ public final class LinuxHost: @unchecked Sendable {
   private let route: NetlinkSocket
   private let changes: NetlinkSocket
   private let frames: SocketDescriptor
-  /// One for hellos, and one for each address family's neighbors.
+  /// One for each address family.
   private let neighbors: [PacketSocket]
-  private let hellos: PacketSocket
+  private let envelopes: EnvelopeSockets
+  /// For the thread that keeps connections.
+  public let connectionLane: EnvelopeSockets
   /// One for each address family that this host supports.
   private let wanted: [VRRPSocket]
   /// Samples the packets that `wanted` drops, up to the size of a small queue. Packets here do not wake vipd, and the sample does
@@ -65,7 +67,8 @@ public final class LinuxHost: @unchecked Sendable {
     // Protocol 0: it only sends.
     frames = try SocketDescriptor(AF_PACKET, SOCK_RAW, 0, for: .openPacketSocket, subject: "ARP and ND")
     neighbors = [try .forClaims(.ipv4), try .forClaims(.ipv6)]
-    hellos = try .forHellos()
+    envelopes = try EnvelopeSockets(for: .states, families: wanted.map(\.family))
+    connectionLane = try EnvelopeSockets(for: .connections, families: wanted.map(\.family))
     route = try NetlinkSocket(queueBytes: Self.requestQueue)
     changes = try NetlinkSocket(groups: NetlinkSocket.linksAndAddresses, queueBytes: Self.changeQueue)
     // If vipd may not change addresses, fail now, and not when the first one has to move. The kernel checks the capability before
@@ -394,8 +397,8 @@ extension LinuxHost {
 // MARK: - Neighbors
 
 extension LinuxHost {
-  /// Readable when there is a hello, or when another host has claimed a watched address.
-  public var frameDescriptors: [CInt] { (neighbors + [hellos]).map(\.number) }
+  /// Readable when another host has claimed a watched address.
+  public var frameDescriptors: [CInt] { neighbors.map(\.number) }
 
   /// Replaces the addresses for which other hosts' claims are received. Claims that are already queued stay. To stop being woken by
   /// more of them, watch no address for a while. If the kernel has no room for that many addresses, claims to others arrive too.
@@ -411,13 +414,37 @@ extension LinuxHost {
     }
   }
 
-  /// The next hello, or the next frame from a sample of those in which other hosts claim a watched address; nil if there is none.
-  ///
-  /// - Parameter descriptor: one of `frameDescriptors` that is readable. If it is the one for hellos, only that one is read. Default:
-  ///   all are read.
-  public func nextFrame(from descriptor: CInt? = nil) -> ReceivedFrame? {
-    let frame =
-      descriptor == hellos.number ? hellos.receive() : next(of: neighbors + [hellos], &neighborTurn) { $0.receive() }
+  /// The next frame from a sample of those in which other hosts claim a watched address; nil if there is none.
+  public func nextFrame() -> ReceivedFrame? {
+    let frame = next(of: neighbors, &neighborTurn) { $0.receive() }
     return frame.map { ReceivedFrame(bytes: Array($0.packet), interfaceIndex: Int($0.sender.sll_ifindex)) }
   }
+}
+
+// MARK: - Envelopes between nodes
+
+extension LinuxHost {
+  /// Readable when an envelope has arrived in the lane for states.
+  public var envelopeDescriptors: [CInt] { envelopes.descriptors }
+
+  /// The number of UDP datagrams that the kernel's filter has dropped.
+  public var droppedEnvelopes: Int { envelopes.dropped + connectionLane.dropped }
+
+  /// The next queued envelope; nil if there is none.
+  ///
+  /// - Parameter descriptor: one of `envelopeDescriptors` that is readable; nil for all.
+  public func nextEnvelope(from descriptor: CInt?) -> ReceivedEnvelope? { envelopes.receive(from: descriptor) }
+
+  /// Errors are ignored, because states are repeated.
+  public func send(_ envelope: OutgoingEnvelope) { envelopes.send(envelope) }
+
+  /// Takes the UDP port for both lanes, unless they have it.
+  ///
+  /// - Throws: If another program has it. Frames work without it.
+  public func openEnvelopePort(_ port: EnvelopePort) throws(HostNetworkFailure) {
+    try envelopes.open(port, before: connectionLane)
+  }
+
+  /// Sets which envelopes the kernel passes. Call this after ``openEnvelopePort(_:)``, on which it depends in a VRF.
+  public func setEnvelopeFilter(_ filter: EnvelopeFilter) throws(HostNetworkFailure) { try envelopes.setFilter(filter) }
 }

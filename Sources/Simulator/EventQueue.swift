@@ -14,6 +14,7 @@ struct EventQueue: Sendable {
     case backlog(Host.Input, node: Int)
     /// Another host's claim to an address reaches a node that watches it.
     case claim(ReceivedFrame, node: Int)
+    case envelope(ReceivedEnvelope, node: Int)
     /// An Ethernet frame reaches a client.
     case frame([UInt8], client: Int)
     /// A tracker was checked for the first time since vipd was started on a node.

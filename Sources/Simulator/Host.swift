@@ -41,6 +41,8 @@ package struct Host: Sendable {
   private(set) var manual: [InterfaceAddress] = []
   /// The addresses for which vipd receives other hosts' claims.
   package var watched: Set<IPAddress> = []
+  /// The envelopes that vipd receives; nil for none.
+  var envelopeFilter: EnvelopeFilter?
   /// The number of frames that each interface has received.
   var traffic: [Int: UInt64] = [:]
 
@@ -65,6 +67,7 @@ package struct Host: Sendable {
   enum Input: Sendable {
     case datagram(ReceivedDatagram)
     case frame(ReceivedFrame)
+    case envelope(ReceivedEnvelope)
     case tracker(String, isUp: Bool)
     /// Of the interface that VRRP uses.
     case link(isUp: Bool)
@@ -82,7 +85,7 @@ package struct Host: Sendable {
   init(_ node: SimulatedCluster.Node, number: Int, networks: [String]) {
     name = node.name
     self.number = number
-    memory = MemberMemory(key: .simulated(number))
+    memory = MemberMemory(privateKey: .simulated(host: number))
     configurations = node.virtualRouters
     addInterfaces(networks)
     learn(.linkLocal(ofHost: number), on: 1)
@@ -116,13 +119,14 @@ package struct Host: Sendable {
     isFrozen = false
     inbox = []
     watched = []
+    envelopeFilter = nil
   }
 
   /// vipd, before it starts.
   mutating func makeNode() -> Node {
     starts += 1
-    var random = SplitMix64(seed: memory.key.bytes.reduce(starts) { $0 &* 31 &+ UInt64($1) })
-    return Node(name: name, configurations: configurations, memory: memory, clock: random.next())
+    var random = SplitMix64(seed: memory.privateKey.bytes.reduce(starts) { $0 &* 31 &+ UInt64($1) })
+    return Node(name: name, configurations: configurations, memory: memory, seed: random.next())
   }
 }
 
@@ -170,12 +174,11 @@ extension Host {
 
   /// Gives the host every own address that one of its files has named.
   private mutating func learnAddresses() {
-    for configuration in configurations {
-      for family in configuration.families {
-        let interface = family.interface.map { index(of: $0) } ?? 1
-        for address in [family.localAddress, family.primaryAddress] { learn(address, on: interface) }
-      }
+    for family in configurations.flatMap(\.families) {
+      let interface = family.interface.map { index(of: $0) } ?? 1
+      for address in [family.localAddress, family.primaryAddress] { learn(address, on: interface) }
     }
+    for address in configurations.flatMap({ $0.firstAddresses[name] ?? [] }) { learn(address, on: 1) }
   }
 
   private mutating func learn(_ address: IPAddress, on interface: Int) {
@@ -203,11 +206,12 @@ struct Client: Sendable {
   }
 }
 
-extension Secret {
-  /// Another one for each host.
-  fileprivate static func simulated(_ number: Int) -> Secret {
-    let bytes = [UInt8](repeating: 0xa5, count: 15) + [UInt8(truncatingIfNeeded: number)]
-    guard let secret = Secret(bytes: bytes) else { preconditionFailure("16 bytes are a secret") }
-    return secret
+extension PrivateKey {
+  fileprivate static func simulated(host: Int) -> PrivateKey {
+    var random = SplitMix64(seed: UInt64(host))
+    guard let key = PrivateKey(bytes: (0..<4).flatMap { _ in bigEndianBytes(of: random.next()) }) else {
+      preconditionFailure("32 bytes are a key")
+    }
+    return key
   }
 }

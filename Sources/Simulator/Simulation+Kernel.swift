@@ -99,25 +99,46 @@ extension Simulation {
     }
   }
 
-  /// Sends a hello to one host's hardware address, or to all.
-  mutating func send(_ frame: EthernetFrame, from node: Int) {
-    let isBroadcast = frame.bytes.starts(with: MACAddress.broadcast.bytes)
-    if isBroadcast { attacker?.see(frame.bytes, on: frame.interfaceIndex) }
-    for receiver in hosts.indices where receiver != node {
-      guard isBroadcast || isAddressed(frame, to: receiver) else { continue }
-      carry(frame.bytes, .ipv4, from: node, to: receiver, on: frame.interfaceIndex)
+  mutating func send(_ envelopes: [OutgoingEnvelope], from node: Int) {
+    var last: [UInt8] = []
+    for envelope in envelopes {
+      send(envelope, from: node)
+      if envelope.bytes != last { note(envelope.bytes, from: node) }
+      last = envelope.bytes
     }
-    note(frame, from: node)
   }
 
-  private func isAddressed(_ frame: EthernetFrame, to host: Int) -> Bool {
-    frame.bytes.starts(with: hosts[host].hardwareAddresses[frame.interfaceIndex - 1].bytes)
+  /// Sends one copy: to the host with an address, or to all.
+  private mutating func send(_ envelope: OutgoingEnvelope, from node: Int) {
+    let interface = envelope.interfaceIndex
+    let origin: ReceivedEnvelope.Origin
+    let receivers: [Int]
+    switch envelope.path {
+    case .udp(let source, let destination):
+      origin = .udp(source, hopLimit: 255)
+      receivers = self.receivers(of: destination, except: node)
+    case .ethernet(let source, let destination):
+      origin = .ethernet(source)
+      receivers = hosts.indices.filter { host in
+        host != node && (destination == .broadcast || destination == hosts[host].hardwareAddresses[interface - 1])
+      }
+      if destination == .broadcast { attacker?.see(envelope.bytes, on: interface) }
+    }
+    guard carriers.contains(origin.carrier) else { return }
+    let received = ReceivedEnvelope(envelope.bytes, from: origin, interfaceIndex: interface)
+    for receiver in receivers {
+      for arrival in transmit(from: node, to: receiver, on: interface, .ipv4).arrivals {
+        queue.add(.envelope(received, node: receiver), at: arrival)
+      }
+    }
   }
 
   /// Requests and releases are part of the run's transcript; other hellos are not.
-  private mutating func note(_ frame: EthernetFrame, from node: Int) {
-    guard let hello = SealedHello(frame.bytes)?.hello, let receiver = owners[hello.receiver] else { return }
-    for router in hello.routers where router.isRequest || router.isConsent {
+  private mutating func note(_ bytes: [UInt8], from node: Int) {
+    guard let envelope = Envelope(bytes), let receiver = owners[envelope.header.receiver],
+      let content = hosts[node].vipd?.members.openOwn(envelope)
+    else { return }
+    for router in Hello(content.records)?.routers ?? [] where router.isRequest || router.isConsent {
       trace.append(
         .agreed(hosts[node].name, to: hosts[receiver].name, router.vrid, isConsent: router.isConsent))
     }
@@ -176,6 +197,12 @@ extension Simulation {
     guard hasLink(node, on: interface), !networks.isAlone(node, on: interface) else { return }
     queue.add(
       .claim(ReceivedFrame(bytes: frame, interfaceIndex: interface), node: node), at: now + .microseconds(300))
+  }
+
+  /// A host that is not a member sends an envelope to a node.
+  package mutating func reply(_ envelope: ReceivedEnvelope, to node: Int) {
+    guard !networks.isAlone(node, on: envelope.interfaceIndex) else { return }
+    queue.add(.envelope(envelope, node: node), at: now + .microseconds(300))
   }
 
   /// A host that is not a member sends a datagram to a node.

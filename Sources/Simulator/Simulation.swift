@@ -9,8 +9,8 @@ import VRRP
 package protocol Attacker: Sendable {
   /// - Returns: the time from now until each packet.
   mutating func begin(_ packets: Int, within duration: Duration, on interface: Int, seed: SplitMix64) -> [Duration]
-  /// Called with each broadcast hello.
-  mutating func see(_ frame: [UInt8], on interface: Int)
+  /// Called with each broadcast envelope.
+  mutating func see(_ envelope: [UInt8], on interface: Int)
   /// Sends one packet.
   mutating func attack(_ simulation: inout Simulation, on interface: Int)
 }
@@ -24,6 +24,8 @@ public struct Simulation: Sendable {
   /// The networks on which an unknown host answers for the virtual addresses, by interface.
   var unknownHosts: Set<Int> = []
   package var attacker: (any Attacker)?
+  /// Those that the networks pass.
+  package var carriers = Set(EnvelopeCarrier.allCases)
   var queue = EventQueue()
   var random: SplitMix64
   var trace: [TraceEvent] = []
@@ -109,6 +111,10 @@ extension Simulation {
       guard hasLink(node, on: frame.interfaceIndex) else { return }
       hosts[node].traffic[frame.interfaceIndex, default: 0] += 1
       deliver(.frame(frame), to: node)
+    case .envelope(let envelope, let node):
+      guard hasLink(node, on: envelope.interfaceIndex) else { return }
+      hosts[node].traffic[envelope.interfaceIndex, default: 0] += 1
+      if hosts[node].envelopeFilter?.passes(envelope) == true { deliver(.envelope(envelope), to: node) }
     case .backlog(let input, let node):
       hosts[node].backlog -= 1
       hand(input, to: node)
@@ -210,7 +216,7 @@ extension Simulation {
   }
 
   private mutating func learnAddresses(of node: Int) {
-    for family in hosts[node].configurations.flatMap(\.families) { owners[family.localAddress] = node }
+    for own in hosts[node].ownAddresses where !own.address.address.isLinkLocal { owners[own.address.address] = node }
   }
 }
 
@@ -232,6 +238,7 @@ extension Simulation {
     switch input {
     case .datagram(let datagram): receive(datagram, on: node)
     case .frame(let frame): handle(.frame(frame), on: node)
+    case .envelope(let envelope): handle(.envelope(envelope), on: node)
     case .tracker(let tracker, let isUp):
       trace.append(.noticed(name, .tracker(tracker, isUp: isUp)))
       handle(.tracker(tracker, isUp: isUp), on: node)
@@ -313,7 +320,8 @@ extension Simulation {
     switch directive {
     case .send(let transmission):
       send(transmission, from: node, isRoutine: isRoutine)
-    case .sendFrames(let frames, _): for frame in frames { send(frame, from: node) }
+    case .sendEnvelopes(let envelopes, _): send(envelopes, from: node)
+    case .listen(let filter, _): hosts[node].envelopeFilter = filter
     case .install(let change, let lease):
       hold(change, lease, on: node)
       return true
@@ -335,7 +343,7 @@ extension Simulation {
     case .transition(let transition, let configuration):
       trace.append(.transition(hosts[node].name, configuration.vrid, transition))
     case .join, .countTraffic,  // `handle` reports the result after all directives.
-      .filter, .connections, .route, .repeatPrograms, .stopUnits, .log, .publish:
+      .filter, .connections, .membersChanged, .route, .repeatPrograms, .stopUnits, .log, .publish:
       break  // The simulation has no connections, routes, programs, or logs.
     }
     return false
@@ -345,7 +353,7 @@ extension Simulation {
 extension Node.Event {
   fileprivate var isPacket: Bool {
     switch self {
-    case .datagram, .frame: true
+    case .datagram, .frame, .envelope: true
     default: false
     }
   }

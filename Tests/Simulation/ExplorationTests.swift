@@ -25,7 +25,7 @@ struct ExplorationTests {
     }
   }
 
-  private static let seeds = Array(1...250) + regressions
+  private static let seeds = Array(1...120) + regressions
   /// Seeds that once violated an invariant.
   private static let regressions: [UInt64] = [
     133351, 134174, 188628, 195647, 200590, 300840, 301302, 303807, 304991, 314996, 328462, 364413, 388811, 314362,

@@ -22,7 +22,8 @@ static void read_control_message(struct cmsghdr *message, struct clinux_packet_i
     memcpy(&packet, CMSG_DATA(message), sizeof packet);
     memcpy(info->destination, &packet.ipi6_addr, sizeof packet.ipi6_addr);
     info->interface_index = packet.ipi6_ifindex;
-  } else if (message->cmsg_level == IPPROTO_IPV6 && message->cmsg_type == IPV6_HOPLIMIT) {
+  } else if ((message->cmsg_level == IPPROTO_IPV6 && message->cmsg_type == IPV6_HOPLIMIT) ||
+             (message->cmsg_level == IPPROTO_IP && message->cmsg_type == IP_TTL)) {
     memcpy(&info->hop_limit, CMSG_DATA(message), sizeof info->hop_limit);
   }
 }
@@ -56,8 +57,8 @@ ssize_t clinux_receive_packet(int descriptor, void *buffer, size_t capacity, str
 }
 
 ssize_t clinux_send_packet(int descriptor, const void *payload, size_t length, const struct clinux_packet_info *info) {
-  struct sockaddr_in destination4 = {.sin_family = AF_INET};
-  struct sockaddr_in6 destination6 = {.sin6_family = AF_INET6, .sin6_scope_id = info->interface_index};
+  struct sockaddr_in destination4 = {.sin_family = AF_INET, .sin_port = htons(info->port)};
+  struct sockaddr_in6 destination6 = {.sin6_family = AF_INET6, .sin6_port = htons(info->port), .sin6_scope_id = info->interface_index};
   struct iovec storage = {.iov_base = (void *)payload, .iov_len = length};
   union control_buffer control;
   memset(&control, 0, sizeof control);

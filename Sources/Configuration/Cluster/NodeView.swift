@@ -28,8 +28,16 @@ extension ClusterConfiguration {
         routes: router.routes.map(router.withSource),
         followTimeout: router.notify.isEmpty && router.units.isEmpty ? nil : router.timeout,
         signing: signing?.signing(interval: router.interval),
-        majority: majority
+        majority: majority,
+        cluster: self.name,
+        firstAddresses: firstAddresses(in: router)
       )
+    }
+  }
+
+  private func firstAddresses(in router: VirtualRouter) -> [String: [IPAddress]] {
+    participants(in: router).reduce(into: [:]) { addresses, node in
+      addresses[node.name.rawValue] = node.addresses.filter { address in address == node.address(address.family) }
     }
   }
 

@@ -1,18 +1,14 @@
 // What the nodes report to each other, so that the status of each one has the whole cluster.
 
+import Failover
 import TextOutput
 import VRRP
 
-/// What a node reports about itself to the others. Its size is limited, because it is sent in one datagram.
+/// What a node tells the others about itself, for people. `NodeReport+Records.swift` has its form on the wire.
 public struct NodeReport: Codable, Sendable, Hashable {
-  /// The UDP port for reports.
-  package static let port = 9112
-
   public var version: String
   /// The digest of its cluster file.
   public var digest: String?
-  /// Its clock, in seconds since 1970, rounded down to 10 s.
-  public var clock: Int?
   public var health: NodeHealth
   /// Whether an admin has drained it.
   public var isDrained: Bool
@@ -55,7 +51,7 @@ public struct NodeReport: Codable, Sendable, Hashable {
   }
 
   enum CodingKeys: String, CodingKey {
-    case version, digest, clock, health, trackers, transitions
+    case version, digest, health, trackers, transitions
     case isDrained = "drained"
     case isStopped = "stopped"
     case virtualRouters = "virtual_routers"
@@ -80,7 +76,6 @@ extension NodeReport {
     }
     version = status.version
     digest = status.configuration?.digest
-    clock = Int(Duration.wallClock / .seconds(10)) * 10
     health = status.health
     isDrained = status.drain != nil
     var names: Set<String> = []
@@ -140,7 +135,6 @@ extension NodeReport {
     report.shorten()
     // Any number can arrive, and times are added and subtracted.
     let possible = 0...(1 << 40)
-    report.clock = clock.flatMap { possible.contains($0) ? $0 : nil }
     var missing = names
     report.virtualRouters = report.virtualRouters.filter { missing.remove($0.name) != nil }.map { role in
       var role = role
@@ -160,10 +154,10 @@ extension NodeReport {
 /// A node of the cluster file, as far as this node knows.
 public struct ClusterNodeStatus: Codable, Sendable, Hashable {
   public var node: String
-  /// Time since its last report, or since a hello confirmed that; nil (null in JSON) if there was none.
+  /// Time since its last hello; nil (null in JSON) if there was none.
   @OptionalSeconds public var lastReport: Duration?
   public var report: NodeReport?
-  /// By how many seconds its clock is ahead of this host's, give or take 5; nil if it is right.
+  /// By how many seconds its clock is ahead of this host's, if that is more than 10; nil if it is right.
   public var clockError: Int?
 
   /// Why the times in its logs cannot be compared with this host's; nil if they can.
@@ -174,9 +168,8 @@ public struct ClusterNodeStatus: Codable, Sendable, Hashable {
       .clockSkew, node: node, "its clock is about \(difference) this host's", advice: "`timedatectl` on both")
   }
 
-  /// Older reports are ignored.
-  public static let validity = Duration.seconds(3)
-  public var isCurrent: Bool { report != nil && lastReport.map { $0 < Self.validity } ?? false }
+  /// Whether its report still counts.
+  public var isCurrent: Bool { report != nil && lastReport.map { $0 < ChannelTimes.currency } ?? false }
 
   enum CodingKeys: String, CodingKey {
     case node, report

@@ -22,7 +22,7 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   /// One for each virtual router, in the cluster file's order.
   public var addresses: [AddressSummary]
 
-  init(problems: [Problem], addresses: [AddressSummary]) {
+  package init(problems: [Problem], addresses: [AddressSummary]) {
     self.problems = problems.worstFirst
     level = problems.isEmpty ? .ok : problems.contains { $0.severity == .critical } ? .critical : .warning
     self.addresses = addresses

@@ -1,5 +1,6 @@
 // Combines this node's status with the reports of the others into one view of the cluster, and judges it. Pure.
 
+import Failover
 import NetworkTypes
 import TextOutput
 import VRRP
@@ -8,21 +9,21 @@ package struct ClusterView {
   /// What another node has reported.
   package struct KnownReport: Sendable {
     package var report: NodeReport
-    /// Time since the last one, or since a hello confirmed it.
+    /// Time since its last hello.
     package var age: Duration
     /// For how long it has reported the same roles and cluster file.
-    package var steady: Duration
+    package var unchanged: Duration
     /// How long it has been in its state, for each virtual router.
     package var since: [String: Duration]
     /// By how many seconds its clock is ahead of this host's; nil if it is right.
     package var clockError: Int?
 
     package init(
-      report: NodeReport, age: Duration, steady: Duration, since: [String: Duration] = [:], clockError: Int? = nil
+      report: NodeReport, age: Duration, unchanged: Duration, since: [String: Duration] = [:], clockError: Int? = nil
     ) {
       self.report = report
       self.age = age
-      self.steady = steady
+      self.unchanged = unchanged
       self.since = since
       self.clockError = clockError
     }
@@ -49,7 +50,7 @@ package struct ClusterView {
     var all = reports
     let since = status.virtualRouters.map { ($0.name, $0.since) }
     all[status.node] = KnownReport(
-      report: NodeReport(status), age: .zero, steady: status.steady,
+      report: NodeReport(status), age: .zero, unchanged: status.unchanged,
       since: Dictionary(since, uniquingKeysWith: { $1 }))
     self.reports = all
     nodes = names.map {
@@ -107,10 +108,10 @@ extension ClusterView {
   }
 
   private func member(_ node: String, in router: String) -> Member? {
-    guard let known = reports[node], known.age < ClusterNodeStatus.validity,
+    guard let known = reports[node], known.age < ChannelTimes.currency,
       let role = known.report.virtualRouters.first(where: { $0.name == router })
     else { return nil }
-    return Member(node: node, known: known, role: role, since: known.since[router] ?? known.steady)
+    return Member(node: node, known: known, role: role, since: known.since[router] ?? known.unchanged)
   }
 
   /// The newest holder. Another one only if it has reported so since then: the old holder may have died, or its next report follows.
@@ -147,7 +148,7 @@ extension ClusterView {
 
   /// What a node and the holder report differently. Shortly after a change, one of the reports may be older than the change.
   private func mismatch(of next: Member, with holder: String) -> String? {
-    guard reports.values.allSatisfy({ $0.steady >= ClusterNodeStatus.validity }) else { return nil }
+    guard reports.values.allSatisfy({ $0.unchanged >= ChannelTimes.currency }) else { return nil }
     if next.role.activeNode != holder { return "it does not receive the advertisements of \(holder)" }
     if let theirs = next.known.report.digest, let digest = reports[holder]?.report.digest, theirs != digest {
       return "its cluster file differs from that of \(holder) (copy the newer one, and `vipctl reload`)"
@@ -219,7 +220,9 @@ extension ClusterView {
   }
 
   private func problems(of name: String) -> [Problem] {
-    guard let known = reports[name], !isSilent(name) else { return [silence(of: name)].compactMap(\.self) }
+    guard let known = reports[name], known.age < ChannelTimes.currency, !isSilent(name) else {
+      return [silence(of: name)].compactMap(\.self)
+    }
     let held = known.report.virtualRouters.filter { $0.state == .active }.map(\.name)
     var problems = known.report.health.problems.map { reported in
       var problem = reported
@@ -243,7 +246,7 @@ extension ClusterView {
   private func isSilent(_ node: String) -> Bool {
     // Its advertisements arrive. After a restart, its reports follow a moment later.
     if status.virtualRouters.contains(where: { $0.state == .backup && $0.activeRouter?.node == node }) { return false }
-    guard let known = reports[node], known.age < ClusterNodeStatus.validity, known.report.isStopped != true else {
+    guard let known = reports[node], known.age < ChannelTimes.currency, known.report.isStopped != true else {
       return true
     }
     guard known.age > .milliseconds(1300) else { return false }
@@ -256,40 +259,40 @@ extension ClusterView {
     }
   }
 
-  /// Nil for a host that runs another VRRP implementation, and for one that may only be about to start.
+  /// How long a node may take to start after this one, or to get a new cluster file.
+  private static let patience = Duration.seconds(5)
+
+  /// Nil for a node that may only be about to start.
   private func silence(of node: String) -> Problem? {
-    if let known = reports[node] {
-      let isStopped = known.report.isStopped == true
-      if !isStopped, known.age >= ClusterNodeStatus.validity,
-        status.peers.contains(where: { $0.node == node && $0.areHellosArriving })
-      {
-        return Problem(
-          .silentNode, node: node, "its vipd runs, but no report has arrived for \(known.age.ageInWords)",
-          advice: "does a firewall, here or there, drop UDP port \(NodeReport.port)?")
-      }
-      let age = known.age.ageInWords
-      return isStopped
-        ? Problem(.stoppedNode, node: node, "vipd was stopped \(age) ago", advice: "check vipd there")
-        : Problem(.silentNode, node: node, "it stopped answering \(age) ago", advice: "check vipd, and the host, there")
+    let firewall = "allow UDP port \(EnvelopeCarrier.udpPort) between the nodes"
+    let advertises = status.peers.contains {
+      $0.node == node && $0.lastHeard.map { $0 < ChannelTimes.currency } == true
     }
-    let peers = status.peers.filter { $0.node == node }
-    let known = min(status.uptime, status.configuration?.loaded ?? .zero)
-    // If no other node runs vipd, a Backup of another implementation is silent too.
-    guard known > .seconds(30), peers.allSatisfy({ $0.lastHeard == nil || $0.sendsHellos == true }),
-      status.peers.contains(where: { $0.sendsHellos == true })
-    else { return nil }
-    let silence =
-      peers.contains { $0.sendsHellos == true } ? "none of its reports arrived" : "it has never answered this vipd"
-    return Problem(
-      .silentNode, node: node, silence,
-      advice: "does vipd run there, and does its firewall allow UDP port \(NodeReport.port)?")
+    if let known = reports[node], !advertises || known.age < ChannelTimes.keyChange + ChannelTimes.currency {
+      // It has just started again, and this node does not believe its new key yet.
+      guard isSilent(node) else { return nil }
+      let age = known.age.ageInWords
+      return known.report.isStopped == true
+        ? Problem(.stoppedNode, node: node, "vipd was stopped \(age) ago", advice: "check vipd there")
+        : Problem(
+          .silentNode, node: node, "it stopped answering \(age) ago",
+          advice: "check vipd, and the host, there; if both run, \(firewall)")
+    }
+    guard min(status.uptime, status.configuration?.loaded ?? .zero) > Self.patience else { return nil }
+    return advertises
+      ? Problem(
+        .plainVRRP, node: node, "it advertises, but no message of vipd arrives from it, so its health is unknown",
+        advice: "if it runs vipd, \(firewall)")
+      : Problem(
+        .plainVRRP, node: node, "no message of vipd has arrived from it, so it is unknown whether it would take over",
+        advice: "start vipd there; if it runs, \(firewall)")
   }
 
   /// Whether this node has no network, and no other node has answered since. Then the others may well serve.
   private var isCutOff: Bool {
     !status.virtualRouters.isEmpty && nodes.count > 1
       && status.virtualRouters.allSatisfy { $0.state == .initialize && $0.isCutOff == true }
-      && nodes.allSatisfy { $0.node == status.node || isSilent($0.node) || $0.lastReport ?? .zero > status.steady }
+      && nodes.allSatisfy { $0.node == status.node || isSilent($0.node) || $0.lastReport ?? .zero > status.unchanged }
   }
 
   private var cutOffProblem: Problem {
@@ -301,7 +304,7 @@ extension ClusterView {
 
 extension NodeStatus {
   /// For how long this node's roles and cluster file have been the same.
-  fileprivate var steady: Duration {
+  fileprivate var unchanged: Duration {
     (virtualRouters.map(\.since) + [configuration?.loaded].compactMap(\.self)).min() ?? uptime
   }
 }

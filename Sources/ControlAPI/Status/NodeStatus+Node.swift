@@ -26,12 +26,13 @@ extension NodeStatus {
       strays: StrayStatus(
         discarded: report.counts(node.strays), unexamined: 0,
         malformedClaims: Dictionary(node.claims.malformed.map { ($0.key.rawValue, $0.value) }, uniquingKeysWith: +),
-        unsigned: node.unsignedHellos),
+        unsigned: node.members.rejected),
       addressConflicts: node.claims.sorted.map { AddressConflictStatus($0, $1, at: now) },
       unknownSenders: report.unknownSenders,
       drain: node.drain.map { DrainStatus(forced: $0.isForced, remaining: $0.end.map { max(.zero, $0 - now) }) })
     self.followers = followers
     signing = configuration.signing?.summary
+    fingerprint = node.members.publicKey.fingerprint
     nodeNames = configuration.nodes.map(\.name.rawValue)
     // A node is healthy if it participates in all its virtual routers and has no problems of its own.
     let failures = trackers.filter { !$0.up }.map { tracker in
@@ -134,7 +135,7 @@ private struct StatusReport {
       .filter { seen.insert($0.address).inserted }
       .map { peer in
         let heard = node.heard(from: peer.address)
-        let member = node.namedMembers.first { $0.node == peer.node }
+        let member = node.members.first { $0.isNamed && $0.node == peer.node }
         return PeerStatus(
           node: peer.node, address: peer.address.description, lastHeard: heard.map { now - $0.last },
           sendsHellos: member?.heard != nil,
@@ -142,8 +143,8 @@ private struct StatusReport {
           advertisementsReceived: heard?.count, protocolVersion: heard.map { Int($0.advertisement.version.rawValue) },
           interval: heard?.advertisement.interval.duration, hopLimit: heard.map { Int($0.hopLimit) },
           key: node.key(of: peer, at: now).map { Int($0) }, mismatches: node.problems(ofPeer: peer.address, at: now),
-          confirmed: member?.confirmed.map { now - $0.upperBound...now - $0.lowerBound },
-          areHellosArriving: member?.isHeard(at: now) ?? false)
+          fingerprint: member?.fingerprint, carriers: member?.carriers(at: now).map(\.rawValue),
+          member: member.flatMap { PeerStatus.Member($0, at: now) })
       }
   }
 
@@ -177,5 +178,13 @@ extension OneWayLinkStatus {
       case .vrid: .vrid
       }
     self.init(from: link.from, to: link.to, cause: cause)
+  }
+}
+
+extension PeerStatus.Member {
+  fileprivate init?(_ member: Member, at now: Instant) {
+    guard let heard = member.heard, !member.status.records.isEmpty else { return nil }
+    self.init(
+      records: member.status.records, digest: member.status.digest, age: now - heard, clockOffset: member.clockOffset)
   }
 }

@@ -37,6 +37,8 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var pid: Int?
   /// `enforce, key 1`; nil if the cluster file has no keys.
   public var signing: String?
+  /// That of the public key with which other nodes recognize this one.
+  public var fingerprint: String?
   /// VRRP packets that belong to no virtual router of this node.
   public var strays: StrayStatus?
   /// Other hosts that claim an address of this node.
@@ -50,7 +52,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
 
   enum CodingKeys: String, CodingKey {
     case cluster, node, version, trackers, peers, addresses, nodes, summary, health, configuration, pid, strays, drain
-    case clock, followers, signing, connections
+    case clock, followers, signing, fingerprint, connections
     case nodeNames = "node_names"
     case uptime = "uptime_seconds"
     case virtualRouters = "virtual_routers"
@@ -173,7 +175,7 @@ public struct StrayStatus: Codable, Sendable, Hashable {
   public var unexamined: Int
   /// Number of invalid ARP messages and neighbor advertisements that seemed to claim an address of this node, by defect.
   public var malformedClaims: [String: Int]
-  /// Number of hellos and reports that were not signed by a member. A few are normal after a node has started.
+  /// Number of envelopes that no member has sealed. A few are normal after a node has started.
   public var unsigned: Int?
 
   enum CodingKeys: String, CodingKey {

@@ -1,5 +1,7 @@
 // The status of a node's trackers, its peers, and unknown senders.
 
+import VRRP
+
 public struct TrackerStatus: Codable, Sendable, Hashable {
   public var name: String
   /// The kind key of the cluster file: `process`, `script`, …
@@ -61,21 +63,26 @@ public struct PeerStatus: Codable, Sendable, Hashable {
   public var key: Int?
   /// Differences from this node's configuration, and why its packets are discarded. One sentence for each.
   public var mismatches: [String] = []
-  /// The ages of the reports that its hellos confirm. The lower bound is the age of the last such hello. Not in JSON.
-  var confirmed: ClosedRange<Duration>?
-  /// Whether its hellos arrive now. Not in JSON.
-  var areHellosArriving = false
+  /// The fingerprint of the key that this node believes for it; nil before the first contact.
+  public var fingerprint: String?
+  /// How its messages arrive now: `udp`, `ethernet`, both, or not at all.
+  public var carriers: [String]?
+  /// Nil until its status has arrived. Not in JSON.
+  package var member: Member?
 
-  /// One of the rare reports of a steady cluster may be lost. After that, the status shows that none arrive.
-  private static let longestConfirmation = Duration.seconds(35)
-
-  /// How long ago a hello last confirmed its report of this age; nil if none has.
-  package func confirmedAge(of age: Duration) -> Duration? {
-    confirmed.flatMap { $0.contains(age) && age - $0.lowerBound < Self.longestConfirmation ? $0.lowerBound : nil }
+  /// What the channel between nodes has of a member.
+  package struct Member: Sendable, Hashable {
+    /// Its status, and the digest of that.
+    package var records: [Record]
+    package var digest: UInt64
+    /// Time since its last hello.
+    package var age: Duration
+    /// By how many seconds its clock is ahead of this host's.
+    package var clockOffset: Int
   }
 
   enum CodingKeys: String, CodingKey {
-    case node, address, checksum, priority, key, mismatches
+    case node, address, checksum, priority, key, mismatches, fingerprint, carriers
     case lastHeard = "last_heard_seconds"
     case sendsHellos = "sends_hellos"
     case advertisementsReceived = "advertisements_received"

@@ -22,7 +22,7 @@ struct SwarmMembers: Sendable {
     var cause = "Docker does not respond"
     while true {
       switch channel.receive(until: end) {
-      case .heartbeat: continue
+      case .heartbeat, .unknown: continue
       case .closed: throw absence
       case .timeout: throw ControlFailure("nodes: swarm: \(cause)")
       case .message(let message):
@@ -35,20 +35,6 @@ struct SwarmMembers: Sendable {
         }
       }
     }
-  }
-
-  /// Another vipd on this host that does not end: its file, or its arguments. Nil if there is none.
-  static func otherVipd() -> String? {
-    var other: String?
-    // While a service is updated, Docker may still be stopping the previous container.
-    for _ in 0..<15 {
-      guard let body = RawSocketAddress("127.0.0.1", port: UInt16(NodeReport.port))?.get("/v1/status"),
-        let status = try? JSON.decode(JSONTree.self, from: body)
-      else { return nil }
-      other = status["configuration"]["file"].text
-      sleep(1)
-    }
-    return other
   }
 }
 

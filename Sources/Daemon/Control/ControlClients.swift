@@ -15,7 +15,7 @@ actor ControlClients {
   nonisolated let permissions: ControlPermissions
   nonisolated let logger: Logger
   nonisolated let eventLoop: any EventLoop
-  private let reports: PeerReports
+  private let cluster: ClusterWatch
 
   private(set) var connections: [ObjectIdentifier: ControlConnection] = [:]
   /// The ID of the listener for new events; nil if there is no event stream.
@@ -39,8 +39,8 @@ actor ControlClients {
     self.limits = limits
     self.permissions = permissions
     self.logger = logger
-    reports = PeerReports(source, eventLoop: eventLoop, logger: logger)
-    reports.start()
+    cluster = ClusterWatch(source, eventLoop: eventLoop, logger: logger)
+    cluster.start()
   }
 
   // MARK: Connections
@@ -75,10 +75,10 @@ actor ControlClients {
   }
 
   /// Closes all connections. Responses in progress get up to 300 ms.
-  func close(isRestart: Bool) async {
+  func close() async {
     let empty = eventLoop.makePromise(of: Void.self)
     whenEmpty = empty
-    reports.stop(isRestart: isRestart)
+    cluster.stop()
     for connection in connections.values { connection.finish() }
     if connections.isEmpty { empty.succeed() }
     let timeout = eventLoop.scheduleTask(in: .milliseconds(300)) { empty.succeed() }
@@ -111,7 +111,7 @@ actor ControlClients {
   // MARK: The VRRP thread
 
   /// The last transitions.
-  var history: ControlResponse { .json(.ok, reports.record) }
+  var history: ControlResponse { .json(.ok, cluster.record) }
 
   /// The node's status, at most a few milliseconds old. It never comes if the VRRP thread hangs.
   func status() -> EventLoopFuture<NodeStatus> {
@@ -119,7 +119,7 @@ actor ControlClients {
     let promise = eventLoop.makePromise(of: NodeStatus.self)
     latest = (promise.futureResult, nil)
     Task {
-      let status = await reports.complete(source.status())
+      let status = await cluster.complete(source.status())
       latest?.time = .now()
       promise.succeed(status)
     }

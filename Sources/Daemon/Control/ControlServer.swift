@@ -22,7 +22,7 @@ package final class ControlServer: Sendable {
   /// threads behind, one of which wakes up every second for as long as vipd runs.
   ///
   /// - Parameters:
-  ///   - socket: ``stop(isRestart:)`` closes it and removes its file.
+  ///   - socket: ``stop()`` closes it and removes its file.
   ///   - listen: IP address and port for TCP, which is read-only; nil for none. With port 0, the kernel chooses one.
   ///   - source: The daemon.
   ///   - permissions: Who may send commands.
@@ -54,13 +54,11 @@ package final class ControlServer: Sendable {
   }
 
   /// Stops the server: closes event streams, waits a moment for responses in progress, and removes the socket's file.
-  ///
-  /// - Parameter isRestart: whether the next vipd follows at once. The other nodes are then not told that this one has stopped.
-  func stop(isRestart: Bool = false) async {
+  func stop() async {
     socket.removeFile()
     await unixListener.close()
     await tcpListener.withLock { $0 }?.close()
-    await clients.close(isRestart: isRestart)
+    await clients.close()
     // Fails only if it was shut down before.
     try? await group.shutdownGracefully()
   }

@@ -56,7 +56,7 @@ enum PrometheusMetrics {
       ) { $0.value }
       page.add(
         "unsigned_messages_total",
-        "Hellos and reports that no member has signed; a few after a node's start are normal.",
+        "Messages between nodes that no member has sealed; a few after a node's start are normal.",
         strays.unsigned ?? 0)
     }
   }

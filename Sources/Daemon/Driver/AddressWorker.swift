@@ -232,14 +232,15 @@ extension AddressWorker {
     case .route(let change):
       let failures = host.changeRoutes(removing: change.remove, installing: change.install, lease: change.lease)
       report(.routed(change.vrid, failures: failures.map(\.description)), changes)
-    case .sendFrames(let frames, _): host.send(frames)
+    case .sendEnvelopes(let envelopes, _): for envelope in envelopes { host.send(envelope) }
     case .countTraffic:
       // Without counters, the node would take every network for silent.
       if case let counters = host.receivedPackets(), !counters.isEmpty { report(.traffic(counters), changes) }
     case .install(let change, _): withinMajority(change) { install([change], $0) }
     case .renew(let change, _): withinMajority(change) { renew(change.places, $0) }
     case .announce, .connections: break  // Performed in rounds.
-    case .filter, .watch, .probe, .remember, .drainEnded, .transition, .repeatPrograms, .stopUnits,
+    case .filter, .listen, .membersChanged, .watch, .probe, .remember, .drainEnded, .transition, .repeatPrograms,
+      .stopUnits,
       .log,
       .publish:
       break  // Performed by the driver.

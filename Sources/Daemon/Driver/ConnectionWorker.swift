@@ -39,11 +39,11 @@ actor ConnectionWorker {
   private static let timeout = DispatchTimeInterval.milliseconds(500)
   private static let checkInterval = Duration.seconds(5)
 
-  init(cluster: String, logger: Logger) throws {
+  init(cluster: String, lists: EnvelopeSockets, logger: Logger) throws {
     self.logger = logger
     loop = try VRRPLoop()
     opened = Result { () throws(HostNetworkFailure) in
-      try ConnectionHost(cluster: cluster, etherType: ListKey.etherType)
+      try ConnectionHost(cluster: cluster, lists: lists)
     }
     // Below the VRRP thread, which it must not delay.
     startThread(named: "connections", priority: 1) { [loop] in loop.run() }
@@ -102,8 +102,8 @@ extension ConnectionWorker {
   private func step(_ events: [Connections.Event], on host: ConnectionHost) {
     let now = Instant.now()
     for _ in 0..<4096 {
-      guard let frame = host.nextFrame() else { break }
-      connections.handle(.frame(frame), at: now)
+      guard let envelope = host.lists.receive() else { break }
+      connections.handle(.envelope(envelope.bytes), at: now)
     }
     readChanges(host, at: now)
     for event in events { connections.handle(event, at: now) }
@@ -137,8 +137,8 @@ extension ConnectionWorker {
     host.removeLeftovers(of: connections.ignored, keeping: connections.scope.addresses)
     connections.handle(.resumed(host.resumeKeeping()), at: now)
     loop.onDeadline { self.step() }
-    // If this fails, frames are read at the deadlines.
-    try? loop.watch(host.frameDescriptor) { self.step() }
+    // If this fails, envelopes are read at the deadlines.
+    for descriptor in host.lists.descriptors { try? loop.watch(descriptor) { self.step() } }
   }
 
   private func watch(_ host: ConnectionHost, at now: Instant) {
@@ -171,7 +171,7 @@ extension ConnectionWorker {
   }
 
   private func perform(_ work: Connections.Work, _ host: ConnectionHost, at now: Instant) {
-    for frame in work.frames { host.sendFrame(frame.bytes, interfaceIndex: frame.interfaceIndex) }
+    for envelope in work.envelopes { host.lists.send(envelope) }
     if let rules = work.rules {
       attempt { () throws(HostNetworkFailure) in try host.apply(rules) }
       var status = ConnectionsStatus(connections.summary, failure: failure, at: now)

@@ -17,6 +17,9 @@ protocol HostNetwork: AnyObject, Sendable {
   /// Sends a whole Ethernet frame.
   func sendFrame(_ frame: [UInt8], interfaceIndex: Int) throws(HostNetworkFailure)
 
+  /// Errors are ignored, because states are repeated.
+  func send(_ envelope: OutgoingEnvelope)
+
   // MARK: On the VRRP thread
 
   /// Readable while VRRP packets wait.
@@ -32,14 +35,22 @@ protocol HostNetwork: AnyObject, Sendable {
   /// Makes the kernel drop packets that are not for this node, so that they do not wake this thread.
   func setReceptionFilter(_ filter: ReceptionFilter) throws(HostNetworkFailure)
 
-  /// Readable when there is a hello, or when another host has claimed a watched address.
+  /// Readable when another host has claimed a watched address.
   var frameDescriptors: [CInt] { get }
   /// Receives other hosts' claims to these addresses, and to no others.
   func watchNeighbors(for addresses: [WatchedAddress]) throws(HostNetworkFailure)
-  /// The next hello, or the next frame from a sample of those with such claims; nil if there is none.
-  ///
-  /// - Parameter descriptor: one of `frameDescriptors` that is readable; nil for all.
-  func nextFrame(from descriptor: CInt?) -> ReceivedFrame?
+  /// The next frame from a sample of those with such claims; nil if there is none.
+  func nextFrame() -> ReceivedFrame?
+
+  /// Readable while envelopes of other nodes wait.
+  var envelopeDescriptors: [CInt] { get }
+  /// - Parameter descriptor: one of `envelopeDescriptors` that is readable; nil for all.
+  func nextEnvelope(from descriptor: CInt?) -> ReceivedEnvelope?
+  /// Number of UDP datagrams that the kernel's filter has dropped.
+  var droppedEnvelopes: Int { get }
+  /// Takes the UDP port, unless this process has it.
+  func openEnvelopePort(_ port: EnvelopePort) throws(HostNetworkFailure)
+  func setEnvelopeFilter(_ filter: EnvelopeFilter) throws(HostNetworkFailure)
 
   // MARK: On the worker's thread
 

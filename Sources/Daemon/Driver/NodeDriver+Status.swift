@@ -16,11 +16,27 @@ extension NodeDriver: ControlSource {
   @concurrent private nonisolated func wholeStatus() async -> NodeStatus { await wholeSnapshot().status }
 
   /// On the caller's thread: waking another one takes longer than this.
-  package nonisolated(nonsending) func briefStatus(isUnsteady: Bool) async -> BriefStatus {
-    let snapshot = await briefSnapshot(isUnsteady: isUnsteady)
-    return BriefStatus(
-      snapshot.status, time: snapshot.node.helloTime(at: snapshot.now), members: snapshot.node.namedMembers,
-      isSteady: snapshot.node.isClusterSteady(at: snapshot.now), vrfInterface: snapshot.node.vrfInterfaceOfReports)
+  package nonisolated(nonsending) func briefStatus() async -> NodeStatus {
+    await snapshot(isBrief: true, at: .now()).status
+  }
+
+  package nonisolated func tellMembers(_ report: NodeReport) {
+    let records = report.records
+    loop.execute {
+      self.assumeIsolated { driver in
+        // The last report says that vipd was stopped.
+        guard !driver.isEnding else { return }
+        driver.handle(.status(records))
+        driver.rearm()
+      }
+    }
+  }
+
+  /// The other nodes then know that vipd was stopped, and did not die.
+  func tellMembersOfStop() {
+    var report = NodeReport(snapshot(isBrief: true, at: .now()).status, transitions: history.transitions)
+    report.isStopped = true
+    handle(.status(report.records))
   }
 
   private func wholeSnapshot() -> Snapshot {
@@ -29,19 +45,13 @@ extension NodeDriver: ControlSource {
     return snapshot(isBrief: false, at: now)
   }
 
-  private func briefSnapshot(isUnsteady: Bool) -> Snapshot {
-    let now = Instant.now()
-    if isUnsteady { node.noteChange(at: now) }
-    areReportsRare = node.isClusterSteady(at: now)
-    return snapshot(isBrief: true, at: now)
-  }
-
   private func snapshot(isBrief: Bool, at now: Instant) -> Snapshot {
     Snapshot(
       setup: setup, configuration: configuration, node: node.snapshot(), trackers: trackers.running,
       followers: followers,
       startedAt: startedAt, loadedAt: loadedAt, digest: digest, rejected: lastRejection, absence: absence,
-      timerDelay: timerDelay, clock: clockSteps.status(at: now), unexamined: host.unsampledRejections, isBrief: isBrief,
+      timerDelay: timerDelay, clock: clockSteps.status(at: now), unexamined: host.unsampledRejections,
+      droppedEnvelopes: host.droppedEnvelopes, portFailure: portFailure, isBrief: isBrief,
       now: now)
   }
 }
@@ -62,6 +72,8 @@ private struct Snapshot: Sendable {
   var timerDelay: TimerDelayStatus
   var clock: ClockStatus
   var unexamined: UInt64
+  var droppedEnvelopes: Int
+  var portFailure: HostNetworkFailure?
   var isBrief: Bool
   var now: Instant
 
@@ -76,10 +88,17 @@ private struct Snapshot: Sendable {
     status.timerDelay = timerDelay
     status.pid = Int(getpid())
     status.strays?.unexamined = Int(clamping: unexamined)
+    status.strays?.unsigned = node.members.rejected + droppedEnvelopes
     status.clock = clock
     status.connections = setup.connections?.status
-    status.health.problems += keepalivedProblems + meshProblems + (status.connections?.problems ?? [])
+    status.health.problems += portProblems + keepalivedProblems + meshProblems + (status.connections?.problems ?? [])
     return status
+  }
+
+  private var portProblems: [Problem] {
+    guard let failure = portFailure else { return [] }
+    let text = "\(failure.subject): \(failure.cause), so only nodes on the same Ethernet can reach this vipd"
+    return [Problem(.portInUse, subject: failure.subject, text, advice: failure.remedy)]
   }
 
   /// The tracker of such a service may stay up, because no other node could serve either.

@@ -72,13 +72,17 @@ actor NodeDriver {
   /// When the next keep-alive to the service manager is due; nil before the first one.
   var nextFeed: Instant?
   private var lastReview: Instant?
-  /// Whether the last brief status said that the cluster is steady. ``PeerReports`` must be woken when that ends.
-  var areReportsRare = false
+  /// What ``ClusterWatch`` has had the chance to see, as of the last review.
+  private var lastOutlook: Outlook?
+  /// What the node last asked the kernel for.
+  private var listening: (filter: EnvelopeFilter, ports: [EnvelopePort])?
+  /// Why this node does not have the UDP port.
+  private(set) var portFailure: HostNetworkFailure?
 
   var isStopping = false
   /// Whether the loop has ended because of ``stop(because:)``.
   private(set) var hasStopped = false
-  private var isEnding = false
+  private(set) var isEnding = false
   /// Whether the addresses stay in the kernel for the next vipd.
   private(set) var isRestarting = false
 
@@ -95,9 +99,12 @@ actor NodeDriver {
     loadedAt = now
     startedAt = now
     saved = setup.memory?.load() ?? SavedState()
+    let memory = saved.members ?? MemberMemory(privateKey: .random())
+    // `saveNode` writes it before any member can pin the new key.
+    if saved.members == nil { (saved.members, saved.node) = (memory, nil) }
     node = Node(
       name: setup.node.rawValue, configurations: setup.configuration.cluster.virtualRouters(for: setup.node),
-      memory: saved.members ?? MemberMemory(key: .random()), clock: .random(in: 0 ... .max))
+      memory: memory, seed: .random(in: 0 ... .max))
   }
 
   /// This node's name in the cluster file.
@@ -123,7 +130,10 @@ extension NodeDriver {
       try loop.watch(descriptor) { self.datagramsArrived(on: descriptor) }
     }
     for descriptor in host.frameDescriptors {
-      try loop.watch(descriptor) { self.framesArrived(on: descriptor) }
+      try loop.watch(descriptor) { self.framesArrived() }
+    }
+    for descriptor in host.envelopeDescriptors {
+      try loop.watch(descriptor) { self.envelopesArrived(on: descriptor) }
     }
     loop.onDeadline { self.deadlineReached() }
     try host.setReceptionFilter(node.receptionFilter())
@@ -133,6 +143,7 @@ extension NodeDriver {
       self.loop.execute { self.assumeIsolated { $0.workerReported(event, after: changes) } }
     }
     feedWatchdog(at: .now())
+    readClock()
     saveNode()
     startTrackers()
     recallDrain(at: .now())
@@ -207,6 +218,7 @@ extension NodeDriver {
   private func endWorker() {
     guard !isEnding else { return }
     isEnding = true
+    if !isRestarting { tellMembersOfStop() }
     worker.end { self.loop.execute { self.assumeIsolated { $0.end() } } }
   }
 
@@ -257,19 +269,25 @@ extension NodeDriver {
 
   /// Work that does not justify a timer: hellos wake this thread once a second.
   private func reviewEachSecond(at now: Instant) {
-    guard lastReview.map({ now - $0 >= .milliseconds(900) }) ?? true else { return }
+    guard lastReview.map({ now - $0 >= .milliseconds(850) }) ?? true else { return }
     lastReview = now
     countRejected(atMost: 32, at: now)
-    // Some problems begin without an event.
-    if areReportsRare {
-      let connections = setup.connections?.status.problems ?? []
-      if !(node.problems(at: now) + node.foreignProblems(at: now) + connections).isEmpty { node.noteChange(at: now) }
-    }
-    wakeReports(at: now)
+    readClock()
+    if portFailure != nil, let listening { listen(listening.filter, listening.ports, at: now) }
+    let outlook = Outlook(
+      hasProblems: !(node.problems(at: now) + node.foreignProblems(at: now)).isEmpty
+        || setup.connections?.status.problems.isEmpty == false,
+      currentMembers: node.members.count { member in member.isCurrent(at: now) })
+    // A member that has never answered becomes a problem after a while.
+    let isWaiting = now - loadedAt < ChannelTimes.keyChange * 2
+    if outlook != lastOutlook || isWaiting { events.wakeListeners() }
+    lastOutlook = outlook
   }
 
-  private func wakeReports(at now: Instant) {
-    if areReportsRare, !node.isClusterSteady(at: now) { events.wakeListeners() }
+  /// What changes without an event.
+  private struct Outlook: Equatable {
+    var hasProblems: Bool
+    var currentMembers: Int
   }
 
   /// Rejected packets show mistakes in a firewall or a migration. The limit keeps a flood cheap.
@@ -280,13 +298,21 @@ extension NodeDriver {
     }
   }
 
-  private func framesArrived(on descriptor: CInt) {
-    receiveFrames(from: descriptor)
+  private func framesArrived() {
+    receiveFrames()
     rearm()
   }
 
-  private func receiveFrames(from descriptor: CInt? = nil) {
-    handleAll { host.nextFrame(from: descriptor).map(Node.Event.frame) }
+  private func receiveFrames() { handleAll { host.nextFrame().map(Node.Event.frame) } }
+
+  private func envelopesArrived(on descriptor: CInt) {
+    receiveEnvelopes(from: descriptor)
+    reviewEachSecond(at: .now())
+    rearm()
+  }
+
+  private func receiveEnvelopes(from descriptor: CInt? = nil) {
+    handleAll { host.nextEnvelope(from: descriptor).map(Node.Event.envelope) }
   }
 
   private func deadlineReached() {
@@ -298,6 +324,7 @@ extension NodeDriver {
     let isLate = nextDeadline.map { now - $0 > .milliseconds(1) } ?? true
     if isLate {
       receive()
+      receiveEnvelopes()
       receiveFrames()
     }
     handle(.deadline, at: isLate ? .now() : now)
@@ -331,13 +358,14 @@ extension NodeDriver {
     switch directive {
     case .send(let transmission) where !transmission.isAfterRelease:
       if let failure = host.send(transmission) { handle(failure, at: now) }
-    case .sendFrames(let frames, isAfterRelease: false):
-      host.send(frames)
-      wakeReports(at: now)
+    case .sendEnvelopes(let envelopes, isAfterRelease: false): for envelope in envelopes { host.send(envelope) }
+    case .listen(let filter, let ports):
+      if listening?.filter != filter || listening?.ports != ports { listen(filter, ports, at: now) }
+    case .membersChanged: events.wakeListeners()
     case .renew(let change, _):
       waiting.append(directive)
       if change.leaseEnd != nil { limitFollowers(of: change.vrid) }
-    case .send, .sendFrames, .install, .remove, .route, .announce, .join, .countTraffic, .connections:
+    case .send, .sendEnvelopes, .install, .remove, .route, .announce, .join, .countTraffic, .connections:
       waiting.append(directive)
     case .filter(let filter): attempt(at: now) { () throws(HostNetworkFailure) in try host.setReceptionFilter(filter) }
     case .watch(let addresses):
@@ -358,6 +386,23 @@ extension NodeDriver {
     case .publish(let notice):
       publish(notice.topic == .peer ? .peer : .address, notice.text, virtualRouter: notice.virtualRouter)
     }
+  }
+
+  /// Without the port, frames still work. Each review tries again.
+  private func listen(_ filter: EnvelopeFilter, _ ports: [EnvelopePort], at now: Instant) {
+    listening = (filter, ports)
+    let before = portFailure.take()
+    for port in ports {
+      do throws(HostNetworkFailure) { try host.openEnvelopePort(port) } catch { portFailure = error }
+    }
+    attempt(at: now) { () throws(HostNetworkFailure) in try host.setEnvelopeFilter(filter) }
+    guard portFailure != before else { return }
+    if let portFailure {
+      logger.warning("\(portFailure)")
+    } else {
+      logger.notice("UDP port \(EnvelopeCarrier.udpPort): no longer blocked")
+    }
+    events.wakeListeners()
   }
 
   private func attempt(at now: Instant, _ change: () throws(HostNetworkFailure) -> Void) {
@@ -392,7 +437,6 @@ extension NodeDriver {
   }
 
   func publish(_ kind: ControlEvent.Kind, _ message: String, virtualRouter: String? = nil) {
-    node.noteChange(at: .now())
     events.publish(ControlEvent(kind: kind, message: message, virtualRouter: virtualRouter))
   }
 
@@ -413,11 +457,6 @@ extension Directive {
 }
 
 extension HostNetwork {
-  /// Errors do not matter: hellos are repeated.
-  func send(_ frames: [EthernetFrame]) {
-    for frame in frames { try? sendFrame(frame.bytes, interfaceIndex: frame.interfaceIndex) }
-  }
-
   /// Sends each copy of an advertisement.
   ///
   /// - Returns: An event for the node if a copy did not leave this host.

@@ -61,6 +61,9 @@ package struct Helper {
       case .message(let message):
         heard = .now()
         received.append(message)
+      case .unknown(let job):
+        let failure = "\(kind.name): it is of another version, and does not know this job (restart vipd)"
+        channel.send(JobMessage(id: job.id, serial: job.serial, content: .failed(failure)))
       case .heartbeat: resume()
       case .timeout where .now() < next: abandonExpired()
       case .timeout:

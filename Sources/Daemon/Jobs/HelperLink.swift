@@ -108,6 +108,7 @@ extension HelperLink {
     while silence < (heartbeats == 0 ? Self.longestSilence.starting : Self.longestSilence.running) {
       switch channel.receive(until: next) {
       case .message(let message): deliver(message)
+      case .unknown: continue
       case .heartbeat:
         (silence, heartbeats) = (0, heartbeats + 1)
         // A helper that always ends soon after its start does not work either.

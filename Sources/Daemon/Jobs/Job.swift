@@ -2,6 +2,9 @@
 //
 // A job is a state, not an event: a helper that was started again gets all jobs again. A job has no commands, only the digest of a part of
 // the cluster file, which the helper reads itself. So a vipd that an attacker controls cannot choose what runs.
+//
+// After an upgrade, a running vipd may start a helper of the next version. So a version may add cases and optional properties, and never
+// changes one. `OtherVersionTests` has the messages that all versions must understand.
 
 import Configuration
 import HealthChecks
@@ -92,6 +95,12 @@ struct JobMessage<Content: Codable & Sendable>: Codable, Sendable {
   var serial: Int
   /// Nil ends the job.
   var content: Content?
+}
+
+/// What every version can read of a message.
+struct JobHeader: Decodable, Sendable, Hashable {
+  var id: String
+  var serial: Int
 }
 
 extension JobMessage<Job> {

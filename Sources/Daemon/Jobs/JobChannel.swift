@@ -11,6 +11,8 @@ import TextOutput
 final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: Sendable {
   enum Reception {
     case message(JobMessage<Received>)
+    /// The other process is of another version, and has sent content that this one does not know.
+    case unknown(JobHeader)
     /// The other process runs.
     case heartbeat
     case timeout
@@ -68,7 +70,8 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
       count = max(0, recv(socket, buffer.baseAddress, buffer.count, CInt(MSG_DONTWAIT)))
     }
     guard bytes.count > 1 else { return bytes.isEmpty ? .closed : .heartbeat }
-    return (try? JSON.decode(JobMessage<Received>.self, from: bytes)).map { .message($0) } ?? .closed
+    if let message = try? JSON.decode(JobMessage<Received>.self, from: bytes) { return .message(message) }
+    return (try? JSON.decode(JobHeader.self, from: bytes)).map(Reception.unknown) ?? .closed
   }
 
   /// - Returns: Whether all messages are sent.

@@ -1,4 +1,8 @@
-// What survives a restart of vipd, as JSON in one file: the node's name, the secrets that members have exchanged, and a drain. It is written on a separate thread, because disks may be slow.
+// What survives a restart of vipd, as JSON in one file: the node's name, its key and those of the members, and a drain. It is written on
+// a separate thread, because disks may be slow.
+//
+// Another version may have written the file. A version may add optional properties, and never changes one. Each part is read on its
+// own, and one that cannot be read is reported.
 
 import Configuration
 import ControlAPI
@@ -20,9 +24,61 @@ struct SavedState: Codable, Sendable, Hashable {
   var meshServices: [MeshService]?
 }
 
+extension SavedState {
+  /// What can be read of a state file, and what is lost.
+  static func read(_ bytes: ArraySlice<UInt8>) -> (state: SavedState, losses: [String]) {
+    guard let parts = try? JSON.decode(Parts.self, from: bytes) else {
+      return (
+        SavedState(), ["all of it: any drain has ended, and the members take this node's new key after some seconds"]
+      )
+    }
+    return (parts.state, parts.losses)
+  }
+
+  private struct Parts: Decodable {
+    var state = SavedState()
+    var losses: [String] = []
+
+    private enum Key: CodingKey { case node, boot, drain, members, meshServices }
+    private enum MemberKey: CodingKey { case privateKey, publicKeys, others, isComplete, chosen, wasStopped, voters }
+
+    init(from decoder: any Decoder) throws {
+      let file = try decoder.container(keyedBy: Key.self)
+      state.node = read(.node, in: file, "this node's name")
+      state.boot = read(.boot, in: file, "the boot ID")
+      state.drain = read(.drain, in: file, "a drain, which has now ended")
+      state.meshServices = read(.meshServices, in: file, "the services in Swarm's routing mesh")
+      guard file.contains(.members) else { return }
+      guard let members = try? file.nestedContainer(keyedBy: MemberKey.self, forKey: .members) else {
+        losses.append("this node's key, and all that it knew about the members")
+        return
+      }
+      var memory = MemberMemory(privateKey: read(.privateKey, in: members, "this node's key") ?? .random())
+      memory.publicKeys = read(.publicKeys, in: members, "the members' keys") ?? [:]
+      memory.others = read(.others, in: members, "the members without vipd") ?? []
+      memory.isComplete = read(.isComplete, in: members, "whether all members were seen") ?? false
+      memory.chosen = read(.chosen, in: members, "a `vipctl move` to this node")
+      memory.wasStopped = read(.wasStopped, in: members, "whether vipd was stopped in order")
+      memory.voters = read(.voters, in: members, "the lists of voters, which all nodes must confirm again")
+      state.members = memory
+    }
+
+    private mutating func read<Value: Decodable, Name>(
+      _ key: Name, in container: KeyedDecodingContainer<Name>, _ meaning: String
+    ) -> Value? {
+      do {
+        return try container.decodeIfPresent(Value.self, forKey: key)
+      } catch {
+        losses.append(meaning)
+        return nil
+      }
+    }
+  }
+}
+
 /// Where the state is saved.
 protocol NodeMemory: Sendable {
-  /// Nil if there is none, or it cannot be read.
+  /// What was saved before this vipd started; nil if there is nothing.
   func load() -> SavedState?
   /// Saves it on another thread. Calls are performed in their order.
   ///
@@ -48,10 +104,21 @@ final class StateFile: NodeMemory {
   private let file: LastingFile
   private let queue = DispatchQueue(label: "vipd.state", qos: .utility)
 
-  init(_ file: LastingFile) { self.file = file }
+  private let found: SavedState?
 
-  /// If vipd was killed while it saved a shorter state, the rest of the old one follows the first line.
-  func load() -> SavedState? { try? JSON.decode(SavedState.self, from: file.bytes.prefix { $0 != UInt8(ascii: "\n") }) }
+  /// Reads the file.
+  ///
+  /// - Parameter report: gets a sentence about each part that cannot be read.
+  init(_ file: LastingFile, report: (String) -> Void) {
+    self.file = file
+    // If vipd was killed while it saved a shorter state, the rest of the old one follows the first line.
+    let line = file.bytes.prefix { $0 != UInt8(ascii: "\n") }
+    let reading = line.isEmpty ? nil : SavedState.read(line)
+    found = reading?.state
+    for loss in reading?.losses ?? [] { report("\(file.path): cannot read \(loss)") }
+  }
+
+  func load() -> SavedState? { found }
 
   func save(_ state: SavedState, completion: @escaping @Sendable (ControlFailure?) -> Void) {
     queue.async { [file] in
@@ -59,8 +126,8 @@ final class StateFile: NodeMemory {
       state.boot = BootIdentifier.current
       guard let line = try? JSON.line(state) else { return completion(ControlFailure("\(file.path): cannot encode")) }
       completion(file.replace(with: Array("\(line)\n".utf8)))
-      // Lists of voters must survive a power failure.
-      if state.members?.voters != nil { fsync(file.descriptor) }
+      // Keys and lists of voters must survive a power failure.
+      fsync(file.descriptor)
     }
   }
 
@@ -120,11 +187,12 @@ enum BootIdentifier {
   static let current = SmallFile.text("/proc/sys/kernel/random/boot_id")?.filter { !$0.isWhitespace }
 }
 
-extension Secret {
-  /// 128 bits from the kernel.
-  static func random() -> Secret {
-    while true {
-      if let secret = Secret(bytes: (0..<16).map { _ in .random(in: 0...255) }) { return secret }
+extension PrivateKey {
+  /// From the kernel's random numbers.
+  static func random() -> PrivateKey {
+    guard let key = PrivateKey(bytes: (0..<32).map { _ in .random(in: 0...255) }) else {
+      preconditionFailure("32 bytes are a key")
     }
+    return key
   }
 }

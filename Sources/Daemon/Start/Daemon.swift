@@ -61,6 +61,7 @@ package final class Daemon: Sendable {
   }
 
   private struct Parts {
+    var lock: NetworkLock
     var driver: NodeDriver
     var signals: SignalDescriptor
     var control: ControlSocket
@@ -87,20 +88,22 @@ package final class Daemon: Sendable {
     let connect = try Launcher.start(allowsRoot: file?.configuration?.needsRoot == true)
     let swarm = try file?.followsSwarm == true ? SwarmMembers.find(connect) : nil
     let loaded = try load(swarm)
+    let named = try namedNode(of: loaded.cluster)
+    let lock = try takeNetworkLock()
     let signals = try SignalDescriptor.open()
     let host = try LinuxHost()
     let identity = try Privileges.identity()
     let control = try openControl(loaded.cluster.control, identity)
     let state = openFile("state.json", beside: control.path, identity, "a restart ends a drain")
-    let stateFile = state.map(StateFile.init)
+    let logger = logger
+    let stateFile = state.map { file in StateFile(file) { text in logger.error("\(text)") } }
     let node: NodeName
     do {
-      node = try findNode(of: loaded.cluster, on: host, after: stateFile?.load())
+      node = try named ?? findNode(of: loaded.cluster, on: host, after: stateFile?.load())
     } catch {
       control.removeFile()
       throw error
     }
-    let logger = logger
     let history = TransitionHistory(
       openFile("history.jsonl", beside: control.path, identity, "the history will be lost at the next restart")
     ) { logger.warning("\($0)") }
@@ -118,7 +121,9 @@ package final class Daemon: Sendable {
       NodeDriver.Setup(
         source: source, configuration: loaded, node: node, version: vipdVersion, logger: logger, connect: connect,
         controlSocket: control.path, memory: stateFile,
-        history: history, connections: try ConnectionWorker(cluster: "\(loaded.cluster.name)", logger: logger),
+        history: history,
+        connections: try ConnectionWorker(
+          cluster: "\(loaded.cluster.name)", lists: host.connectionLane, logger: logger),
         watchdog: ServiceManager.watchdog),
       loop: loop, host: host)
     // The threads for addresses and connections keep real-time scheduling too. All others get normal scheduling.
@@ -126,7 +131,7 @@ package final class Daemon: Sendable {
     LogOutput.shared.startThread()
     Descriptors.reserve()
     return Parts(
-      driver: driver, signals: signals, control: control, listen: loaded.cluster.control.listen,
+      lock: lock, driver: driver, signals: signals, control: control, listen: loaded.cluster.control.listen,
       permissions: ControlPermissions(owner: identity.isService ? nil : identity.user), stateFile: stateFile,
       swarm: swarm)
   }
@@ -145,11 +150,12 @@ package final class Daemon: Sendable {
     driver.loop.run()
     ServiceManager.notify("STOPPING=1")
     if driver.assumeIsolated({ $0.isRestarting }) { finishForRestart(parts) } else { finish(parts) }
+    withExtendedLifetime(parts.lock) {}
     return 0
   }
 
   private func finish(_ parts: Parts) {
-    BoundedWait.run(atMost: .milliseconds(1000)) { await self.stopControl(isRestart: false) }
+    BoundedWait.run(atMost: .milliseconds(1000)) { await self.stopControl() }
     parts.control.removeFile()
     let helpers = parts.driver.assumeIsolated { Array($0.helpers.values) }
     BoundedWait.run(atMost: .milliseconds(1500)) { for helper in helpers { await helper.finish() } }
@@ -158,7 +164,7 @@ package final class Daemon: Sendable {
 
   /// The leases are running out, so this waits for little. The helpers keep units running until the next vipd has started.
   private func finishForRestart(_ parts: Parts) {
-    BoundedWait.run(atMost: .milliseconds(100)) { await self.stopControl(isRestart: true) }
+    BoundedWait.run(atMost: .milliseconds(100)) { await self.stopControl() }
     parts.control.removeFile()
     _ = parts.finishWriting(within: .milliseconds(100))
   }
@@ -210,25 +216,39 @@ extension Daemon {
         "\(outsider): this host has no address in that network (it has \(own.map(\.description).joined(separator: ", ")))"
       )
     }
-    if let other = SwarmMembers.otherVipd() {
-      throw ConfigurationFailure(
-        "another vipd runs on this host: \(other) (one service takes several addresses: vipd 192.0.2.39/24 192.0.2.40/24 proxy)"
-      )
-    }
   }
 
-  /// Finds this host's node in the file: the one from the command line, the one whose address this host has, or, if the network
-  /// is not up yet, the one with the host's name or with the name from the last run.
+  /// Waits for a moment: while a service is updated, Docker may still be stopping the previous container.
+  private func takeNetworkLock() throws -> NetworkLock {
+    let isService = source.arguments != nil
+    let end = Instant.now() + .seconds(isService ? 15 : 3)
+    repeat {
+      if let lock = try NetworkLock() { return lock }
+      // Random, so that one of two that start together wins.
+      usleep(.random(in: 50_000...250_000))
+    } while Instant.now() < end
+    let remedy =
+      isService
+      ? "one service takes several addresses: vipd 192.0.2.39/24 192.0.2.40/24 proxy"
+      : "one vipd serves all of a host's addresses: put the virtual routers into one cluster file"
+    throw ConfigurationFailure("another vipd runs on this host (\(remedy))")
+  }
+
+  /// The node from the command line; nil if that names none.
+  private func namedNode(of cluster: ClusterConfiguration) throws -> NodeName? {
+    guard let nodeOption else { return nil }
+    guard let name = NodeName(nodeOption), cluster.node(named: name) != nil else {
+      let known = cluster.nodes.map(\.name.rawValue).joined(separator: ", ")
+      throw ConfigurationFailure("--node \(nodeOption): the file has no such node (it has \(known))")
+    }
+    return name
+  }
+
+  /// Finds this host's node in the file: the one whose address this host has, or, if the network is not up yet, the one with the
+  /// host's name or with the name from the last run.
   private func findNode(
     of cluster: ClusterConfiguration, on host: LinuxHost, after saved: SavedState?
   ) throws -> NodeName {
-    if let nodeOption {
-      guard let name = NodeName(nodeOption), cluster.node(named: name) != nil else {
-        let known = cluster.nodes.map(\.name.rawValue).joined(separator: ", ")
-        throw ConfigurationFailure("--node \(nodeOption): the file has no such node (it has \(known))")
-      }
-      return name
-    }
     let held = Set(try host.interfaces().flatMap { $0.addresses.map(\.address.address) })
     do throws(NodeSearchError) {
       return try cluster.node(holding: held).name
@@ -269,8 +289,8 @@ extension Daemon {
     return nil
   }
 
-  private func stopControl(isRestart: Bool) async {
-    await server.withLock { $0.take() }?.stop(isRestart: isRestart)
+  private func stopControl() async {
+    await server.withLock { $0.take() }?.stop()
   }
 
   /// Tries again for five minutes. The vipd before this one may still be stopping, for example in another container.

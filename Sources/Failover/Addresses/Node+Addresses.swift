@@ -66,8 +66,10 @@ extension Node {
   /// vipd ends, and the kernel serves for another lease.
   mutating func leaveToLease(_ index: Int, at now: Instant) {
     // A member that starts now waits as long as its own interval requires, which may be shorter.
-    let interval = routers[index].configuration.interval.duration
-    renewLease(of: index, for: members.contains { $0.helloInterval < interval } ? .seconds(2) : nil, at: now)
+    let (vrid, interval) = (routers[index].vrid, routers[index].configuration.interval)
+    let isAnyFaster = members.contains { member in member.standings[vrid].map { $0.report.interval < interval } ?? false
+    }
+    renewLease(of: index, for: isAnyFaster ? .seconds(2) : nil, at: now)
     routers[index].installed = []
     // Its hellos must not say any longer that it has released them.
     routers[index].said = nil

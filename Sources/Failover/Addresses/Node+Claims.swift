@@ -227,8 +227,8 @@ extension Node {
       address: received.address, hardwareAddress: received.hardwareAddress, interface: interface.name)
     if !ownAddresses.contains(received.address) {
       guard let index = holder(of: received.address, on: interface, at: now) else { return }
-      let member = members.first { $0.has(received.hardwareAddress) }
-      let standing = member?.isHeard(at: now) == true ? member?.standings[routers[index].vrid] : nil
+      let member = members.first { $0.paths.has(received.hardwareAddress) }
+      let standing = member?.isCurrent(at: now) == true ? member?.standings[routers[index].vrid] : nil
       // The successor's announcement may overtake its advertisement.
       if let standing, routers[index].isLeaving || standing.requestSince != nil { return }
       claim.node = member?.node
@@ -263,10 +263,10 @@ extension Node {
 
   /// Announces the hardware address of another Active Router to neighbors. Its hellos show that address on each network.
   mutating func announce(_ addresses: [VirtualAddress], for peer: IPAddress, of index: Int) {
-    let sources = member(peer, in: index)?.sources ?? [:]
+    let paths = member(peer, in: index)?.paths
     let announcements = addresses.compactMap { address -> Announcement? in
       guard let interface = routers[index].placement?.carrying[address],
-        let hardware = sources[interface.index]?.hardwareAddress
+        let hardware = paths?.hardwareAddress(on: interface.index)
       else { return nil }
       return Announcement(
         address: address.address.address, hardwareAddress: hardware, interfaceIndex: interface.index,

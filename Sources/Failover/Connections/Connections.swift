@@ -25,7 +25,7 @@ public struct Connections: Sendable {
     case resumed([IPAddress])
     /// vipd is about to end or to be replaced. Connections continue if the next one starts within ``Connections/pause``.
     case suspended
-    case frame([UInt8])
+    case envelope([UInt8])
     /// The kernel reports one connection, or all that are open; nil if it has failed to.
     case tracked(ClientConnection, isOpen: Bool)
     case dumped(Set<ClientConnection>?)
@@ -35,7 +35,7 @@ public struct Connections: Sendable {
 
   /// What the caller must do.
   public struct Work: Sendable {
-    public var frames: [EthernetFrame] = []
+    public var envelopes: [OutgoingEnvelope] = []
     /// Nil if they need neither a change nor a renewal.
     public var rules: ConnectionRules?
     public var tickles: [Tickle] = []
@@ -88,20 +88,21 @@ public struct Connections: Sendable {
   private var forgotten: [ClientConnection] = []
   private var nextReview: Instant
   private var lastWork: Instant
-  /// The time from `nextReview` until the next wake-up: 500 ms if no node has a connection, otherwise 0.
+  /// The time from `nextReview` until the next wake-up.
   private var slack = Duration.zero
   private var nextDump: Instant?
   /// When this node last stood still, or had no link.
   private var interruption: Instant?
   private var suspensionEnd: Instant?
   private var streamNumber: UInt64
+  private var clock = EnvelopeClock()
 
   /// - Parameter seed: a random number.
   public init(seed: UInt64, at now: Instant) { (streamNumber, start, nextReview, lastWork) = (seed, now, now, now) }
 
   public mutating func handle(_ event: Event, at now: Instant) {
     switch event {
-    case .frame(let frame): return receive(frame, at: now)
+    case .envelope(let bytes): return receive(bytes, at: now)
     case .tracked(let connection, let isOpen): return isOpen ? add(connection, at: now) : remove(connection)
     case .dumped(let connections): return compare(with: connections, at: now)
     case .settings(let new): apply(new, at: now)
@@ -135,19 +136,25 @@ public struct Connections: Sendable {
       work.rules = rules(lease: validity + .seconds(1), isSuspended: isSuspended, at: now)
       nextReview = now + Self.renewal
     }
-    work.frames = frames(isRenewal: isReview && !services.isEmpty, validity: validity, at: now)
+    work.envelopes = envelopes(isRenewal: isReview && !services.isEmpty, validity: validity, at: now)
     work.tickles = lost.tickles(
       isHeld: { [services] in services[$0].map { $0.isHolder && $0.wasKeeper == nil } ?? false },
       isAlive: { [own, members] each in own[each] != nil || members.values.contains { $0.connections.contains(each) } },
       at: now)
     swap(&work.forgotten, &forgotten)
-    (lastWork, slack) = (now, isIdle ? Self.renewal : .zero)
+    (lastWork, slack) = (now, wantedSlack)
     return work
   }
 
   public var nextDeadline: Instant? {
     let isBusy = members.values.contains(where: \.isListDue)
     return earliest(nextReview + slack, isBusy ? lastWork + Self.tick : nil, lost.nextDeadline)
+  }
+
+  /// A wake-up costs more than a review. With the default file, there is nothing to review.
+  private var wantedSlack: Duration {
+    guard isIdle else { return .zero }
+    return services.isEmpty && !settings.addresses.values.contains(where: \.isTracked) ? Self.renewal * 5 : Self.renewal
   }
 
   /// Whether no node has a connection, or keeps an address.
@@ -289,18 +296,19 @@ extension Connections {
     if isFirst { forgotten += open.filter { services[$0.address] == nil && !isNearby($0) } }
   }
 
-  private mutating func frames(isRenewal: Bool, validity: Duration, at now: Instant) -> [EthernetFrame] {
+  private mutating func envelopes(isRenewal: Bool, validity: Duration, at now: Instant) -> [OutgoingEnvelope] {
     defer { changes = [] }
     let whole = members.values.contains { $0.maySendList(at: now) } ? list : []
-    return Array(members.keys).flatMap { node -> [EthernetFrame] in
-      guard let (partner, key) = members[node]?.link,
-        let source = settings.interfaces.first(where: { $0.index == partner.interfaceIndex })?.hardwareAddress,
+    return Array(members.keys).flatMap { node -> [OutgoingEnvelope] in
+      guard let partner = members[node]?.link,
         let messages = members[node]?.messages(
           changes: changes, list: whole, isRenewal: isRenewal, validity: validity, at: now)
       else { return [] }
-      return messages.map {
-        EthernetFrame(
-          bytes: key.frame($0, from: source, to: partner.hardwareAddress), interfaceIndex: partner.interfaceIndex)
+      return messages.map { message in
+        var header = partner.header
+        header.stamp.time = clock.nextTime(at: now)
+        let bytes = header.seal(Envelope.Content(message.records), with: partner.sendingKey)
+        return OutgoingEnvelope(bytes, partner.path, interfaceIndex: partner.interfaceIndex)
       }
     }
   }
@@ -318,10 +326,11 @@ extension Connections {
     members.values.contains { $0.connections.contains(connection) }
   }
 
-  private mutating func receive(_ frame: [UInt8], at now: Instant) {
+  private mutating func receive(_ bytes: [UInt8], at now: Instant) {
+    guard let envelope = Envelope(bytes) else { return }
     for node in Array(members.keys) {
-      guard let message = members[node]?.acceptedKeys.compactMap({ $0.open(frame) }).first,
-        let abandoned = members[node]?.receive(message, at: now)
+      guard let content = members[node]?.link?.acceptedKeys.compactMap(envelope.open).first,
+        let message = ListMessage(content.records), let abandoned = members[node]?.receive(message, at: now)
       else { continue }
       lost.add(abandoned, at: now)
       for entry in message.entries { note(entry, of: node, at: now) }

@@ -14,8 +14,7 @@ struct ListExchange: Sendable {
   private(set) var end: Instant?
 
   /// Nil while the member cannot be reached.
-  private(set) var link: (partner: ConnectionSettings.Partner, key: ListKey)?
-  private(set) var acceptedKeys: [ListKey] = []
+  private(set) var link: ConnectionSettings.Partner?
 
   private var incoming: Stream
   /// What the incoming stream has not repeated yet; nil after the whole list, or after a lost message.
@@ -38,9 +37,8 @@ struct ListExchange: Sendable {
   init(number: UInt64, at now: Instant) { incoming = Stream(number: number, began: now) }
 
   mutating func connect(to partner: ConnectionSettings.Partner?) {
-    guard partner != link?.partner else { return }
-    link = partner.map { ($0, ListKey($0.sendingSecret)) }
-    acceptedKeys = partner?.acceptedSecrets.map(ListKey.init) ?? []
+    guard partner != link else { return }
+    link = partner
     // The member may have missed messages. The gap makes it ask for the whole list.
     outgoing?.sequence += 1
     mustAnswer = true
@@ -64,7 +62,7 @@ extension ListExchange {
     if message.sequence > incoming.sequence { (hasGap, unconfirmed) = (true, nil) }
     (wantedStream, incoming.sequence) = (message.wantedStream, message.sequence &+ 1)
     // The member's silence begins when its next message is due.
-    end = now + Connections.renewal + message.validity
+    end = now + Connections.renewal + min(message.validity, Connections.pause)
     resets += givenUp.filter(\.value).map { .reset($0.key) }
     givenUp = [:]
     let abandoned = message.entries.flatMap { apply($0) }

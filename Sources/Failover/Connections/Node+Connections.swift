@@ -52,12 +52,12 @@ public struct ConnectionSettings: Sendable, Hashable {
   /// A member with which lists can be exchanged.
   struct Partner: Sendable, Hashable {
     var node: String
-    var address: IPAddress
-    var ownAddress: IPAddress
+    /// Of the envelopes to it, without their time.
+    var header: Envelope.Header
+    var path: OutgoingEnvelope.Path
     var interfaceIndex: Int
-    var hardwareAddress: MACAddress
-    var sendingSecret: Secret
-    var acceptedSecrets: [Secret]
+    var sendingKey: EnvelopeKey
+    var acceptedKeys: [EnvelopeKey]
   }
 }
 
@@ -66,7 +66,7 @@ extension Node {
   mutating func updateConnectionSettings() {
     guard areConnectionSettingsOld, conditions.isStarted else { return }
     areConnectionSettingsOld = false
-    var settings = ConnectionSettings(partners: members.compactMap(\.partner), interfaces: interfaces)
+    var settings = ConnectionSettings(partners: members.partners, interfaces: interfaces)
     // Virtual routers that the file no longer has come last. Their addresses may belong to others now.
     for router in routers.reversed() {
       for address in router.configuration.addresses where !address.address.address.isLinkLocal {
@@ -111,14 +111,5 @@ extension Node {
       let peer = isOnOwnNetwork ? configuration.family(family)?.peers.first { $0.node == node } : nil
       output.append(.connections(.willInherit(address.address.address, from: node, at: peer?.address)))
     }
-  }
-}
-
-extension Member {
-  fileprivate var partner: ConnectionSettings.Partner? {
-    guard isNamed || removed != nil, let interfaceIndex, let hardwareAddress, let sendingSecret else { return nil }
-    return ConnectionSettings.Partner(
-      node: node, address: address, ownAddress: ownAddress, interfaceIndex: interfaceIndex,
-      hardwareAddress: hardwareAddress, sendingSecret: sendingSecret, acceptedSecrets: acceptedSecrets)
   }
 }

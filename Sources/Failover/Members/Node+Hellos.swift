@@ -1,4 +1,4 @@
-// Sends hellos: to every member once a second on each network of the cluster, and immediately when something has changed.
+// Sends hellos: to every member once a second and immediately when something has changed.
 
 import NetworkTypes
 import VRRP
@@ -15,27 +15,20 @@ struct HelloSchedule: Sendable {
   var repetition: Instant?
   private var last: Instant?
 
-  /// A second, or the shortest advertisement interval if that is longer.
-  static func interval(for intervals: some Sequence<AdvertisementInterval>) -> Duration {
-    max(.seconds(1), intervals.min()?.duration ?? .zero)
-  }
-
-  private static let repetitionDelay = Duration.milliseconds(200)
-  /// Hundreds of virtual routers may change together, each in an event of its own.
-  private static let leastDistance = Duration.milliseconds(10)
-
   var due: Instant? { earliest(next, repetition) }
 
   mutating func sendSoon(asQuestions: Bool = false, at now: Instant) {
     areQuestions = areQuestions || asQuestions
-    let soonest = max(now, last.map { $0 + Self.leastDistance } ?? now)
+    let soonest = max(now, last.map { $0 + ChannelTimes.leastHelloDistance } ?? now)
     next = next.map { min($0, soonest) }
   }
 
   mutating func send(at time: Instant) { next = next.map { min($0, time) } }
 
-  /// Whether a second since the last ones will have passed within about one default advertisement interval.
-  func isNearlyDue(at now: Instant) -> Bool { last.map { now - $0 > .milliseconds(910) } ?? false }
+  /// Whether the next ones may leave now, if the thread is awake anyway.
+  func isNearlyDue(at now: Instant) -> Bool {
+    last.map { last in now - last > ChannelTimes.helloInterval - ChannelTimes.earliness } ?? false
+  }
 
   /// For requests and their answers: until then, no node has the addresses.
   mutating func sendNow(asQuestions: Bool = false, at now: Instant) {
@@ -43,7 +36,7 @@ struct HelloSchedule: Sendable {
     next = next.map { min($0, now) }
   }
 
-  mutating func repeatLater(at now: Instant) { repetition = now + Self.repetitionDelay }
+  mutating func repeatLater(at now: Instant) { repetition = now + ChannelTimes.helloRepetition }
 
   /// - Returns: Whether they are questions, and whether they wait for the release; nil if none are due.
   mutating func take(every interval: Duration, at now: Instant) -> (areQuestions: Bool, areAfterRelease: Bool)? {
@@ -58,84 +51,63 @@ struct HelloSchedule: Sendable {
 
 extension Node {
   mutating func sendDueHellos(at now: Instant) {
-    // A wake-up of their own would cost more than the hellos do. Usually, this event is an advertisement.
-    if hellos.isNearlyDue(at: now), isClusterSteady(at: now) { hellos.send(at: now) }
+    if hellos.isNearlyDue(at: now) { hellos.send(at: now) }
     guard let due = hellos.due, due <= now else { return }
     // A holder that stops must know whether any Backup will take over.
     let isStopping = !conditions.isStarted && isLeaving
     if isStopping { hellos.areQuestions = true }
-    let interval = isStopping ? PendingRelease.questionInterval : helloInterval
+    let interval = isStopping ? PendingRelease.questionInterval : ChannelTimes.helloInterval
     guard let (areQuestions, areAfterRelease) = hellos.take(every: interval, at: now) else { return }
     reviewMembers(at: now)
     reviewNetworks(at: now)
     reportOneWayLinks(at: now)
-    reviewSteadiness(at: now)
-    var frames: [EthernetFrame] = []
-    let networkReports = networkReports(at: now)
+    let networks = networkReports(at: now)
+    var envelopes: [OutgoingEnvelope] = []
     for index in members.indices {
-      let isQuestion = areQuestions || members[index].clock.needsAnswer(at: now) || !members[index].isHeard(at: now)
-      let hello = hello(to: members[index], networkReports, isQuestion: isQuestion, at: now)
-      for network in networks(towards: members[index]) {
-        frames += self.frames(hello, to: members[index], on: network, signedWith: members[index].sendingSecret)
-      }
+      let hello = hello(to: index, networks, isQuestion: areQuestions || !members[index].isCurrent(at: now), at: now)
+      envelopes += members.envelopes(with: hello, to: index, at: now)
     }
-    if !frames.isEmpty { output.append(.sendFrames(frames, isAfterRelease: areAfterRelease)) }
-  }
-
-  var helloInterval: Duration {
-    HelloSchedule.interval(for: routers.indices.map { routers[$0].core.configuration.interval })
-  }
-
-  /// The interfaces on which a member may receive hellos. Hosts that the file does not name are known only on VRRP's own network.
-  func networks(towards member: Member) -> [Int] {
-    let own = member.interfaceIndex.map { [$0] } ?? []
-    return member.isNamed ? own + carriers.filter { $0 != member.interfaceIndex } : own
+    send(envelopes, isAfterRelease: areAfterRelease)
   }
 
   /// A Backup asks in the last interval before it would take over.
-  private var leastAnswerDistance: Duration { min(.milliseconds(20), (shortestInterval ?? .seconds(1)) / 2) }
+  private var leastAnswerDistance: Duration {
+    min(ChannelTimes.leastAnswerDistance, (shortestInterval ?? ChannelTimes.helloInterval) / 2)
+  }
 
-  /// Answers a member on the network where it has asked.
-  mutating func answer(
-    _ index: Int, on network: Int, signedWith secret: Secret? = nil, echo: UInt64? = nil, at now: Instant
-  ) {
-    if members[index].hardwareAddress == nil, network == members[index].interfaceIndex {
-      // The answer follows when its address is known.
-      return probe([index], unlessWithin: .milliseconds(5), at: now)
-    }
-    if let last = members[index].replied[network], now - last < leastAnswerDistance {
+  /// Sends a hello to one member, now or in a moment.
+  mutating func answer(_ index: Int, at now: Instant) {
+    if let last = members[index].replied, now - last < leastAnswerDistance {
       return hellos.send(at: last + leastAnswerDistance)
     }
-    members[index].replied[network] = now
-    let isQuestion = members[index].secret == nil || members[index].clock.needsAnswer(at: now)
-    var hello = hello(to: members[index], networkReports(at: now), isQuestion: isQuestion, at: now)
-    if let echo { hello.echo = echo }
-    let frames = frames(hello, to: members[index], on: network, signedWith: secret ?? members[index].sendingSecret)
-    if !frames.isEmpty { output.append(.sendFrames(frames, isAfterRelease: false)) }
+    members[index].replied = now
+    let hello = hello(to: index, networkReports(at: now), isQuestion: !members[index].isCurrent(at: now), at: now)
+    send(members.envelopes(with: hello, to: index, at: now))
   }
 
-  private func hello(to member: Member, _ networks: [Hello.Network], isQuestion: Bool, at now: Instant) -> Hello {
-    Hello(
-      from: member.ownAddress, to: member.address, time: helloClock.time(at: now), echo: member.clock.latest,
-      isQuestion: isQuestion, isSteady: steadiness.isSteady, interval: helloInterval, linkLocal: linkLocalSource,
-      networks: networks,
-      routers: reports(to: member, at: now))
+  /// Answers an envelope that this node did not believe. Any host can send those, but `FloodGuard` limits them.
+  mutating func answer(_ challenge: Delivery.Challenge, of index: Int, at now: Instant) {
+    if members[index].paths.hardwareAddress == nil { probe([index], unlessWithin: .milliseconds(5), at: now) }
+    // The copy on the other carrier.
+    guard members[index].challenged?.stamp != challenge.stamp else { return }
+    members[index].challenged = (challenge.stamp, now)
+    let hello = hello(to: index, networkReports(at: now), isQuestion: challenge.isQuestion, at: now)
+    send(members.envelopes(with: hello, answering: challenge, of: index, at: now))
   }
 
-  func frames(_ hello: Hello, to member: Member, on network: Int, signedWith secret: Secret?) -> [EthernetFrame] {
-    guard let interface = interfaces.first(where: { $0.index == network }), interface.isUp,
-      let hardwareSource = interface.hardwareAddress
-    else { return [] }
-    let isOwn = network == member.interfaceIndex
-    // VRRP's own network, and only the member itself, gets the secret.
-    guard let destination = isOwn ? member.hardwareAddress : .broadcast, isOwn || member.sendingSecret != nil else {
-      return []
-    }
-    var hello = hello
-    if isOwn { hello.secret = member.ownSecret }
-    return hello.frames(signedWith: secret, from: hardwareSource, to: destination)
-      .map { EthernetFrame(bytes: $0, interfaceIndex: network) }
+  mutating func send(_ envelopes: [OutgoingEnvelope], isAfterRelease: Bool = false) {
+    if !envelopes.isEmpty { output.append(.sendEnvelopes(envelopes, isAfterRelease: isAfterRelease)) }
   }
+
+  private func hello(to index: Int, _ networks: [Hello.Network], isQuestion: Bool, at now: Instant) -> Hello {
+    var hello = Hello(isQuestion: isQuestion, networks: networks, routers: reports(to: members[index], at: now))
+    hello.clock = wallClock(at: now)
+    hello.linkLocal = linkLocalSource
+    return hello
+  }
+
+  /// In seconds since 1970.
+  func wallClock(at now: Instant) -> UInt32 { UInt32(clamping: (bootTime + now.sinceBoot).components.seconds) }
 
   /// The source of advertisements over IPv6 multicast.
   private var linkLocalSource: IPAddress? {

@@ -12,14 +12,12 @@ extension Node {
       for (address, interface) in routers[index].placement?.carrying ?? [:] where isHome(interface, of: address) {
         guard !isSecondNetwork(address, on: interface, of: index) else { continue }
         let digest = AddressDigest(address.address.network)
-        guard !reports.contains(where: { $0.digest == digest }), reports.count < Self.mostNetworks else { continue }
+        guard !reports.contains(where: { $0.digest == digest }), reports.count < Hello.mostNetworks else { continue }
         reports.append(Hello.Network(digest: digest, silence: silence(on: interface.index, at: now)))
       }
     }
     return reports.sorted { $0.digest.rawValue < $1.digest.rawValue }
   }
-
-  private static let mostNetworks = 32
 
   /// Whether an address is in another network on VRRP's own link. Members can serve it there without an address of their own in it.
   private func isSecondNetwork(_ address: VirtualAddress, on interface: NetworkInterface, of index: Int) -> Bool {
@@ -89,12 +87,11 @@ extension Node {
 
   /// Looks for networks on which this node receives nothing, but a member does. Once a second, with the hellos.
   mutating func reviewNetworks(at now: Instant) {
-    // Members send something once in this time.
-    let interval = members.lazy.map(\.helloInterval).reduce(helloInterval, max)
-    // Two reviews, which may each be up to 90 ms early.
-    let limit = interval * 2 - .milliseconds(200)
+    let interval = ChannelTimes.helloInterval
+    // Two reviews, which may each be early.
+    let limit = (interval - ChannelTimes.earliness) * 2
     let suspects = Set(
-      carriers.filter { carrier in
+      servedInterfaces.filter { carrier in
         guard silence(on: carrier, at: now) >= limit, now - (carrierSince[carrier] ?? now) >= interval * 2 else {
           return false
         }
@@ -102,12 +99,12 @@ extension Node {
         // Once it was found, only something that arrives ends it. What members receive comes and goes.
         if silentCarriers.contains(carrier) { return true }
         return members.contains { member in
-          member.isHeard(at: now)
+          member.isCurrent(at: now)
             && member.networks.contains { digests.contains($0.digest) && $0.silence < interval * 2 }
         }
       })
     // Without hellos from members, only the interface's counters show whether anything arrives.
-    if carriers.contains(where: { silence(on: $0, at: now) >= interval }) { output.append(.countTraffic) }
+    if servedInterfaces.contains(where: { silence(on: $0, at: now) >= interval }) { output.append(.countTraffic) }
     // After a failure that concerned all nodes, this one may be the last to receive something.
     suspectCarriers = suspects.reduce(into: [:]) { $0[$1] = suspectCarriers[$1] ?? now }
     let silent = Set(suspectCarriers.filter { now - $0.value >= interval * 3 / 2 }.keys)

@@ -28,7 +28,7 @@ extension Node {
   package func oneWayLinks(of vrid: VRID, at now: Instant) -> [OneWayLink] {
     guard let router = router(vrid), router.core.state != .initialize, !router.isRemoved else { return [] }
     return members.flatMap { member -> [OneWayLink] in
-      guard member.isHeard(at: now) else { return [] }
+      guard member.isCurrent(at: now) else { return [] }
       guard member.isNamed, let standing = member.standings[vrid] else {
         return member.isNamed || member.hasLeft ? [] : [OneWayLink(from: member.node, to: name, cause: .file(of: name))]
       }
@@ -36,7 +36,8 @@ extension Node {
         return [OneWayLink(from: name, to: member.node, cause: .file(of: member.node))]
       }
       var links: [OneWayLink] = []
-      let isDeaf = standing.activeSince != nil && member.received.map { now - $0 > member.helloInterval * 3 } ?? true
+      let isDeaf =
+        standing.activeSince != nil && member.received.map { now - $0 > ChannelTimes.helloInterval * 3 } ?? true
       if router.isActive, standing.report.lacksAdvertisements || isDeaf {
         links.append(OneWayLink(from: name, to: member.node, cause: .unknown))
       }

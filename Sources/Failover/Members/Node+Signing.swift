@@ -1,37 +1,13 @@
-// With a key in the cluster file, advertisements are signed, and the key replaces the secrets that members give to each other. So a host
-// that can read and forge packets on VRRP's own network cannot speak for a member either.
+// With a key in the cluster file, advertisements are signed. So a host that can read and forge packets on VRRP's own network cannot
+// advertise in a member's name. `Members` uses the same keys for envelopes.
 
 import NetworkTypes
 import VRRP
 
-/// The secrets for hellos and reports that follow from the keys.
-struct KeyedSecrets: Sendable {
-  /// Nil if this node does not sign.
-  var sending: Secret?
-  var accepted: [(key: UInt8, secret: Secret)] = []
-  var isEnforced = false
-}
-
-extension Member {
-  /// With what this node signs for it; nil if there is nothing yet.
-  package var sendingSecret: Secret? { keyed.sending ?? secret }
-
-  var acceptedSecrets: [Secret] { keyed.accepted.map(\.secret) + (keyed.isEnforced ? [] : [ownSecret]) }
-
-  mutating func use(_ signing: Signing?) {
-    keyed = KeyedSecrets(
-      sending: signing?.sendingKey.map { Secret(of: $0, from: ownAddress, to: address) },
-      accepted: (signing?.keys ?? []).map { ($0.id, Secret(of: $0, from: address, to: ownAddress)) },
-      isEnforced: signing?.mode == .enforce)
-  }
-}
-
 extension Node {
-  var signing: Signing? { routers.first?.core.configuration.signing }
-
   /// The ID of the key with which a peer signs; nil if it does not, or has sent nothing. A Backup sends only hellos.
   package func key(of peer: Peer, at now: Instant) -> UInt8? {
-    if let member = members.first(where: { $0.node == peer.node && $0.isHeard(at: now) }) { return member.key }
+    if let member = members.first(where: { $0.node == peer.node && $0.isCurrent(at: now) }) { return member.signingKey }
     return routers.compactMap { $0.sender(at: peer.address)?.heard }.max { $0.last < $1.last }?.key
   }
 

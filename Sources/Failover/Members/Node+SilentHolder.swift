@@ -39,9 +39,9 @@ extension Node {
   /// said nothing since then. Other VRRP implementations do not use leases.
   private func suspects(of index: Int, since begin: Instant) -> [Member] {
     if let holder = routers[index].core.activeRouter {
-      return member(holder.address, in: index).map { $0.secret == nil ? [] : [$0] } ?? []
+      return member(holder.address, in: index).map { $0.runsVipd ? [$0] : [] } ?? []
     }
-    return members.filter { $0.isNamed && $0.secret != nil && !$0.isHeard(since: begin) }
+    return members.filter { $0.isNamed && $0.runsVipd && !$0.hasSpoken(since: begin) }
   }
 
   /// Long enough ago for two questions.
@@ -57,7 +57,7 @@ extension Node {
     let vrid = routers[index].vrid
     let silent = routers[index].core.activeRouter.flatMap { member($0.address, in: index)?.node }
     let isHeldByMember = members.contains { member in
-      member.node != silent && member.isHeard(since: recently) && member.standings[vrid]?.activeSince != nil
+      member.node != silent && member.hasSpoken(since: recently) && member.standings[vrid]?.activeSince != nil
     }
     if isHeldByMember { return }
     let mayServe = suspects(of: index, since: recently).contains { member in
@@ -111,7 +111,7 @@ extension Node {
 
   private func betterBackups(in index: Int, at now: Instant) -> Int {
     members.count { member in
-      guard member.isHeard(at: now), case .backup(let theirs)? = member.standings[routers[index].vrid]?.report.role
+      guard member.isCurrent(at: now), case .backup(let theirs)? = member.standings[routers[index].vrid]?.report.role
       else {
         return false
       }

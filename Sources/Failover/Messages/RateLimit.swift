@@ -9,6 +9,9 @@ package struct RateLimit: Sendable {
 
   package init(perSecond: Int) { self.perSecond = perSecond }
 
+  /// False if a new limit would be the same.
+  func isCounting(at now: Instant) -> Bool { now < window + .seconds(1) }
+
   /// Whether one more may be handled now.
   package mutating func takesOne(at now: Instant) -> Bool {
     if now >= window + .seconds(1) {

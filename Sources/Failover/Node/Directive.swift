@@ -28,10 +28,12 @@ public enum Directive: Sendable, Hashable {
   case watch([WatchedAddress])
   /// Ask whether any other host has these addresses.
   case probe([OutgoingProbe])
-  /// Send whole frames.
-  ///
-  /// - Parameter isAfterRelease: whether the addresses must be gone from this host before.
-  case sendFrames([EthernetFrame], isAfterRelease: Bool)
+  /// - Parameter isAfterRelease: whether the addresses must be gone from this host before they are sent.
+  case sendEnvelopes([OutgoingEnvelope], isAfterRelease: Bool)
+  /// Which envelopes the kernel lets through, and where this node needs the UDP port. They may be the same as before.
+  case listen(EnvelopeFilter, [EnvelopePort])
+  /// A member has appeared, or has sent another status.
+  case membersChanged
 
   /// Read how many packets each interface has received.
   case countTraffic
@@ -62,11 +64,6 @@ public struct Transmission: Sendable, Hashable {
     public var destination: IPAddress
     public var payload: [UInt8]
   }
-}
-
-public struct EthernetFrame: Sendable, Hashable {
-  public var bytes: [UInt8]
-  public var interfaceIndex: Int
 }
 
 /// A probe, and the interface on which it is sent.

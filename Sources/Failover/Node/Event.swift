@@ -18,8 +18,11 @@ extension Node {
     case rejected(ReceivedDatagram)
     /// The number of packets that each interface has received: the answer to ``Directive/countTraffic``.
     case traffic([Int: UInt64])
-    /// A hello, or another host's ARP message or neighbor advertisement about a watched address.
+    /// Another host's ARP message or neighbor advertisement about a watched address.
     case frame(ReceivedFrame)
+    case envelope(ReceivedEnvelope)
+    /// What members show about this node from now on.
+    case status([Record])
     /// The kernel's links and addresses, after all changes that this node has requested so far.
     case interfaces([NetworkInterface])
     /// A tracker was checked for the first time, or its result changed.

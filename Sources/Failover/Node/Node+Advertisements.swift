@@ -40,7 +40,7 @@ extension Node {
       return received
     }
     var received = received
-    received.sendsHellos = member.isHeard(at: now)
+    received.sendsHellos = member.isCurrent(at: now)
     received.healthyPriority = standing.report.healthyPriority
     received.advertisement.interval = standing.report.interval
     return received

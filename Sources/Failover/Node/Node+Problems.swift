@@ -49,7 +49,7 @@ extension Node {
     let mismatches = routers.indices.flatMap { index in
       named(senderProblems(of: index, at: now).map { text in Problem(.peerMismatch, text) }, after: index)
     }
-    return conflicts + links + mismatches + claimProblems
+    return conflicts + links + mismatches + claimProblems + members.problems(at: now)
   }
 
   /// The problems, each with the name of its virtual router.
@@ -68,12 +68,12 @@ extension Node {
     let obstacles = routers.indices.filter { routers[$0].isActive }.compactMap { index -> String? in
       let peers = members.filter { routers[index].mayHold($0) }
       let unhealthy = peers.compactMap { member -> String? in
-        guard member.isHeard(at: now), let report = member.standings[routers[index].vrid]?.report,
+        guard member.isCurrent(at: now), let report = member.standings[routers[index].vrid]?.report,
           case .backup(let priority) = report.role, priority < report.healthyPriority
         else { return nil }
         return "\(member.node) has priority \(priority) instead of \(report.healthyPriority)"
       }
-      let silent = peers.count { $0.secret != nil && !$0.isHeard(at: now) }
+      let silent = peers.count { $0.runsVipd && !$0.isCurrent(at: now) }
       guard !unhealthy.isEmpty, unhealthy.count + silent == peers.count else { return nil }
       return
         "\(routers[index].core.configuration.name): no other node is healthy (\(unhealthy.joined(separator: ", ")))"

@@ -8,11 +8,13 @@
 //     Node+Deadlines            timers and retries that are due
 //     Node+File                 a new cluster file
 //     Node+Problems             problem messages for the status and alerts
+//   Channel/
+//     Members                   who the members are, their keys, and the envelopes to and from them
+//     Roster, MemberKeys, MemberClock, MemberPaths, MemberStatus, FloodGuard, ChannelTimes   its parts
 //   Members/
 //     Member                    what this node knows about another one
 //     Node+Hellos               tells the others about this node
-//     Node+Members              what it believes of what they say
-//     Node+Steadiness           whether nothing changes, so that hellos can replace reports
+//     Node+Members              passes what they say to the virtual routers
 //     Node+Signing              keys in the cluster file
 //     Node+Networks             whether the networks of the addresses work
 //     Node+SilentHolder         asks for a holder before this node takes over
@@ -76,17 +78,17 @@ public struct Node: Sendable {
   var filter: ReceptionFilter?
   package internal(set) var claims = AddressClaims()
 
-  package internal(set) var members: [Member] = []
+  package internal(set) var members: Members
   /// This node's addresses in the file.
   var ownAddresses: Set<IPAddress> = []
   var memory: MemberMemory
-  let helloClock: HelloClock
-  /// When the host booted, as time since 1970 by its present clock. Only signatures depend on it.
+  /// Random, and new at each start of vipd.
+  let seed: UInt64
+  /// When the host booted, as time since 1970 by its present clock. Only signatures and the status depend on it.
   public var bootTime = Duration.zero
   var hellos = HelloSchedule()
-  var steadiness = Steadiness()
   /// The interfaces that carry virtual addresses.
-  var carriers: [Int] = []
+  var servedInterfaces: [Int] = []
   /// When something was last received on each interface, and since when it has carried addresses.
   var traffic: [Int: Instant] = [:]
   var carrierSince: [Int: Instant] = [:]
@@ -97,8 +99,6 @@ public struct Node: Sendable {
   var suspectCarriers: [Int: Instant] = [:]
   /// Since when VRRP's own network has had link.
   var linkedSince: Instant?
-  /// Hellos whose signature was missing or wrong.
-  package internal(set) var unsignedHellos = 0
   /// What ``Connections`` was last told, and whether that may have changed.
   package internal(set) var connectionSettings: ConnectionSettings?
   var areConnectionSettingsOld = true
@@ -116,13 +116,14 @@ public struct Node: Sendable {
   /// - Parameters:
   ///   - configurations: each VRID at most once.
   ///   - memory: from the last ``Directive/remember(_:)`` of an earlier vipd, or with a random key.
-  ///   - clock: a random number.
+  ///   - seed: a random number.
   public init(
-    name: String, configurations: [VirtualRouterConfiguration], memory: MemberMemory, clock: UInt64
+    name: String, configurations: [VirtualRouterConfiguration], memory: MemberMemory, seed: UInt64
   ) {
     self.name = name
     self.memory = memory
-    helloClock = HelloClock(start: clock)
+    self.seed = seed
+    members = Members(privateKey: memory.privateKey, seed: seed)
     setRouters(configurations.map { Router($0, since: Instant(sinceBoot: .zero)) })
   }
 
@@ -162,12 +163,9 @@ public struct Node: Sendable {
       // Also those that were renewed a moment ago: the next vipd may take a while.
       renewal = now
       renewLeases(at: now)
-    case .frame(let frame):
-      if let hello = SealedHello(frame.bytes) {
-        receiveHello(hello, frame, at: now)
-      } else {
-        receiveNeighborFrame(frame, at: now)
-      }
+    case .frame(let frame): receiveNeighborFrame(frame, at: now)
+    case .envelope(let envelope): receive(envelope, at: now)
+    case .status(let records): if members.setStatus(records) { hellos.sendNow(at: now) }
     case .installed(let vrid, let failures): installed(vrid, failures, at: now)
     case .routed(let vrid, let failures): if let index = index(of: vrid) { routed(index, failures, at: now) }
     case .followers(let vrid, let progress): if let index = index(of: vrid) { note(progress, of: index, at: now) }
@@ -182,6 +180,7 @@ public struct Node: Sendable {
     sendDueBallots(at: now)
     forgetRemoved()
     sendDueHellos(at: now)
+    publishMembers(at: now)
     updateConnectionSettings()
     defer { output = [] }
     return output

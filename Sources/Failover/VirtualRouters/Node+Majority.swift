@@ -27,7 +27,7 @@ extension Node {
         routers[index].isResuming = router.isResuming && !router.installed.isEmpty
         routers[index].majority = Majority(
           rule, own: own, saved: saved, hasAddresses: routers[index].isResuming,
-          run: helloClock.time(at: now), at: now)
+          run: seed &+ UInt64(clamping: now.sinceBoot.attoseconds / 1_000_000_000_000), at: now)
       }
     }
     rememberVoters()
@@ -47,19 +47,20 @@ extension Node {
     for index in voting {
       stand(index)
       for (ballot, voter) in routers[index].majority?.questions(at: now) ?? [] {
-        guard let member = members.first(where: { routers[index].voter($0) == voter }) else { continue }
-        send(ballot, of: index, to: member)
+        guard let member = members.firstIndex(where: { routers[index].voter($0) == voter }) else { continue }
+        send(ballot, of: index, to: member, at: now)
       }
       let isElectable = routers[index].majority?.isElectable(at: now) == true
       if routers[index].core.isElectable != isElectable { routers[index].core.isElectable = isElectable }
     }
   }
 
-  mutating func receive(_ ballot: RouterBallot, from member: Member, at now: Instant) {
+  mutating func receive(_ ballot: RouterBallot, from sender: Int, at now: Instant) {
+    let member = members[sender]
     guard let index = index(of: ballot.vrid), let voter = routers[index].voter(member) else { return }
     let (lease, lists) = (routers[index].majority?.leaseEnd, routers[index].majority?.lists)
     if let answer = routers[index].majority?.receive(ballot.content, from: voter, at: now) {
-      send(answer, of: index, to: member)
+      send(answer, of: index, to: sender, at: now)
       if routers[index].isRemoved, conditions.isStarted { routers[index].handoverEnd = now + Self.lastQuestion }
     }
     if routers[index].majority?.lists != lists { rememberVoters() }
@@ -89,12 +90,8 @@ extension Node {
     routers[index].majority?.stand(with: priority, isVacant: isVacant)
   }
 
-  private mutating func send(_ ballot: Ballot, of index: Int, to member: Member) {
-    guard let secret = member.sendingSecret else { return }
-    var hello = Hello(from: member.ownAddress, to: member.address, time: 0)
-    hello.ballot = RouterBallot(ballot, for: routers[index].vrid)
-    let frames = networks(towards: member).flatMap { self.frames(hello, to: member, on: $0, signedWith: secret) }
-    if !frames.isEmpty { output.append(.sendFrames(frames, isAfterRelease: false)) }
+  private mutating func send(_ ballot: Ballot, of index: Int, to member: Int, at now: Instant) {
+    send(members.envelopes(with: RouterBallot(ballot, for: routers[index].vrid), to: member, at: now))
   }
 
   private mutating func rememberVoters() {
@@ -119,7 +116,7 @@ extension Node {
   func votingProblems(of index: Int, at now: Instant) -> [Problem] {
     guard let majority = routers[index].majority else { return [] }
     let abstaining = members.filter { member in
-      guard member.isNamed, member.isHeard(at: now), let voter = routers[index].voter(member),
+      guard member.isNamed, member.isCurrent(at: now), let voter = routers[index].voter(member),
         let received = member.received
       else { return false }
       return received - majority.lastBallot(of: voter) > .seconds(3)
@@ -150,7 +147,7 @@ extension Node {
       return "\(name) does not wait for such a node (remove it from the cluster file, and `vipctl reload` first)"
     }
     // An older list may have its name with another address.
-    let running = members.first { $0.isNamed && $0.node == node && $0.isHeard(at: now) }
+    let running = members.first { $0.isNamed && $0.node == node && $0.isCurrent(at: now) }
     let current = running.map { member in voting.compactMap { routers[$0].voter(member) } } ?? []
     return awaited.contains { $0.state == .silent && !current.contains($0.voter.address) }
       ? nil : "it answers (give it the same cluster file, and `vipctl reload` there)"

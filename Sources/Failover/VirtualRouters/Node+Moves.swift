@@ -108,7 +108,7 @@ extension Node {
     guard let member = members.first(where: { $0.isNamed && $0.node == node }), router.mayHold(member) else {
       return "\(node) is not one of the nodes that can hold it"
     }
-    guard member.isHeard(at: now), let report = member.standings[vrid]?.report else {
+    guard member.isCurrent(at: now), let report = member.standings[vrid]?.report else {
       return "\(node) does not answer, or runs another VRRP implementation"
     }
     switch report.role {

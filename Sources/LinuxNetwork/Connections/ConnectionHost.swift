@@ -12,7 +12,8 @@ import NetworkTypes
 public final class ConnectionHost {
   private let tracking: ConnectionTracking
   private let route: NetlinkSocket
-  private let lists: PacketSocket
+  /// Lists of connections travel here.
+  public let lists: EnvelopeSockets
   private var senders: [IPFamily: SocketDescriptor] = [:]
   /// Nil without libnftables.
   private let session: OpaquePointer?
@@ -33,24 +34,23 @@ public final class ConnectionHost {
   /// Those that were there at the start, until the first rules.
   private var resumed: Set<IPAddress> = []
 
-  public init(cluster: String, etherType: UInt16) throws(HostNetworkFailure) {
+  public init(cluster: String, lists: EnvelopeSockets) throws(HostNetworkFailure) {
     // First, because libnftables ends the process if it cannot open such a socket.
     tracking = try ConnectionTracking()
     route = try NetlinkSocket(queueBytes: 1 << 20)
-    lists = try PacketSocket(.ipv4, SOCK_RAW, etherType: etherType, queueBytes: 4 << 20, subject: "connections")
-    _ = setIntegerOption(lists.number, SOL_SOCKET, SO_SNDBUFFORCE, 4 << 20)
+    self.lists = lists
     session = clinux_packet_rules_open()
     self.cluster = cluster
   }
 
-  /// Reports the connections in this scope, and receives the frames that start with these marks.
+  /// Reports the connections in this scope, and receives the envelopes that start with these marks.
   public func watch(_ scope: ConnectionScope, marks: [UInt32]) {
     // An earlier vipd may have left its routing rule.
     for address in scope.addresses.subtracting(tracking.scope.addresses) where kept[address] == nil {
       kept[address] = .some(nil)
     }
     tracking.scope = scope
-    try? lists.attach(FilterProgram(marks: marks, at: [14]))
+    try? lists.setFilter(EnvelopeFilter(marks: marks))
   }
 
   /// How full the kernel's table for connection tracking is; nil if that cannot be read.
@@ -130,16 +130,6 @@ extension ConnectionHost {
   public func openConnections() throws(HostNetworkFailure) -> Set<ClientConnection> { try tracking.openConnections() }
 
   public func forget(_ connections: [ClientConnection]) { tracking.forget(connections) }
-
-  /// Readable when a member's frame has arrived.
-  public var frameDescriptor: CInt { lists.number }
-
-  public func nextFrame() -> [UInt8]? { lists.receive().map { Array($0.packet) } }
-
-  /// Errors do not matter: the member notices the gap.
-  public func sendFrame(_ frame: [UInt8], interfaceIndex: Int) {
-    _ = withPacketAddress(lists.etherType, interfaceIndex) { sendto(lists.number, frame, frame.count, 0, $0, $1) }
-  }
 
   /// Whether packets to the address are delivered to this host. For a new IPv6 address, the kernel adds that route a moment later.
   public func receivesPackets(to address: IPAddress) -> Bool {

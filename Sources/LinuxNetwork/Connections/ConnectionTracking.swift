@@ -179,3 +179,15 @@ extension NetlinkAttribute {
     }
   }
 }
+
+extension FilterProgram {
+  /// Passes packets that have one of these numbers at one of these offsets.
+  init(marks: [UInt32], at offsets: [UInt32]) {
+    self.init(instructions: [])
+    for offset in offsets {
+      append(BPF_LD | BPF_W | BPF_ABS, offset)
+      append(.pass, ifOneOf: marks)
+    }
+    append(.drop)
+  }
+}

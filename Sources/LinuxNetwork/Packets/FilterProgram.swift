@@ -92,6 +92,14 @@ extension FilterProgram {
 
   mutating func append(_ verdict: Verdict) { instructions.append(verdict.instruction) }
 
+  /// Ends the program if the accumulator has one of the values.
+  mutating func append(_ verdict: Verdict, ifOneOf values: [UInt32]) {
+    for value in values {
+      append(BPF_JMP | BPF_JEQ | BPF_K, value, ifFalse: 1)
+      append(verdict)
+    }
+  }
+
   /// Also loads the length of the IPv4 header into X.
   private mutating func requirePayload(ofAtLeast bytes: UInt32, in packet: PacketLayout, otherwise unwanted: Verdict) {
     append(BPF_LD | BPF_W | BPF_LEN, 0)

@@ -29,13 +29,6 @@ extension PacketSocket {
       family, SOCK_RAW, etherType: family == .ipv4 ? EtherType.arp : EtherType.ipv6, queueBytes: 1 << 15,
       subject: family == .ipv4 ? "ARP" : "neighbor discovery")
   }
-
-  /// Receives vipd's own frames (`VRRP/Packets/Channel/Hello.swift`). No other program uses their type, so this costs nothing else.
-  static func forHellos() throws(HostNetworkFailure) -> PacketSocket {
-    let socket = try PacketSocket(.ipv4, SOCK_RAW, etherType: 0x88b5, queueBytes: 1 << 18, subject: "hellos")
-    try socket.attach(.hellos)
-    return socket
-  }
 }
 
 extension FilterProgram {
@@ -64,16 +57,8 @@ extension FilterProgram {
     return program
   }
 
-  /// Passes all hellos of other hosts.
-  static var hellos: FilterProgram {
-    var program = FilterProgram(instructions: [])
-    program.requireIncomingUntagged()
-    program.append(.pass)
-    return program
-  }
-
   /// Drops frames that this host sends, and frames with a VLAN tag, which belong to another network.
-  private mutating func requireIncomingUntagged() {
+  mutating func requireIncomingUntagged() {
     append(BPF_LD | BPF_W | BPF_ABS, ancillary(SKF_AD_PKTTYPE))
     append(BPF_JMP | BPF_JEQ | BPF_K, UInt32(PACKET_OUTGOING), ifFalse: 1)
     append(.drop)

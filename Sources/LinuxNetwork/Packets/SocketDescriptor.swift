@@ -116,13 +116,13 @@ func withPacketAddress<Result>(
 }
 
 extension FilterProgram {
-  func attach(to socket: CInt) -> CInt {
+  func attach(to socket: CInt, as option: CInt = SO_ATTACH_FILTER) -> CInt {
     var instructions = instructions
     // The kernel rejects longer programs anyway, with EINVAL.
     let count = UInt16(clamping: instructions.count)
     return instructions.withUnsafeMutableBufferPointer { storage in
       withUnsafePointer(to: sock_fprog(len: count, filter: storage.baseAddress)) {
-        setsockopt(socket, SOL_SOCKET, SO_ATTACH_FILTER, $0, socklen_t(MemoryLayout<sock_fprog>.size))
+        setsockopt(socket, SOL_SOCKET, option, $0, socklen_t(MemoryLayout<sock_fprog>.size))
       }
     }
   }
@@ -130,7 +130,7 @@ extension FilterProgram {
 
 /// How many packets the kernel has dropped since the socket was opened: its queue was full, or the filter of a UDP socket
 /// rejected them.
-package func droppedPackets(of socket: CInt) -> UInt32 {
+func droppedPackets(of socket: CInt) -> UInt32 {
   var counters = [UInt32](repeating: 0, count: Int(SK_MEMINFO_VARS))
   var length = socklen_t(counters.count * MemoryLayout<UInt32>.size)
   guard getsockopt(socket, SOL_SOCKET, SO_MEMINFO, &counters, &length) == 0 else { return 0 }

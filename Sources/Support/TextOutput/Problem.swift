@@ -98,6 +98,8 @@ extension Problem.Kind {
   /// The node that is next would not serve, although it is healthy: it has another file, for example.
   public static let unreadyStandby: Self = "unready_standby"
   public static let silentNode: Self = "silent_node"
+  /// Only VRRP connects this node with another one: that runs no vipd, or neither carrier passes.
+  public static let plainVRRP: Self = "plain_vrrp"
   public static let stoppedNode: Self = "stopped_node"
   /// Another node's clock differs from this host's.
   public static let clockSkew: Self = "clock_skew"
@@ -134,6 +136,10 @@ extension Problem.Kind {
   /// Another router's advertisements do not fit this node's cluster file.
   public static let peerMismatch: Self = "peer_mismatch"
   public static let addressConflict: Self = "address_conflict"
+  /// Messages in a member's name have a key that this node does not believe.
+  public static let memberKey: Self = "member_key"
+  /// Another program has the UDP port for the messages between nodes.
+  public static let portInUse: Self = "port_in_use"
 }
 
 // MARK: - What only `vipctl doctor` finds

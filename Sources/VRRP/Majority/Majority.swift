@@ -25,6 +25,8 @@ public struct Majority: Sendable {
   private(set) var seats: [Seat] = []
   let start: Instant
   private var term: Duration
+  /// The longest term that this node's files have had. No ballot gets a longer promise.
+  private var longestTerm = Duration.zero
   /// Of the last ballot that this node made.
   private var stamp: Ballot.Stamp
   /// Nil unless this node asks for promises. Answers to earlier ballots do not count.
@@ -143,7 +145,7 @@ public struct Majority: Sendable {
       if received.flags.contains(.ask),
         mayPromise(to: voter, received.priority, isHolder: received.flags.contains(.holder), at: now)
       {
-        promise(to: index, for: received.term, at: now)
+        promise(to: index, for: min(received.term, longestTerm), at: now)
         answer = .yes
       }
       if received.flags.contains(.yes) { count(yesOf: index, to: received.echo, at: now) }
@@ -305,6 +307,7 @@ extension Majority {
   /// - Parameter rule: nil if the cluster file no longer has this node in the virtual router. It then only answers.
   public mutating func apply(_ rule: MajorityRule?, at now: Instant) {
     term = rule?.term ?? term
+    longestTerm = max(longestTerm, term)
     if lists.add(rule?.voters ?? []) {
       (listChange, nextRound) = (stamp.microseconds, now)
       for index in seats.indices { seats[index].isForgotten = false }

@@ -38,11 +38,12 @@ public struct Signature: Sendable, Hashable {
   func trailer(for message: [UInt8], from source: IPAddress) -> [UInt8] {
     let start = [1, key.id, 0, 0] + bigEndianBytes(of: sequence.rawValue)
     var signed: [UInt8] = [source.family == .ipv4 ? 4 : 6, message[0] >> 4, message[1], 0]
-    signed += (source.bytes + Secret.none).prefix(16)
+    let zeros = [UInt8](repeating: 0, count: 16)
+    signed += (source.bytes + zeros).prefix(16)
     signed += message[..<6]
     signed += [0, 0]
     signed += message[8...]
-    return start + shortHMAC(of: signed + start + Secret.none, key: key.bytes)
+    return start + hmac(of: signed + start + zeros, key: key.bytes).prefix(16)
   }
 }
 
@@ -67,4 +68,9 @@ public struct SignatureSequence: Sendable, Hashable {
     let distance = Int32(truncatingIfNeeded: rawValue >> 32) &- Int32(truncatingIfNeeded: clock.components.seconds)
     return window.map { distance.magnitude <= $0 } ?? true
   }
+}
+
+/// Compares all bytes, so that the time does not tell how many of them were right.
+private func isSameCode(_ one: [UInt8], _ other: ArraySlice<UInt8>) -> Bool {
+  zip(one, other).reduce(0) { difference, pair in difference | (pair.0 ^ pair.1) } == 0
 }

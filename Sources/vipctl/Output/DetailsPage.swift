@@ -19,6 +19,7 @@ struct DetailsPage {
     if let configuration = status.configuration {
       about += "; \(configuration.file) loaded \(configuration.loaded.inWords) ago"
     }
+    if let fingerprint = status.fingerprint { about += "; key \(fingerprint)" }
     if let signing = status.signing { about += "; signing: \(signing)" }
     return style.paragraph(about, .dim, width: width)
   }
@@ -153,6 +154,11 @@ struct DetailsPage {
           peer.key.map { "; signs with key \($0)" } ?? (isKnown ? "; does not sign" : "; unknown whether it signs")
       }
       table.addRow(.init(peer.node, .bold), .init(peer.address), .init(heard, peer.lastHeard == nil ? .dim : .plain))
+      if let fingerprint = peer.fingerprint, let carriers = peer.carriers {
+        let arrival =
+          carriers.isEmpty ? "no messages arrive" : "messages arrive by \(carriers.joined(separator: " and "))"
+        table.addNote("key \(fingerprint); \(arrival)", .dim)
+      }
     }
     return table.rendered(width: width, style: style)
   }

@@ -86,7 +86,11 @@ struct OverviewPage {
 
 extension NodeStatus {
   /// A status without a summary has no reports of other nodes either, so this node's own state is all that is known.
-  var clusterSummary: ClusterSummary { summary ?? ClusterView(self, reports: [:]).summary }
+  var clusterSummary: ClusterSummary {
+    if let summary { return summary }
+    let own = ClusterView(self, reports: [:]).summary
+    return ClusterSummary(problems: own.problems.filter { $0.kind != .plainVRRP }, addresses: own.addresses)
+  }
 
   /// The address that moved; the virtual router's name if this node does not know it.
   func title(of move: AddressMove) -> String {

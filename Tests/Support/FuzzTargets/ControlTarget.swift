@@ -104,7 +104,8 @@ private struct FittestDaemon: ControlSource {
   let history = TransitionHistory()
   let events = EventBroadcaster()
 
-  func briefStatus(isUnsteady: Bool) async -> BriefStatus { BriefStatus(await status()) }
+  func briefStatus() async -> NodeStatus { await status() }
+  func tellMembers(_ report: NodeReport) {}
   func status() async -> NodeStatus {
     let text = #"""
       {"cluster": "c", "node": "n", "version": "v", "uptime_seconds": 1, "virtual_routers": [], "trackers": [], "peers": [],

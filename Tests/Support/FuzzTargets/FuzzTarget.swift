@@ -12,7 +12,7 @@ package protocol FuzzTarget: SendableMetatype {
 }
 
 package let allFuzzTargets: [any FuzzTarget.Type] = [
-  AdvertisementTarget.self, NeighborTarget.self, ClusterFileTarget.self, ControlTarget.self,
+  AdvertisementTarget.self, NeighborTarget.self, EnvelopeTarget.self, ClusterFileTarget.self, ControlTarget.self,
 ]
 
 /// A requirement that this input violates.

@@ -1,4 +1,4 @@
-// An attacker on a simulated network. It sees broadcast frames there, and sends packets of all kinds to the hosts: repeated and forged hellos,
+// An attacker on a simulated network. It sees broadcast frames there, and sends packets of all kinds to the hosts: repeated and forged envelopes,
 // claims to addresses, and advertisements.
 
 import Failover
@@ -13,14 +13,14 @@ struct RandomAttacker: Attacker {
   fileprivate struct State {
     /// Not the numbers of the simulation: a run without the attacker should differ as little as possible.
     var random: SplitMix64
-    /// The last hellos that it has seen.
-    var hellos: [[UInt8]] = []
+    /// The last envelopes that it has seen.
+    var envelopes: [[UInt8]] = []
 
     private static let memory = 1000
 
-    mutating func see(_ frame: [UInt8]) {
-      if hellos.count >= Self.memory { hellos.removeFirst(Self.memory / 2) }
-      hellos.append(frame)
+    mutating func see(_ envelope: [UInt8]) {
+      if envelopes.count >= Self.memory { envelopes.removeFirst(Self.memory / 2) }
+      envelopes.append(envelope)
     }
   }
 
@@ -31,7 +31,7 @@ struct RandomAttacker: Attacker {
     return (0..<packets).map { _ in attacker.random.duration(upTo: duration) }
   }
 
-  mutating func see(_ frame: [UInt8], on interface: Int) { states[interface]?.see(frame) }
+  mutating func see(_ envelope: [UInt8], on interface: Int) { states[interface]?.see(envelope) }
 
   mutating func attack(_ simulation: inout Simulation, on interface: Int) {
     guard var attacker = states[interface] else { return }
@@ -45,10 +45,12 @@ extension Simulation {
     let victim = attacker.random.below(hosts.count)
     let isOwnNetwork = interface == 1
     switch attacker.random.below(10) {
-    case 0...3 where !attacker.hellos.isEmpty:
+    case 0...3 where !attacker.envelopes.isEmpty:
       let age = 1 + attacker.random.below([5, 100, 1000][attacker.random.below(3)])
-      let frame = attacker.hellos[max(attacker.hellos.count - age, 0)]
-      for host in hosts.indices { reply(frame, to: host, on: interface) }
+      let old = attacker.envelopes[max(attacker.envelopes.count - age, 0)]
+      for host in hosts.indices {
+        reply(ReceivedEnvelope(old, from: .ethernet(.unknownHost), interfaceIndex: interface), to: host)
+      }
     case 4, 5, 6: claimAddress(&attacker.random, on: interface)
     case 7...8 where isOwnNetwork: forgeAdvertisement(to: victim, &attacker.random)
     default: forgeHello(to: victim, &attacker, on: interface)
@@ -85,16 +87,18 @@ extension Simulation {
     reply(datagram, to: victim)
   }
 
-  /// A hello in the name of another member, with a wrong signature. Some fields are from a real one.
+  /// A hello in the name of another member, sealed with the attacker's own key. The attacker knows all public keys, and echoes a stamp
+  /// that it has seen.
   private mutating func forgeHello(to victim: Int, _ attacker: inout RandomAttacker.State, on interface: Int) {
-    let members = hosts[victim].configurations.flatMap(\.families).flatMap { family in
-      family.peers.map { (local: family.localAddress, peer: $0.address) }
-    }
-    guard !members.isEmpty else { return }
+    guard let members = hosts[victim].vipd?.members, !members.isEmpty,
+      let key = PrivateKey(bytes: (0..<32).map { _ in UInt8(attacker.random.below(256)) }),
+      let secret = SharedSecret(key, members.publicKey)
+    else { return }
     let member = members[attacker.random.below(members.count)]
-    let seen = attacker.hellos.last.flatMap { SealedHello($0)?.hello }
+    let seen = attacker.envelopes.reversed().lazy.compactMap { Envelope($0)?.header }.first { header in
+      header.sender == member.ownAddress && header.receiver == member.address
+    }
     func flag() -> Bool { attacker.random.happens(perMille: 500) }
-    let secret = Secret(bytes: (0..<16).map { _ in UInt8(1 + attacker.random.below(255)) })
     let routers = hosts[victim].configurations.map { configuration in
       let priority: Priority = flag() ? .least : .addressOwner
       return Hello.Router(
@@ -103,12 +107,16 @@ extension Simulation {
         lacksAdvertisements: flag(), isRequest: flag(), isConsent: flag(),
         addresses: configuration.addresses.map { AddressDigest($0.address.address) })
     }
-    let hello = Hello(
-      from: member.peer, to: member.local, time: flag() ? seen?.time ?? 1 : attacker.random.next(),
-      echo: seen?.echo ?? 0, secret: flag() ? secret : nil, isQuestion: flag(), networks: seen?.networks ?? [],
-      routers: routers)
-    for frame in hello.frames(signedWith: flag() ? secret : nil, from: .unknownHost, to: .broadcast) {
-      reply(frame, to: victim, on: interface)
+    let header = Envelope.Header(
+      lane: .states, cluster: shortDigest(of: []), from: member.address, to: member.ownAddress,
+      publicKey: key.publicKey,
+      stamp: Envelope.Stamp(run: attacker.random.next(), time: attacker.random.next()))
+    for records in Hello(isQuestion: flag(), routers: routers).envelopes() {
+      let content = Envelope.Content(echo: seen.map { Envelope.Echo($0.stamp) }, records)
+      let sealed = header.seal(content, with: secret.key(from: member.address, to: member.ownAddress, in: .states))
+      let origin: ReceivedEnvelope.Origin = flag() ? .ethernet(.unknownHost) : .udp(member.address, hopLimit: 255)
+      reply(
+        ReceivedEnvelope(flag() ? sealed : header.introduction, from: origin, interfaceIndex: interface), to: victim)
     }
   }
 }

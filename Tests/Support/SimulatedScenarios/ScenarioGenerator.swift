@@ -27,7 +27,8 @@ package struct ScenarioGenerator {
 
   private init(seed: UInt64) {
     random = SplitMix64(seed: seed)
-    let centiseconds = [100, 100, 10, 10, 1, 3, 300, 4000, 1 + random.below(4000)]
+    // A run lasts a number of intervals, and costs a hello for each second. Scenario files have the longest intervals.
+    let centiseconds = [100, 100, 10, 10, 1, 3, 300, 600, 1 + random.below(400)]
     interval = given(AdvertisementInterval(centiseconds: centiseconds[random.below(centiseconds.count)]))
     longest = interval
     scenario = Scenario(seed: seed)

@@ -40,23 +40,15 @@ struct ReportTests {
     }
   }
 
-  @Test("While nothing changes, reports are rare, and each node still knows the others")
-  func steady() async throws {
-    try await Cluster.with(ClusterFile(interval: "1s")) { cluster in
-      let rules = "table inet fw { chain c { type filter hook input priority 0; udp dport 9112 counter; }; }"
-      #expect(try cluster["n1"].run("nft", ["-f", "-"], input: rules).status.isSuccess)
-      var last = (counters: "", change: ContinuousClock.now)
-      try await cluster.wait(until: "n1 has received no report for 4 s, and knows that all is well") {
-        let now = ContinuousClock.now
-        let summary = try cluster.status("n1").summary
-        let counters = try cluster["n1"].run("nft", ["list", "table", "inet", "fw"]).output
-        if counters != last.counters { last = (counters, .now) }
-        return now - last.change > .seconds(4) && summary?.problems == [] && summary?.addresses.first?.isReady == true
-      }
+  @Test("A Backup dies and returns: the holder logs both")
+  func absence() async throws {
+    try await Cluster.with(ClusterFile()) { cluster in
+      try await waitForStandby("n2 is next, and ready", in: cluster)
+      try await cluster.wait(until: "n1 logs it") { try cluster.daemon("n1").log.contains("n2 is next, and ready") }
       let known = try cluster.daemon("n1").log.count
       try cluster.daemon("n2").kill()
-      // Before the next of the rare reports.
-      try await cluster.wait(within: .seconds(9), until: "n1 logs the change") {
+      // Before the next review of a quiet cluster.
+      try await cluster.wait(within: .seconds(15), until: "n1 logs the change") {
         try cluster.daemon("n1").log.dropFirst(known).contains("n3 is next")
       }
       try await cluster.wait(until: "n1 logs the cause") {
@@ -65,20 +57,6 @@ struct ReportTests {
       try cluster.start("n2")
       try await cluster.wait(until: "n1 logs that n2 is back") {
         try cluster.daemon("n1").log.contains("n2: it answers again")
-      }
-    }
-  }
-
-  @Test("While a node receives no reports, the others send one each second")
-  func missingReports() async throws {
-    try await Cluster.with(ClusterFile(interval: "1s"), services: false, daemons: false) { cluster in
-      let rules = "table inet fw { chain c { type filter hook input priority 0; udp dport 9112 counter drop; }; }"
-      #expect(try cluster["n1"].run("nft", ["-f", "-"], input: rules).status.isSuccess)
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
-      // In a steady cluster, this would take more than a minute.
-      try await cluster.wait(within: .seconds(50), until: "44 reports were dropped") {
-        let counters = try cluster["n1"].run("nft", ["list", "table", "inet", "fw"]).output
-        return counters.firstMatch(of: /packets (\d+)/).flatMap { Int($0.1) } ?? 0 >= 44
       }
     }
   }
@@ -98,23 +76,6 @@ struct ReportTests {
       }
       let history = try cluster["n1"].run(Programs.beside("vipctl"), ["history"])
       #expect(history.output.contains("n2: its clock is about "), "\(history)")
-    }
-  }
-
-  @Test("A firewall drops the reports: nothing moves, and the node says that it receives none")
-  func firewall() async throws {
-    try await Cluster.with(ClusterFile()) { cluster in
-      try await cluster.holder(is: "n1")
-      try await waitForStandby("n2 is next, and ready", in: cluster)
-      let transitions = try cluster.testbed.nodes.map { try cluster.router(on: $0.name).transitions }
-      let rules = "table inet fw { chain c { type filter hook input priority 0; udp dport 9112 drop; }; }"
-      #expect(try cluster["n1"].run("nft", ["-f", "-"], input: rules).status.isSuccess)
-      try await cluster.wait(until: "n1 receives no reports") {
-        try cluster.status("n1").summary?.addresses.first?.reason == "n2 and n3 do not answer"
-      }
-      #expect(try cluster.status("n2").summary?.addresses.first?.isReady == true)
-      #expect(try cluster.testbed.nodes.map { try cluster.router(on: $0.name).transitions } == transitions)
-      _ = try await cluster.client()
     }
   }
 

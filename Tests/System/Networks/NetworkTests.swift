@@ -230,20 +230,18 @@ struct NetworkTests {
   /// Claims to the address, and advertisements and hellos in the name of each node.
   private static var forgeries: [[UInt8]] {
     guard let hardware = MACAddress(bytes: [2, 0, 0, 0, 0x66, 6]), let address = IPv4Address("203.0.113.9"),
-      let vrid = VRID(rawValue: 51), let secret = Secret(bytes: Array(1...16))
+      let key = PrivateKey(bytes: Array(1...32))
     else { return [] }
     let claim = GratuitousARP(address: address, hardwareAddress: hardware).frame
     let nodes = (1...3).compactMap { IPAddress("10.20.0.\($0)") }
     let hellos = nodes.flatMap { sender in
-      nodes.filter { $0 != sender }.flatMap { receiver in
-        [AdvertisedPriority.contending(.addressOwner), .contending(.least), .releasing].flatMap { priority in
-          let router = Hello.Router(
-            vrid: vrid, role: .active(priority), healthyPriority: .standard, interval: .oneSecond, silence: .zero,
-            namesReceiver: false, isConsent: true, addresses: [AddressDigest(.v4(address))])
-          let hello = Hello(
-            from: sender, to: receiver, time: 1, echo: 1, secret: secret, isQuestion: true, routers: [router])
-          return hello.frames(signedWith: secret, from: hardware, to: .broadcast)
-        }
+      nodes.filter { $0 != sender }.map { receiver in
+        let header = Envelope.Header(
+          lane: .states, cluster: shortDigest(of: Array("edge".utf8)), from: sender, to: receiver,
+          publicKey: key.publicKey,
+          stamp: .init(run: 1, time: 1))
+        return MACAddress.broadcast.bytes + hardware.bytes + bigEndianBytes(of: EnvelopeCarrier.etherType)
+          + header.introduction
       }
     }
     let advertisements = [(1, 2), (2, 3), (3, 2)].map { receiver, sender in

@@ -49,7 +49,7 @@ struct SwarmServiceTests {
       let run =
         "docker run --rm --network host --cap-add NET_ADMIN --volume /var/run/docker.sock:/var/run/docker.sock vipd"
       for (address, reason) in [
-        ("10.0.10.40/24", "another vipd runs on this host: vipd 10.0.10.39/24"),
+        ("10.0.10.40/24", "another vipd runs on this host (one service takes several addresses"),
         ("10.0.11.39/24", "10.0.11.39/24: this host has no address in that network"),
       ] {
         let mistake = try testbed["n3"].run("sh", ["-c", "\(run) \(address) 2>&1"])
@@ -61,7 +61,7 @@ struct SwarmServiceTests {
       try await swarm.join("n4", hasImage: false)
       try await eventually(within: DockerEngine.patience, "n1 misses the vipd of n4") {
         try swarm.run("docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl status || true", on: "n1")
-          .contains("n4: it has never answered")
+          .contains("n4: no message of vipd has arrived")
       }
       try swarm.loadImage(on: "n4")
       try await swarm.holds("n1", nodes: ["n1", "n2", "n3", "n4"])

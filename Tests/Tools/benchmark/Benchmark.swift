@@ -124,7 +124,6 @@ struct Program: Sendable {
         progress.say("footprint at \(interval) ms")
         report.footprints += try await Footprint.measure(contenders, interval: interval, for: idle)
       }
-      report.reportShare = try await ReportCost.measure(for: min(idle, .seconds(30)))
     }
     for contender in contenders where routers > 0 {
       progress.say("\(contender.rawValue): \(routers) virtual routers at \(ScaleMeasurement.interval) ms")

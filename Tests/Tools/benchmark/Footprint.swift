@@ -34,7 +34,7 @@ struct Footprint: Sendable, Codable {
     case processorShares = "processor_shares"
   }
 
-  /// Not counted: the nodes meet, and report each second until the cluster is steady.
+  /// Not counted: the nodes meet, and the holder repeats its announcements.
   static let start = Duration.seconds(15)
 
   /// The length of the periods in `processorShares`.
@@ -101,11 +101,10 @@ struct ProcessFamily {
     }
   }
 
-  /// CPU time of the threads whose name begins like this, since they started, in nanosecond resolution.
-  func processorTime(ofThreads name: String = "") -> Duration {
+  /// CPU time of all threads since they started, in nanosecond resolution.
+  var processorTime: Duration {
     members.reduce(.zero) { sum, process in
       ProcessFiles.names("/proc/\(process)/task").reduce(sum) { sum, thread in
-        guard (ProcessFiles.text("/proc/\(process)/task/\(thread)/comm") ?? "").hasPrefix(name) else { return sum }
         let text = ProcessFiles.text("/proc/\(process)/task/\(thread)/schedstat") ?? ""
         return sum + .nanoseconds(text.split(separator: " ").first.flatMap { Int64($0) } ?? 0)
       }
@@ -114,10 +113,10 @@ struct ProcessFamily {
 
   /// The share of one core that each node's daemon uses during the next `duration`.
   static func processorShares<Key>(
-    of daemons: [Key: NodeProcess], during duration: Duration, threads: String = ""
+    of daemons: [Key: NodeProcess], during duration: Duration
   ) async throws -> [Key: Double] {
     func times() -> [Key: Duration] {
-      daemons.mapValues { Self(of: $0.processIdentifier).processorTime(ofThreads: threads) }
+      daemons.mapValues { Self(of: $0.processIdentifier).processorTime }
     }
     let begin = Instant.now()
     let before = times()

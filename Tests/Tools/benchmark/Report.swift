@@ -20,8 +20,6 @@ struct Report: Sendable, Codable {
   var standstills: [Standstill] = []
   var falseAlarms: [FalseAlarm] = []
   var footprints: [Footprint] = []
-  /// The share of one core that the reports between nodes use, with ``ReportCost/nodes`` nodes.
-  var reportShare: Double?
   var scale: [ScaleMeasurement] = []
   /// Measurements that came to nothing.
   var failures: [String] = []
@@ -73,7 +71,6 @@ struct Report: Sendable, Codable {
       failures
     case falseAlarms = "false_alarms"
     case splitBrains = "split_brains"
-    case reportShare = "report_share"
     case stabilitySeconds = "stability_seconds"
     case splitBrainSeconds = "split_brain_seconds"
   }
@@ -100,7 +97,6 @@ extension Report {
       failoverTable, faultCaseTable, connectionTables, falseAlarmTable, standstillTable, splitBrainTable,
       stabilityTable, enduranceTable,
       footprintTable,
-      reportLine,
       scaleTable,
       failureLines,
     ]
@@ -259,10 +255,6 @@ extension Report {
       ]
     }
     return Self.table(titles, rows)
-  }
-
-  private var reportLine: String? {
-    reportShare.map { "reports between \(ReportCost.nodes) nodes: \(Self.percent($0)) of one core\n" }
   }
 
   private var scaleTable: String? {

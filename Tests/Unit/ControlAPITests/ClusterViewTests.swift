@@ -33,7 +33,7 @@ struct ClusterViewTests {
   private static func report(
     priority: Int, state: StateName = .backup, holder: String? = "swarm1", digest: String = "a1",
     problem: String? = nil, isDrained: Bool = false, isStopped: Bool = false, age: Duration = .milliseconds(400),
-    steady: Duration = .seconds(60)
+    unchanged: Duration = .seconds(60)
   ) -> ClusterView.KnownReport {
     var status = Self.status()
     status.virtualRouters[0].state = state
@@ -46,27 +46,20 @@ struct ClusterViewTests {
     status.drain = isDrained ? DrainStatus(forced: false, remaining: nil) : nil
     var report = NodeReport(status)
     if isStopped { report.isStopped = true }
-    return ClusterView.KnownReport(report: report, age: age, steady: steady)
+    return ClusterView.KnownReport(report: report, age: age, unchanged: unchanged)
   }
 
-  @Test("Hellos confirm only reports from the time in which nothing changed, and for at most 35 s")
-  func confirmedReports() {
-    var peer = Self.status().peers[0]
-    #expect(peer.confirmedAge(of: .seconds(10)) == nil)
-    peer.confirmed = .seconds(1) ... .seconds(20)
-    #expect([0, 10, 21].map { peer.confirmedAge(of: .seconds($0)) } == [nil, .seconds(1), nil])
-    peer.confirmed = .seconds(1) ... .seconds(3600)
-    #expect([35, 36].map { peer.confirmedAge(of: .seconds($0)) } == [.seconds(1), nil])
-  }
-
-  @Test("If a node's hellos arrive, but not its reports, the problem names the port", arguments: [true, false])
-  func droppedReports(areHellosArriving: Bool) {
+  @Test(
+    "A node that advertises, but whose messages do not arrive, is a warning that names the port",
+    arguments: [true, false])
+  func plainVRRP(hasReported: Bool) {
     var status = Self.status()
-    status.peers[1].areHellosArriving = areHellosArriving
-    let reports = ["swarm2": Self.report(priority: 150), "swarm3": Self.report(priority: 100, age: .seconds(40))]
+    status.peers[1].lastHeard = .milliseconds(100)
+    var reports = ["swarm2": Self.report(priority: 150)]
+    if hasReported { reports["swarm3"] = Self.report(priority: 100, age: .seconds(40)) }
     let problems = ClusterView(status, reports: reports).summary.problems
-    #expect(problems.map(\.kind) == [.silentNode])
-    #expect(problems.map { $0.sentence.contains("UDP port 9112") } == [areHellosArriving])
+    #expect(problems.map(\.kind) == [.plainVRRP])
+    #expect(problems.map(\.fix.advice) == ["if it runs vipd, allow UDP port 9112 between the nodes"])
   }
 
   struct Case: Sendable, CustomTestStringConvertible {
@@ -113,7 +106,8 @@ struct ClusterViewTests {
       summary: "swarm2 is next, but not ready: its cluster file differs from that of swarm1 (copy the newer one, and"
         + " `vipctl reload`)"),
     Case(
-      testDescription: "another file since a moment", swarm2: report(priority: 150, digest: "b2", steady: .seconds(1)),
+      testDescription: "another file since a moment",
+      swarm2: report(priority: 150, digest: "b2", unchanged: .seconds(1)),
       summary: "swarm2 is next, and ready"),
     Case(
       testDescription: "an old report says nothing", swarm2: report(priority: 150, age: .seconds(4)),
@@ -170,18 +164,22 @@ struct ClusterViewTests {
       testDescription: "the holder's host died a moment ago, and its last report is older than the takeover",
       status: status(since: .seconds(1)),
       swarm2: report(priority: 250, state: .active, holder: "swarm2", age: .seconds(2)),
-      problems: ["swarm2: it stopped answering 2 s ago (check vipd, and the host, there)"], level: .warning),
+      problems: [
+        "swarm2: it stopped answering 2 s ago (check vipd, and the host, there; if both run, allow UDP port 9112 between the nodes)"
+      ], level: .warning),
     Situation(
       testDescription: "an old holder's next report follows", status: status(since: .milliseconds(300)),
       swarm2: report(priority: 250, state: .active, holder: "swarm2")),
     Situation(
       testDescription: "two holders",
-      swarm2: report(priority: 150, state: .active, holder: "swarm2", steady: .seconds(5)),
+      swarm2: report(priority: 150, state: .active, holder: "swarm2", unchanged: .seconds(5)),
       holders: ["swarm1", "swarm2"],
       problems: ["10.0.10.39: swarm1 and swarm2 hold it at the same time (`vipctl doctor` on both)"], level: .critical),
     Situation(
       testDescription: "one of three nodes is dead", swarm3: report(priority: 100, age: .seconds(60)),
-      problems: ["swarm3: it stopped answering 1 min ago (check vipd, and the host, there)"], level: .warning),
+      problems: [
+        "swarm3: it stopped answering 1 min ago (check vipd, and the host, there; if both run, allow UDP port 9112 between the nodes)"
+      ], level: .warning),
     Situation(
       testDescription: "the holder has returned, and its first report follows",
       status: status(state: .backup, holder: "swarm2"), swarm2: report(priority: 250, age: .seconds(4)),
@@ -235,14 +233,8 @@ struct ClusterViewTests {
       testDescription: "a node that never answered",
       status: changed(status()) { $0.peers[$0.peers.count - 1].sendsHellos = false }, swarm3: nil,
       problems: [
-        "swarm3: it has never answered this vipd (does vipd run there, and does its firewall allow UDP port 9112?)"
+        "swarm3: no message of vipd has arrived from it, so it is unknown whether it would take over (start vipd there; if it runs, allow UDP port 9112 between the nodes)"
       ], level: .warning),
-    Situation(
-      testDescription: "a node's firewall drops its reports", swarm3: nil,
-      problems: [
-        "swarm3: none of its reports arrived (does vipd run there, and does its firewall allow UDP port 9112?)"
-      ],
-      level: .warning),
   ]
 
   @Test("What is wrong, and who holds the address?", arguments: situations)

@@ -43,7 +43,8 @@ final class FakeDaemon: ControlSource {
     return state.withLock { $0.status }
   }
 
-  func briefStatus(isUnsteady: Bool) async -> BriefStatus { BriefStatus(state.withLock { $0.status }) }
+  func briefStatus() async -> NodeStatus { state.withLock { $0.status } }
+  func tellMembers(_ report: NodeReport) {}
 
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {

@@ -195,7 +195,6 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
   var probes: Int { state.withLock { $0.probes } }
 
   func sendFrame(_ frame: [UInt8], interfaceIndex: Int) {
-    if SealedHello(frame) != nil { return }
     // An ordinary ARP request claims its source too, but asks for another address.
     let isRequest = frame[12...13] == [8, 6] && frame[28..<32] != frame[38..<42]
     let claims = (try? NeighborClaim.decode(frame)) != nil && !isRequest
@@ -207,7 +206,15 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
 
   func watchNeighbors(for addresses: [WatchedAddress]) { state.withLock { $0.watched.append(addresses) } }
 
-  func nextFrame(from descriptor: CInt?) -> ReceivedFrame? {
+  // No other node runs vipd.
+  var envelopeDescriptors: [CInt] { [] }
+  var droppedEnvelopes: Int { 0 }
+  func nextEnvelope(from descriptor: CInt?) -> ReceivedEnvelope? { nil }
+  func openEnvelopePort(_ port: EnvelopePort) {}
+  func setEnvelopeFilter(_ filter: EnvelopeFilter) {}
+  func send(_ envelope: OutgoingEnvelope) {}
+
+  func nextFrame() -> ReceivedFrame? {
     var count: eventfd_t = 0
     eventfd_read(claims, &count)
     return state.withLock { $0.claims.isEmpty ? nil : $0.claims.removeFirst() }

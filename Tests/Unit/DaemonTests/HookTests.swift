@@ -176,11 +176,11 @@ struct HookTests {
       unlink(file.path)
       rmdir(directory)
     }
-    let state = StateFile(file)
+    let state = StateFile(file) { Issue.record("\($0)") }
     state.save(SavedState(node: "web1")) { #expect($0 == nil) }
     state.flush()
     #expect(file.append(Array(#"old":"text"}"#.utf8)) == nil)
-    #expect(state.load()?.node == "web1")
+    #expect(StateFile(file) { Issue.record("\($0)") }.load()?.node == "web1")
   }
 
   @Test("A transition of both families is one entry in the history")

@@ -168,7 +168,7 @@ struct ConnectionsTests {
     for frame in old {
       var forged = frame
       forged[forged.count - 2] ^= 1
-      cluster.tell(1, .frame(forged), .frame(frame), .frame(Array(frame.prefix(40))))
+      cluster.tell(1, .envelope(forged), .envelope(frame), .envelope(Array(frame.prefix(40))))
       #expect(cluster.nodes[1]?.members["0"]?.connections == [connection(1)])
     }
   }
@@ -207,14 +207,20 @@ private func connection(_ port: Int) -> ClientConnection {
 
 private func settings(_ node: Int, _ keeping: ConnectionSettings.Keeping = .untilTheyEnd) -> ConnectionSettings {
   func hardware(_ node: Int) -> MACAddress { MACAddress(bytes: [2, 0, 0, 0, 0, UInt8(node)])! }
-  func secret(_ from: Int, _ to: Int) -> Secret { TestNode.memory.key.derived(for: host(from * 3 + to)) }
+  func key(_ from: Int, _ to: Int) -> EnvelopeKey {
+    SharedSecret(Signing.Key(id: 1, text: 0..<32)!).key(from: host(from), to: host(to), in: .connections)
+  }
   let own = HeldAddress(address: InterfaceAddress(address: host(node), prefixLength: 24)!, isOurs: false)
   return ConnectionSettings(
     addresses: [virtual: .init(interfaceIndex: 2, keeping: keeping)],
     partners: (0..<3).filter { $0 != node }.map {
       .init(
-        node: "\($0)", address: host($0), ownAddress: host(node), interfaceIndex: 2, hardwareAddress: hardware($0),
-        sendingSecret: secret(node, $0), acceptedSecrets: [secret($0, node)])
+        node: "\($0)",
+        header: Envelope.Header(
+          lane: .connections, cluster: 0, from: host(node), to: host($0),
+          publicKey: TestNode.memory.privateKey.publicKey,
+          stamp: .init(run: 1, time: 0)), path: .ethernet(from: hardware(node), to: hardware($0)), interfaceIndex: 2,
+        sendingKey: key(node, $0), acceptedKeys: [key($0, node)])
     },
     interfaces: [
       NetworkInterface(index: 2, name: "eth0", hardwareAddress: hardware(node), isUp: true, addresses: [own])
@@ -277,11 +283,15 @@ private struct ListCluster {
     rules[node] = work.rules ?? rules[node]
     tickles += work.tickles
     // By receiver, because their order is that of a dictionary.
-    sent += work.frames.map(\.bytes).sorted { $0[5] < $1[5] }
+    sent += work.envelopes.map(\.bytes).sorted { receiver(of: $0) < receiver(of: $1) }
     while delivered < sent.count {
       let frame = sent[delivered]
       delivered += 1
-      if Double(random.next() % 100) / 100 >= loss { tell(Int(frame[5]), .frame(frame)) }
+      if Double(random.next() % 100) / 100 >= loss { tell(receiver(of: frame), .envelope(frame)) }
     }
   }
+}
+
+private func receiver(of envelope: [UInt8]) -> Int {
+  (0..<3).first { host($0) == Envelope(envelope)?.header.receiver } ?? 0
 }

@@ -12,12 +12,12 @@ struct TestNode {
   private var isStarted = false
 
   static let hardwareAddress = MACAddress(bytes: [2, 0, 0, 0, 0, 1])
-  static let memory = MemberMemory(key: Secret(bytes: Array(1...16))!)
+  static let memory = MemberMemory(privateKey: PrivateKey(bytes: Array(1...32))!)
   static let own = [InterfaceAddress("10.0.0.2/24"), InterfaceAddress("fd00::2/64"), InterfaceAddress("fe80::2/64")]
 
   /// The node's own addresses are on both interfaces. A virtual router without an interface uses eth0.
   init(_ configurations: [VirtualRouterConfiguration], memory: MemberMemory = Self.memory) {
-    node = Node(name: we, configurations: configurations, memory: memory, clock: 1 << 60)
+    node = Node(name: we, configurations: configurations, memory: memory, seed: 1 << 60)
     interfaces = [(1, "eth0"), (2, "eth1")].map { index, name in
       NetworkInterface(
         index: index, name: name, hardwareAddress: Self.hardwareAddress, isUp: true,
@@ -101,7 +101,7 @@ extension [Directive] {
   var withoutHellos: [Directive] {
     filter { directive in
       switch directive {
-      case .sendFrames, .probe, .remember, .countTraffic, .connections(.settings): false
+      case .sendEnvelopes, .listen, .probe, .remember, .countTraffic, .connections(.settings): false
       default: true
       }
     }

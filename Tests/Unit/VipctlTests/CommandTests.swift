@@ -227,7 +227,8 @@ private struct Daemon {
   /// Waits until a client follows the events.
   func untilConnected() async throws {
     let limit = ContinuousClock.now + .seconds(30)
-    while source.events.listenerCount == 0 {
+    // The first listener is the server's own.
+    while source.events.listenerCount < 2 {
       guard ContinuousClock.now < limit else { throw ControlFailure("no client has connected") }
       try await Task.sleep(for: .milliseconds(5))
     }
@@ -240,7 +241,8 @@ private final class FakeSource: ControlSource {
   private let refusesReloads = Mutex(false)
   private let reloadTime = Mutex(Duration.zero)
 
-  func briefStatus(isUnsteady: Bool) async -> BriefStatus { BriefStatus(await status()) }
+  func briefStatus() async -> NodeStatus { await status() }
+  func tellMembers(_ report: NodeReport) {}
   func status() async -> NodeStatus {
     .failedOver
   }

@@ -10,15 +10,16 @@
 #include <sys/socket.h>
 #include <sys/types.h>
 
-/// The source and destination of a raw socket's packet. Addresses are in network order. For AF_INET, only the first 4 bytes
+/// The source and destination of a packet. Addresses are in network order. For AF_INET, only the first 4 bytes
 /// count.
 struct clinux_packet_info {
   sa_family_t family;
   uint8_t source[16];
   uint8_t destination[16];
   unsigned int interface_index;
-  /// IPv6: from the control message; -1 if there was none. IPv4: always -1, because the TTL is in the IP header, which a raw
-  /// socket delivers.
+  /// The destination's port, for sending UDP; otherwise 0. In host order.
+  uint16_t port;
+  /// From the control message; -1 if there was none. A raw IPv4 socket delivers the TTL in the IP header instead.
   int hop_limit;
 };
 

@@ -1,49 +1,31 @@
-// The message between the vipd of two nodes: what one knows about itself, signed for the other.
+// What one node knows about itself, and tells each member once a second and after each change.
 //
 // Advertisements get lost: a firewall drops them, VRRP's network fails, or a cluster file does not name their sender yet. And any
-// host on the network can forge them. So vipd also sends hellos, on every network of the cluster, in Ethernet frames of their own
-// type: neither firewalls nor addresses nor routes concern them.
+// host on the network can forge them. A hello travels in an envelope, so the receiver knows who sent it, and when.
 
 import NetworkTypes
 
 public struct Hello: Sendable, Hashable {
-  /// The addresses of both nodes on VRRP's own network.
-  public var sender: IPAddress
-  public var receiver: IPAddress
-  /// The sender's clock: microseconds since an arbitrary time.
-  public var time: UInt64
-  /// The latest `time` that the sender has received from the receiver; 0 if there was none.
-  public var echo: UInt64
-  /// With what the receiver signs its hellos to the sender. Only on VRRP's own network, in a frame to the receiver alone.
-  public var secret: Secret?
   /// Whether the receiver should answer immediately.
-  public var isQuestion: Bool
-  /// Whether the sender has had neither a problem nor a change for 5 s.
-  public var isSteady: Bool
-  /// Time until the sender's next hello, at most.
-  public var interval: Duration
+  public var isQuestion = false
+  /// The carriers by which the sender has lately received something from the receiver, on the network of the first addresses.
+  public var carriers: Set<EnvelopeCarrier> = []
+  /// The sender's wall clock, in seconds since 1970. Only for people.
+  public var clock: UInt32 = 0
+  /// The digest of the receiver's status that the sender has; 0 if it has none.
+  public var knownStatus: UInt64 = 0
+  /// That of the interface with the sender's first address; nil in a tunnel.
+  public var hardwareAddress: MACAddress?
   /// The source of the sender's advertisements over IPv6 multicast, which the cluster file does not have.
   public var linkLocal: IPAddress?
+  /// At most ``mostNetworks``.
   public var networks: [Network]
   public var routers: [Router]
-  /// A hello with a ballot says nothing else.
-  public var ballot: RouterBallot?
 
-  public init(
-    from sender: IPAddress, to receiver: IPAddress, time: UInt64, echo: UInt64 = 0, secret: Secret? = nil,
-    isQuestion: Bool = false, isSteady: Bool = false, interval: Duration = .seconds(1), linkLocal: IPAddress? = nil,
-    networks: [Network] = [],
-    routers: [Router] = []
-  ) {
-    self.sender = sender
-    self.receiver = receiver
-    self.time = time
-    self.echo = echo
-    self.secret = secret
+  public static let mostNetworks = 32
+
+  public init(isQuestion: Bool = false, networks: [Network] = [], routers: [Router] = []) {
     self.isQuestion = isQuestion
-    self.isSteady = isSteady
-    self.interval = interval
-    self.linkLocal = linkLocal
     self.networks = networks
     self.routers = routers
   }
@@ -84,7 +66,10 @@ public struct Hello: Sendable, Hashable {
     public var isMulticast: Bool
     /// Whether it is Active, and a program that follows the addresses has not succeeded yet.
     public var isUnfinished: Bool
+    /// Only the first ``mostAddresses`` are sent.
     public var addresses: [AddressDigest]
+
+    static let mostAddresses = 128
 
     public init(
       vrid: VRID, role: MemberRole, healthyPriority: Priority, interval: AdvertisementInterval, silence: Duration,
@@ -126,210 +111,163 @@ public struct AddressDigest: Sendable, Hashable {
   }
 }
 
+/// A piece of a node's status, which may be longer than an envelope. The pieces together are a list of records.
+public struct StatusPart: Sendable, Hashable {
+  /// Of the whole status.
+  public var digest: UInt64
+  /// Counted from 0, and less than ``count``.
+  public var index: UInt8
+  public var count: UInt8
+  public var bytes: [UInt8]
+
+  /// Fits into an envelope beside a hello with the most networks.
+  private static let size = 640
+  /// A longer status loses its last records.
+  private static let mostParts = 128
+
+  public static func all(of status: [Record]) -> [StatusPart] {
+    let bytes = Array(status.bytes.prefix(size * mostParts))
+    let starts = Array(stride(from: 0, to: bytes.count, by: size))
+    let whole: UInt64 = shortDigest(of: bytes)
+    return starts.enumerated().map { index, start in
+      StatusPart(
+        digest: whole, index: UInt8(index), count: UInt8(starts.count), bytes: Array(bytes[start...].prefix(size)))
+    }
+  }
+}
+
 // MARK: - Writing
 
 extension Hello {
-  /// Local Experimental EtherType 1. IEEE 802-2014 §9.2.3
-  public static let etherType: UInt16 = 0x88b5
-  /// "vip", and the format's version.
-  static let format: [UInt8] = [0x76, 0x69, 0x70, 1]
-  /// Ethernet's header, the format, and the signature.
-  fileprivate static let headerLength = 34
-  /// Fits into a frame on every Ethernet.
-  private static let longestMessage = 1400
-
-  /// The frames for this hello: more than one if there are many virtual routers.
+  /// The records for each envelope: more than one if there are many virtual routers. Each is a valid hello, so losing one does not
+  /// affect the others.
   ///
-  /// - Parameter secret: what the receiver gave to the sender. Default: the hello is not signed, and only its question counts.
-  public func frames(
-    signedWith secret: Secret?, from hardwareSource: MACAddress, to hardwareDestination: MACAddress
-  ) -> [[UInt8]] {
-    var frames: [[UInt8]] = []
-    var rest = routers[...]
-    repeat {
-      let message = message(takingFrom: &rest)
-      var frame: [UInt8] = []
-      frame.reserveCapacity(Self.headerLength + message.count)
-      frame += hardwareDestination.bytes
-      frame += hardwareSource.bytes
-      frame.append(bigEndian: Self.etherType)
-      frame += Self.format
-      frame += secret?.code(for: message) ?? Secret.none
-      frame += message
-      frames.append(frame)
-    } while !rest.isEmpty
-    return frames
+  /// - Parameter status: sent along with the hello.
+  public func envelopes(with status: [StatusPart] = []) -> [[Record]] {
+    let common = [record] + networks.prefix(Self.mostNetworks).map(\.record)
+    let room = Envelope.room - common.reduce(0) { size, record in size + record.size }
+    var envelopes = [common]
+    var used = 0
+    for record in routers.map(\.record) + status.map(\.record) {
+      if used + record.size > room {
+        envelopes.append(common)
+        used = 0
+      }
+      envelopes[envelopes.count - 1].append(record)
+      used += record.size
+    }
+    return envelopes
   }
 
-  /// What is signed, with the virtual routers that fit into one frame: at least one.
-  private func message(takingFrom routers: inout ArraySlice<Router>) -> [UInt8] {
-    var bytes: [UInt8] = []
-    bytes.reserveCapacity(160)
-    bytes.append(bigEndian: sender.mapped)
-    bytes.append(bigEndian: receiver.mapped)
-    bytes.append(bigEndian: linkLocal?.mapped ?? 0)
-    bytes.append(bigEndian: time)
-    bytes.append(bigEndian: echo)
-    bytes += secret?.bytes ?? Secret.none
-    bytes.append(bigEndian: centiseconds(interval))
-    let flags: UInt8 = (isQuestion ? 1 : 0) | (ballot == nil ? 0 : 2) | (isSteady ? 4 : 0)
-    bytes += [flags, UInt8(networks.count), 0]
-    let routerCount = bytes.count - 1
-    for network in networks {
-      bytes.append(bigEndian: network.digest.rawValue)
-      bytes.append(bigEndian: centiseconds(network.silence))
+  private var record: Record {
+    Record(.hello) { fields in
+      fields.flags(isQuestion, carriers.contains(.udp), carriers.contains(.ethernet), hardwareAddress != nil)
+      fields.number(clock)
+      fields.number(knownStatus)
+      fields.fixedBytes((hardwareAddress ?? .broadcast).bytes)
+      fields.address(linkLocal)
     }
-    while let router = routers.first, bytes[routerCount] == 0 || bytes.count + router.length <= Self.longestMessage {
-      routers.removeFirst().write(to: &bytes)
-      bytes[routerCount] += 1
+  }
+}
+
+extension Hello.Network {
+  fileprivate var record: Record {
+    Record(.network) { fields in
+      fields.number(digest.rawValue)
+      fields.milliseconds(silence)
     }
-    ballot?.write(to: &bytes)
-    return bytes
   }
 }
 
 extension Hello.Router {
-  private static let fixedLength = 9
-  fileprivate var length: Int { Self.fixedLength + 4 * addresses.count }
-
-  fileprivate func write(to bytes: inout [UInt8]) {
-    let (state, priority): (UInt8, UInt8) =
+  fileprivate var record: Record {
+    let (isActive, priority): (Bool, UInt8) =
       switch role {
-      case .backup(let priority): (0, priority.rawValue)
-      case .active(let priority): (1, priority.fieldValue)
+      case .backup(let priority): (false, priority.rawValue)
+      case .active(let priority): (true, priority.fieldValue)
       }
-    let flags =
-      state | (namesReceiver ? 2 : 0) | (lacksAdvertisements ? 4 : 0) | (isRequest ? 8 : 0) | (isConsent ? 16 : 0)
-      | (isMulticast ? 32 : 0) | (isOffer ? 64 : 0)
-    bytes += [vrid.rawValue, isUnfinished ? flags | 128 : flags, priority, healthyPriority.rawValue]
-    bytes.append(bigEndian: UInt16(interval.centiseconds))
-    bytes.append(bigEndian: centiseconds(silence))
-    bytes.append(UInt8(clamping: addresses.count))
-    for address in addresses.prefix(255) { bytes.append(bigEndian: address.rawValue) }
+    return Record(.router) { fields in
+      fields.number(vrid.rawValue)
+      fields.flags(
+        isActive, namesReceiver, lacksAdvertisements, isRequest, isConsent, isMulticast, isOffer, isUnfinished)
+      fields.number(priority)
+      fields.number(healthyPriority.rawValue)
+      fields.number(UInt16(interval.centiseconds))
+      fields.milliseconds(silence)
+      fields.number(UInt8(min(addresses.count, Self.mostAddresses)))
+      for address in addresses.prefix(Self.mostAddresses) { fields.number(address.rawValue) }
+    }
   }
 }
 
-private func centiseconds(_ duration: Duration) -> UInt16 {
-  UInt16(clamping: duration.attoseconds / 10_000_000_000_000_000)
-}
-
-extension [UInt8] {
-  mutating func append(bigEndian number: some FixedWidthInteger) {
-    Swift.withUnsafeBytes(of: number.bigEndian) { append(contentsOf: $0) }
+extension StatusPart {
+  fileprivate var record: Record {
+    Record(.statusPart) { fields in
+      fields.number(digest)
+      fields.number(index)
+      fields.number(count)
+      fields.countedBytes(bytes)
+    }
   }
 }
 
 // MARK: - Reading
 
-/// A hello whose signature was not checked yet: any host can have sent it.
-public struct SealedHello: Sendable {
-  /// What the frame says.
-  public let hello: Hello
-  private let frame: [UInt8]
-
-  /// Reads a whole Ethernet frame; nil if it is not a hello.
-  public init?(_ frame: [UInt8]) {
-    var rest = Reader(bytes: frame, position: 12)
-    guard rest.takeNumber(2) == UInt64(Hello.etherType), rest.take(4)?.elementsEqual(Hello.format) == true,
-      rest.take(16) != nil, let hello = Hello(&rest)
-    else { return nil }
-    self.hello = hello
-    self.frame = frame
+extension Hello {
+  /// Nil if the records of an envelope have no hello. Those that are not valid are skipped.
+  public init?(_ records: [Record]) {
+    guard let hello = records.first(where: { $0.kind == .hello })?.read(Hello.init(fields:)) else { return nil }
+    self = hello
+    networks = Array(records.all(.network, Network.init(fields:)).prefix(Self.mostNetworks))
+    routers = records.all(.router, Router.init(fields:))
   }
 
-  public func isSigned(with secret: Secret) -> Bool {
-    secret.isRight(frame[..<Hello.headerLength].suffix(16), for: Array(frame[Hello.headerLength...]))
+  private init(fields: inout FieldReader) throws {
+    let flags = try fields.flags()
+    self.init(isQuestion: flags[0])
+    if flags[1] { carriers.insert(.udp) }
+    if flags[2] { carriers.insert(.ethernet) }
+    clock = try fields.number()
+    knownStatus = try fields.number()
+    let hardware = try MACAddress(bytes: fields.fixedBytes(6))
+    hardwareAddress = flags[3] ? hardware : nil
+    let source = try fields.address()
+    linkLocal = source.isLinkLocal ? source : nil
   }
 }
 
-extension Hello {
-  fileprivate init?(_ rest: inout Reader) {
-    guard let sender = rest.takeAddress(), let receiver = rest.takeAddress(), sender.isUnicast, receiver.isUnicast,
-      let linkLocal = rest.takeAddress(), let time = rest.takeNumber(8), let echo = rest.takeNumber(8),
-      let secret = rest.take(16), let interval = rest.takeNumber(2), let flags = rest.takeNumber(1),
-      let networkCount = rest.takeNumber(1),
-      let routerCount = rest.takeNumber(1)
-    else { return nil }
-    self.init(
-      from: sender, to: receiver, time: time, echo: echo, secret: Secret(bytes: Array(secret)),
-      isQuestion: flags & 1 != 0, isSteady: flags & 4 != 0, interval: .milliseconds(10 * Int(interval)),
-      linkLocal: linkLocal.isLinkLocal ? linkLocal : nil)
-    for _ in 0..<networkCount {
-      guard let digest = rest.takeNumber(4), let silence = rest.takeNumber(2) else { return nil }
-      networks.append(
-        Network(digest: AddressDigest(rawValue: UInt32(digest)), silence: .milliseconds(10 * Int(silence))))
-    }
-    routers.reserveCapacity(Int(routerCount))
-    for _ in 0..<routerCount {
-      guard let router = Router(&rest) else { return nil }
-      routers.append(router)
-    }
-    if flags & 2 != 0 {
-      guard let ballot = RouterBallot(&rest) else { return nil }
-      self.ballot = ballot
-    }
-    guard rest.isEmpty else { return nil }
+extension Hello.Network {
+  fileprivate init(fields: inout FieldReader) throws {
+    try self.init(digest: AddressDigest(rawValue: fields.number()), silence: fields.milliseconds())
   }
 }
 
 extension Hello.Router {
-  fileprivate init?(_ rest: inout Reader) {
-    guard let vrid = rest.takeNumber(1).flatMap({ VRID(rawValue: UInt8($0)) }), let flags = rest.takeNumber(1),
-      let priority = rest.takeNumber(1), let healthy = rest.takeNumber(1).flatMap({ Priority(rawValue: UInt8($0)) }),
-      let interval = rest.takeNumber(2).flatMap({ AdvertisementInterval(centiseconds: Int($0)) }),
-      let silence = rest.takeNumber(2), let count = rest.takeNumber(1)
-    else { return nil }
-    let role: MemberRole
-    if flags & 1 != 0 {
-      role = .active(AdvertisedPriority(fieldValue: UInt8(priority)))
-    } else {
-      guard let priority = Priority(rawValue: UInt8(priority)) else { return nil }
-      role = .backup(priority)
-    }
-    self.init(
-      vrid: vrid, role: role, healthyPriority: healthy, interval: interval, silence: .milliseconds(10 * Int(silence)),
-      namesReceiver: flags & 2 != 0, lacksAdvertisements: flags & 4 != 0, isRequest: flags & 8 != 0,
-      isConsent: flags & 16 != 0, isOffer: flags & 64 != 0, isMulticast: flags & 32 != 0, isUnfinished: flags & 128 != 0
-    )
-    addresses.reserveCapacity(Int(count))
-    for _ in 0..<count {
-      guard let digest = rest.takeNumber(4) else { return nil }
-      addresses.append(AddressDigest(rawValue: UInt32(digest)))
-    }
+  fileprivate init(fields: inout FieldReader) throws {
+    let vrid = try FieldReader.valid(VRID(rawValue: fields.number()))
+    let flags = try fields.flags()
+    let priority = try fields.number(UInt8.self)
+    try self.init(
+      vrid: vrid,
+      role: flags[0]
+        ? .active(AdvertisedPriority(fieldValue: priority)) : .backup(FieldReader.valid(Priority(rawValue: priority))),
+      healthyPriority: FieldReader.valid(Priority(rawValue: fields.number())),
+      interval: FieldReader.valid(AdvertisementInterval(centiseconds: Int(fields.number(UInt16.self)))),
+      silence: fields.milliseconds(), namesReceiver: flags[1], lacksAdvertisements: flags[2], isRequest: flags[3],
+      isConsent: flags[4], isOffer: flags[6], isMulticast: flags[5], isUnfinished: flags[7])
+    let count = try fields.number(UInt8.self)
+    addresses = Array(
+      try (0..<count).map { _ in AddressDigest(rawValue: try fields.number()) }.prefix(Self.mostAddresses))
   }
 }
 
-/// Each function returns nil if too few bytes are left.
-struct Reader {
-  let bytes: [UInt8]
-  var position: Int
-
-  var isEmpty: Bool { position == bytes.count }
-
-  mutating func take(_ count: Int) -> ArraySlice<UInt8>? { advance(count).map { bytes[$0] } }
-
-  mutating func takeNumber(_ count: Int) -> UInt64? { advance(count)?.reduce(0) { $0 << 8 | UInt64(bytes[$1]) } }
-
-  mutating func takeAddress() -> IPAddress? {
-    guard let high = takeNumber(8), let low = takeNumber(8) else { return nil }
-    return high == 0 && low >> 32 == 0xffff
-      ? .v4(IPv4Address(rawValue: UInt32(truncatingIfNeeded: low)))
-      : .v6(IPv6Address(rawValue: UInt128(high) << 64 | UInt128(low)))
-  }
-
-  private mutating func advance(_ count: Int) -> Range<Int>? {
-    guard position + count <= bytes.count else { return nil }
-    position += count
-    return position - count..<position
-  }
-}
-
-extension IPAddress {
-  /// An IPv4 address as an IPv4-mapped one. RFC 4291 §2.5.5.2
-  var mapped: UInt128 {
-    switch self {
-    case .v4(let address): 0xffff << 32 | UInt128(address.rawValue)
-    case .v6(let address): address.rawValue
+extension StatusPart {
+  /// The valid ones among the records of an envelope.
+  public static func all(in records: [Record]) -> [StatusPart] {
+    let parts = records.all(.statusPart) { fields in
+      try StatusPart(
+        digest: fields.number(), index: fields.number(), count: fields.number(), bytes: fields.countedBytes())
     }
+    return parts.filter { part in part.index < part.count }
   }
 }

@@ -74,7 +74,7 @@ struct RivalryChecker: Checker {
     answers[Place(node: sending.sender, vrid: vrid)] = nil
     if sending.advertisement.priority == .releasing, sending.passage == .arrives,
       let sender = picture[sending.sender], let receiver = picture[sending.receiver],
-      receiver.active[vrid] != nil,
+      receiver.active[vrid] != nil, !picture.isIsolated(receiver, vrid),
       picture.speakAlike(sender, receiver, vrid), !picture.mayMisunderstand(vrid)
     {
       answers[Place(node: receiver.name, vrid: vrid)] = picture.time + picture.worstLatency + Self.answerDistance

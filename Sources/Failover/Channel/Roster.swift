@@ -1,0 +1,89 @@
+// What ``Members`` must know about the cluster file and about this host.
+
+import NetworkTypes
+import VRRP
+
+/// The other nodes of the cluster file, and the addresses at which this node talks to them.
+struct Roster: Sendable {
+  /// The digest of the cluster's name.
+  private(set) var cluster: UInt32 = 0
+  private(set) var contacts: [Contact] = []
+  /// This node's first address of each family.
+  private(set) var ownAddresses: Set<IPAddress> = []
+  private(set) var virtualAddresses: Set<IPAddress> = []
+  private(set) var signing: Signing?
+  /// The lowest TTL or hop limit that the file allows for a neighbor.
+  private(set) var minimumHopLimit: UInt8 = 255
+
+  struct Contact: Sendable, Hashable {
+    var node: String
+    var address: IPAddress
+    var ownAddress: IPAddress
+  }
+
+  /// Takes over a new file. A node that has left it keeps its keys, to tell the others so.
+  ///
+  /// - Parameter leaving: the virtual routers that the file no longer has, until they have released their addresses.
+  mutating func read(
+    _ configurations: [VirtualRouterConfiguration], leaving: [VirtualRouterConfiguration], of name: String
+  ) {
+    let all = configurations + leaving
+    contacts = []
+    guard let first = all.first else { return }
+    cluster = shortDigest(of: Array(first.cluster.utf8))
+    signing = first.signing
+    minimumHopLimit = all.map(\.minimumHopLimit).min() ?? 255
+    virtualAddresses = Set(all.flatMap(\.addresses).map(\.address.address))
+    ownAddresses = Set(all.flatMap { $0.firstAddresses[name] ?? $0.families.map(\.localAddress) })
+    for configuration in configurations {
+      let own = configuration.firstAddresses[name] ?? configuration.families.map(\.localAddress)
+      for peer in configuration.families.flatMap(\.peers) where !contacts.contains(where: { $0.node == peer.node }) {
+        let theirs = configuration.firstAddresses[peer.node] ?? [peer.address]
+        if let contact = Contact(peer.node, at: theirs, from: own) { contacts.append(contact) }
+      }
+    }
+  }
+}
+
+extension Roster.Contact {
+  /// Both nodes must choose the same pair: their first addresses or, if those are of different families, IPv4 before IPv6.
+  fileprivate init?(_ node: String, at theirs: [IPAddress], from own: [IPAddress]) {
+    let preferred = own.prefix(1).map(\.family).filter { family in family == theirs.first?.family }
+    for family in preferred + IPFamily.allCases {
+      guard let address = theirs.first(where: { $0.family == family }),
+        let ownAddress = own.first(where: { $0.family == family })
+      else { continue }
+      self.init(node: node, address: address, ownAddress: ownAddress)
+      return
+    }
+    return nil
+  }
+}
+
+/// The interfaces on which envelopes travel.
+struct ChannelHost: Sendable {
+  private(set) var interfaces: [NetworkInterface] = []
+  /// The interfaces for the virtual addresses, and the hardware address of each.
+  private(set) var servedNetworks: [(interface: Int, source: MACAddress)] = []
+
+  init() {}
+
+  /// - Parameter served: the indices of the interfaces for the virtual addresses.
+  init(_ interfaces: [NetworkInterface], served: [Int]) {
+    self.interfaces = interfaces.filter { interface in interface.isUp && !interface.isLocalOnly }
+    servedNetworks = self.interfaces.filter { served.contains($0.index) }.compactMap { interface in
+      interface.hardwareAddress.map { source in (interface.index, source) }
+    }
+  }
+
+  /// The interface that has one of this host's addresses; nil if it is missing or has no link.
+  func interface(with own: IPAddress) -> NetworkInterface? { interfaces.first { $0.holds(own) } }
+
+  func hardwareAddress(for own: IPAddress) -> MACAddress? { interface(with: own)?.hardwareAddress }
+
+  /// Whether an address is another host's, in the network of one of this host's addresses.
+  func isNeighbor(_ address: IPAddress, of own: IPAddress) -> Bool {
+    let network = interface(with: own)?.addresses.map(\.address).first { $0.address == own }
+    return network?.network(contains: address) == true && interface(with: address) == nil
+  }
+}

@@ -1,0 +1,217 @@
+// Sends and receives the envelopes between nodes, by both carriers. The kernel's filter drops those of other hosts, so that they neither
+// cost vipd anything nor fill a queue.
+//
+// Both lanes share the UDP port, so that a firewall needs one rule. Their sockets form a SO_REUSEPORT group, in which the kernel
+// chooses by the envelope's lane. socket(7)
+
+import CLinux
+import Glibc
+import HostTools
+import NetworkTypes
+import Synchronization
+
+/// The sockets of one lane. One thread receives and sets the filter; any thread may send.
+public final class EnvelopeSockets: @unchecked Sendable {
+  private let lane: EnvelopeLane
+  private let frames: PacketSocket
+  /// One for each family that this host supports.
+  fileprivate let datagrams: [UDPSocket]
+  /// The socket that was read last, so that a flood on one does not starve the others.
+  private var turn = 0
+
+  /// Enough for a whole list of connections, or for the status of hundreds of virtual routers.
+  private static let queueBytes: CInt = 4 << 20
+  private static let ethernetHeaderSize = 14
+  private static let udpHeaderSize = 8
+
+  /// Nothing is received before ``setFilter(_:)``.
+  init(for lane: EnvelopeLane, families: [IPFamily]) throws(HostNetworkFailure) {
+    self.lane = lane
+    frames = try PacketSocket(
+      .ipv4, SOCK_RAW, etherType: EnvelopeCarrier.etherType, queueBytes: Self.queueBytes,
+      subject: "frames between nodes")
+    datagrams = try families.map { family throws(HostNetworkFailure) in
+      try UDPSocket(family, queueBytes: Self.queueBytes)
+    }
+    // Datagrams to a dead member wait for its hardware address. They must not use up the room for the others.
+    for socket in [frames] + datagrams {
+      _ = setIntegerOption(socket.number, SOL_SOCKET, SO_SNDBUFFORCE, Self.queueBytes)
+    }
+  }
+
+  /// Readable when an envelope has arrived.
+  public var descriptors: [CInt] { [frames.number] + datagrams.map(\.number) }
+
+  /// The number of datagrams that the kernel has dropped. It does not count frames.
+  public var dropped: Int { datagrams.reduce(0) { sum, socket in sum + Int(droppedPackets(of: socket.number)) } }
+
+  public func setFilter(_ filter: EnvelopeFilter) throws(HostNetworkFailure) {
+    var program = FilterProgram(instructions: [])
+    program.requireIncomingUntagged()
+    program.decide(by: filter, in: lane, at: Self.ethernetHeaderSize)
+    try frames.attach(program)
+    for socket in datagrams {
+      var program = FilterProgram(instructions: [])
+      program.decide(by: filter, in: lane, at: Self.udpHeaderSize, boundInterface: socket.vrfInterface)
+      try socket.attach(program)
+    }
+  }
+
+  /// The next queued envelope; nil if there is none.
+  ///
+  /// - Parameter descriptor: one of ``descriptors`` that is readable. Default: all are read.
+  public func receive(from descriptor: CInt? = nil) -> ReceivedEnvelope? {
+    if descriptor == frames.number { return receiveFrame() }
+    if let socket = datagrams.first(where: { $0.number == descriptor }) { return socket.receive() }
+    for _ in 0...datagrams.count {
+      turn = (turn + 1) % (datagrams.count + 1)
+      if let envelope = turn == 0 ? receiveFrame() : datagrams[turn - 1].receive() { return envelope }
+    }
+    return nil
+  }
+
+  /// Errors are ignored: states are repeated, and a gap in a list is noticed.
+  public func send(_ envelope: OutgoingEnvelope) {
+    switch envelope.path {
+    case .udp(let source, let destination):
+      datagrams.first { $0.family == source.family }?.send(
+        envelope.bytes, from: source, to: destination, on: envelope.interfaceIndex)
+    case .ethernet(let source, let destination):
+      let frame = destination.bytes + source.bytes + bigEndianBytes(of: EnvelopeCarrier.etherType) + envelope.bytes
+      _ = withPacketAddress(EnvelopeCarrier.etherType, envelope.interfaceIndex) { address, length in
+        sendto(frames.number, frame, frame.count, 0, address, length)
+      }
+    }
+  }
+
+  private func receiveFrame() -> ReceivedEnvelope? {
+    guard let (frame, sender) = frames.receive(), let source = MACAddress(bytes: Array(frame.dropFirst(6).prefix(6)))
+    else {
+      return nil
+    }
+    return ReceivedEnvelope(
+      Array(frame.dropFirst(Self.ethernetHeaderSize)), from: .ethernet(source), interfaceIndex: Int(sender.sll_ifindex))
+  }
+
+  /// Takes the port for this lane, and then for the other one: a socket's place in the group is its lane's number. Does nothing if
+  /// they have it already.
+  ///
+  /// - Throws: If another program has the port.
+  func open(_ port: EnvelopePort, before other: EnvelopeSockets) throws(HostNetworkFailure) {
+    for socket in datagrams + other.datagrams where socket.family == port.family {
+      try socket.open(in: port.vrfInterface)
+    }
+  }
+}
+
+/// A UDP socket that neither sends nor receives until it has the port.
+private final class UDPSocket: SocketDescriptor {
+  let family: IPFamily
+  private let isOpen = Atomic(false)
+  private let boundInterface = Atomic(0)
+  private var buffer = [UInt8](repeating: 0, count: 2048)
+
+  var vrfInterface: Int? {
+    let index = boundInterface.load(ordering: .relaxed)
+    return index == 0 ? nil : index
+  }
+
+  init(_ family: IPFamily, queueBytes: CInt) throws(HostNetworkFailure) {
+    self.family = family
+    try super.init(
+      family == .ipv4 ? AF_INET : AF_INET6, SOCK_DGRAM, 0, for: .openUDPPort,
+      subject: "UDP port \(EnvelopeCarrier.udpPort)")
+    try attach(.dropAll)
+    enlargeReceiveQueue(of: number, to: queueBytes)
+    let level = CInt(family == .ipv4 ? IPPROTO_IP : IPPROTO_IPV6)
+    // TTL 255 shows a neighbor that no router was passed. In a tunnel with a small MTU, the datagram is fragmented.
+    let options: [(name: String, option: CInt, value: CInt)] =
+      switch family {
+      case .ipv4:
+        [
+          ("IP_PKTINFO", IP_PKTINFO, 1), ("IP_RECVTTL", IP_RECVTTL, 1), ("IP_TTL", IP_TTL, 255),
+          ("IP_MTU_DISCOVER", IP_MTU_DISCOVER, IP_PMTUDISC_DONT),
+        ]
+      case .ipv6:
+        [
+          ("IPV6_V6ONLY", IPV6_V6ONLY, 1), ("IPV6_RECVPKTINFO", IPV6_RECVPKTINFO, 1),
+          ("IPV6_RECVHOPLIMIT", IPV6_RECVHOPLIMIT, 1), ("IPV6_UNICAST_HOPS", IPV6_UNICAST_HOPS, 255),
+        ]
+      }
+    for (name, option, value) in options {
+      try check(setIntegerOption(number, level, option, value), .setSocketOption(name))
+    }
+    try check(setIntegerOption(number, SOL_SOCKET, SO_REUSEPORT, 1), .setSocketOption("SO_REUSEPORT"))
+  }
+
+  /// - Parameter vrfInterface: nil outside of a VRF.
+  func open(in vrfInterface: Int?) throws(HostNetworkFailure) {
+    if vrfInterface != self.vrfInterface {
+      try check(setIntegerOption(number, SOL_SOCKET, SO_BINDTOIFINDEX, CInt(clamping: vrfInterface ?? 0)), .openUDPPort)
+      boundInterface.store(vrfInterface ?? 0, ordering: .relaxed)
+    }
+    guard !isOpen.load(ordering: .acquiring),
+      let any = RawSocketAddress(family == .ipv4 ? "0.0.0.0" : "::", port: EnvelopeCarrier.udpPort)
+    else { return }
+    try check(any.withPointer { address, length in bind(number, address, length) }, .openUDPPort)
+    isOpen.store(true, ordering: .releasing)
+    try check(FilterProgram.socketByLane.attach(to: number, as: SO_ATTACH_REUSEPORT_CBPF), .setReceptionFilter)
+  }
+
+  func receive() -> ReceivedEnvelope? {
+    var info = clinux_packet_info()
+    guard let count = nextPacket({ clinux_receive_packet(number, &buffer, buffer.count, &info) }),
+      let source = withUnsafeBytes(of: info.source, { bytes in IPAddress(bytes: bytes.prefix(family.addressBytes)) })
+    else { return nil }
+    return ReceivedEnvelope(
+      Array(buffer[..<count]), from: .udp(source, hopLimit: UInt8(clamping: info.hop_limit)),
+      interfaceIndex: Int(info.interface_index))
+  }
+
+  /// Without the port, the kernel would bind the socket to another one for good.
+  func send(_ payload: [UInt8], from source: IPAddress, to destination: IPAddress, on interfaceIndex: Int) {
+    guard isOpen.load(ordering: .acquiring) else { return }
+    var info = clinux_packet_info(from: source, to: destination)
+    info.interface_index = UInt32(clamping: interfaceIndex)
+    info.port = EnvelopeCarrier.udpPort
+    _ = clinux_send_packet(number, payload, payload.count, &info)
+  }
+}
+
+extension FilterProgram {
+  /// Chooses a socket of a SO_REUSEPORT group. Such a program sees the datagram without its UDP header.
+  fileprivate static var socketByLane: FilterProgram {
+    var program = FilterProgram(instructions: [])
+    program.append(BPF_LD | BPF_B | BPF_ABS, UInt32(EnvelopeOffset.lane))
+    program.append(BPF_RET | BPF_A, 0)
+    return program
+  }
+
+  /// Ends the program with the decision of ``EnvelopeFilter/passes(_:)``.
+  ///
+  /// - Parameters:
+  ///   - start: where the envelope begins in the packet.
+  ///   - boundInterface: the only one on which the socket receives. In a VRF, the program would see the VRF's device in its place.
+  fileprivate mutating func decide(
+    by filter: EnvelopeFilter, in lane: EnvelopeLane, at start: Int, boundInterface: Int? = nil
+  ) {
+    append(BPF_LD | BPF_B | BPF_ABS, UInt32(start + EnvelopeOffset.lane))
+    append(BPF_JMP | BPF_JEQ | BPF_K, UInt32(lane.rawValue), ifTrue: 1)
+    append(.drop)
+    loadInterface(or: boundInterface)
+    append(.drop, ifOneOf: filter.closedInterfaces.map(UInt32.init(clamping:)))
+    append(BPF_LD | BPF_W | BPF_ABS, UInt32(start + EnvelopeOffset.mark))
+    append(.pass, ifOneOf: filter.marks)
+    append(BPF_LD | BPF_W | BPF_ABS, UInt32(start + EnvelopeOffset.cluster))
+    append(BPF_JMP | BPF_JEQ | BPF_K, filter.cluster, ifTrue: 1)
+    append(.drop)
+    loadInterface(or: boundInterface)
+    append(.pass, ifOneOf: filter.openInterfaces.map(UInt32.init(clamping:)))
+    append(.drop)
+  }
+
+  private mutating func loadInterface(or known: Int?) {
+    guard let known else { return append(BPF_LD | BPF_W | BPF_ABS, UInt32(bitPattern: SKF_AD_OFF + SKF_AD_IFINDEX)) }
+    append(BPF_LD | BPF_W | BPF_IMM, UInt32(clamping: known))
+  }
+}

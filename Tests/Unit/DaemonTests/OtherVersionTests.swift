@@ -1,0 +1,77 @@
+// What neighboring versions of vipd exchange on one host: the state file, and the messages to and from helpers. The texts here were
+// written by version 0.1, and must never be changed to make a test pass.
+
+import HostTools
+import NetworkTypes
+import Testing
+import TextOutput
+import VRRP
+
+@testable import Daemon
+
+@Suite("Other versions on this host")
+struct OtherVersionTests {
+  private static let key = "[\((1...32).map(String.init).joined(separator: ","))]"
+
+  private func read(_ text: String) -> (state: SavedState, losses: [String]) { SavedState.read(Array(text.utf8)[...]) }
+
+  @Test("A state file with unknown properties, or without newer ones, loses nothing")
+  func stateFile() {
+    let (state, losses) = read(
+      #"{"node":"web1","new":[1],"drain":{"isForced":true,"new":1},"members":{"privateKey":\#(Self.key),"chosen":[12],"new":{}}}"#
+    )
+    #expect(losses == [])
+    #expect(state.node == "web1" && state.drain?.isForced == true)
+    #expect(state.members?.privateKey.bytes == Array(1...32) && state.members?.chosen?.map(\.rawValue) == [12])
+  }
+
+  @Test("A part of the state file that cannot be read is reported, and the others stay")
+  func damagedStateFile() {
+    let (state, losses) = read(#"{"node":"web1","drain":"soon","members":{"privateKey":\#(Self.key),"voters":7}}"#)
+    #expect(losses == ["a drain, which has now ended", "the lists of voters, which all nodes must confirm again"])
+    #expect(state.node == "web1" && state.members?.privateKey.bytes == Array(1...32))
+    #expect(read(#"{"node":"we"#).losses.map { $0.hasPrefix("all of it") } == [true])
+  }
+
+  @Test(
+    "Jobs are understood, also with unknown properties",
+    arguments: [
+      #"{"tracker":{"digest":"a1","new":1}}"#, #"{"swarm":{}}"#, #"{"mesh":{"new":1}}"#,
+      #"{"follow":{"_0":{"virtualRouter":"r","digest":"a1","node":"n1","role":"active","from":"backup","priority":1,"reason":"","#
+        + #""isLeaving":false,"isDone":false,"controlSocket":"/s","new":1}}}"#,
+    ])
+  func jobs(_ text: String) {
+    #expect(throws: Never.self) { try JSON.decode(Job.self, from: text.utf8) }
+  }
+
+  @Test(
+    "Results are understood, also with unknown properties",
+    arguments: [
+      #"{"followed":{}}"#, #"{"failed":{"_0":"why","new":1}}"#, #"{"mesh":{}}"#,
+      #"{"tracker":{"_0":{"name":"t","kind":"tcp","isUp":true,"detail":"","isStopping":false,"successes":1,"failures":0,"#
+        + #""checks":1,"timeouts":0,"new":1}}}"#,
+    ])
+  func results(_ text: String) {
+    #expect(throws: Never.self) { try JSON.decode(Job.Result.self, from: text.utf8) }
+  }
+
+  @Test("A helper refuses a job that it does not know, and goes on with the next one")
+  func unknownJob() throws {
+    let channel = JobChannel<[String: [String: Int]], Job.Result>(
+      Bench.startHelper(.checks, ClusterSource(file: "/nonexistent")))
+    var failures: [String] = []
+    for job in ["new", "swarm"] { channel.send(JobMessage(id: job, serial: 1, content: [job: [:]])) }
+    while failures.count < 2 {
+      switch channel.receive(until: .now() + .seconds(30)) {
+      case .message(let message): if case .failed(let text)? = message.content { failures.append(text) }
+      case .heartbeat: continue
+      case .unknown, .timeout, .closed: throw CancellationError()
+      }
+    }
+    #expect(
+      failures == [
+        "vipd-checks: it is of another version, and does not know this job (restart vipd)",
+        "vipd-checks: it does not ask Docker",
+      ])
+  }
+}

@@ -1,0 +1,137 @@
+// Real nodes that exchange only envelopes, on two networks where every host sees every frame. The attackers are real nodes too: they have
+// a member's cluster file, and another key or a stolen one.
+
+import NetworkTypes
+import ProtocolFixtures
+import VRRP
+
+@testable import Failover
+
+struct ChannelBench {
+  /// The network of the first addresses, and the one of the virtual address. They are also the indices of the interfaces.
+  static let (inner, outer) = (1, 2)
+
+  var hosts: [Host] = []
+  private(set) var now = at(.zero)
+  /// All envelopes that were sent.
+  private(set) var sent: [(host: Int, envelope: OutgoingEnvelope)] = []
+  /// Changes what a host sends.
+  var rewrite: (_ host: Int, [UInt8]) -> [UInt8] = { _, bytes in bytes }
+  private var waiting: [(host: Int, envelope: ReceivedEnvelope)] = []
+  private var starts: UInt64 = 0
+
+  struct Host {
+    var node: Node?
+    var memory: MemberMemory
+    /// The network to which each interface is connected.
+    var wiring: [Int: Int]
+    var filter: EnvelopeFilter?
+    var log: [String] = []
+  }
+
+  /// Node `n1` has the highest priority.
+  static func file(
+    of number: Int, among numbers: [Int] = [1, 2], cluster: String = "edge", every centiseconds: Int = 30,
+    signing: Signing? = nil
+  ) -> VirtualRouterConfiguration {
+    var file = configuration(priority: UInt8(250 - 50 * number), every: centiseconds)
+    file.families = [
+      FamilyConfiguration(
+        localAddress: ip("10.0.0.\(number)"),
+        peers: numbers.filter { $0 != number }.map { Peer(node: "n\($0)", address: ip("10.0.0.\($0)")) },
+        addresses: [VirtualAddress(InterfaceAddress("203.0.113.9/28")!, interface: "eth1")])
+    ]
+    file.cluster = cluster
+    file.signing = signing
+    return file
+  }
+
+  /// `n1` and `n2`, after they have met. `n1` is the holder.
+  static func pair(signing: Signing? = nil) -> ChannelBench {
+    var bench = ChannelBench()
+    for number in 1...2 { bench.start(file(of: number, signing: signing)) }
+    bench.run(for: .seconds(6))
+    return bench
+  }
+
+  /// Adds a host.
+  ///
+  /// - Parameter memory: Default: a new key.
+  mutating func start(
+    _ file: VirtualRouterConfiguration, memory: MemberMemory? = nil, wiring: [Int: Int] = [inner: inner, outer: outer]
+  ) {
+    starts += 1
+    let memory = memory ?? MemberMemory(privateKey: PrivateKey(bytes: Array(repeating: UInt8(starts), count: 32))!)
+    let number = file.families[0].localAddress.bytes[3]
+    let interfaces = [(Self.inner, "10.0.0.\(number)/24"), (Self.outer, "203.0.113.\(number)/28")].map {
+      index, address in
+      NetworkInterface(
+        index: index, name: "eth\(index - 1)",
+        hardwareAddress: MACAddress(bytes: [2, 0, 0, 0, UInt8(index), UInt8(starts)]),
+        isUp: true, addresses: [HeldAddress(address: InterfaceAddress(address)!, isOurs: false)])
+    }
+    let node = Node(name: "n\(number)", configurations: [file], memory: memory, seed: starts)
+    hosts.append(Host(node: node, memory: memory, wiring: wiring))
+    tell(hosts.count - 1, .start(interfaces))
+  }
+
+  mutating func run(for duration: Duration) {
+    let end = now + duration
+    while now < end {
+      now = now + .milliseconds(1)
+      for (host, envelope) in exchange(&waiting, with: []) { deliver(envelope, to: host) }
+      for host in hosts.indices where hosts[host].node?.nextDeadline.map({ $0 <= now }) == true {
+        tell(host, .deadline)
+      }
+    }
+  }
+
+  /// - Returns: Whether the kernel's filter has passed it.
+  @discardableResult
+  mutating func deliver(_ envelope: ReceivedEnvelope, to host: Int) -> Bool {
+    guard hosts[host].filter?.passes(envelope) == true else { return false }
+    tell(host, .envelope(envelope))
+    return true
+  }
+
+  mutating func tell(_ host: Int, _ event: Node.Event) {
+    for directive in hosts[host].node?.handle(event, at: now) ?? [] {
+      switch directive {
+      case .sendEnvelopes(let envelopes, _): for envelope in envelopes { send(envelope, from: host) }
+      case .listen(let filter, _): hosts[host].filter = filter
+      case .remember(let memory): hosts[host].memory = memory
+      case .log(let message): hosts[host].log.append(message.text)
+      default: break
+      }
+    }
+  }
+
+  private mutating func send(_ envelope: OutgoingEnvelope, from host: Int) {
+    sent.append((host, envelope))
+    let origin: ReceivedEnvelope.Origin =
+      switch envelope.path {
+      case .udp(let source, _): .udp(source, hopLimit: 255)
+      case .ethernet(let source, _): .ethernet(source)
+      }
+    let bytes = rewrite(host, envelope.bytes)
+    for other in hosts.indices where other != host {
+      for (interface, network) in hosts[other].wiring.sorted(by: <)
+      where network == hosts[host].wiring[envelope.interfaceIndex] {
+        waiting.append((other, ReceivedEnvelope(bytes, from: origin, interfaceIndex: interface)))
+      }
+    }
+  }
+
+  func isActive(_ host: Int) -> Bool { hosts[host].node?.isActive(vrid(12)) == true }
+
+  /// What a host knows about its first member.
+  func member(of host: Int) -> Member? { hosts[host].node?.members.first }
+
+  /// Whether a host takes another one for its first member.
+  func believes(_ host: Int, _ other: Int) -> Bool {
+    member(of: host).map { $0.isCurrent(at: now) && $0.keys.pinned == hosts[other].memory.privateKey.publicKey }
+      ?? false
+  }
+
+  func problems(of host: Int) -> [String] { hosts[host].node?.members.problems(at: now).map(\.text) ?? [] }
+}
