@@ -95,7 +95,6 @@ public struct Connections: Sendable {
   private var interruption: Instant?
   private var suspensionEnd: Instant?
   private var streamNumber: UInt64
-  private var clock = EnvelopeClock()
 
   /// - Parameter seed: a random number.
   public init(seed: UInt64, at now: Instant) { (streamNumber, start, nextReview, lastWork) = (seed, now, now, now) }
@@ -305,9 +304,7 @@ extension Connections {
           changes: changes, list: whole, isRenewal: isRenewal, validity: validity, at: now)
       else { return [] }
       return messages.map { message in
-        var header = partner.header
-        header.stamp.time = clock.nextTime(at: now)
-        let bytes = header.seal(Envelope.Content(message.records), with: partner.sendingKey)
+        let bytes = partner.header.seal(Envelope.Content(message.records), with: partner.sendingKey)
         return OutgoingEnvelope(bytes, partner.path, interfaceIndex: partner.interfaceIndex)
       }
     }

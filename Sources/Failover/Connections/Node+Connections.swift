@@ -52,7 +52,7 @@ public struct ConnectionSettings: Sendable, Hashable {
   /// A member with which lists can be exchanged.
   struct Partner: Sendable, Hashable {
     var node: String
-    /// Of the envelopes to it, without their time.
+    /// Of the envelopes to it. They need no time, because lists have sequence numbers.
     var header: Envelope.Header
     var path: OutgoingEnvelope.Path
     var interfaceIndex: Int

@@ -1,6 +1,7 @@
 // The one format of all messages between vipd nodes. Channel.md is its reference.
 //
 //     mark (4 bytes), lane (1), reserved (1), length (2), cluster (4), sender (16), receiver (16), public key (32), run (8), time (8)
+//     nonce (12)
 //     encrypted: echo (24), records
 //     tag (16)
 //
@@ -40,7 +41,7 @@ public struct Envelope: Sendable {
     }
   }
 
-  /// When an envelope was made, by its sender's clock. It is also the nonce, so it must never be used twice with one key.
+  /// When an envelope was made, by its sender's clock.
   public struct Stamp: Sendable, Hashable {
     /// Random, and new at each start of vipd.
     public var run: UInt64
@@ -76,10 +77,11 @@ public struct Envelope: Sendable {
   }
 
   private static let headerSize = 92
+  fileprivate static let nonceSize = 12
   private static let echoSize = 24
   private static let tagSize = 16
   /// The bytes for records. The envelope then fits a UDP datagram on every IPv6 link. RFC 8200 §5
-  public static let room = 1280 - 40 - 8 - headerSize - echoSize - tagSize
+  public static let room = 1280 - 40 - 8 - leastSealedSize
 }
 
 // MARK: - Writing
@@ -89,16 +91,20 @@ extension Envelope.Header {
   public var introduction: [UInt8] { fields(mark: 0, size: Envelope.introductionSize).bytes }
 
   /// An envelope that only the receiver can open.
+  ///
+  /// The nonce is a keyed hash of all the rest. A counter would repeat itself in a virtual machine that is set back to a snapshot.
   public func seal(_ content: Envelope.Content, with key: EnvelopeKey) -> [UInt8] {
     let records = content.records.bytes
     var fields = fields(mark: key.mark, size: Envelope.leastSealedSize + records.count)
+    fields.fixedBytes([UInt8](repeating: 0, count: Envelope.nonceSize))
     fields.number(content.echo?.stamp.run ?? 0)
     fields.number(content.echo?.stamp.time ?? 0)
     fields.number(UInt64(clamping: (content.echo?.delay ?? .zero).attoseconds / 1_000_000_000_000))
     fields.fixedBytes(records)
     fields.number(0 as UInt128)
     var bytes = fields.bytes
-    let isDone = Envelope.transform(&bytes, isEncryption: true, key, stamp)
+    bytes.replaceSubrange(Envelope.nonce, with: hmac(of: bytes, key: key.nonceKey).prefix(Envelope.nonceSize))
+    let isDone = Envelope.transform(&bytes, isEncryption: true, key)
     precondition(isDone, "AES-256-GCM is always available")
     return bytes
   }
@@ -123,7 +129,8 @@ extension Envelope.Header {
 
 extension Envelope {
   fileprivate static let introductionSize = headerSize
-  fileprivate static let leastSealedSize = headerSize + echoSize + tagSize
+  fileprivate static let nonce = headerSize..<headerSize + nonceSize
+  fileprivate static let leastSealedSize = headerSize + nonceSize + echoSize + tagSize
 
   /// Nil unless the bytes start with a whole envelope. A network card may have appended more.
   public init?(_ received: [UInt8]) {
@@ -150,8 +157,8 @@ extension Envelope {
   public func open(with key: EnvelopeKey) -> Content? {
     guard mark == key.mark, bytes.count >= Self.leastSealedSize else { return nil }
     var text = bytes
-    guard Self.transform(&text, isEncryption: false, key, header.stamp) else { return nil }
-    var fields = FieldReader(text[Self.headerSize..<text.count - Self.tagSize])
+    guard Self.transform(&text, isEncryption: false, key) else { return nil }
+    var fields = FieldReader(text[Self.nonce.upperBound..<text.count - Self.tagSize])
     guard let stamp = try? Stamp(run: fields.number(), time: fields.number()),
       let delay = try? fields.number(UInt64.self)
     else { return nil }
@@ -159,14 +166,9 @@ extension Envelope {
     return Content(echo: echo, [Record](reading: fields.remainder))
   }
 
-  /// The nonce is the random run with the time mixed in, as TLS mixes its sequence number into a random value. RFC 8446 §5.3
-  fileprivate static func transform(_ bytes: inout [UInt8], isEncryption: Bool, _ key: EnvelopeKey, _ stamp: Stamp)
-    -> Bool
-  {
-    var nonce = FieldWriter(capacity: 12)
-    nonce.number(UInt32(stamp.run >> 32))
-    nonce.number(stamp.run << 32 ^ stamp.time)
-    return vipd_aes_gcm(isEncryption, key.bytes, nonce.bytes, &bytes, CInt(headerSize), CInt(bytes.count))
+  fileprivate static func transform(_ bytes: inout [UInt8], isEncryption: Bool, _ key: EnvelopeKey) -> Bool {
+    let nonceBytes = Array(bytes[nonce])
+    return vipd_aes_gcm(isEncryption, key.bytes, nonceBytes, &bytes, CInt(nonce.upperBound), CInt(bytes.count))
   }
 }
 

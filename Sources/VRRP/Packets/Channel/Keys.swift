@@ -57,21 +57,22 @@ public struct SharedSecret: Sendable {
 
   private init(material: [UInt8]) { extracted = hmac(of: material, key: Array("vipd channel".utf8)) }
 
-  /// HKDF-Expand, with one block for the key and one for the mark. RFC 5869 §2.3
+  /// HKDF-Expand, with one block for the key, and one for the mark and the key for nonces. RFC 5869 §2.3
   public func key(from sender: IPAddress, to receiver: IPAddress, in lane: EnvelopeLane) -> EnvelopeKey {
     var info = FieldWriter()
     info.number(lane.rawValue)
     info.address(sender)
     info.address(receiver)
     let key = hmac(of: info.bytes + [1], key: extracted)
-    let mark: UInt32 = leadingNumber(of: hmac(of: key + info.bytes + [2], key: extracted))
-    return EnvelopeKey(bytes: key, mark: max(mark, 1))
+    let rest = hmac(of: key + info.bytes + [2], key: extracted)
+    return EnvelopeKey(bytes: key, nonceKey: Array(rest.dropFirst(4)), mark: max(leadingNumber(of: rest), 1))
   }
 }
 
 /// Seals the envelopes of one lane, in one direction between two nodes.
 public struct EnvelopeKey: Sendable, Hashable, CustomStringConvertible {
   let bytes: [UInt8]
+  let nonceKey: [UInt8]
   /// How its envelopes start; never 0. Not a secret, but a host that has seen none of them cannot pass the kernel's filter.
   public let mark: UInt32
 

@@ -85,15 +85,21 @@ struct EnvelopeTests {
     let sealed = Self.header.seal(content, with: Self.key)
     // Computed from the reference page, with another implementation of HKDF and AES-GCM.
     let expected = """
-      9d504a29000000c70000000700000000000000000000ffff0a00001f00000000000000000000ffff0a0000208520f009
-      8930a754748b7ddcb43ef75a0dbf3a0d26381af4eba4a98eaa9b4e6a800000000000000500000000000000097a629972
-      0cb57c6d9efac644ce944ff06a1218530970dff0ccb04ce792b6764866095785de48b952d067a21d0bff372fad0adcf5
-      9808b3816693be9a95e5e9a95d30edc03fdaf174bad49581e5f551e1ea809759145da254b6e0ccc6ca5ac2e47a312991
-      42bbbf542fce0a
+      9d504a29000000d30000000700000000000000000000ffff0a00001f00000000000000000000ffff0a0000208520f009
+      8930a754748b7ddcb43ef75a0dbf3a0d26381af4eba4a98eaa9b4e6a8000000000000005000000000000000975095b13
+      4acd30831339ec812d38ddf80bed331915b2b74e18a42e2445a7f6e14df4f30dadcef3ed439486d4f36366390da8bbd1
+      febcc956fd58fb8b050f79912b27af635bd3aa9b94d9a7a4de8d8d326e5146297b2e940341c4b77244fbddd27f3dcfe0
+      7c6730c7f7c37c6e1f64b5d0ec92d7528c059c
       """
     #expect(sealed == Self.bytes(expected))
     let envelope = try #require(Envelope(sealed + [0, 0]), "a network card may pad it")
     #expect(envelope.header == Self.header && envelope.open(with: Self.key) == content)
+  }
+
+  @Test("Two envelopes with the same stamp, as after the return to a snapshot, have different nonces")
+  func nonces() {
+    let sealed = [1, 2].map { Self.header.seal(.init([Record(.hello, value: [$0])]), with: Self.key) }
+    #expect(sealed[0][92..<104] != sealed[1][92..<104])
   }
 
   @Test("A change of any byte, or a missing one, and the envelope does not open")
