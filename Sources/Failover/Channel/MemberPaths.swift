@@ -60,6 +60,11 @@ struct MemberPaths: Sendable {
     return now - EnvelopeCarrier.allCases.compactMap(arrival).reduce(linkedSince, max)
   }
 
+  /// That of the member's last envelope on the network of the first addresses.
+  var latestStamp: Envelope.Stamp? {
+    arrivals.filter { path, _ in path.interfaceIndex == interfaceIndex }.values.max { $0.time < $1.time }?.stamp
+  }
+
   /// The member's hardware address on a network, as its frames show it.
   func hardwareAddress(on interface: Int) -> MACAddress? {
     if interface == interfaceIndex { return hardwareAddress }

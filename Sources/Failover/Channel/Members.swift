@@ -5,7 +5,8 @@
 // 1. An envelope counts if it opens with the member's pinned key, or with a key of the cluster file. Its network does not matter.
 // 2. A key is pinned only from the member's first address, on that network, and only after it has echoed an envelope that this node
 //    has just sent there. So a host that does not receive the member's packets cannot take its place.
-// 3. A pinned key is replaced only if it has been silent on that network for ``ChannelTimes/keyChange``. It is void from then on.
+// 3. A pinned key is replaced only if it has been silent for ``ChannelTimes/keyChange``. It is void from then on. On other networks,
+//    only the run of vipd that was last heard on the first one breaks that silence: a stolen disk must not keep a new machine out.
 // 4. An envelope with a key of the cluster file pins its sender's key at once.
 //
 // A key that is not pinned still gets answers. So a member that has lost its state believes this node before this node believes it.
@@ -105,7 +106,10 @@ extension Members {
     all.removeAll { member in
       !member.isNamed && now - (member.heard ?? member.removed ?? member.appeared) > ChannelTimes.longestRollout
     }
-    if floods.review(at: now) || all.count != count { changes.isChannelNew = true }
+    // The lists of a removed member end by time.
+    if floods.review(at: now) || all.count != count || all.contains(where: { $0.removed != nil }) {
+      changes.isChannelNew = true
+    }
   }
 
   private func makeMember(_ node: String?, at address: IPAddress, from own: IPAddress, key: PublicKey?, at now: Instant)
@@ -207,15 +211,17 @@ extension Members {
     signingKey: UInt8?, at now: Instant
   ) -> Delivery {
     var delivery = Delivery(member: index, ballots: RouterBallot.all(in: content.records))
+    let isOnFirstNetwork = received.interfaceIndex == all[index].interfaceIndex
     if let hello = Hello(content.records) {
       if let date = date(content, header, from: index, at: now) {
         delivery.hello = (hello, date)
         all[index].signingKey = signingKey
+        if isOnFirstNetwork { use(hello.hardwareAddress, of: index) }
         note(hello, StatusPart.all(in: content.records), of: index)
         if header.publicKey != all[index].keys.pinned { pin(header.publicKey, of: index) }  // Rule 4
       } else if hello.isQuestion, !all[index].clock.isSameRun(header.stamp) || !all[index].isCurrent(at: now) {
         // One of the two nodes has started again, or this is a repetition.
-        if !all[index].isCurrent(at: now) { use(hello.hardwareAddress, of: index) }
+        if isOnFirstNetwork, !all[index].isCurrent(at: now) { use(hello.hardwareAddress, of: index) }
         delivery.challenge = Delivery.Challenge(stamp: header.stamp)
       }
     }
@@ -255,7 +261,6 @@ extension Members {
 
   /// Notes what a hello says about the channel itself.
   private mutating func note(_ hello: Hello, _ parts: [StatusPart], of index: Int) {
-    use(hello.hardwareAddress, of: index)
     if hello.carriers != all[index].paths.outgoing {
       all[index].paths.outgoing = hello.carriers
       changes.isChannelNew = true
@@ -273,7 +278,7 @@ extension Members {
     let hasContent = envelope.mark != 0
     if hasContent, isPinned || all[index].keys.areEnforced { all[index].unopened = now }
     guard !all[index].keys.areEnforced, let keys = keys(for: offered, of: all[index]) else { return nil }
-    let mayPin = !all[index].runsVipd || all[index].paths.silence(at: now) >= ChannelTimes.keyChange
+    let mayPin = !all[index].runsVipd || isSilent(all[index], at: now)
     if !isPinned, !mayPin { noteOtherKey(offered, of: index, at: now) }
     let challenge = Delivery.Challenge(stamp: envelope.header.stamp, keys: keys, isQuestion: mayPin || isPinned)
     guard let content = envelope.open(with: keys[.states].receiving) else {
@@ -286,6 +291,14 @@ extension Members {
       return accept(content, envelope.header, received, from: index, signingKey: nil, at: now)
     }
     return Hello(content.records)?.isQuestion == true ? Delivery(member: index, challenge: challenge) : nil
+  }
+
+  /// Rule 3
+  private func isSilent(_ member: Member, at now: Instant) -> Bool {
+    let isAliveElsewhere =
+      member.hasSpoken(since: now - ChannelTimes.keyChange)
+      && member.paths.latestStamp.map(member.clock.isSameRun) == true
+    return member.paths.silence(at: now) >= ChannelTimes.keyChange && !isAliveElsewhere
   }
 
   private mutating func pin(_ key: PublicKey, of index: Int) {
@@ -310,12 +323,12 @@ extension Members {
     if floods.countUseless(on: received.interfaceIndex, at: now) { changes.isChannelNew = true }
   }
 
-  /// A host has answered for a member's first address. Any host can, so a current member's own word counts more.
+  /// A host has answered for a member's first address. Any host can, so the member's own word on that network counts more.
   ///
   /// - Returns: Whether frames to the member go elsewhere from now on.
   mutating func noteAnswer(from hardware: MACAddress, for index: Int, at now: Instant) -> Bool {
     all[index].answered = now
-    guard !all[index].isCurrent(at: now), hardware != all[index].paths.hardwareAddress else { return false }
+    guard all[index].paths.incoming(at: now).isEmpty, hardware != all[index].paths.hardwareAddress else { return false }
     use(hardware, of: index)
     return true
   }
@@ -419,10 +432,10 @@ extension Members {
 // MARK: - For the kernel, the lane for connections, and people
 
 extension Members {
-  /// A flooded interface of a first address passes only known marks. Another one passes nothing, unless a member depends on it.
+  /// A flooded interface of a first address passes only known marks. Another one passes nothing, unless a member may depend on it.
   func filter(at now: Instant) -> EnvelopeFilter {
     let own = Set(roster.ownAddresses.compactMap { address in host.interface(with: address)?.index })
-    let needsOtherNetworks = all.contains { $0.isNamed && $0.isCurrent(at: now) && $0.paths.incoming(at: now).isEmpty }
+    let needsOtherNetworks = all.contains { $0.isNamed && $0.runsVipd && $0.paths.incoming(at: now).isEmpty }
     return EnvelopeFilter(
       marks: all.flatMap(\.keys.accepted).map { keys in keys[.states].receiving.mark }.sorted(),
       cluster: roster.cluster,
@@ -440,12 +453,13 @@ extension Members {
   }
 
   /// The members with which lists of connections can be exchanged. Lists use one carrier, because a second copy would look like a restart.
-  var partners: [ConnectionSettings.Partner] {
+  func partners(at now: Instant) -> [ConnectionSettings.Partner] {
     all.indices.compactMap { index in
       let member = all[index]
       let carrier: EnvelopeCarrier =
         member.paths.outgoing == [.udp] || member.paths.hardwareAddress == nil ? .udp : .ethernet
-      guard member.isNamed || member.removed != nil, member.runsVipd, let interfaceIndex = member.interfaceIndex,
+      let isLeaving = member.removed.map { removed in now - removed < ChannelTimes.longestRollout } ?? false
+      guard member.isNamed || isLeaving, member.runsVipd, let interfaceIndex = member.interfaceIndex,
         let keys = member.keys.sending, let path = path(to: index, by: carrier)
       else { return nil }
       let header = Envelope.Header(

@@ -63,10 +63,10 @@ public struct ConnectionSettings: Sendable, Hashable {
 
 extension Node {
   /// Called at the end of each event. The settings come before the changes of addresses, which depend on them.
-  mutating func updateConnectionSettings() {
+  mutating func updateConnectionSettings(at now: Instant) {
     guard areConnectionSettingsOld, conditions.isStarted else { return }
     areConnectionSettingsOld = false
-    var settings = ConnectionSettings(partners: members.partners, interfaces: interfaces)
+    var settings = ConnectionSettings(partners: members.partners(at: now), interfaces: interfaces)
     // Virtual routers that the file no longer has come last. Their addresses may belong to others now.
     for router in routers.reversed() {
       for address in router.configuration.addresses where !address.address.address.isLinkLocal {

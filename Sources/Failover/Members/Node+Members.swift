@@ -242,7 +242,7 @@ extension [VirtualAddress] {
 // MARK: - What the members' kernels answer
 
 extension Node {
-  /// Asks for the hardware addresses of members that are not current. Once a second, with the hellos.
+  /// Asks for the hardware addresses of members that are silent on the network of the first addresses. Once a second, with the hellos.
   mutating func reviewMembers(at now: Instant) {
     members.review(at: now)
     for index in members.indices {
@@ -253,7 +253,7 @@ extension Node {
       }
     }
     for index in routers.indices { noteNames(of: index, at: now) }
-    let unknown = members.indices.filter { !members[$0].isCurrent(at: now) }
+    let unknown = members.indices.filter { members[$0].paths.incoming(at: now).isEmpty }
     probe(unknown, unlessWithin: ChannelTimes.helloInterval - ChannelTimes.earliness, at: now)
     rememberOthers(at: now)
   }

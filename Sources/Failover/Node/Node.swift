@@ -181,7 +181,7 @@ public struct Node: Sendable {
     forgetRemoved()
     sendDueHellos(at: now)
     publishMembers(at: now)
-    updateConnectionSettings()
+    updateConnectionSettings(at: now)
     defer { output = [] }
     return output
   }

@@ -92,6 +92,22 @@ struct ChannelTests {
     #expect(bench.believes(3, 1))
   }
 
+  @Test("A member that is alive only on the outer network keeps its key, and is heard there during a flood")
+  func innerLinkDown() throws {
+    var bench = Bench.pair()
+    let seen = try #require(bench.sent.last { $0.host == 0 && $0.envelope.interfaceIndex == Bench.outer })
+    let copy = ReceivedEnvelope(seen.envelope.bytes, from: .ethernet(.broadcast), interfaceIndex: Bench.outer)
+    for step in 0..<15_000 {
+      if step == 1000 {
+        bench.hosts[0].wiring[Bench.inner] = nil
+        bench.start(Bench.file(of: 1), wiring: [Bench.inner: Bench.inner])
+      }
+      for _ in 0..<(step < 5500 ? 10 : 1) { bench.deliver(copy, to: 1) }
+      bench.run(for: .milliseconds(1))
+    }
+    #expect(bench.believes(1, 0))
+  }
+
   @Test("Trust does not begin on the outer network, even if the member has never been seen")
   func outerNetwork() {
     var bench = Bench()
@@ -134,6 +150,8 @@ struct ChannelTests {
     #expect(Array(bench.hosts[0].memory.publicKeys.keys) == [ip("10.0.0.2")])
     bench.tell(0, .file([Bench.file(of: 1, among: [1])]))
     #expect(bench.hosts[0].memory.publicKeys == [:])
+    bench.run(for: .seconds(62))
+    #expect(bench.hosts[0].node?.connectionSettings?.partners == [], "although it goes on sending")
   }
 
   @Test("A node of another cluster at a member's address is not taken for the member")
