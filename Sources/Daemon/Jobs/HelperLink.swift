@@ -50,7 +50,8 @@ final class HelperLink: Sendable {
       state.serial += 1
       let message = JobMessage(id: id, serial: state.serial, content: job)
       state.jobs[id] = Entry(message: message, report: report)
-      state.channel?.send(message)
+      // A follower's limit must be known before its role, even if a newer limit replaces the one that waits.
+      state.channel?.send(message, isFirst: message.isLimit)
       if !state.hasThread { state.hasThread = HostThread(named: "to-\(kind.name)") { self.run() } != nil }
     }
   }

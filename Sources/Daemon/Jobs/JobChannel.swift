@@ -32,10 +32,12 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
   }
 
   /// Replaces a waiting message of the same job. The thread that receives encodes and sends it.
-  func send(_ message: JobMessage<Sent>) {
+  ///
+  /// - Parameter isFirst: whether it goes before all that wait.
+  func send(_ message: JobMessage<Sent>, isFirst: Bool = false) {
     queue.withLock { queue in
       queue.removeAll { $0.id == message.id }
-      queue.append(message)
+      queue.insert(message, at: isFirst ? 0 : queue.count)
     }
     eventfd_write(wakeUp, 1)
   }
