@@ -477,6 +477,19 @@ extension Members {
     return keys.flatMap { keys in envelope.open(with: keys[.states].sending) }
   }
 
+  /// Members whose hellos arrive, but show that they receive none. They look ready, and would not get a request to take over.
+  func deafnessProblems(at now: Instant) -> [Problem] {
+    all.compactMap { member in
+      guard member.isNamed, member.isCurrent(at: now), let heard = member.heard, let received = member.received,
+        heard - received > ChannelTimes.keyChange
+      else { return nil }
+      return Problem(
+        .plainVRRP, subject: member.node,
+        "\(member.node) receives no message of this node's vipd, so `vipctl move` cannot reach it",
+        advice: "allow UDP port \(EnvelopeCarrier.udpPort) on \(member.node)")
+    }
+  }
+
   /// Envelopes in a member's name that this node does not believe, although they keep coming.
   func problems(at now: Instant) -> [Problem] {
     all.filter(\.isNamed).compactMap { member in

@@ -49,7 +49,9 @@ extension Node {
     let mismatches = routers.indices.flatMap { index in
       named(senderProblems(of: index, at: now).map { text in Problem(.peerMismatch, text) }, after: index)
     }
-    return conflicts + links + mismatches + claimProblems + members.problems(at: now)
+    // If advertisements are lost too, that is the better description.
+    let deafness = links.isEmpty ? members.deafnessProblems(at: now) : []
+    return conflicts + links + deafness + mismatches + claimProblems + members.problems(at: now)
   }
 
   /// The problems, each with the name of its virtual router.

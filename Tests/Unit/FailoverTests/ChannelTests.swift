@@ -144,6 +144,16 @@ struct ChannelTests {
     #expect(bench.isActive(1) && bench.member(of: 1)?.isCurrent(at: bench.now) == false)
   }
 
+  @Test("A member that receives nothing stays current, and is reported")
+  func oneWay() {
+    var bench = Bench.pair()
+    #expect(bench.hosts[0].node?.members.deafnessProblems(at: bench.now) == [])
+    bench.rewrite = { host, bytes in host == 0 ? [] : bytes }
+    bench.run(for: .seconds(8))
+    #expect(bench.believes(0, 1))
+    #expect(bench.hosts[0].node?.members.deafnessProblems(at: bench.now).map(\.subject) == ["n2"])
+  }
+
   @Test("The key of a member that leaves the file is forgotten")
   func removal() {
     var bench = Bench.pair()
