@@ -29,7 +29,7 @@ extension SavedState {
   static func read(_ bytes: ArraySlice<UInt8>) -> (state: SavedState, losses: [String]) {
     guard let parts = try? JSON.decode(Parts.self, from: bytes) else {
       return (
-        SavedState(), ["all of it: any drain has ended, and the members take this node's new key after some seconds"]
+        SavedState(), ["the file: any drain has ended, and the members take this node's new key after some seconds"]
       )
     }
     return (parts.state, parts.losses)

@@ -30,7 +30,7 @@ struct OtherVersionTests {
     let (state, losses) = read(#"{"node":"web1","drain":"soon","members":{"privateKey":\#(Self.key),"voters":7}}"#)
     #expect(losses == ["a drain, which has now ended", "the lists of voters, which all nodes must confirm again"])
     #expect(state.node == "web1" && state.members?.privateKey.bytes == Array(1...32))
-    #expect(read(#"{"node":"we"#).losses.map { $0.hasPrefix("all of it") } == [true])
+    #expect(read(#"{"node":"we"#).losses.map { $0.hasPrefix("the file") } == [true])
   }
 
   @Test(
