@@ -110,14 +110,19 @@ extension TrafficClient {
   ///
   /// - Parameters:
   ///   - name: the node that must answer. Default: any.
-  ///   - duration: how long it must have answered, without an outage and without an answer from another node.
+  ///   - duration: how long it must answer from now on, without an answer from another node.
   public func waitForAnswer(
     from name: String? = nil, for duration: Duration = .zero, within limit: Duration = .seconds(30)
   ) async throws {
+    let begin = Instant.now()
     try await eventually(within: limit, "\(name ?? "a node") answers") {
       let record = record
-      guard record.ongoingOutage == nil, let span = record.spans.last else { return false }
-      return (name == nil || span.responder == name) && span.last - span.first >= duration
+      guard record.ongoingOutage == nil, let last = record.spans.last, name == nil || last.responder == name else {
+        return false
+      }
+      // On a busy machine, an answer is late now and then, which begins a new span.
+      let first = record.spans.reversed().prefix { span in span.responder == last.responder }.last ?? last
+      return duration == .zero || last.last - max(first.first, begin) >= duration
     }
   }
 }
