@@ -99,7 +99,7 @@ let package = Package(
     pureModule("Sources/VRRP", ["NetworkTypes", "CLibssl"]),
     pureModule("Sources/Failover", ["VRRP", "NetworkTypes", "TextOutput"]),
     pureModule(
-      "Sources/Simulator",
+      "Tests/Support/Simulator",
       ["Failover", "Configuration", "VRRP", "NetworkTypes", .product(name: "HeapModule", package: "swift-collections")]),
     module("Sources/Configuration", ["VRRP", "NetworkTypes", "TextOutput", "CLibyaml"], settings: optimized),
 
