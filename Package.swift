@@ -98,9 +98,6 @@ let package = Package(
     // MARK: What decides
     pureModule("Sources/VRRP", ["NetworkTypes", "CLibssl"]),
     pureModule("Sources/Failover", ["VRRP", "NetworkTypes", "TextOutput"]),
-    pureModule(
-      "Tests/Support/Simulator",
-      ["Failover", "Configuration", "VRRP", "NetworkTypes", .product(name: "HeapModule", package: "swift-collections")]),
     module("Sources/Configuration", ["VRRP", "NetworkTypes", "TextOutput", "CLibyaml"], settings: optimized),
 
     // MARK: The host
@@ -122,11 +119,12 @@ let package = Package(
     program(
       "Sources/vipctl",
       [
-        "ControlAPI", "Simulator", "Convert", "Configuration", "Doctor", "VRRP", "HealthChecks",
+        "ControlAPI", "Plan", "Convert", "Configuration", "Doctor", "VRRP", "HealthChecks",
         "HTTPClient",
         "CLinux", argumentParser,
-      ] + support, exclude: ["Convert", "Doctor"], linker: standalone),
+      ] + support, exclude: ["Convert", "Doctor", "Plan"], linker: standalone),
     pureModule("Sources/vipctl/Convert", ["Configuration", "VRRP", "NetworkTypes", "TextOutput"], settings: []),
+    pureModule("Sources/vipctl/Plan", ["Failover", "Configuration", "VRRP", "NetworkTypes"], settings: []),
     module(
       "Sources/vipctl/Doctor",
       ["Configuration", "VRRP", "ControlAPI", "LinuxNetwork", subprocess, systemPackage] + support),
@@ -145,7 +143,7 @@ let package = Package(
     // MARK: Tests of one module
     tests("TextOutputTests", ["TextOutput"]),
     tests("NetworkTypesTests", ["NetworkTypes"]),
-    tests("VRRPTests", ["ProtocolFixtures", "VRRP", "NetworkTypes"]),
+    tests("VRRPTests", ["ProtocolFixtures", "Simulator", "VRRP", "NetworkTypes"]),
     tests("FailoverTests", ["Failover", "Simulator", "ProtocolFixtures", "VRRP", "NetworkTypes", "TextOutput"]),
     tests("ConfigurationTests", ["Configuration", "VRRP", "NetworkTypes", "TextOutput"], exclude: ["Fixtures"]),
     tests("ConvertTests", ["Convert", "Configuration", "VRRP", "NetworkTypes"]),
@@ -164,15 +162,23 @@ let package = Package(
     // MARK: Tests of whole clusters
     tests(
       "SimulationTests", in: "Tests/Simulation",
-      ["SimulatedScenarios", "Simulator", "Failover", "Configuration", "VRRP", "NetworkTypes"], exclude: ["Scenarios"]),
+      ["SimulatedScenarios", "Simulator", "Plan", "Failover", "Configuration", "VRRP", "NetworkTypes"],
+      exclude: ["Scenarios"]),
     tests(
       "SystemTests", in: "Tests/System",
-      ["Testbed", "rehearse", "Configuration", "Simulator", "VRRP", "ControlAPI"] + support),
+      ["Testbed", "rehearse", "Configuration", "Plan", "VRRP", "ControlAPI"] + support),
     tests("PackageTests", in: "Tests/Packages", ["Testbed", "ControlAPI", "VRRP", "TextOutput"], exclude: ["image"]),
 
     // MARK: What tests and tools share
     // Hosts in network namespaces, with clients, stubs, and faults.
     module("Tests/Support/Testbed", ["Configuration", "ControlAPI", "CLinux", "CTestTools"] + support),
+    // Whole clusters in virtual time.
+    pureModule(
+      "Tests/Support/Simulator",
+      [
+        "Failover", "Plan", "Configuration", "VRRP", "NetworkTypes",
+        .product(name: "HeapModule", package: "swift-collections"),
+      ]),
     // Simulated runs that chance draws: the tests look at some, `explore` at any number.
     module("Tests/Support/SimulatedScenarios", ["Simulator", "Failover", "VRRP", "NetworkTypes"], settings: optimized),
     // Three nodes and what they say to each other.
@@ -191,7 +197,7 @@ let package = Package(
     // MARK: Tools, which are not installed
     program(
       "Tests/Tools/rehearse",
-      ["Testbed", "Simulator", "Configuration", "ControlAPI", "Repository", "CLinux", argumentParser] + support),
+      ["Testbed", "Plan", "Configuration", "ControlAPI", "Repository", "CLinux", argumentParser] + support),
     program("Tests/Tools/stub", ["Testbed"], linker: standalone),
     program(
       "Tests/Tools/benchmark", ["Testbed", "ControlAPI", "Simulator", argumentParser] + support, exclude: ["run"]),

@@ -31,7 +31,9 @@ struct CarrierTests {
       for event in events { simulation.schedule(event, at: simulation.now) }
       let end = simulation.now + .seconds(5)
       while simulation.next(until: end) != nil {}
-      #expect(simulation.hosts.compactMap(\.vipd).filter { $0.states.values.contains(.active) }.map(\.name) == [holder])
+      #expect(
+        simulation.hosts.compactMap(\.vipd).filter { $0.routers.contains(where: \.isActive) }.map(\.conditions.name)
+          == [holder])
     }
   }
 }

@@ -1,6 +1,7 @@
 // The predictions of `vipctl plan` for whole cluster files.
 
 import Configuration
+import Plan
 import SimulatedScenarios
 import Simulator
 import Testing
@@ -18,7 +19,7 @@ struct PlanTests {
     #expect(death.movedAfter == death.noHolder)
     #expect(death.reason.contains("n2 receives nothing from n1"))
     let stop = try row(plan, .stopped, "n1")
-    #expect(near(try #require(stop.movedAfter).upperBound, .microseconds(62_500)))
+    #expect(near(try #require(stop.movedAfter).upperBound, .zero))
     #expect(stop.noHolder == .zero ... .zero, "it serves until then")
     #expect(stop.reason.contains("asks for a successor, and n2 takes over"))
     #expect(plan.warningCount == 0)
@@ -31,7 +32,7 @@ struct PlanTests {
     #expect(process.noHolder == .zero ... .zero)
     let script = try row(plan, .trackerFails(given(TrackerName("proxy"))), "n1")
     #expect(script.detection == .seconds(4)...(.seconds(6)))
-    #expect(script.movedAfter.map { near($0.upperBound, .microseconds(6_062_500)) } == true)
+    #expect(script.movedAfter.map { near($0.upperBound, .microseconds(6_000_000)) } == true)
     #expect(script.after.map(\.rawValue) == ["n2"])
   }
 
@@ -141,7 +142,49 @@ struct PlanTests {
     #expect(try row(plan(text), .linkCut, "n1").after.map(\.rawValue) == ["n2"])
   }
 
+  @Test(
+    "Each fault and its repair do in the simulator what the plan calculates",
+    arguments: [
+      "interval: 300ms", "preempt: false, interval: 100ms", "preempt: true, version: 2",
+      "when_cut_off: release, preempt: {after: 2s}",
+      "when_all_fail: release, preempt: {after: 2s}, transport: multicast",
+    ], ["10.0.0.9/24", "{address: 10.0.1.9/24, interface: eth1}"])
+  func agreesWithTheSimulator(_ extra: String, _ address: String) throws {
+    let text = cluster(trackers: "docker: {process: a, weight: 0}, proxy: {process: b}", extra: extra)
+    let configuration = try read(text.replacing("10.0.0.9/24", with: address))
+    let router = configuration.virtualRouters[0]
+    let start = (PredictedRouter(router, in: configuration), SimulatedRouter(router, in: configuration))
+    for node in router.members.prefix(2).map(\.node) {
+      for fault in FailoverPlan.Fault.all(of: router) {
+        var (predicted, simulated) = start
+        for isRepair in [false, true] {
+          let plan = predicted.apply([fault], on: node, isRepair: isRepair)
+          let run = simulated.apply([fault], on: node, isRepair: isRepair)
+          let step: Comment = "\(fault) on \(node), repair: \(isRepair): \(plan), but \(run)"
+          #expect(plan.after == run.after, step)
+          #expect(covers(plan.noHolder, run.noHolder), step)
+          if !isRepair { #expect(covers(plan.movedAfter, run.movedAfter), step) }
+        }
+      }
+    }
+  }
+
+  @Test("A delay of an hour costs the plan no time")
+  func answersAtOnce() throws {
+    let configuration = try read(cluster(extra: "preempt: {after: 1h}, interval: 10ms"))
+    var router = PredictedRouter(configuration.virtualRouters[0], in: configuration)
+    _ = router.apply([.hostDies], on: given(NodeName("n1")))
+    #expect(
+      router.apply([.hostDies], on: given(NodeName("n1")), isRepair: true).movedAfter?.lowerBound == .seconds(3600))
+  }
+
   // MARK: Support
+
+  /// The plan leaves out the latency of the network.
+  private func covers(_ plan: ClosedRange<Duration>?, _ run: ClosedRange<Duration>?) -> Bool {
+    guard let plan, let run else { return plan == run }
+    return plan.lowerBound <= run.lowerBound + .milliseconds(3) && run.upperBound <= plan.upperBound + .milliseconds(3)
+  }
 
   private func cluster(
     priorities: [Int?] = [nil, nil, nil],

@@ -1,6 +1,6 @@
 // Which node holds a virtual router's addresses next, and which failed trackers move them there. `vipctl check` uses this to find
 // weights that are too small, and `vipctl plan` uses it to explain why the addresses stay. It has no times: the simulator
-// simulates those.
+// predicts those.
 
 import NetworkTypes
 import VRRP

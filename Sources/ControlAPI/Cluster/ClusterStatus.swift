@@ -18,6 +18,8 @@ public struct NodeReport: Codable, Sendable, Hashable {
   public var trackers: [TrackerResult]
   /// The latest transitions, the oldest first. Not in the status: `GET /v1/history` has them.
   public var transitions: [ControlEvent]?
+  /// The latest moves that it knows of, whichever node has recorded them. Not in the status either.
+  public var moves: [AddressMove]?
 
   /// Its part in one virtual router.
   public struct Role: Codable, Sendable, Hashable {
@@ -51,7 +53,7 @@ public struct NodeReport: Codable, Sendable, Hashable {
   }
 
   enum CodingKeys: String, CodingKey {
-    case version, digest, health, trackers, transitions
+    case version, digest, health, trackers, transitions, moves
     case isDrained = "drained"
     case isStopped = "stopped"
     case virtualRouters = "virtual_routers"
@@ -67,10 +69,15 @@ extension NodeReport {
   private static let leastTransitions = 4
   private static let mostTransitions = 64
 
+  /// A node that was away learns this many moves. Hundreds of virtual routers may move together, so more of the last seconds are sent.
+  private static let leastMoves = 32
+  private static let mostMoves = 256
+
   /// A node's report about itself. It stays the same as long as nothing important changes.
-  public init(_ status: NodeStatus, transitions: [ControlEvent]? = nil) {
+  public init(_ status: NodeStatus, transitions: [ControlEvent]? = nil, moves: [AddressMove]? = nil) {
+    let recent = (Duration.wallClock - .seconds(3)).timestamp()
+    self.moves = moves.map { all in all.suffix(max(Self.leastMoves, all.count { $0.time > recent })) }
     self.transitions = transitions.map { events in
-      let recent = (Duration.wallClock - .seconds(3)).timestamp()
       let count = events.suffix(Self.mostTransitions).count { $0.time > recent }
       return events.suffix(max(Self.leastTransitions, count))
     }
@@ -90,9 +97,11 @@ extension NodeReport {
     shorten()
   }
 
+  static func short(_ text: String) -> String { printable(String(text.unicodeScalars.prefix(longestDetail))) }
+
   /// Applies the limits. The receiver does this again, because the sender may have others.
   private mutating func shorten() {
-    func short(_ text: String) -> String { printable(String(text.unicodeScalars.prefix(Self.longestDetail))) }
+    let short = Self.short
     version = short(version)
     digest = digest.map(short)
     health.problems = health.problems.prefix(Self.mostDetails).map { problem in
@@ -109,10 +118,13 @@ extension NodeReport {
     transitions = transitions?.suffix(Self.mostTransitions).map { event in
       var event = event
       event.message = short(event.message)
-      event.cause = event.cause.map(short)
-      event.predecessor = event.predecessor.map(short)
       event.tracker = nil
       return event
+    }
+    moves = moves?.suffix(Self.mostMoves).map { move in
+      var move = move
+      move.shorten()
+      return move
     }
   }
 
@@ -147,6 +159,9 @@ extension NodeReport {
       event.kind != .transition || event.virtualRouter.map { !names.contains($0) } ?? false
         || Duration(timestamp: event.time).map { $0 > tomorrow } ?? true
     }
+    report.moves?.removeAll {
+      !names.contains($0.virtualRouter) || Duration(timestamp: $0.time).map { $0 > tomorrow } ?? true
+    }
     return report
   }
 }
@@ -169,7 +184,7 @@ public struct ClusterNodeStatus: Codable, Sendable, Hashable {
   }
 
   /// Whether its report still counts.
-  public var isCurrent: Bool { report != nil && lastReport.map { $0 < ChannelTimes.currency } ?? false }
+  public var isCurrent: Bool { report != nil && lastReport.map { $0 < Timing.currency } ?? false }
 
   enum CodingKeys: String, CodingKey {
     case node, report

@@ -92,14 +92,13 @@ extension ClusterView {
       virtualRouter: router, addresses: global.isEmpty ? shown.uniqued : global, holders: holders,
       since: members.first { $0.node == holders.first && $0.role.state == .active }?.since, next: nil, isReady: false)
     guard let holder = holders.first else { return summary }
-    // After Active_Down_Interval, the Backup with the highest priority takes over first. RFC 9568 §6.1
     let backups = members.filter { $0.role.state == .backup && !holders.contains($0.node) && !isSilent($0.node) }
-    guard let next = backups.max(by: isWeaker) else {
+    guard let next = next(among: backups) else {
       summary.reason = status.peers.isEmpty ? "this is the only node" : absence(besides: holder, in: router)
       return summary
     }
     summary.next = next.node
-    summary.reason = next.role.problem ?? mismatch(of: next, with: holder)
+    summary.reason = next.role.problem ?? (holders.count > 1 ? nil : mismatch(of: next, with: holder))
     if own.first?.majority?.needed.contains(holder) == true {
       summary.reason = summary.reason ?? "it has no majority if \(holder) fails"
     }
@@ -108,7 +107,7 @@ extension ClusterView {
   }
 
   private func member(_ node: String, in router: String) -> Member? {
-    guard let known = reports[node], known.age < ChannelTimes.currency,
+    guard let known = reports[node], known.age < Timing.currency,
       let role = known.report.virtualRouters.first(where: { $0.name == router })
     else { return nil }
     return Member(node: node, known: known, role: role, since: known.since[router] ?? known.unchanged)
@@ -127,12 +126,14 @@ extension ClusterView {
     return active.filter { $0.node == newest.node || $0.known.age + Self.reportDelay < newest.since }.map(\.node)
   }
 
-  private func isWeaker(_ one: Member, than other: Member) -> Bool {
-    guard one.role.effectivePriority == other.role.effectivePriority else {
-      return one.role.effectivePriority < other.role.effectivePriority
+  /// The one that the holder would name if it left now.
+  private func next(among backups: [Member]) -> Member? {
+    let candidates = backups.map { member in
+      Candidate(
+        address: addresses[member.node] ?? .v4(IPv4Address(rawValue: 0)),
+        fitness: Fitness(priority: UInt8(clamping: member.role.effectivePriority)))
     }
-    guard let address = addresses[one.node], let another = addresses[other.node] else { return one.node > other.node }
-    return address < another
+    return successor(of: .absent, among: candidates).flatMap(candidates.firstIndex).map { backups[$0] }
   }
 
   /// Why no other node can take over.
@@ -148,7 +149,7 @@ extension ClusterView {
 
   /// What a node and the holder report differently. Shortly after a change, one of the reports may be older than the change.
   private func mismatch(of next: Member, with holder: String) -> String? {
-    guard reports.values.allSatisfy({ $0.unchanged >= ChannelTimes.currency }) else { return nil }
+    guard reports.values.allSatisfy({ $0.unchanged >= Timing.currency }) else { return nil }
     if next.role.activeNode != holder { return "it does not receive the advertisements of \(holder)" }
     if let theirs = next.known.report.digest, let digest = reports[holder]?.report.digest, theirs != digest {
       return "its cluster file differs from that of \(holder) (copy the newer one, and `vipctl reload`)"
@@ -220,7 +221,7 @@ extension ClusterView {
   }
 
   private func problems(of name: String) -> [Problem] {
-    guard let known = reports[name], known.age < ChannelTimes.currency, !isSilent(name) else {
+    guard let known = reports[name], known.age < Timing.currency, !isSilent(name) else {
       return [silence(of: name)].compactMap(\.self)
     }
     let held = known.report.virtualRouters.filter { $0.state == .active }.map(\.name)
@@ -246,7 +247,7 @@ extension ClusterView {
   private func isSilent(_ node: String) -> Bool {
     // Its advertisements arrive. After a restart, its reports follow a moment later.
     if status.virtualRouters.contains(where: { $0.state == .backup && $0.activeRouter?.node == node }) { return false }
-    guard let known = reports[node], known.age < ChannelTimes.currency, known.report.isStopped != true else {
+    guard let known = reports[node], known.age < Timing.currency, known.report.isStopped != true else {
       return true
     }
     guard known.age > .milliseconds(1300) else { return false }
@@ -266,9 +267,9 @@ extension ClusterView {
   private func silence(of node: String) -> Problem? {
     let firewall = "allow UDP port \(EnvelopeCarrier.udpPort) between the nodes"
     let advertises = status.peers.contains {
-      $0.node == node && $0.lastHeard.map { $0 < ChannelTimes.currency } == true
+      $0.node == node && $0.lastHeard.map { $0 < Timing.currency } == true
     }
-    if let known = reports[node], !advertises || known.age < ChannelTimes.keyChange + ChannelTimes.currency {
+    if let known = reports[node], !advertises || known.age < Timing.keyChange + Timing.currency {
       // It has just started again, and this node does not believe its new key yet.
       guard isSilent(node) else { return nil }
       let age = known.age.ageInWords

@@ -15,7 +15,7 @@ extension NodeReport {
       fields.text(digest)
     }
     return [node] + health.problems.map(\.record) + trackers.map(\.record) + virtualRouters.map(\.record)
-      + (transitions ?? []).map(\.record)
+      + (moves ?? []).map(\.record) + (transitions ?? []).map(\.record)
   }
 
   /// Nil if the records do not describe a node. The result is not ``checked(nodes:virtualRouters:)`` yet.
@@ -29,6 +29,7 @@ extension NodeReport {
     isStopped = flags[2] ? true : nil
     virtualRouters = records.all(.role, Role.init(fields:))
     trackers = records.all(.tracker, TrackerResult.init(fields:))
+    moves = records.all(.move, AddressMove.init(fields:))
     transitions = records.all(.transition, ControlEvent.init(fields:))
   }
 }
@@ -90,7 +91,7 @@ extension Problem {
 extension ControlEvent {
   fileprivate var record: Record {
     Record(.transition) { fields in
-      for field in [time, message, virtualRouter, family?.rawValue, from?.rawValue, to?.rawValue, predecessor, cause] {
+      for field in [time, message, virtualRouter, family?.rawValue, from?.rawValue, to?.rawValue] {
         fields.text(field)
       }
     }
@@ -100,6 +101,18 @@ extension ControlEvent {
     try self.init(
       time: fields.text(), kind: .transition, message: fields.text(), virtualRouter: fields.optionalText(),
       family: IPFamily(rawValue: fields.text()), from: StateName(rawValue: fields.text()),
-      to: StateName(rawValue: fields.text()), predecessor: fields.optionalText(), cause: fields.optionalText())
+      to: StateName(rawValue: fields.text()))
+  }
+}
+
+extension AddressMove {
+  fileprivate var record: Record {
+    Record(.move) { fields in for field in [time, virtualRouter, from, to, cause] { fields.text(field) } }
+  }
+
+  fileprivate init(fields: inout FieldReader) throws {
+    try self.init(
+      time: fields.text(), virtualRouter: fields.text(), from: fields.optionalText(), to: fields.optionalText(),
+      cause: fields.text())
   }
 }

@@ -18,21 +18,17 @@ public struct ControlEvent: Codable, Sendable, Hashable {
   public var from: StateName?
   /// For transitions: the new state.
   public var to: StateName?
-  /// For transitions to Active: the node that was Active before, if there was one.
-  public var predecessor: String?
   public var tracker: String?
   /// For trackers: the new state.
   public var up: Bool?
   /// The node that reported it; nil for this node.
   public var node: String?
-  /// For transitions: why the node took over or lost the addresses, in a few words.
-  public var cause: String?
 
   /// - Parameter time: Default: now.
   public init(
     time: String = Duration.wallClock.timestamp(), kind: Kind, message: String, virtualRouter: String? = nil,
-    family: IPFamily? = nil, from: StateName? = nil, to: StateName? = nil, predecessor: String? = nil,
-    tracker: String? = nil, up: Bool? = nil, node: String? = nil, cause: String? = nil
+    family: IPFamily? = nil, from: StateName? = nil, to: StateName? = nil,
+    tracker: String? = nil, up: Bool? = nil, node: String? = nil
   ) {
     self.time = time
     self.kind = kind
@@ -41,11 +37,9 @@ public struct ControlEvent: Codable, Sendable, Hashable {
     self.family = family
     self.from = from
     self.to = to
-    self.predecessor = predecessor
     self.tracker = tracker
     self.up = up
     self.node = node
-    self.cause = cause
   }
 
   /// The kind of event. Not an enum, because a newer daemon may send kinds that an older vipctl does not know.
@@ -71,7 +65,7 @@ public struct ControlEvent: Codable, Sendable, Hashable {
   }
 
   enum CodingKeys: String, CodingKey {
-    case time, kind, message, family, from, to, predecessor, tracker, up, node, cause
+    case time, kind, message, family, from, to, tracker, up, node
     case virtualRouter = "virtual_router"
   }
 }

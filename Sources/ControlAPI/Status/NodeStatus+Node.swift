@@ -24,12 +24,14 @@ extension NodeStatus {
       }, trackers: trackers, peers: report.peers,
       addresses: configuration.nodes.first { $0.name.rawValue == name }?.addresses.map(\.description),
       strays: StrayStatus(
-        discarded: report.counts(node.strays), unexamined: 0,
+        discarded: report.counts(node.reception.strays), unexamined: 0,
         malformedClaims: Dictionary(node.claims.malformed.map { ($0.key.rawValue, $0.value) }, uniquingKeysWith: +),
         unsigned: node.members.rejected),
-      addressConflicts: node.claims.sorted.map { AddressConflictStatus($0, $1, at: now) },
+      addressConflicts: node.claims.sorted(node.members).map { AddressConflictStatus($0, $1, at: now) },
       unknownSenders: report.unknownSenders,
-      drain: node.drain.map { DrainStatus(forced: $0.isForced, remaining: $0.end.map { max(.zero, $0 - now) }) })
+      drain: node.conditions.drain.map {
+        DrainStatus(forced: $0.isForced, remaining: $0.end.map { max(.zero, $0 - now) })
+      })
     self.followers = followers
     signing = configuration.signing?.summary
     fingerprint = node.members.publicKey.fingerprint
@@ -39,8 +41,9 @@ extension NodeStatus {
       Problem(.tracker, subject: tracker.name, "\(tracker.name) fails: \(tracker.detail)")
     }
     let own =
-      [absence, report.drain].compactMap(\.self) + node.problems(at: now) + failures + followers.compactMap(\.problem)
-    health = NodeHealth(isHealthy: own.isEmpty, problems: own + node.foreignProblems(at: now))
+      [absence, report.drain].compactMap(\.self) + report.diagnosis.problems + failures
+      + followers.compactMap(\.problem)
+    health = NodeHealth(isHealthy: own.isEmpty, problems: own + report.diagnosis.foreignProblems)
   }
 }
 
@@ -51,9 +54,11 @@ private struct StatusReport {
   var isBrief: Bool
   var now: Instant
 
+  var diagnosis: Diagnosis { Diagnosis(of: node, at: now) }
+
   /// `drained by an admin for another 29 min, until 2026-03-01 02:16 UTC (vipctl resume)`
   var drain: Problem? {
-    guard let drain = node.drain else { return nil }
+    guard let drain = node.conditions.drain else { return nil }
     let end =
       drain.end.map { end in
         // In whole minutes, so that the report rarely changes.
@@ -66,25 +71,27 @@ private struct StatusReport {
   func status(of router: Router, _ family: FamilyConfiguration) -> VirtualRouterStatus {
     let configuration = router.configuration
     let statistics = router.statistics
-    let traffic = statistics[family.family]
-    let speaking = router.blocker?.isLastResort ?? true ? router.placement?.speaking[family.family]?.name : nil
-    let links = node.oneWayLinks(of: router.vrid, at: now)
+    let traffic = router.advertiser[family.family]
+    let speaking = router.blocker?.isLastResort ?? true ? router.site.placement?.speaking[family.family]?.name : nil
+    let links = router.oneWayLinks(among: node.members, at: now)
     return VirtualRouterStatus(
       name: configuration.name, family: family.family, vrid: Int(configuration.advertisedVRID.rawValue),
-      interface: speaking ?? family.interface, state: router.core.state.name,
+      interface: speaking ?? family.interface, state: router.role,
       since: now - statistics.since, priority: Int(configuration.priority.rawValue),
-      effectivePriority: Int(router.core.priority.rawValue),
+      effectivePriority: Int(router.participation.priority.rawValue),
       reason: isBrief ? "" : MessageFormatter(configuration: configuration, now: now).standing(of: router),
       activeRouter: activeRouter(of: router, family),
       addresses: isBrief ? [] : family.addresses.map { status(of: $0, router) },
       transitions: statistics.transitions, advertisementsSent: traffic.sent, advertisementsReceived: traffic.received,
       discarded: isBrief ? [:] : counts(traffic.discarded),
-      adjustments: router.health.adjustments.map { PriorityAdjustment(tracker: $0.tracker, amount: $0.weight) },
+      adjustments: router.participation.health.adjustments.map {
+        PriorityAdjustment(tracker: $0.tracker, amount: $0.weight)
+      },
       interval: configuration.interval.duration, protocolVersion: Int(configuration.version.rawValue),
-      announcementsSent: traffic.announcements, addressesLost: router.losses.total,
+      announcementsSent: traffic.announcements, addressesLost: router.troubles.losses,
       conflicts: router.splitBrain.count, problem: problem(of: router), isCutOff: router.blocker?.isCutOff,
       oneWayLinks: links.map { OneWayLinkStatus($0) }, settings: isBrief ? nil : configuration.settings.lines,
-      majority: router.majority.map { MajorityStatus($0, at: now) })
+      majority: router.quorum.map { MajorityStatus($0.majority, at: now) })
   }
 
   /// Why this node is not fit to hold the addresses; nil if it is. A failed tracker matters only to the virtual routers that use it.
@@ -94,8 +101,8 @@ private struct StatusReport {
     let failed = router.configuration.trackers.map(\.tracker).filter { name in
       trackers.contains { $0.name == name && !$0.up }
     }
-    if !router.isFit, !failed.isEmpty { return failed.map { "\($0) fails" }.joined(separator: ", ") }
-    return router.blocker.map { MessageFormatter(configuration: router.configuration, now: now).text(for: $0) }
+    if !router.participation.isFit, !failed.isEmpty { return failed.map { "\($0) fails" }.joined(separator: ", ") }
+    return router.blocker?.sentence
   }
 
   /// All reasons, including those whose counter is still zero.
@@ -105,16 +112,16 @@ private struct StatusReport {
   }
 
   private func activeRouter(of router: Router, _ family: FamilyConfiguration) -> ActiveRouter? {
-    switch router.core.state {
+    switch router.role {
     case .initialize:
       return nil
     case .active:
       return ActiveRouter(
         node: name, address: family.localAddress.description,
-        priority: Int(router.core.priority.rawValue))
+        priority: Int(router.participation.priority.rawValue))
     case .backup:
-      guard let heard = router.core.activeRouter, case .contending(let priority) = heard.priority else { return nil }
-      let node = self.node.name(of: heard.address, in: router.configuration)
+      guard let heard = router.election.holder, case .contending(let priority) = heard.priority else { return nil }
+      let node = router.node(at: heard.address)
       // A peer that advertises in one family is alive in the other too.
       let address = family.peers.first { $0.node == node }?.address ?? heard.address
       return ActiveRouter(node: node, address: address.description, priority: Int(priority.rawValue))
@@ -122,10 +129,10 @@ private struct StatusReport {
   }
 
   private func status(of address: VirtualAddress, _ router: Router) -> VirtualAddressStatus {
-    let condition = node.condition(of: address, router)
+    let condition = diagnosis.condition(of: address, router)
     return VirtualAddressStatus(
       address: address.address.description, installed: condition.isInstalled,
-      interface: router.placement?.carrying[address]?.name ?? address.interface,
+      interface: router.site.placement?.carrying[address]?.name ?? address.interface,
       problem: router.isWitness ? nil : condition.problem?.sentence)
   }
 
@@ -134,7 +141,7 @@ private struct StatusReport {
     return node.routers.flatMap { $0.configuration.families.flatMap(\.peers) }
       .filter { seen.insert($0.address).inserted }
       .map { peer in
-        let heard = node.heard(from: peer.address)
+        let heard = diagnosis.heard(from: peer.address)
         let member = node.members.first { $0.isNamed && $0.node == peer.node }
         return PeerStatus(
           node: peer.node, address: peer.address.description, lastHeard: heard.map { now - $0.last },
@@ -142,15 +149,15 @@ private struct StatusReport {
           checksum: heard?.checksums, priority: heard.map { Int($0.advertisement.priority.fieldValue) },
           advertisementsReceived: heard?.count, protocolVersion: heard.map { Int($0.advertisement.version.rawValue) },
           interval: heard?.advertisement.interval.duration, hopLimit: heard.map { Int($0.hopLimit) },
-          key: node.key(of: peer, at: now).map { Int($0) }, mismatches: node.problems(ofPeer: peer.address, at: now),
+          key: diagnosis.key(of: peer).map { Int($0) }, mismatches: diagnosis.problems(ofPeer: peer.address),
           fingerprint: member?.fingerprint, carriers: member?.carriers(at: now).map(\.rawValue),
           member: member.flatMap { PeerStatus.Member($0, at: now) })
       }
   }
 
   var unknownSenders: [UnknownSenderStatus] {
-    node.unknownSenders.compactMap { address in
-      node.heard(from: address).map { heard in
+    diagnosis.unknownSenders.compactMap { address in
+      diagnosis.heard(from: address).map { heard in
         UnknownSenderStatus(
           address: address.description, lastHeard: now - heard.last, vrids: heard.vrids.map { Int($0.rawValue) },
           priority: Int(heard.advertisement.priority.fieldValue), checksum: heard.checksums,

@@ -6,6 +6,8 @@ import HostTools
 import NetworkTypes
 
 extension NodeDriver {
+  var checks: CommandChecks { CommandChecks(of: node, at: .now()) }
+
   package func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {
     case .reload: try await reload().get()
@@ -18,7 +20,7 @@ extension NodeDriver {
 
   /// An admin declares that a node is gone, so that this one no longer waits for it to confirm a list of voters.
   private func forget(_ voter: String) throws(ControlFailure) -> String {
-    if let obstacle = node.forgetObstacle(voter, at: .now()) { throw ControlFailure("\(voter): \(obstacle)") }
+    if let obstacle = checks.forgetObstacle(voter) { throw ControlFailure("\(voter): \(obstacle)") }
     publish(.daemon, "an admin has declared that \(voter) is gone")
     handle(.forget(voter))
     rearm()

@@ -39,9 +39,9 @@ struct DrainOrder: Codable, Sendable, Hashable {
 extension NodeDriver {
   /// How often a drain checks whether another node has taken over.
   private static let pollInterval = Duration.milliseconds(5)
-  /// How long `vipctl drain` waits for another node to take over: the longest Skew_Time, and a moment for the last messages.
+  /// How long `vipctl drain` waits for another node to take over: a router without vipd needs Active_Down_Interval.
   private func takeoverTimeout(of held: [VirtualRouterConfiguration]) -> Duration {
-    min((held.map(\.interval.duration).max() ?? .zero) + .milliseconds(500), .seconds(10))
+    min((held.map(\.interval.duration).max() ?? .zero) * 4 + .milliseconds(500), .seconds(10))
   }
 
   func drain(_ request: DrainRequest) async throws(ControlFailure) -> String {
@@ -50,7 +50,7 @@ extension NodeDriver {
         "\(setup.node) was not drained: \(cause). To drain it anyway, run `vipctl drain` without --wait")
     }
     guard !isStopping else { throw ControlFailure("vipd is stopping") }
-    if !request.isForced, let obstacle = node.drainObstacle(at: .now()) {
+    if !request.isForced, let obstacle = checks.drainObstacle {
       throw ControlFailure(
         "\(obstacle); `vipctl status` says why, and `vipctl drain --force` gives up the addresses anyway")
     }
@@ -62,26 +62,28 @@ extension NodeDriver {
     logger.notice("draining\(request.duration.map { " for \($0.inWords)" } ?? "")")
     publish(.daemon, "drained by an admin\(request.duration.map { " for \($0.inWords)" } ?? "")")
     applyDrain(at: begin)
-    while node.isLeaving, Instant.now() - begin < takeoverTimeout(of: held) {
+    while held.contains(where: { checks.expectsSuccessor(in: $0.vrid) }),
+      Instant.now() - begin < takeoverTimeout(of: held)
+    {
       try? await Task.sleep(for: Self.pollInterval)
     }
     // With a majority, the successor takes over only after this node has released the addresses.
     for router in held {
       while let term = router.majority?.term,
-        Instant.now() - begin < takeoverTimeout(of: held) + (node.isActive(router.vrid) ? .zero : term),
-        !node.hasSuccessor(in: router.vrid, since: begin)
+        Instant.now() - begin < takeoverTimeout(of: held) + (node.routers.isActive(router.vrid) ? .zero : term),
+        !checks.hasSuccessor(in: router.vrid, since: begin)
       {
         try? await Task.sleep(for: Self.pollInterval)
       }
     }
     await worker.finish()
-    let kept = held.filter { node.isActive($0.vrid) }
+    let kept = held.filter { node.routers.isActive($0.vrid) }
     guard kept.isEmpty else {
       throw ControlFailure(
         "\(names(kept)): no other node took over, keeping the addresses until one does"
           + " (`vipctl drain --force` releases them now)\(await saveWarning)")
     }
-    let deserted = held.filter { !node.hasSuccessor(in: $0.vrid, since: begin) }
+    let deserted = held.filter { !checks.hasSuccessor(in: $0.vrid, since: begin) }
     guard deserted.isEmpty else {
       throw ControlFailure(
         "\(names(deserted)): no node holds it now, so clients get no answer"
@@ -95,7 +97,7 @@ extension NodeDriver {
   }
 
   private var leftoverWarning: String {
-    let addresses = node.unmanagedAddresses.map(\.description).joined(separator: ", ")
+    let addresses = Diagnosis(of: node, at: .now()).unmanagedAddresses.map(\.description).joined(separator: ", ")
     return addresses.isEmpty
       ? "" : "; but clients may still reach this host: it has \(addresses), which vipd did not add"
   }
@@ -105,7 +107,7 @@ extension NodeDriver {
     // With a majority, it waits until the other nodes have one.
     let withoutKey = node.configurations.filter { !$0.keepsConnections && $0.majority == nil }
     let concerned =
-      withoutKey.count == node.configurations.count ? withoutKey : withoutKey.filter { node.isActive($0.vrid) }
+      withoutKey.count == node.configurations.count ? withoutKey : withoutKey.filter { node.routers.isActive($0.vrid) }
     guard concerned.isEmpty else {
       let key =
         setup.source.path == nil
@@ -124,9 +126,9 @@ extension NodeDriver {
   }
 
   func resume() async -> String {
-    let moved = node.routers.filter(\.core.isChosen).map(\.configuration)
+    let moved = node.routers.filter(\.participation.isChosen).map(\.configuration)
     guard saved.drain != nil || !moved.isEmpty else {
-      let elsewhere = node.chosenNode.map { " (an admin has moved addresses to \($0): run this there)" } ?? ""
+      let elsewhere = checks.chosenNode.map { " (an admin has moved addresses to \($0): run this there)" } ?? ""
       return "\(setup.node) was not drained\(elsewhere)"
     }
     if saved.drain != nil { endDrain("an admin has ended the drain") }
@@ -165,7 +167,7 @@ extension NodeDriver {
   func reviewDrain(afterClockStep step: Duration?, at now: Instant) {
     guard let order = saved.drain, let until = order.until else { return }
     // For a while after a boot, the clock may be wrong. Each correction shows when a drain from before the boot ends.
-    if order.end == nil, now.sinceBoot > ClockSteps.boot { saved.drain?.end = node.drain?.end }
+    if order.end == nil, now.sinceBoot > ClockSteps.boot { saved.drain?.end = node.conditions.drain?.end }
     if let step {
       if saved.drain?.end == nil { applyDrain(at: now) } else { saved.drain?.until = until + step / .seconds(1) }
     }

@@ -10,12 +10,12 @@ import VRRP
 extension NodeDriver {
   func move(_ wanted: [String], to successor: String) async throws(ControlFailure) -> String {
     let begin = Instant.now()
-    let moving = try virtualRouters(wanted, for: successor, at: begin)
+    let moving = try virtualRouters(wanted, for: successor)
     logger.notice("moving \(names(moving)) to \(successor)")
     publish(.daemon, "an admin moves \(names(moving)) to \(successor)")
     handle(.move(Set(moving.map(\.vrid)), to: successor), at: begin)
     rearm()
-    while case let left = moving.filter({ !node.isHolder(successor, of: $0.vrid) }), !left.isEmpty {
+    while case let left = moving.filter({ !checks.isHolder(successor, of: $0.vrid) }), !left.isEmpty {
       guard Instant.now() - begin < longestMove(of: moving) else {
         throw ControlFailure(
           "\(names(left)): \(successor) did not take over (`vipctl status` on \(successor) says why)")
@@ -28,7 +28,7 @@ extension NodeDriver {
 
   /// The virtual routers that a request means. All of them can move now.
   private func virtualRouters(
-    _ wanted: [String], for successor: String, at now: Instant
+    _ wanted: [String], for successor: String
   ) throws(ControlFailure) -> [VirtualRouterConfiguration] {
     guard !isStopping else { throw ControlFailure("vipd is stopping") }
     let all = configuration.nodes.map(\.name.rawValue)
@@ -46,19 +46,20 @@ extension NodeDriver {
     }
     guard !moving.isEmpty else { throw ControlFailure("\(successor): it shares no address with \(name)") }
     for router in moving {
-      guard let obstacle = node.moveObstacle(router.vrid, to: successor, at: now) else { continue }
+      guard let obstacle = checks.moveObstacle(router.vrid, to: successor) else { continue }
       throw ControlFailure("\(router.name): \(obstacle)")
     }
     return moving
   }
 
-  /// The holder's next message, the request, and its answer. And the units must stop.
+  /// A holder without vipd is replaced after Active_Down_Interval. And the units must stop.
   private func longestMove(of moving: [VirtualRouterConfiguration]) -> Duration {
     let units = configuration.virtualRouters.filter { entry in
       !entry.units.isEmpty && moving.contains { $0.vrid == entry.vrid }
     }
     let intervals = moving.map(\.interval.duration)
-    return min((intervals.max() ?? .zero) + .milliseconds(500), .seconds(10)) + (units.map(\.timeout).max() ?? .zero)
+    return min((intervals.max() ?? .zero) * 4 + .milliseconds(500), .seconds(10))
+      + (units.map(\.timeout).max() ?? .zero)
       + (moving.compactMap(\.majority?.term).max() ?? .zero)
   }
 

@@ -73,7 +73,7 @@ extension NodeDriver {
     } catch {
       trackers.cancelCandidates()
       // Restores the filter of the current file.
-      try? host.setReceptionFilter(node.receptionFilter())
+      try? host.setReceptionFilter(ReceptionFilter(for: node.routers.map(\.configuration)))
       lastRejection = error.error
       logger.error("\(setup.source.name): rejected, keeping the current configuration:\n\(error.error)")
       publish(.configuration, "\(setup.source.name): rejected, keeping the current configuration: \(error.error)")
@@ -89,18 +89,18 @@ extension NodeDriver {
 
   /// - Throws: Why the running daemon cannot apply the file.
   private func examine(_ new: ClusterConfiguration) throws(ControlFailure) {
-    let held = Set(node.interfaces.flatMap { $0.addresses.map(\.address.address) })
+    let held = Set(node.host.interfaces.flatMap { $0.addresses.map(\.address.address) })
     if new.node(named: setup.node) == nil, let other = try? new.node(holding: held) {
       throw ControlFailure(
         "\(setup.source.name): this node, \(setup.node), is now called \(other.name) (systemctl restart vipd)")
     }
     let configurations = new.virtualRouters(for: setup.node)
-    if let reason = node.rejection(of: configurations, at: .now()) {
+    if let reason = checks.rejection(of: configurations) {
       throw ControlFailure("\(setup.source.name): \(reason)")
     }
     do throws(HostNetworkFailure) {
       // The kernel rejects a filter that is too long.
-      try host.setReceptionFilter(node.receptionFilter(adding: configurations))
+      try host.setReceptionFilter(ReceptionFilter(for: configurations + node.routers.map(\.configuration)))
     } catch {
       throw ControlFailure(error.description)
     }
@@ -116,10 +116,8 @@ extension NodeDriver {
 
     adoptTrackers()
     let reports = trackers.running.compactMapValues(\.lastReport)
-    handle(
-      .file(
-        loaded.cluster.virtualRouters(for: setup.node), trackers: reports.compactMapValues(\.isUp),
-        weights: reports.compactMapValues(\.dynamicWeight)))
+    let results = reports.compactMapValues { report in report.isUp.map { TrackerResult(report, isUp: $0) } }
+    handle(.file(loaded.cluster.virtualRouters(for: setup.node), trackers: results))
     updateFollowers(because: "the cluster file has changed")
     rearm()
 

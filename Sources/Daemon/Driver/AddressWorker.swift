@@ -1,4 +1,4 @@
-// Changes the host's addresses, in order, on a separate thread.
+// Runs the `Reconciler` on a separate thread, and reads the kernel's links and addresses there.
 //
 // The kernel has one lock for all network changes. On a busy host, a program that holds it, such as one that starts a container,
 // may itself wait for CPU time: renewing an address then took up to half a second. VRRP must not wait for that.
@@ -13,24 +13,16 @@ import Synchronization
 import VRRP
 
 actor AddressWorker {
-  /// Receives the result of a directive, or the kernel's links and addresses, and the number of address changes made before.
-  typealias Report = @Sendable (Node.Event, Int) -> Void
+  typealias Report = @Sendable (NodeEvent) -> Void
 
   private let host: any HostNetwork
   private let connections: ConnectionWorker?
   private let logger: Logger
   private let loop: VRRPLoop
-  private let queue = Mutex(Queue())
-  private var report: Report = { _, _ in }
-
-  /// Number of address changes made so far.
-  private var changes = 0
-  /// Virtual routers whose addresses the kernel rejected. They are not announced, because neighbors would send
-  /// packets to this host.
-  private var isRefused: Set<VRID> = []
+  private let mailbox = Mutex(Mailbox())
+  private var report: Report = { _ in }
+  private var reconciler = Reconciler()
   private var messageLimiter = LogRateLimiter<String>()
-  /// When the lease of each virtual router was last started.
-  private var leases: [VRID: Instant] = [:]
   private var lastLook: Instant?
   private var nextLook: Instant?
   /// The interfaces that had no link at the last look.
@@ -39,13 +31,29 @@ actor AddressWorker {
   /// Container hosts change their links in bursts: the first change is read immediately, and the rest of a burst together.
   private static let burst = Duration.milliseconds(20)
 
-  private struct Queue {
-    var directives: [Directive] = []
-    /// The position of each virtual router's renewal in `directives`. A later renewal replaces it, so that the
-    /// queue cannot grow while the kernel hangs.
-    var renewals: [VRID: Int] = [:]
-    /// Number of address changes requested so far.
-    var changes = 0
+  /// What is still to do. A later directive replaces an earlier one, so nothing grows while the kernel hangs.
+  private struct Mailbox {
+    var wanted: Wanted?
+    var announcements: [VRID: [Announcement]] = [:]
+    var connectionSettings: ConnectionSettings?
+    /// Only a transition causes one, and a node whose kernel hangs stops having them.
+    var connectionMoves: [Connections.Event] = []
+    var groups: (wanted: Set<GroupMembership>, sampled: Set<GroupMembership>)?
+    var countsTraffic = false
+    var isEmpty = true
+
+    mutating func add(_ directive: Directive) {
+      isEmpty = false
+      switch directive {
+      case .want(let new): wanted = new
+      case .announce(let vrid, let all): announcements[vrid] = all
+      case .connections(.settings(let settings)): connectionSettings = settings
+      case .connections(let event): connectionMoves.append(event)
+      case .join(let wanted, let sampled): groups = (wanted, sampled)
+      case .countTraffic: countsTraffic = true
+      default: preconditionFailure("\(directive) is for the VRRP thread")
+      }
+    }
   }
 
   init(host: any HostNetwork, connections: ConnectionWorker?, logger: Logger) throws {
@@ -59,11 +67,12 @@ actor AddressWorker {
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
 
   /// Starts to work, and to report changes.
-  nonisolated func start(report: @escaping Report) {
-    loop.execute { self.assumeIsolated { $0.begin(report) } }
+  nonisolated func start(_ interfaces: [NetworkInterface], report: @escaping Report) {
+    loop.execute { self.assumeIsolated { $0.begin(interfaces, report) } }
   }
 
-  private func begin(_ report: @escaping Report) {
+  private func begin(_ interfaces: [NetworkInterface], _ report: @escaping Report) {
+    reconciler.see(interfaces)
     self.report = report
     loop.onDeadline { self.look() }
     do throws(VRRPLoopFailure) {
@@ -77,30 +86,14 @@ actor AddressWorker {
 // MARK: - From any thread
 
 extension AddressWorker {
-  /// Performs directives in order, after all earlier ones.
   nonisolated func perform(_ directives: [Directive]) {
-    let mustWake = queue.withLock { queue in
-      let wasEmpty = queue.directives.isEmpty
-      for directive in directives {
-        switch directive {
-        case .renew(let change, _):
-          if let waiting = queue.renewals[change.vrid] {
-            queue.directives[waiting] = directive
-            continue
-          }
-          queue.renewals[change.vrid] = queue.directives.count
-        case .install, .remove: queue.changes += 1
-        default: break
-        }
-        queue.directives.append(directive)
-      }
-      return wasEmpty && !queue.directives.isEmpty
+    let mustWake = mailbox.withLock { mailbox in
+      let wasEmpty = mailbox.isEmpty
+      for directive in directives { mailbox.add(directive) }
+      return wasEmpty
     }
     if mustWake { loop.execute { self.assumeIsolated { $0.work() } } }
   }
-
-  /// Number of address changes requested so far.
-  nonisolated var requestedChanges: Int { queue.withLock { $0.changes } }
 
   /// Returns when all requested changes are done and the kernel's addresses were reported again.
   func finish() {
@@ -128,174 +121,76 @@ extension AddressWorker {
 
 extension AddressWorker {
   private func work() {
-    while true {
-      let (directives, changes) = queue.withLock { queue in
-        defer {
-          queue.directives = []
-          queue.renewals = [:]
-        }
-        return (queue.directives, queue.changes)
+    let mail = mailbox.withLock { mailbox in
+      defer { mailbox = Mailbox() }
+      return mailbox
+    }
+    let events = (mail.connectionSettings.map { [Connections.Event.settings($0)] } ?? []) + mail.connectionMoves
+    var kernel = HostKernel(host: host, connections: connections, events: events)
+    let confirmation = mail.wanted.map { reconciler.reconcile($0, on: &kernel) }
+    for (_, all) in mail.announcements.sorted(by: { $0.key < $1.key }) { reconciler.announce(all, on: &kernel) }
+    kernel.finish()
+    if let confirmation { report(.confirmed(confirmation)) }
+    if kernel.hasChanged { lookSoon() }
+    for failure in kernel.sendFailures where messageLimiter.suppressed("\(failure)", at: .now()) != nil {
+      logger.warning("\(failure)")
+    }
+
+    if let (wanted, sampled) = mail.groups {
+      report(.notJoined(host.setMemberships(wanted, sampled: sampled).mapValues(\.description)))
+    }
+    // Without counters, the node would take every network for silent.
+    if mail.countsTraffic, case let counters = host.receivedPackets(), !counters.isEmpty { report(.traffic(counters)) }
+  }
+}
+
+/// This host's kernel, for one round of the reconciler.
+private struct HostKernel: AddressKernel {
+  let host: any HostNetwork
+  let connections: ConnectionWorker?
+  /// What the thread for connections has not been told yet.
+  var events: [Connections.Event]
+  private(set) var hasChanged = false
+  private(set) var sendFailures: [HostNetworkFailure] = []
+
+  init(host: any HostNetwork, connections: ConnectionWorker?, events: [Connections.Event]) {
+    (self.host, self.connections, self.events) = (host, connections, events)
+  }
+
+  var now: Instant { .now() }
+
+  mutating func prepare(removing: [AddressPlacement], installing: [AddressPlacement]) {
+    let inherits = events.contains { if case .willInherit = $0 { true } else { false } }
+    if !removing.isEmpty { events.append(.willRemove(removing.map(\.address.address))) }
+    if !installing.isEmpty { events.append(.willInstall(installing.map(\.address.address))) }
+    connections?.tell(events, waits: inherits || !removing.isEmpty)
+    (events, hasChanged) = ([], true)
+  }
+
+  mutating func finish() {
+    if hasChanged { events.append(.installed) }
+    if !events.isEmpty { connections?.tell(events, waits: false) }
+  }
+
+  func install(_ places: [AddressPlacement], lease: Duration?) -> Results { host.install(places, lease: lease) }
+  func renew(_ places: [AddressPlacement], lease: Duration?) -> Results { host.renew(places, lease: lease) }
+  func remove(_ places: [AddressPlacement]) -> Results { host.remove(places) }
+
+  func changeRoutes(removing: [Route], installing: [Route], lease: Duration?) -> [HostNetworkFailure] {
+    host.changeRoutes(removing: removing, installing: installing, lease: lease)
+  }
+
+  mutating func announce(_ address: IPAddress, at hardwareAddress: MACAddress, on interface: NetworkInterface) {
+    let frame =
+      switch address {
+      case .v4(let address): GratuitousARP(address: address, hardwareAddress: hardwareAddress).frame
+      case .v6(let address):
+        UnsolicitedNeighborAdvertisement(
+          address: address, hardwareAddress: hardwareAddress, isRouter: host.isIPv6Router(interface: interface.name)
+        ).frame
       }
-      guard !directives.isEmpty else { return }
-      prepareConnections(for: directives)
-      let begin = Instant.now()
-      var round = Round()
-      for directive in directives {
-        noteLease(directive, at: begin)
-        if !round.take(directive) {
-          perform(&round)
-          perform(directive)
-        }
-      }
-      perform(&round)
-      if self.changes != changes {
-        self.changes = changes
-        connections?.tell([.installed], waits: false)
-        lookSoon()
-      }
-    }
-  }
-
-  /// The rules for connections must be in place before an address moves.
-  private func prepareConnections(for directives: [Directive]) {
-    var events: [Connections.Event] = []
-    var waits = false
-    for directive in directives {
-      switch directive {
-      case .connections(let event):
-        events.append(event)
-        if case .willInherit = event { waits = true }
-      case .install(let change, _): events.append(.willInstall(change.places.map(\.address.address)))
-      case .remove(let change):
-        events.append(.willRemove(change.places.map(\.address.address)))
-        waits = true
-      default: break
-      }
-    }
-    if !events.isEmpty { connections?.tell(events, waits: waits) }
-  }
-
-  /// Reports a renewal that comes too late: the kernel has removed the addresses, and no other program.
-  private func noteLease(_ directive: Directive, at now: Instant) {
-    switch directive {
-    case .install(let change, _): leases[change.vrid] = now
-    case .renew(let change, let lease):
-      if let lease, let last = leases[change.vrid], now - last >= lease { report(.renewedLate(change.vrid), changes) }
-      leases[change.vrid] = now
-    default: break
-    }
-  }
-
-  /// Directives of many virtual routers that are performed in one exchange with the kernel.
-  private struct Round {
-    var renewals: [Duration?: [AddressPlacement]] = [:]
-    var installations: [Duration?: [AddressChange]] = [:]
-    /// After the installations.
-    var announcements: [(VRID, [Announcement])] = []
-
-    /// - Returns: False if the round must be performed first.
-    mutating func take(_ directive: Directive) -> Bool {
-      switch directive {
-      case .renew(let change, _) where change.leaseEnd != nil, .install(let change, _) where change.leaseEnd != nil:
-        return false
-      case .renew(let change, let lease): renewals[lease, default: []] += change.places
-      case .install(let change, let lease): installations[lease, default: []].append(change)
-      case .announce(let vrid, let all): announcements.append((vrid, all))
-      default: return false
-      }
-      return true
-    }
-  }
-
-  private func perform(_ round: inout Round) {
-    for (lease, places) in round.renewals { renew(places, lease) }
-    for (lease, changes) in round.installations { install(changes, lease) }
-    for (vrid, announcements) in round.announcements where !isRefused.contains(vrid) {
-      for announcement in announcements {
-        attempt { () throws(HostNetworkFailure) in
-          try host.sendFrame(frame(announcement), interfaceIndex: announcement.interfaceIndex)
-        }
-      }
-    }
-    round = Round()
-  }
-
-  private func perform(_ directive: Directive) {
-    switch directive {
-    case .remove(let change):
-      isRefused.remove(change.vrid)
-      let left = zip(change.places, host.remove(change.places)).filter { isFailure($0.1) }.map(\.0)
-      if !left.isEmpty { report(.notRemoved(AddressChange(vrid: change.vrid, places: left)), changes) }
-    case .send(let transmission): if let failure = host.send(transmission) { report(failure, changes) }
-    case .join(let wanted, let sampled):
-      report(.notJoined(host.setMemberships(wanted, sampled: sampled).mapValues(\.description)), changes)
-    case .route(let change):
-      let failures = host.changeRoutes(removing: change.remove, installing: change.install, lease: change.lease)
-      report(.routed(change.vrid, failures: failures.map(\.description)), changes)
-    case .sendEnvelopes(let envelopes, _): for envelope in envelopes { host.send(envelope) }
-    case .countTraffic:
-      // Without counters, the node would take every network for silent.
-      if case let counters = host.receivedPackets(), !counters.isEmpty { report(.traffic(counters), changes) }
-    case .install(let change, _): withinMajority(change) { install([change], $0) }
-    case .renew(let change, _): withinMajority(change) { renew(change.places, $0) }
-    case .announce, .connections: break  // Performed in rounds.
-    case .filter, .listen, .membersChanged, .watch, .probe, .remember, .drainEnded, .transition, .repeatPrograms,
-      .stopUnits,
-      .log,
-      .publish:
-      break  // Performed by the driver.
-    }
-  }
-
-  /// Starts a lease that is over before the promises behind it. The kernel counts from an unknown moment during the call. If that may
-  /// have been too late, the lease is shortened, or the addresses are removed.
-  private func withinMajority(_ change: AddressChange, _ start: (Duration) -> Void) {
-    guard let end = change.leaseEnd else { return }
-    var started: Duration?
-    while let lease = MajorityRule.lease(until: end, at: .now()) {
-      if lease == started { return }
-      if lease < .seconds(2) { report(.renewedLate(change.vrid), changes) }
-      if started == nil { start(lease) } else { renew(change.places, lease) }
-      started = lease
-    }
-    report(.renewedLate(change.vrid), changes)
-    if started != nil { perform(.remove(change)) }
-  }
-
-  private func renew(_ places: [AddressPlacement], _ lease: Duration?) {
-    for result in host.renew(places, lease: lease) { _ = isFailure(result) }
-  }
-
-  private func install(_ changes: [AddressChange], _ lease: Duration?) {
-    var results = host.install(changes.flatMap(\.places), lease: lease)[...]
-    for change in changes {
-      var failures: [IPAddress: String] = [:]
-      for place in change.places {
-        if case .failure(let failure)? = results.popFirst() { failures[place.address.address] = failure.description }
-      }
-      if failures.isEmpty { isRefused.remove(change.vrid) } else { isRefused.insert(change.vrid) }
-      report(.installed(change.vrid, failures: failures), self.changes)
-    }
-  }
-
-  /// Logs a failure, at most once a minute. Such failures are retried, or do not affect the addresses.
-  private func isFailure(_ result: Result<Void, HostNetworkFailure>) -> Bool {
-    guard case .failure(let failure) = result else { return false }
-    if messageLimiter.suppressed("\(failure)", at: .now()) != nil { logger.warning("\(failure)") }
-    return true
-  }
-
-  private func attempt(_ change: () throws(HostNetworkFailure) -> Void) { _ = isFailure(Result(catching: change)) }
-
-  private func frame(_ announcement: Announcement) -> [UInt8] {
-    switch announcement.address {
-    case .v4(let address):
-      GratuitousARP(address: address, hardwareAddress: announcement.hardwareAddress).frame
-    case .v6(let address):
-      UnsolicitedNeighborAdvertisement(
-        address: address, hardwareAddress: announcement.hardwareAddress,
-        isRouter: host.isIPv6Router(interface: announcement.interface)
-      ).frame
+    do throws(HostNetworkFailure) { try host.sendFrame(frame, interfaceIndex: interface.index) } catch {
+      sendFailures.append(error)
     }
   }
 }
@@ -321,7 +216,8 @@ extension AddressWorker {
       let interfaces = try host.interfaces()
       nextLook = nil
       noteLinks(interfaces)
-      report(.interfaces(interfaces), changes)
+      reconciler.see(interfaces)
+      report(.interfaces(interfaces))
     } catch {
       logger.error("\(error)")
       nextLook = now + .seconds(1)

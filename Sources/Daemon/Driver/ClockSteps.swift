@@ -41,7 +41,7 @@ struct ClockSteps: Sendable {
 
 extension NodeDriver {
   /// Tells the node the time for signatures and hellos.
-  func readClock() { node.bootTime = Duration.wallClock - Instant.now().sinceBoot }
+  func readClock() { node.setBootTime(Duration.wallClock - Instant.now().sinceBoot) }
 
   /// Called whenever something happens: reading the clock takes only nanoseconds, and a step does not justify a timer.
   func watchClock() {

@@ -34,7 +34,8 @@ extension NodeDriver: ControlSource {
 
   /// The other nodes then know that vipd was stopped, and did not die.
   func tellMembersOfStop() {
-    var report = NodeReport(snapshot(isBrief: true, at: .now()).status, transitions: history.transitions)
+    var report = NodeReport(
+      snapshot(isBrief: true, at: .now()).status, transitions: history.transitions, moves: history.moves)
     report.isStopped = true
     handle(.status(report.records))
   }
@@ -111,7 +112,7 @@ private struct Snapshot: Sendable {
 
   /// Names keepalived if it has added a virtual address here. Files are read only while the host has such an address.
   private var keepalivedProblems: [Problem] {
-    let unmanaged = node.unmanagedAddresses
+    let unmanaged = Diagnosis(of: node, at: now).unmanagedAddresses
     guard !unmanaged.isEmpty else { return [] }
     let running = KeepalivedFiles.ofRunningProcesses
     let files = KeepalivedFiles.virtualAddresses(in: running)

@@ -136,12 +136,10 @@ extension NodeDriver {
       try loop.watch(descriptor) { self.envelopesArrived(on: descriptor) }
     }
     loop.onDeadline { self.deadlineReached() }
-    try host.setReceptionFilter(node.receptionFilter())
+    try host.setReceptionFilter(ReceptionFilter(for: node.configurations))
 
     let interfaces = try host.interfaces()
-    worker.start { event, changes in
-      self.loop.execute { self.assumeIsolated { $0.workerReported(event, after: changes) } }
-    }
+    worker.start(interfaces) { event in self.loop.execute { self.assumeIsolated { $0.workerReported(event) } } }
     feedWatchdog(at: .now())
     readClock()
     saveNode()
@@ -232,7 +230,7 @@ extension NodeDriver {
 
 extension NodeDriver {
   /// Passes one event to the node and performs its directives.
-  func handle(_ event: Node.Event, at now: Instant = .now()) {
+  func handle(_ event: NodeEvent, at now: Instant = .now()) {
     if configuration.signing != nil { readClock() }
     let directives = node.handle(event, at: now)
     guard !directives.isEmpty else { return }
@@ -252,7 +250,7 @@ extension NodeDriver {
 
   /// Handles waiting packets. Limits keep a flood from delaying deadlines: 512 packets or 10 ms, because the cost of a packet
   /// depends on the machine. At least 64 packets are handled, because the thread may have been interrupted in between.
-  private func handleAll(_ next: () -> Node.Event?) {
+  private func handleAll(_ next: () -> NodeEvent?) {
     let begin = Instant.now()
     for count in 1...512 {
       guard let event = next() else { return }
@@ -264,7 +262,7 @@ extension NodeDriver {
 
   /// - Parameter descriptor: the one that is readable. Default: all are read.
   private func receive(from descriptor: CInt? = nil) {
-    handleAll { host.nextDatagram(from: descriptor).map(Node.Event.datagram) }
+    handleAll { host.nextDatagram(from: descriptor).map(NodeEvent.datagram) }
   }
 
   /// Work that does not justify a timer: hellos wake this thread once a second.
@@ -274,12 +272,13 @@ extension NodeDriver {
     countRejected(atMost: 32, at: now)
     readClock()
     if portFailure != nil, let listening { listen(listening.filter, listening.ports, at: now) }
+    let diagnosis = Diagnosis(of: node, at: now)
     let outlook = Outlook(
-      hasProblems: !(node.problems(at: now) + node.foreignProblems(at: now)).isEmpty
+      hasProblems: !(diagnosis.problems + diagnosis.foreignProblems).isEmpty
         || setup.connections?.status.problems.isEmpty == false,
       currentMembers: node.members.count { member in member.isCurrent(at: now) })
     // A member that has never answered becomes a problem after a while.
-    let isWaiting = now - loadedAt < ChannelTimes.keyChange * 2
+    let isWaiting = now - loadedAt < Timing.keyChange * 2
     if outlook != lastOutlook || isWaiting { events.wakeListeners() }
     lastOutlook = outlook
   }
@@ -303,7 +302,7 @@ extension NodeDriver {
     rearm()
   }
 
-  private func receiveFrames() { handleAll { host.nextFrame().map(Node.Event.frame) } }
+  private func receiveFrames() { handleAll { host.nextFrame().map(NodeEvent.frame) } }
 
   private func envelopesArrived(on descriptor: CInt) {
     receiveEnvelopes(from: descriptor)
@@ -312,7 +311,7 @@ extension NodeDriver {
   }
 
   private func receiveEnvelopes(from descriptor: CInt? = nil) {
-    handleAll { host.nextEnvelope(from: descriptor).map(Node.Event.envelope) }
+    handleAll { host.nextEnvelope(from: descriptor).map(NodeEvent.envelope) }
   }
 
   private func deadlineReached() {
@@ -342,9 +341,7 @@ extension NodeDriver {
     logOccasionally("the VRRP thread ran more than an interval late: too little CPU time", at: now)
   }
 
-  private func workerReported(_ event: Node.Event, after changes: Int) {
-    // A report from before the last change is out of date. Another one follows.
-    if case .interfaces = event, changes != worker.requestedChanges { return }
+  private func workerReported(_ event: NodeEvent) {
     handle(event)
     rearm()
   }
@@ -356,17 +353,16 @@ extension NodeDriver {
   /// - Parameter waiting: collects the directives for the worker, in order.
   private func perform(_ directive: Directive, _ waiting: inout [Directive], at now: Instant) {
     switch directive {
-    case .send(let transmission) where !transmission.isAfterRelease:
+    case .send(let transmission):
       if let failure = host.send(transmission) { handle(failure, at: now) }
-    case .sendEnvelopes(let envelopes, isAfterRelease: false): for envelope in envelopes { host.send(envelope) }
+    case .sendEnvelopes(let envelopes): for envelope in envelopes { host.send(envelope) }
     case .listen(let filter, let ports):
       if listening?.filter != filter || listening?.ports != ports { listen(filter, ports, at: now) }
     case .membersChanged: events.wakeListeners()
-    case .renew(let change, _):
+    case .want(let wanted):
       waiting.append(directive)
-      if change.leaseEnd != nil { limitFollowers(of: change.vrid) }
-    case .send, .sendEnvelopes, .install, .remove, .route, .announce, .join, .countTraffic, .connections:
-      waiting.append(directive)
+      for holding in wanted.holdings where holding.isStrict { limitFollowers(of: holding.vrid) }
+    case .announce, .join, .countTraffic, .connections: waiting.append(directive)
     case .filter(let filter): attempt(at: now) { () throws(HostNetworkFailure) in try host.setReceptionFilter(filter) }
     case .watch(let addresses):
       attempt(at: now) { () throws(HostNetworkFailure) in try host.watchNeighbors(for: addresses) }
@@ -380,6 +376,9 @@ extension NodeDriver {
       endDrain("the drain has expired")
       save()
     case .transition(let transition, let configuration): tell(transition, configuration, at: now)
+    case .moved(let move):
+      history.add([AddressMove(move)])
+      events.wakeListeners()
     case .repeatPrograms(let vrid, let reason): repeatPrograms(of: vrid, reason: reason)
     case .stopUnits(let vrid): stopUnits(of: vrid)
     case .log(let message): logger.log(level: Logger.Level(message.level), "\(message.text)")
@@ -410,7 +409,7 @@ extension NodeDriver {
   }
 
   private func tell(_ transition: Transition, _ configuration: VirtualRouterConfiguration, at now: Instant) {
-    let health = node.router(configuration.vrid)?.health
+    let health = node.routers[configuration.vrid]?.participation.health
     var cause = MessageFormatter(configuration: configuration, now: now).cause(of: transition.reason, health: health)
     if case .superseded = transition.reason { cause += failures(of: health) }
     follow(transition, of: configuration, reason: cause)
@@ -419,8 +418,7 @@ extension NodeDriver {
     for family in configuration.families {
       let event = ControlEvent(
         kind: .transition, message: message, virtualRouter: configuration.name,
-        family: family.family, from: transition.from, to: transition.to,
-        predecessor: predecessor(in: transition, configuration), cause: self.cause(of: transition, configuration))
+        family: family.family, from: transition.from, to: transition.to)
       events.publish(event)
       // Both families change their state together, which is one entry in the history.
       if family == configuration.families.first { history.append(event) }
@@ -446,21 +444,11 @@ extension NodeDriver {
   }
 }
 
-extension Directive {
-  /// Whether it only informs people and programs.
-  fileprivate var isReport: Bool {
-    switch self {
-    case .transition, .repeatPrograms, .stopUnits, .log, .publish: true
-    default: false
-    }
-  }
-}
-
 extension HostNetwork {
   /// Sends each copy of an advertisement.
   ///
   /// - Returns: An event for the node if a copy did not leave this host.
-  func send(_ transmission: Transmission) -> Node.Event? {
+  func send(_ transmission: Transmission) -> NodeEvent? {
     var failure: HostNetworkFailure?
     var hasLeft = false
     for datagram in transmission.datagrams {

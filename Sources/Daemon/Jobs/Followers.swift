@@ -54,7 +54,9 @@ extension NodeDriver {
   }
 
   func repeatPrograms(of vrid: VRID, reason: String) {
-    guard let router = node.configuration(of: vrid), followers[router.name]?.order.isHolding == true else { return }
+    guard let router = node.routers[vrid]?.configuration, followers[router.name]?.order.isHolding == true else {
+      return
+    }
     follow(router, from: .active, to: .active, reason: reason)
   }
 
@@ -70,15 +72,15 @@ extension NodeDriver {
   {
     // Programs that have already run for the stop are forgotten, and would run again.
     guard !isStopping else { return }
-    let states = node.states
-    for (name, old) in followers where states[old.vrid] == .active && node.configuration(of: old.vrid)?.name != name {
+    for (name, old) in followers
+    where node.routers.isActive(old.vrid) && node.routers[old.vrid]?.configuration.name != name {
       // It was renamed.
       endFollowers(of: name)
     }
     for entry in configuration.virtualRouters where entry.hasFollowers || followers[entry.name.rawValue] != nil {
       guard isMeant(entry), followers[entry.name.rawValue]?.order.digest != entry.followerDigest,
-        let state = states[entry.vrid],
-        let router = node.configuration(of: entry.vrid)
+        let state = node.routers[entry.vrid]?.role,
+        let router = node.routers[entry.vrid]?.configuration
       else { continue }
       follow(router, from: state, to: state, reason: reason)
     }
@@ -99,7 +101,8 @@ extension NodeDriver {
     let order = FollowOrder(
       virtualRouter: router.name, digest: digest, node: name.rawValue,
       role: .init(to, isStopping: isStopping || entry == nil), from: from,
-      priority: Int((node.router(router.vrid)?.core.priority ?? router.priority).rawValue), reason: reason, peer: peer,
+      priority: Int((node.routers[router.vrid]?.participation.priority ?? router.priority).rawValue), reason: reason,
+      peer: peer,
       lease: router.lease, controlSocket: setup.controlSocket)
     var new = Followers(vrid: router.vrid, order: order, hasUnits: entry?.units.isEmpty == false, progress: [:])
     for kind in helpers { new.progress[kind] = .running }
@@ -112,7 +115,9 @@ extension NodeDriver {
 
   /// Call this after each majority.
   func limitFollowers(of vrid: VRID) {
-    guard let name = node.configuration(of: vrid)?.name, let end = node.majorityEnd(of: vrid) else { return }
+    guard let name = node.routers[vrid]?.configuration.name, let end = node.routers[vrid]?.quorum?.followerEnd else {
+      return
+    }
     for (kind, _) in followers[name]?.progress ?? [:] {
       helper(kind).start("limit \(name)", .limit(of: "follow \(name)", end)) { _ in }
     }
@@ -158,7 +163,7 @@ extension NodeDriver {
   }
 
   private func reportProgress(of name: String) {
-    guard let followers = followers[name], node.configuration(of: followers.vrid)?.name == name else { return }
+    guard let followers = followers[name], node.routers[followers.vrid]?.configuration.name == name else { return }
     var progress = FollowerProgress()
     progress.areUnfinished = followers.order.role == .active && (!followers.isDone || followers.wasInterrupted)
     progress.mustStop = followers.mustStop
@@ -177,13 +182,13 @@ extension NodeDriver {
     // Each program has its own time limit.
     if isStopping { ServiceManager.notify("EXTEND_TIMEOUT_USEC=5000000") }
     for (name, followers) in followers {
-      let isGone = followers.order.role == .stop || node.configuration(of: followers.vrid)?.name != name
+      let isGone = followers.order.role == .stop || node.routers[followers.vrid]?.configuration.name != name
       // The programs of a removed virtual router may be gone too, so this has an end.
       let isOver = followers.isDone || isStopping || now - followers.since > .seconds(600)
       if isGone, isOver, !followers.isRunning {
         endFollowers(of: name)
       } else if let end = followers.leavingEnd, end <= now, !isStopping,
-        let router = node.configuration(of: followers.vrid)
+        let router = node.routers[followers.vrid]?.configuration
       {
         follow(router, from: .active, to: .active, reason: "no other node has taken over")
       }
@@ -199,7 +204,7 @@ extension NodeDriver {
 extension NodeDriver {
   /// Stops the units. They start again if the addresses stay, and this is not called again.
   func stopUnits(of vrid: VRID) {
-    guard let router = node.configuration(of: vrid), var leaving = followers[router.name], leaving.hasUnits,
+    guard let router = node.routers[vrid]?.configuration, var leaving = followers[router.name], leaving.hasUnits,
       leaving.order.role == .active
     else { return }
     leaving.leavingEnd = .now() + router.interval.duration * 2 + .seconds(3)
@@ -234,19 +239,6 @@ extension ClusterConfiguration.Role {
     case .active: self = .active
     case .backup: self = .backup
     case .initialize: self = isStopping ? .stop : .fault
-    }
-  }
-}
-
-extension Transition.Reason {
-  /// The other router that was involved; nil if there was none.
-  fileprivate var otherRouter: VRRP.ActiveRouter? {
-    switch self {
-    case .silence(let router), .released(let router), .preemption(let router), .moved(let router),
-      .superseded(let router),
-      .unheard(let router):
-      router
-    case .startup, .addressOwner, .noAdvertisement, .blocker, .absence, .resumption, .noMajority: nil
     }
   }
 }

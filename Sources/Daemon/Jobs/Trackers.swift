@@ -128,7 +128,7 @@ extension NodeDriver {
     }
     if hasChanged { trackers.running[report.name]?.since = .now() }
     // The failover comes before the messages.
-    handle(.tracker(report.name, isUp: isUp, weight: report.dynamicWeight, isStopping: report.isStopping))
+    handle(.tracker(report.name, TrackerResult(report, isUp: isUp)))
     rearm()
     if hasChanged { tell(report, isUp) }
   }
@@ -221,5 +221,12 @@ extension TrackerReport {
       (isUp, detail) = (false, cause)
     case .followed, .swarm, .mesh: return nil
     }
+  }
+}
+
+extension Failover.TrackerResult {
+  init(_ report: TrackerReport, isUp: Bool) {
+    self.init(
+      isUp: isUp, weight: report.dynamicWeight, isStopping: report.isStopping, detail: isUp ? nil : report.detail)
   }
 }

@@ -37,14 +37,12 @@ actor ClusterWatch {
   private var summary: ClusterSummary?
   /// The nodes that are silent or stopped.
   private var absences: [String: (since: Instant, isLogged: Bool)] = [:]
-  /// When addresses moved, as of the latest transitions.
-  private var knownMoves: (latest: [ControlEvent?], moves: [AddressMove])?
   /// The latest transitions of the other nodes, in the order of their reports.
   private var transitions: [ControlEvent] = []
 
   private struct Received {
     var digest: UInt64
-    /// Without the transitions.
+    /// Without the transitions and moves.
     var report: NodeReport
     var transitions: [ControlEvent]
     /// When its roles or its cluster file last changed.
@@ -100,7 +98,7 @@ actor ClusterWatch {
       let status = complete(await source.briefStatus())
       isAsking = false
       guard timer != nil else { return }
-      source.tellMembers(NodeReport(status, transitions: history.transitions))
+      source.tellMembers(NodeReport(status, transitions: history.transitions, moves: history.moves))
       noteAbsences(in: status)
       if let summary = status.summary { note(summary) }
       let isTroubled = status.summary?.problems.isEmpty == false
@@ -125,6 +123,7 @@ actor ClusterWatch {
       var report = whole.checked(nodes: nodes, virtualRouters: Set(status.virtualRouters.map(\.name)))
       let transitions = report.transitions.take() ?? []
       note(transitions, of: peer.node)
+      history.add(report.moves.take() ?? [])
       let old = received[peer.node]
       let isSame = old?.report.roles == report.roles && old?.report.digest == report.digest
       received[peer.node] = Received(
@@ -166,23 +165,9 @@ actor ClusterWatch {
 
   /// The transitions of this node and of the others.
   nonisolated var record: TransitionRecord {
-    assumeIsolated { reports in
-      let own = reports.history.transitions
-      return TransitionRecord(transitions: own, others: reports.transitions, moves: reports.moves(own))
+    assumeIsolated {
+      TransitionRecord(transitions: $0.history.transitions, others: $0.transitions, moves: $0.history.moves)
     }
-  }
-
-  private func moves(_ own: [ControlEvent]) -> [AddressMove] {
-    let latest = [own.last, transitions.last]
-    if let known = knownMoves, known.latest == latest { return known.moves }
-    let named = own.map { event in
-      var event = event
-      event.node = node
-      return event
-    }
-    let moves = AddressMove.moves(in: named + transitions)
-    knownMoves = (latest, moves)
-    return moves
   }
 
   /// Adds what this node knows of the others to its own status.

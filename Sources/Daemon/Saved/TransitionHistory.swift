@@ -1,4 +1,4 @@
-// The last 1,000 transitions of this node with their causes, kept across restarts: a line of JSON for each.
+// The last 1,000 transitions of this node and the last 1,000 moves in the cluster, kept across restarts: a line of JSON for each.
 
 import ControlAPI
 import Dispatch
@@ -12,6 +12,7 @@ package final class TransitionHistory: Sendable {
   private static let newline = UInt8(ascii: "\n")
 
   private let kept: Mutex<[ControlEvent]>
+  private let keptMoves: Mutex<[AddressMove]>
   private let file: LastingFile?
   /// The number of lines in the file.
   private let lines: Mutex<Int>
@@ -30,11 +31,16 @@ package final class TransitionHistory: Sendable {
     let saved = file.map { $0.bytes.split(separator: Self.newline) } ?? []
     lines = Mutex(saved.count)
     // A line that is incomplete after a power failure is skipped.
-    kept = Mutex(saved.suffix(Self.capacity).compactMap { try? JSON.decode(ControlEvent.self, from: $0) })
+    kept = Mutex(saved.compactMap { try? JSON.decode(ControlEvent.self, from: $0) }.suffix(Self.capacity))
+    var moves: [AddressMove] = []
+    _ = moves.merge(saved.compactMap { try? JSON.decode(AddressMove.self, from: $0) }, capacity: Self.capacity)
+    keptMoves = Mutex(moves)
   }
 
   /// The oldest first.
   var transitions: [ControlEvent] { kept.withLock { $0 } }
+
+  var moves: [AddressMove] { keptMoves.withLock { $0 } }
 
   func append(_ event: ControlEvent) {
     kept.withLock { kept in
@@ -42,26 +48,56 @@ package final class TransitionHistory: Sendable {
       if kept.count == Self.capacity { kept.removeFirst() }
       kept.append(event)
     }
+    save([event])
+  }
+
+  /// Adds the moves that are not known yet.
+  func add(_ moves: [AddressMove]) { save(keptMoves.withLock { $0.merge(moves, capacity: Self.capacity) }) }
+
+  /// Returns when all entries are written.
+  func flush() { queue.sync {} }
+
+  private func save(_ entries: [some Encodable & Sendable]) {
+    guard file != nil, !entries.isEmpty else { return }
     queue.async { [self] in
-      if let failure = save(event) { report(failure) }
+      if let failure = write(entries) { report(failure) }
     }
   }
 
-  /// Returns when all transitions are written.
-  func flush() { queue.sync {} }
-
-  private func save(_ event: ControlEvent) -> ControlFailure? {
-    guard let file, let json = try? JSON.line(event) else { return nil }
-    let line = Array(json.utf8) + [Self.newline]
+  private func write(_ entries: [some Encodable]) -> ControlFailure? {
     let isFull = lines.withLock { lines in
-      lines += 1
-      guard lines > 2 * Self.capacity else { return false }
-      lines = Self.capacity
-      return true
+      lines += entries.count
+      return lines > 3 * Self.capacity
     }
     // The first newline ends a line that is incomplete after a power failure. Empty lines are skipped.
-    guard isFull else { return file.append([Self.newline] + line) }
-    let newest = file.bytes.split(separator: Self.newline).suffix(Self.capacity - 1)
-    return file.replace(with: newest.flatMap { $0 + [Self.newline] } + line)
+    guard isFull else { return file?.append([Self.newline] + Self.lines(of: entries)) }
+    guard let saved = file?.bytes else { return nil }
+    let all = (saved + [Self.newline] + Self.lines(of: entries)).split(separator: Self.newline)
+    let isMove = all.map { (try? JSON.decode(AddressMove.self, from: $0)) != nil }
+    let newest = [true, false].flatMap { kind in all.indices.filter { isMove[$0] == kind }.suffix(Self.capacity) }
+    lines.withLock { $0 = newest.count }
+    return file?.replace(with: newest.flatMap { all[$0] + [Self.newline] })
+  }
+
+  private static func lines(of entries: [some Encodable]) -> [UInt8] {
+    entries.compactMap { try? JSON.line($0) }.flatMap { Array($0.utf8) + [newline] }
+  }
+}
+
+extension [AddressMove] {
+  /// Keeps the newest ones, in order.
+  ///
+  /// - Returns: Those that were added.
+  fileprivate mutating func merge(_ moves: [AddressMove], capacity: Int) -> [AddressMove] {
+    var added: [AddressMove] = []
+    for move in moves {
+      // Nearly all are the latest ones.
+      let position = lastIndex { $0.time < move.time || $0.time == move.time && $0.key <= move.key }.map { $0 + 1 } ?? 0
+      guard position == 0 ? count < capacity : self[position - 1].key != move.key else { continue }
+      insert(move, at: position)
+      added.append(move)
+      if count > capacity { removeFirst() }
+    }
+    return added
   }
 }

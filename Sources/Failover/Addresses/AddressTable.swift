@@ -1,15 +1,18 @@
-// The state of addresses on this host: which ones the kernel has, which it rejected, and which ones other programs keep removing.
+// The addresses that the kernel has.
 
 import NetworkTypes
-import VRRP
 
 /// The addresses of all interfaces, indexed by address because there may be hundreds.
 struct AddressTable: Sendable {
   struct Entry: Sendable {
     var held: HeldAddress
-    /// The interface's name.
+    /// The interface's name; empty until the kernel has reported the address.
     var interface: String
     var interfaceIndex: Int
+
+    fileprivate func isOurs(at place: AddressPlacement) -> Bool {
+      held.isOurs && held.address == place.address && interfaceIndex == place.interfaceIndex
+    }
   }
 
   private var entries: [IPAddress: [Entry]] = [:]
@@ -38,10 +41,24 @@ struct AddressTable: Sendable {
     entries[place.address.address]?.contains { $0.interfaceIndex == place.interfaceIndex && $0.held.isLeased } ?? false
   }
 
-  /// Whether the interface has the address, but not from vipd.
-  func isReplaced(_ place: AddressPlacement) -> Bool {
-    let there = entries[place.address.address]?.filter { $0.interfaceIndex == place.interfaceIndex } ?? []
-    return !there.isEmpty && !there.contains(where: \.held.isOurs)
+  /// The entry on a place's interface, with any prefix length.
+  subscript(place: AddressPlacement) -> Entry? { self[place.address.address, on: place.interfaceIndex] }
+
+  /// Whether vipd has installed exactly this.
+  func has(_ place: AddressPlacement) -> Bool {
+    entries[place.address.address]?.contains { $0.isOurs(at: place) } ?? false
+  }
+
+  mutating func add(_ place: AddressPlacement) {
+    let held = HeldAddress(address: place.address, isOurs: true)
+    entries[place.address.address, default: []].append(
+      Entry(held: held, interface: "", interfaceIndex: place.interfaceIndex))
+    ours.append(place)
+  }
+
+  mutating func remove(_ place: AddressPlacement) {
+    entries[place.address.address]?.removeAll { $0.isOurs(at: place) }
+    ours.removeAll { $0 == place }
   }
 
   /// The name of another interface on which the address is, but not from vipd.
@@ -51,59 +68,5 @@ struct AddressTable: Sendable {
 
   func holds(_ address: IPAddress, on interfaceIndex: Int) -> Bool {
     entries[address]?.contains { $0.interfaceIndex == interfaceIndex } ?? false
-  }
-}
-
-/// Addresses that the kernel rejected, and when to try again.
-struct InstallFailure: Sendable {
-  /// The error message for each address.
-  var reasons: [IPAddress: String]
-  /// Time until the next try. It doubles with every consecutive failure, because each try takes the addresses from
-  /// a healthy node.
-  var pause: Duration
-  /// Nil during a try.
-  var retry: Instant?
-
-  static let firstPause = Duration.seconds(5)
-  static let longestPause = Duration.seconds(300)
-
-  init(reasons: [IPAddress: String], pause: Duration, now: Instant) {
-    self.reasons = reasons
-    self.pause = pause
-    retry = now + pause
-  }
-
-  /// The error message of the lowest address.
-  var summary: String { reasons.min { $0.key < $1.key }?.value ?? "" }
-}
-
-/// How often other programs removed the addresses of a virtual router.
-package struct AddressLosses: Sendable {
-  /// Times of the losses in the last minute, oldest first.
-  private(set) var recent: [Instant] = []
-  /// Number of losses since vipd started.
-  package private(set) var total = 0
-  /// Set while another node should hold the addresses, because other programs keep removing them here.
-  var retreat: Retreat?
-
-  struct Retreat: Sendable {
-    /// A message with the addresses and the number of losses.
-    var cause: String
-    var end: Instant
-  }
-
-  /// With more losses than this within a minute, another node should hold the addresses.
-  package static let most = 10
-  /// With at least this many losses within a minute, the event includes their number.
-  static let suspicious = 3
-  /// How long another node is preferred after the last loss.
-  static let pause = Duration.seconds(300)
-
-  mutating func record(_ names: String, at now: Instant) {
-    recent = recent.filter { now - $0 < .seconds(60) } + [now]
-    total += 1
-    guard recent.count > Self.most else { return }
-    retreat = Retreat(
-      cause: "another program removed \(names) \(recent.count) times within a minute", end: now + Self.pause)
   }
 }

@@ -195,13 +195,3 @@ extension NetworkInterface {
       .map(\.address).max { $0.prefixLength < $1.prefixLength }
   }
 }
-
-extension Router {
-  /// Whether an address that is on an interface is one of this virtual router's. A link-local one is only on its own interface.
-  func has(_ address: IPAddress, on interfaceIndex: Int) -> Bool {
-    configuration.addresses.contains { virtual in
-      guard virtual.address.address == address else { return false }
-      return !address.isLinkLocal || placement?.carrying[virtual]?.index == interfaceIndex
-    }
-  }
-}

@@ -20,7 +20,7 @@ struct FloodGuard: Sendable {
     guard ends[interface] == nil,
       !limits[interface, default: RateLimit(perSecond: Self.mostPerSecond)].takesOne(at: now)
     else { return false }
-    ends[interface] = now + ChannelTimes.floodPause
+    ends[interface] = now + Timing.floodPause
     return true
   }
 

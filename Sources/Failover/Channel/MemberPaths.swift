@@ -50,7 +50,7 @@ struct MemberPaths: Sendable {
   func incoming(at now: Instant) -> Set<EnvelopeCarrier> {
     Set(
       EnvelopeCarrier.allCases.filter { carrier in
-        arrival(by: carrier).map { now - $0 < ChannelTimes.currency } ?? false
+        arrival(by: carrier).map { now - $0 < Timing.currency } ?? false
       })
   }
 

@@ -32,7 +32,7 @@ package struct MemberStatus: Sendable {
   /// The parts of this node's status to send with a hello now: all if the member lacks them, but not twice within a hello's interval.
   mutating func takeDue(of own: [StatusPart], at now: Instant) -> [StatusPart] {
     guard let wanted = own.first?.digest, wanted != known else { return [] }
-    if let sent, sent.digest == wanted, now - sent.time < ChannelTimes.helloInterval - ChannelTimes.earliness {
+    if let sent, sent.digest == wanted, now - sent.time < Timing.helloInterval - Timing.earliness {
       return []
     }
     sent = (wanted, now)

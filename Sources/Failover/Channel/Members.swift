@@ -5,7 +5,7 @@
 // 1. An envelope counts if it opens with the member's pinned key, or with a key of the cluster file. Its network does not matter.
 // 2. A key is pinned only from the member's first address, on that network, and only after it has echoed an envelope that this node
 //    has just sent there. So a host that does not receive the member's packets cannot take its place.
-// 3. A pinned key is replaced only if it has been silent for ``ChannelTimes/keyChange``. It is void from then on. On other networks,
+// 3. A pinned key is replaced only if it has been silent for ``Timing/keyChange``. It is void from then on. On other networks,
 //    only the run of vipd that was last heard on the first one breaks that silence: a stolen disk must not keep a new machine out.
 // 4. An envelope with a key of the cluster file pins its sender's key at once.
 //
@@ -28,6 +28,8 @@ package struct Members: Sendable {
   /// This node's own status.
   private var status: [StatusPart] = []
   private var changes = Changes()
+  /// When this node asked the first question that no member has answered.
+  private(set) var unansweredSince: Instant?
   /// The number of envelopes that no member has sealed.
   package private(set) var rejected = 0
 
@@ -56,6 +58,8 @@ package struct Members: Sendable {
     all.filter(\.isNamed).reduce(into: [:]) { keys, member in keys[member.address] = member.keys.pinned }
   }
 
+  var hasChanges: Bool { changes.isChannelNew || changes.isStatusNew }
+
   mutating func takeChanges() -> Changes {
     defer { changes = Changes() }
     return changes
@@ -66,10 +70,7 @@ extension Members: RandomAccessCollection {
   package var startIndex: Int { 0 }
   package var endIndex: Int { all.count }
 
-  package internal(set) subscript(index: Int) -> Member {
-    _read { yield all[index] }
-    _modify { yield &all[index] }
-  }
+  package subscript(index: Int) -> Member { _read { yield all[index] } }
 }
 
 // MARK: - Who the members are
@@ -104,7 +105,7 @@ extension Members {
   mutating func review(at now: Instant) {
     let count = all.count
     all.removeAll { member in
-      !member.isNamed && now - (member.heard ?? member.removed ?? member.appeared) > ChannelTimes.longestRollout
+      !member.isNamed && now - (member.heard ?? member.removed ?? member.appeared) > Timing.longestRollout
     }
     // The lists of a removed member end by time.
     if floods.review(at: now) || all.count != count || all.contains(where: { $0.removed != nil }) {
@@ -137,7 +138,7 @@ extension Members {
     else { return nil }
     if all.count(where: { !$0.isNamed }) >= Self.mostUnknownHosts {
       // Invented addresses must neither keep this node busy nor replace a node that was removed from the file.
-      let oldest = all.firstIndex { !$0.isNamed && $0.removed == nil && now - $0.appeared > ChannelTimes.helloInterval }
+      let oldest = all.firstIndex { !$0.isNamed && $0.removed == nil && now - $0.appeared > Timing.helloInterval }
       guard let oldest else { return nil }
       all.remove(at: oldest)
     }
@@ -283,10 +284,10 @@ extension Members {
     let challenge = Delivery.Challenge(stamp: envelope.header.stamp, keys: keys, isQuestion: mayPin || isPinned)
     guard let content = envelope.open(with: keys[.states].receiving) else {
       // The sender has another key for this node. If both nodes answered each such envelope, they would never stop.
-      let isDue = all[index].challenged.map { last in now - last.time >= ChannelTimes.helloInterval } ?? true
+      let isDue = all[index].challenged.map { last in now - last.time >= Timing.helloInterval } ?? true
       return !hasContent || isDue ? Delivery(member: index, challenge: challenge) : nil
     }
-    if mayPin, let echoed = sendingTime(of: content.echo, to: index, at: now), now - echoed < ChannelTimes.currency {
+    if mayPin, let echoed = sendingTime(of: content.echo, to: index, at: now), now - echoed < Timing.currency {
       pin(offered, of: index)
       return accept(content, envelope.header, received, from: index, signingKey: nil, at: now)
     }
@@ -296,9 +297,9 @@ extension Members {
   /// Rule 3
   private func isSilent(_ member: Member, at now: Instant) -> Bool {
     let isAliveElsewhere =
-      member.hasSpoken(since: now - ChannelTimes.keyChange)
+      member.hasSpoken(since: now - Timing.keyChange)
       && member.paths.latestStamp.map(member.clock.isSameRun) == true
-    return member.paths.silence(at: now) >= ChannelTimes.keyChange && !isAliveElsewhere
+    return member.paths.silence(at: now) >= Timing.keyChange && !isAliveElsewhere
   }
 
   private mutating func pin(_ key: PublicKey, of index: Int) {
@@ -310,7 +311,7 @@ extension Members {
   }
 
   private mutating func noteOtherKey(_ key: PublicKey, of index: Int, at now: Instant) {
-    let first = all[index].otherKey.flatMap { known in now - known.last < ChannelTimes.keyChange ? known.first : nil }
+    let first = all[index].otherKey.flatMap { known in now - known.last < Timing.keyChange ? known.first : nil }
     all[index].otherKey = (key, first ?? now, now)
   }
 
@@ -321,6 +322,62 @@ extension Members {
 
   private mutating func countUseless(_ received: ReceivedEnvelope, at now: Instant) {
     if floods.countUseless(on: received.interfaceIndex, at: now) { changes.isChannelNew = true }
+  }
+
+  /// Notes what a member's hello says about itself.
+  ///
+  /// - Parameter wallClock: this host's when the hello was made, in seconds since 1970.
+  /// - Returns: Whether the member has other networks than before.
+  mutating func believe(_ hello: Hello, of index: Int, wallClock: UInt32) -> Bool {
+    all[index].clockOffset = Int(hello.clock) - Int(wallClock)
+    all[index].hasLeft = all[index].removed != nil && hello.routers.allSatisfy { $0.fitness.priority == 0 }
+    all[index].linkLocal = hello.linkLocal
+    unansweredSince = nil
+    guard all[index].isNamed else { return false }
+    defer { all[index].networks = hello.networks }
+    return all[index].networks.map(\.digest) != hello.networks.map(\.digest)
+  }
+
+  /// What arrives at the sender of a hello. If it hears no member although another one is there, its interface only counts what is dropped later.
+  func hearing(of index: Int, in hello: Hello, at now: Instant) -> Hello.Hearing {
+    guard hello.hearing != .members else { return .members }
+    let isAnotherThere = all.indices.contains { other in
+      other != index && all[other].isNamed && all[other].received.map { now - $0 < Timing.currency } == true
+    }
+    return isAnotherThere ? .nothing : hello.hearing
+  }
+
+  /// The members whose hardware address this node should ask for now: those that are silent on the network of the first addresses.
+  ///
+  /// - Parameter only: one member, whose envelope has just arrived.
+  mutating func takeDueProbes(only: Int? = nil, at now: Instant) -> [Member] {
+    let pause = only == nil ? Timing.helloInterval - Timing.earliness : Timing.leaseProbe / 2
+    let unknown =
+      only.map { all[$0].paths.hardwareAddress == nil ? [$0] : [] }
+      ?? all.indices.filter { all[$0].paths.incoming(at: now).isEmpty }
+    let due = unknown.filter { all[$0].interfaceIndex != nil && all[$0].probed.map { now - $0 >= pause } ?? true }
+    for index in due { all[index].probed = now }
+    return due.map { all[$0] }
+  }
+
+  /// Call this when all members get a question.
+  mutating func noteQuestions(at now: Instant) { unansweredSince = unansweredSince ?? now }
+
+  /// A member may have started while this node had no link.
+  mutating func forgetProbes() { for index in all.indices { all[index].probed = nil } }
+
+  /// - Returns: When the member may get its answer; nil for now.
+  mutating func takeAnswer(to index: Int, distance: Duration, at now: Instant) -> Instant? {
+    if let last = all[index].replied, now - last < distance { return last + distance }
+    all[index].replied = now
+    return nil
+  }
+
+  /// - Returns: False for the copy on the other carrier.
+  mutating func takeAnswer(to challenge: Delivery.Challenge, of index: Int, at now: Instant) -> Bool {
+    guard all[index].challenged?.stamp != challenge.stamp else { return false }
+    all[index].challenged = (challenge.stamp, now)
+    return true
   }
 
   /// A host has answered for a member's first address. Any host can, so the member's own word on that network counts more.
@@ -458,8 +515,7 @@ extension Members {
       let member = all[index]
       let carrier: EnvelopeCarrier =
         member.paths.outgoing == [.udp] || member.paths.hardwareAddress == nil ? .udp : .ethernet
-      let isLeaving = member.removed.map { removed in now - removed < ChannelTimes.longestRollout } ?? false
-      guard member.isNamed || isLeaving, member.runsVipd, let interfaceIndex = member.interfaceIndex,
+      guard member.counts(at: now), member.runsVipd, let interfaceIndex = member.interfaceIndex,
         let keys = member.keys.sending, let path = path(to: index, by: carrier)
       else { return nil }
       let header = Envelope.Header(
@@ -481,7 +537,7 @@ extension Members {
   func deafnessProblems(at now: Instant) -> [Problem] {
     all.compactMap { member in
       guard member.isNamed, member.isCurrent(at: now), let heard = member.heard, let received = member.received,
-        heard - received > ChannelTimes.keyChange
+        heard - received > Timing.keyChange
       else { return nil }
       return Problem(
         .plainVRRP, subject: member.node,
@@ -494,8 +550,8 @@ extension Members {
   func problems(at now: Instant) -> [Problem] {
     all.filter(\.isNamed).compactMap { member in
       // A member that has lost its state has another key too, but then the pinned one is silent.
-      if let other = member.otherKey, now - other.last < ChannelTimes.currency,
-        member.hasSpoken(since: other.first + ChannelTimes.helloInterval)
+      if let other = member.otherKey, now - other.last < Timing.currency,
+        member.hasSpoken(since: other.first + Timing.helloInterval)
       {
         return Problem(
           .memberKey, address: "\(member.address)", subject: member.node,
@@ -503,8 +559,8 @@ extension Members {
           advice:
             "`vipctl status --details` on \(member.node) shows its key; find the other host with \(member.address)")
       }
-      guard let unopened = member.unopened, now - unopened < ChannelTimes.currency,
-        member.paths.silence(at: now) >= ChannelTimes.keyChange
+      guard let unopened = member.unopened, now - unopened < Timing.currency,
+        member.paths.silence(at: now) >= Timing.keyChange
       else { return nil }
       return Problem(
         .memberKey, address: "\(member.address)", subject: member.node,

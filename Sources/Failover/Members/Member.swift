@@ -50,19 +50,7 @@ package struct Member: Sendable {
   /// Whether it was removed, and its hellos show that it has left all virtual routers.
   var hasLeft = false
   var linkLocal: IPAddress?
-  /// What it last said about each of this node's virtual routers.
-  var standings: [VRID: Standing] = [:]
   var networks: [Hello.Network] = []
-
-  /// What it last said about a virtual router.
-  struct Standing: Sendable {
-    var report: Hello.Router
-    var time: Instant
-    /// Since when it says that it is Active.
-    var activeSince: Instant?
-    /// When the first of its requests for the addresses arrived.
-    var requestSince: Instant?
-  }
 
   /// - Parameter node: nil if the file does not name it.
   init(node: String?, address: IPAddress, ownAddress: IPAddress, run: UInt64, at now: Instant) {
@@ -78,7 +66,7 @@ package struct Member: Sendable {
   package var heard: Instant? { clock.date }
 
   /// Whether what it has said still counts. The election, the status, and the commands all use this answer.
-  package func isCurrent(at now: Instant) -> Bool { hasSpoken(since: now - ChannelTimes.currency) }
+  package func isCurrent(at now: Instant) -> Bool { hasSpoken(since: now - Timing.currency) }
 
   func hasSpoken(since begin: Instant) -> Bool { heard.map { $0 > begin } ?? false }
 
@@ -96,37 +84,16 @@ package struct Member: Sendable {
     EnvelopeCarrier.allCases.filter(paths.incoming(at: now).contains)
   }
 
+  /// Whether what it says about virtual routers counts. A node that was removed from the file holds the addresses until it has read the file
+  /// too. The others wait for that, but not for long.
+  func counts(at now: Instant) -> Bool { isNamed || removed.map { now - $0 < Timing.longestRollout } ?? false }
+
   /// After the file has stopped naming it.
   func asUnknownHost(at now: Instant) -> Member {
     var unknownHost = self
     if isNamed { unknownHost.removed = now }
     unknownHost.isNamed = false
-    unknownHost.standings = [:]
     unknownHost.networks = []
     return unknownHost
   }
-}
-
-/// What a node must know about members after a restart. Otherwise it could not recognize them while their own network is down, and
-/// any host could take their place. A version may add optional properties, and never changes one.
-public struct MemberMemory: Codable, Sendable, Hashable {
-  public var privateKey: PrivateKey
-  /// The pinned key of each member, by its first address.
-  public var publicKeys: [IPAddress: PublicKey] = [:]
-  /// Members that answer for their address, but send no hellos: they run another VRRP implementation.
-  public var others: Set<IPAddress> = []
-  /// Whether this node has been on VRRP's network long enough to know `others`.
-  public var isComplete = false
-  /// The virtual routers for which an admin has chosen this node.
-  public var chosen: Set<VRID>?
-  /// Whether vipd was stopped in order, and did not fail. Only kept for `chosen`.
-  public var wasStopped: Bool?
-  /// For virtual routers with `when_cut_off: release`.
-  public var voters: [VRID: VoterLists]?
-
-  public init(privateKey: PrivateKey) { self.privateKey = privateKey }
-}
-
-extension MemberRole {
-  var isActive: Bool { if case .active = self { true } else { false } }
 }

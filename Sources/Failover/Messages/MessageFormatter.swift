@@ -41,7 +41,7 @@ public struct MessageFormatter {
     case .unheard(let other):
       "\(name(of: other.address)) stays Active with priority \(other.priority.fieldValue), because it does not receive this"
         + " node or does not have it in its file; leaving the addresses to it until it does"
-    case .blocker(let blocker): text(for: blocker)
+    case .blocker(let blocker): blocker.sentence
     case .absence(let absence):
       "vipd did not run for \(absence.inWords) (frozen, paused, or short of CPU time), so another node may have taken over"
     case .noMajority: "no majority of the nodes has renewed the lease (when_cut_off: release)"
@@ -49,80 +49,29 @@ public struct MessageFormatter {
     }
   }
 
-  package func text(for blocker: Blocker) -> String { problem(blocker).sentence }
-
-  func problem(_ blocker: Blocker) -> Problem { Problem(.blocked, situation(blocker), advice: advice(for: blocker)) }
-
-  private func advice(for blocker: Blocker) -> String? {
-    switch blocker {
-    case .addressOnLoopback: "use its address on the network"
-    case .peersElsewhere: "use addresses of one network, or set 'minimum_ttl'"
-    case .linkLocalMissing(let name): "see net.ipv6.conf.\(name).disable_ipv6 and addr_gen_mode"
-    default: nil
-    }
-  }
-
-  private func situation(_ blocker: Blocker) -> String {
-    switch blocker {
-    case .stopped: "vipd is stopping"
-    case .drained(isForced: true): "drained by an admin: it holds no address (until `vipctl resume`)"
-    case .drained(isForced: false):
-      "drained by an admin: it holds the addresses only if no other node can (until `vipctl resume`)"
-    case .witness: "this node only votes"
-    case .reconfigured: "the cluster file changed"
-    case .removed: "this virtual router, or this node in it, was removed from the cluster file"
-    case .interfaceMissing(let name): "there is no interface \(name)"
-    case .interfaceDown(let name): "interface \(name) is down or has no carrier"
-    case .interfaceReplaced(let name): "the interface was replaced (now \(name))"
-    case .addressNotOn(let interface, let address):
-      "interface \(interface) does not hold this node's address \(address)"
-    case .addressNotHeld(let address): "no interface holds this node's address \(address)"
-    case .addressOnLoopback(let interface, let address):
-      "this node's address \(address) is on \(interface), where VRRP reaches no other node"
-    case .peersElsewhere(let own):
-      "no other node is in the network of this one's address \(own), and VRRP does not pass routers"
-    case .linkLocalMissing(let name):
-      "\(name) has no usable link-local IPv6 address, which multicast needs"
-    case .groupJoinFailed(let cause): "cannot receive advertisements: \(cause)"
-    case .networkMissing(let address): "no interface of this host is in the network of \(address)"
-    case .networkFailed(let cause): "\(cause), so it holds the addresses only if no other node can"
-    case .addressesRefused(let cause): cause
-    case .addressesRemoved(let cause): "\(cause), so it holds them only if no other node can"
-    case .trackerDown(let tracker): "tracker \(tracker) is down, and its weight is 0: this node does not participate"
-    case .unhealthy(let tracker):
-      "tracker \(tracker) is down, and an unhealthy node holds no address (when_all_fail: release)"
-    case .trackerUnchecked(let tracker):
-      "tracker \(tracker) was not checked yet, and this node participates only if it is up"
-    }
-  }
-
   /// Why the node is, or is not, Active now.
   package func standing(of router: Router) -> String {
-    let failure = router.vrrpFailure.map {
-      "; \(text(for: $0)), so VRRP can be neither sent nor received: the nodes use hellos on the other networks instead"
+    let failure = router.site.vrrpFailure.map { failure in
+      "; \(failure.sentence), so VRRP can be neither sent nor received: the nodes use hellos on the other networks instead"
     }
+    let isBlind = router.isActive && router.participation.isBlind
     let blindness =
-      !router.isBlind
-      ? ""
-      : "; nothing had arrived when it took over, so it advertises priority 1 until the nodes have met"
+      isBlind ? "; nothing had arrived when it took over, so it advertises priority 1 until the nodes have met" : ""
     return protocolStanding(of: router) + blindness + (failure ?? "")
   }
 
   private func protocolStanding(of router: Router) -> String {
-    switch router.core.state {
-    case .initialize:
-      return text(for: router.blocker ?? .stopped)
-    case .backup(let backup):
-      return router.blocker.map(text) ?? backupStanding(router, backup)
+    switch router.role {
+    case .initialize: return (router.blocker ?? .stopped).sentence
+    case .backup: return router.blocker?.sentence ?? backupStanding(router)
     case .active:
-      let problem = router.blocker.map { "; " + text(for: $0) } ?? failedTrackers(router.health)
-      if router.core.isChosen { return "an admin has moved the addresses here (until `vipctl resume`)\(problem)" }
-      guard let lastTransition = router.statistics.lastTransition, lastTransition.to == .active else {
-        return "this node is Active\(problem)"
+      let problem = router.blocker.map { "; " + $0.sentence } ?? failedTrackers(router.participation.health)
+      if router.participation.isChosen {
+        return "an admin has moved the addresses here (until `vipctl resume`)\(problem)"
       }
       // Times in the message are relative to the transition.
       let then = MessageFormatter(configuration: configuration, now: router.statistics.since)
-      return "became Active: \(then.cause(of: lastTransition.reason))\(problem)"
+      return "became Active: \(then.cause(of: router.statistics.takeover ?? .startup))\(problem)"
     }
   }
 
@@ -133,37 +82,56 @@ public struct MessageFormatter {
     return "; unhealthy (\(failed.joined(separator: ", "))), but no healthier node took over"
   }
 
-  private func backupStanding(_ router: Router, _ backup: BackupState) -> String {
-    let ours = "this node has \(arithmetic(of: router.health))"
-    if backup.candidacy != nil, let majority = router.majority {
+  private func backupStanding(_ router: Router) -> String {
+    let ours = "this node has \(arithmetic(of: router.participation.health))"
+    if router.election.candidacy != nil, let majority = router.quorum?.majority {
       return "waits for a majority: \(majority.obstacle(at: now))"
     }
-    guard let active = router.core.activeRouter else {
-      return "no advertisement yet; becomes Active in \((backup.activeDownTimer - now).inWords) unless one arrives"
+    guard let active = router.election.holder else {
+      let rest = max(.zero, (router.election.router.deadline ?? now) - now)
+      return "no advertisement yet; becomes Active in \(rest.inWords) unless one arrives"
     }
     let holder = name(of: active.address)
     guard case .contending(let theirs) = active.priority else { return "\(holder) released the role; \(ours)" }
-    if configuration.isChosen(active) {
-      return "an admin has moved the addresses to \(holder) (until `vipctl resume` there)"
-    }
-    let standing = "\(holder) is Active with priority \(theirs); \(ours)"
-    return theirs >= router.core.priority ? standing : standing + ", " + prospect(router, backup, holder)
+    if router.isChosen(active) { return "an admin has moved the addresses to \(holder) (until `vipctl resume` there)" }
+    let prospect = prospect(router, beside: active, theirs).map { ", " + $0 } ?? ""
+    return "\(holder) is Active with priority \(theirs); \(ours)\(prospect)"
   }
 
-  /// When a Backup takes over from a holder of lower priority, or why it does not.
-  private func prospect(_ router: Router, _ backup: BackupState, _ holder: String) -> String {
-    let soon = "so this node takes over shortly"
-    if case .unheard? = router.statistics.lastTransition?.reason {
-      return "but \(holder) does not receive this node's hellos"
+  /// When a Backup takes over from a holder of lower priority, or why it does not. The holder asks the same function.
+  private func prospect(_ router: Router, beside holder: ActiveRouter, _ priority: Priority) -> String? {
+    let member = router.members.states.current(holder.address, at: now)
+    let theirs =
+      member?.report.fitness
+      ?? Fitness(priority, of: configuration.peer(at: holder.address)?.healthyPriority ?? priority)
+    let obstacle = router.participation.fitness.obstacle(toReplacing: theirs)
+    if obstacle != .priority, let member, !member.receivesThisNode || router.hasYielded(to: member) {
+      return "but \(name(of: holder.address)) does not receive this node's hellos"
     }
-    if !router.core.isNamedByAll { return "but some nodes' cluster files do not name this node yet" }
-    if !router.core.isElectable { return "but cannot get a majority now" }
-    if configuration.preemption == .never { return "but preempt is false" }
-    if let end = router.core.dampedUntil, end > now {
-      let cause = router.damping.failures > 1 ? "has failed \(router.damping.failures) times, so it " : ""
-      return "but \(cause)must stay healthy for another \((end - now).inWords) before it takes over from a healthy node"
+    switch obstacle {
+    case .priority: return nil
+    case .ineligible:
+      return router.quorum?.isElectable == false
+        ? "but cannot get a majority now" : "but some nodes' cluster files do not name this node yet"
+    case .noFailback:
+      guard configuration.preemption != .never, let node = router.memberThatMissesThisNode(at: now) else {
+        return "but preempt is false"
+      }
+      return "but \(node) does not receive this node's hellos"
+    case .delay:
+      let failures = router.participation.damping.failures
+      let cause = failures > 1 ? "has failed \(failures) times, so it " : ""
+      let rest = max(.zero, (router.participation.dampingEnd ?? now) - now)
+      return "but \(cause)must stay healthy for another \(rest.inWords) before it takes over from a healthy node"
+    case nil: break
     }
-    return backup.awaitsFile ? "but waits until both have the same cluster file" : soon
+    guard let member else { return "so this node takes over shortly" }
+    if member.report.handover == .afterReload { return "but waits until both have the same cluster file" }
+    let own = Candidate(
+      address: router.election.router.parameters.primaryAddress, fitness: router.participation.fitness)
+    let others = router.members.states.filter { $0.isStandby(at: now) }.map(\.candidate)
+    return successor(of: theirs, among: others + [own]) == own
+      ? "so this node takes over shortly" : "but a better node comes first"
   }
 
   /// `80 (200 − 120 docker)`, or only the number.
@@ -244,6 +212,20 @@ extension MessageFormatter {
     case (1, _): "a different password (only the first 8 bytes count)"
     case (let type, _): "authentication of type \(type), which is not supported"
     }
+  }
+
+  /// A message about the present split brain; nil if there is none.
+  func text(for splitBrain: SplitBrain) -> String? {
+    splitBrain.present.map { present in
+      "\(configuration.name): \(name(of: present.other)) is Active too, with priority \(present.priority): two nodes answer for "
+        + configuration.addresses.map(\.address.address).list
+    }
+  }
+
+  func text(forEndOf episode: SplitBrain.Episode, isActive: Bool) -> String {
+    let other = name(of: episode.other)
+    let change = isActive ? "\(other) is no longer Active too" : "this node is no longer Active beside \(other)"
+    return "\(configuration.name): \(change); the split brain lasted \((episode.last - episode.began).inWords)"
   }
 
   func problem(_ link: OneWayLink) -> Problem {

@@ -3,20 +3,14 @@
 import NetworkTypes
 import VRRP
 
-/// Performed in order, except that advertisements do not wait for address changes unless ``Transmission/isAfterRelease`` is set.
+/// Performed in order, except that packets do not wait for the kernel's addresses.
 public enum Directive: Sendable, Hashable {
   case send(Transmission)
 
-  /// Answered by ``Node/Event/installed(_:failures:)``.
-  case install(AddressChange, lease: Duration?)
-  /// Restarts the lease of installed addresses.
-  case renew(AddressChange, lease: Duration?)
-  case remove(AddressChange)
-  /// Answered by ``Node/Event/routed(_:failures:)``.
-  case route(RouteChange)
-  /// Announces the hardware address for these addresses. Skipped for addresses that the kernel rejected.
+  /// Give this to the ``Reconciler``, in place of any earlier one. Answered by ``NodeEvent/confirmed(_:)``.
+  case want(Wanted)
+  /// For the reconciler, after the wanted addresses.
   case announce(VRID, [Announcement])
-
   /// Pass this to ``Connections``, before the changes of addresses that follow.
   case connections(Connections.Event)
 
@@ -28,8 +22,7 @@ public enum Directive: Sendable, Hashable {
   case watch([WatchedAddress])
   /// Ask whether any other host has these addresses.
   case probe([OutgoingProbe])
-  /// - Parameter isAfterRelease: whether the addresses must be gone from this host before they are sent.
-  case sendEnvelopes([OutgoingEnvelope], isAfterRelease: Bool)
+  case sendEnvelopes([OutgoingEnvelope])
   /// Which envelopes the kernel lets through, and where this node needs the UDP port. They may be the same as before.
   case listen(EnvelopeFilter, [EnvelopePort])
   /// A member has appeared, or has sent another status.
@@ -43,9 +36,11 @@ public enum Directive: Sendable, Hashable {
   case drainEnded
 
   case transition(Transition, of: VirtualRouterConfiguration)
+  /// Add this to the history of the cluster.
+  case moved(Move)
   /// Run the programs of the Active role once more.
   case repeatPrograms(VRID, reason: String)
-  /// A member wants to take over. Repeated as long as it asks.
+  /// A member should take over. Repeated as long as that is so.
   case stopUnits(VRID)
   case log(Message)
   case publish(Notice)
@@ -57,8 +52,6 @@ public struct Transmission: Sendable, Hashable {
   public var source: IPAddress
   public var interfaceIndex: Int
   public var datagrams: [Datagram]
-  /// Whether the addresses must be gone from this host before it is sent.
-  public var isAfterRelease: Bool
 
   public struct Datagram: Sendable, Hashable {
     public var destination: IPAddress
@@ -70,28 +63,6 @@ public struct Transmission: Sendable, Hashable {
 public struct OutgoingProbe: Sendable, Hashable {
   public var probe: AddressProbe
   public var interfaceIndex: Int
-}
-
-/// Addresses of one virtual router that are installed, renewed or removed together.
-public struct AddressChange: Sendable, Hashable {
-  public var vrid: VRID
-  public var places: [AddressPlacement]
-  /// If set, the kernel's lease must be over by then, however late the change is performed.
-  public var leaseEnd: Instant?
-
-  public init(vrid: VRID, places: [AddressPlacement], leaseEnd: Instant? = nil) {
-    self.vrid = vrid
-    self.leaseEnd = leaseEnd
-    self.places = places
-  }
-}
-
-/// An address and the hardware address that answers for it.
-public struct Announcement: Sendable, Hashable {
-  public var address: IPAddress
-  public var hardwareAddress: MACAddress
-  public var interfaceIndex: Int
-  public var interface: String
 }
 
 /// A line for the log.
@@ -109,4 +80,14 @@ public struct Notice: Sendable, Hashable {
   public var virtualRouter: String?
 
   public enum Topic: Sendable, Hashable { case address, peer }
+}
+
+extension Directive {
+  /// Whether it only informs people and programs.
+  public var isReport: Bool {
+    switch self {
+    case .transition, .moved, .repeatPrograms, .stopUnits, .log, .publish: true
+    default: false
+    }
+  }
 }

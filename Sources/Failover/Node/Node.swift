@@ -1,337 +1,483 @@
-// Everything that one node decides, as a value: an event and the time go in, directives come out, in order. The daemon reads
-// sockets, passes events in and performs the directives. The simulator does the same on hosts that exist in memory.
+// Everything that one node decides, as a value: an event and the time go in, directives come out, in order. The daemon reads sockets, passes
+// events in, and performs the directives. The simulator does the same on hosts that exist in memory.
 //
-// `Node` finds the virtual routers that an event concerns. What follows from it is in these files:
-//   Node/
-//     Event, Directive          the input and the output
-//     Node+Advertisements       from a datagram to the protocol, and from the protocol to datagrams
-//     Node+Deadlines            timers and retries that are due
-//     Node+File                 a new cluster file
-//     Node+Problems             problem messages for the status and alerts
-//   Channel/
-//     Members                   who the members are, their keys, and the envelopes to and from them
-//     Roster, MemberKeys, MemberClock, MemberPaths, MemberStatus, FloodGuard, ChannelTimes   its parts
-//   Members/
-//     Member                    what this node knows about another one
-//     Node+Hellos               tells the others about this node
-//     Node+Members              passes what they say to the virtual routers
-//     Node+Signing              keys in the cluster file
-//     Node+Networks             whether the networks of the addresses work
-//     Node+SilentHolder         asks for a holder before this node takes over
-//     Node+OneWayLinks          advertisements that are lost, and where
-//   VirtualRouters/
-//     Router                    one virtual router: the protocol's state machine, and what the node knows about it
-//     Router+Participation      whether this node participates in it, and with which priority
-//     Sender                    the senders of advertisements, and configuration mismatches
-//     FlapDamping               a node that has just become healthy
-//     Node+Followers            programs and units that follow the addresses
-//     Node+Majority             the vote of `when_cut_off: release`
-//     SplitBrain                another Active Router beside this node
-//   Addresses/
-//     Node+Interfaces           links and addresses as the kernel reports them
-//     Placement                 the interfaces of a virtual router
-//     AddressTable              the addresses that the kernel has, rejected, or lost
-//     Node+Addresses            installs missing virtual addresses, and removes those that this node should not hold
-//     Node+Routes               routes that move with the addresses
-//     Node+Claims               other hosts that claim an address of this node
-//   Connections/
-//     Node+Connections          informs `Connections`, a value beside the node, which keeps or resets clients' connections
-//   Messages/
-//     MessageFormatter          the protocol's values as text
-//     LogRateLimiter, RateLimit   limits for messages and for packets
+// `Node` only passes each event to the parts that it concerns. Each part owns its state. Who holds an address is decided in
+// `Election/`, and what people see is read by `Diagnosis`.
 
 import NetworkTypes
 import TextOutput
 import VRRP
 
 public struct Node: Sendable {
-  /// This node's name in the cluster file.
-  public let name: String
-  /// In the file's order. Those that the file no longer has come last, until they have released their addresses.
-  package internal(set) var routers: [Router] = []
-  /// For each VRID its index in `routers`; 255 if there is none.
-  private var positions: [UInt8] = []
-  /// The indices of those that need a majority.
-  private(set) var voting: [Int] = []
-  var conditions = Conditions()
-  /// The link-local addresses that move between nodes: not to be used as this node's own.
-  private(set) var virtualLinkLocals: Set<IPAddress> = []
+  package private(set) var conditions: NodeConditions
+  package private(set) var routers: Routers
+  package private(set) var host = HostInterfaces()
+  package private(set) var members: Members
+  package private(set) var reception = Reception()
+  package private(set) var claims = AddressClaims()
+  /// What ``Connections`` was last told.
+  package private(set) var connectionSettings: ConnectionSettings?
+  private(set) var leases = Leases()
+  private var networks = NetworkWatch()
+  private var hellos = HelloSchedule()
+  private var memory: Memory
+  private var outbox = Outbox()
 
-  /// The kernel's last report, without the addresses that vipd installed.
-  package internal(set) var interfaces: [NetworkInterface] = []
-  /// All addresses of that report.
-  var present = AddressTable([])
-  /// The virtual addresses whose interface is in the file. The others are located.
-  var addressesWithInterface: Set<IPAddress> = []
-  /// Whether addresses were changed since that report. Then the report is out of date, and another one follows.
-  var hasChangedAddresses = false
-  /// Addresses that the kernel failed to remove, and when to try again.
-  var pendingRemovals: [AddressChange] = []
-  var removalRetry: Instant?
-  /// When a virtual router asked to renew its lease; nil if all were renewed since. This is done in the next event, after the
-  /// advertisements have left: for hundreds of virtual routers, it takes longer than to advertise.
-  var renewal: Instant?
-  /// When virtual addresses were last installed again behind the host's own.
-  var lastDemotion: Instant?
-  var demotionRetry: Instant?
-  var groups = Groups()
-  var filter: ReceptionFilter?
-  package internal(set) var claims = AddressClaims()
-
-  package internal(set) var members: Members
-  /// This node's addresses in the file.
-  var ownAddresses: Set<IPAddress> = []
-  var memory: MemberMemory
-  /// Random, and new at each start of vipd.
-  let seed: UInt64
-  /// When the host booted, as time since 1970 by its present clock. Only signatures and the status depend on it.
-  public var bootTime = Duration.zero
-  var hellos = HelloSchedule()
-  /// The interfaces that carry virtual addresses.
-  var servedInterfaces: [Int] = []
-  /// When something was last received on each interface, and since when it has carried addresses.
-  var traffic: [Int: Instant] = [:]
-  var carrierSince: [Int: Instant] = [:]
-  var trafficCounters: [Int: UInt64] = [:]
-  /// The interfaces on which nothing arrives, although members receive something in their networks.
-  var silentCarriers: Set<Int> = []
-  /// Since when it has looked like that.
-  var suspectCarriers: [Int: Instant] = [:]
-  /// Since when VRRP's own network has had link.
-  var linkedSince: Instant?
-  /// What ``Connections`` was last told, and whether that may have changed.
-  package internal(set) var connectionSettings: ConnectionSettings?
-  var areConnectionSettingsOld = true
-
-  /// Discarded packets that belong to no virtual router of this node.
-  package internal(set) var strays: [DiscardReason: Int] = [:]
-  var messageLimiter = LogRateLimiter<String>()
-  /// For messages that received packets cause: one limit for each member, and one that all unknown hosts share.
-  private var packetLimiters: [String?: LogRateLimiter<String>] = [:]
-  /// The directives of the event that is being handled.
-  var output: [Directive] = []
-
-  /// A node that does nothing before ``Event/start(_:)``.
+  /// A node that does nothing before ``NodeEvent/start(_:)``.
   ///
   /// - Parameters:
+  ///   - name: its name in the cluster file.
   ///   - configurations: each VRID at most once.
   ///   - memory: from the last ``Directive/remember(_:)`` of an earlier vipd, or with a random key.
   ///   - seed: a random number.
-  public init(
-    name: String, configurations: [VirtualRouterConfiguration], memory: MemberMemory, seed: UInt64
-  ) {
-    self.name = name
-    self.memory = memory
-    self.seed = seed
+  public init(name: String, configurations: [VirtualRouterConfiguration], memory: MemberMemory, seed: UInt64) {
+    let conditions = NodeConditions(name: name, seed: seed)
+    self.conditions = conditions
+    self.memory = Memory(memory)
     members = Members(privateKey: memory.privateKey, seed: seed)
-    setRouters(configurations.map { Router($0, since: Instant(sinceBoot: .zero)) })
+    routers = Routers(configurations.map { Router($0, conditions, since: Instant(sinceBoot: .zero)) })
   }
 
   /// Handles an event that happened at `now`, and returns directives in order.
-  public mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
-    endExpiredLeases(at: now)
+  public mutating func handle(_ event: NodeEvent, at now: Instant) -> [Directive] {
+    endExpiredRights(at: now)
     switch event {
-    case .datagram(let datagram):
-      noteTraffic(on: datagram.interfaceIndex, at: now)
-      receive(datagram, at: now)
-    case .traffic(let counters): countTraffic(counters, at: now)
-    case .rejected(let datagram): countRejected(datagram, at: now)
-    case .deadline: serveDeadlines(at: now)
     case .start(let interfaces): start(interfaces, at: now)
     case .stop:
-      saveChoices()
+      memory.remember(wasStopped: true)
       conditions.isStarted = false
       settleAll(at: now)
-    case .interfaces(let interfaces): updateInterfaces(interfaces, at: now)
-    case .tracker(let tracker, let isUp, let weight, let isStopping):
-      conditions.stopping[tracker] = isStopping
-      conditions.trackers[tracker] = isUp
-      conditions.weights[tracker] = weight
+    case .deadline: serveDeadlines(at: now)
+    case .refresh:
+      for index in routers.indices { routers[index].refresh(&outbox, at: now) }
+      outbox.request(.fullLeases)
+
+    case .datagram(let datagram): receive(datagram, at: now)
+    case .rejected(let datagram):
+      // It may be old, so it is only counted, even if it would be accepted now.
+      guard let message = Reception.discards(datagram, for: routers) else { break }
+      reception.discard(datagram, message, &routers, host, &outbox, at: now)
+    case .envelope(let envelope): receive(envelope, at: now)
+    case .frame(let frame): receive(frame, at: now)
+    case .traffic(let counters): if networks.count(counters, at: now) { settleAll(at: now) }
+    case .interfaces(let interfaces): see(interfaces, at: now)
+
+    case .tracker(let name, let result):
+      conditions.note([name: result])
       settleAll(at: now)
-    // While vipd stops, a file without the successor would end the release too early.
-    case .file where !conditions.isStarted: break
-    case .file(let configurations, let trackers, let weights):
-      applyFile(configurations, trackers, weights, at: now)
+    // While vipd stops, a file without the successor would end the handover too early.
+    case .file(let configurations, let trackers): if conditions.isStarted { apply(configurations, trackers, at: now) }
     case .drain(let drain):
       conditions.drain = drain
-      for index in routers.indices { endChoice(of: index, at: now) }
+      for index in routers.indices where conditions.isStarted { routers[index].endChoice() }
       settleAll(at: now)
-    case .move(let vrids, let node): move(vrids, to: node, at: now)
-    case .forget(let node): forget(node, at: now)
-    case .refresh:
-      for index in routers.indices { pass(.refresh, to: index, at: now) }
-      // Also those that were renewed a moment ago: the next vipd may take a while.
-      renewal = now
-      renewLeases(at: now)
-    case .frame(let frame): receiveNeighborFrame(frame, at: now)
-    case .envelope(let envelope): receive(envelope, at: now)
-    case .status(let records): if members.setStatus(records) { hellos.sendNow(at: now) }
-    case .installed(let vrid, let failures): installed(vrid, failures, at: now)
-    case .routed(let vrid, let failures): if let index = index(of: vrid) { routed(index, failures, at: now) }
-    case .followers(let vrid, let progress): if let index = index(of: vrid) { note(progress, of: index, at: now) }
-    case .notRemoved(let change): notRemoved(change, at: now)
-    case .renewedLate(let vrid): if let index = index(of: vrid) { routers[index].renewedLate = now }
+    case .move(let vrids, let node):
+      for index in routers.indices where vrids.contains(routers[index].vrid) {
+        routers[index].move(to: node, &outbox, at: now)
+      }
+    case .forget(let node):
+      for index in routers.voting { routers[index].forget(voter: node, at: now) }
+      rememberVoters()
+    case .status(let records): if members.setStatus(records) { hellos.send(at: now) }
+
+    case .confirmed(let report): note(report, at: now)
+    case .followers(let vrid, let progress):
+      if let index = routers.index(of: vrid) { routers[index].note(progress, &outbox, at: now) }
+    case .notJoined(let failures): if reception.noteJoined(except: failures, at: now) { settleAll(at: now) }
     case .notSent(let vrid, let family, let reason, let isFiltered, let isTotal):
-      logOccasionally(reason, at: now)
+      outbox.logOccasionally(reason, at: now)
       let problem = Problem(isFiltered ? .firewall : .notSent, "cannot send advertisements: \(reason)")
-      notSent(vrid, family, problem, isTotal: isTotal)
-    case .notJoined(let failures): notJoined(failures, at: now)
+      if let index = routers.index(of: vrid) { routers[index].noteSendFailure(problem, in: family, isTotal: isTotal) }
     }
-    sendDueBallots(at: now)
-    forgetRemoved()
-    sendDueHellos(at: now)
-    publishMembers(at: now)
-    updateConnectionSettings(at: now)
-    defer { output = [] }
-    return output
+    followUp(at: now)
+    return outbox.takeDirectives()
   }
 
-  /// When ``Event/deadline`` is due.
+  /// When ``NodeEvent/deadline`` is due.
   public var nextDeadline: Instant? {
-    var first = earliest(
-      conditions.drain?.end, removalRetry, renewal, demotionRetry, groups.retry, claims.nextDeadline,
-      hellos.due)
-    // By index: iterating would copy hundreds of virtual routers.
-    for index in routers.indices {
-      guard let deadline = routers[index].nextDeadline else { continue }
-      first = first.map { min($0, deadline) } ?? deadline
-    }
-    for index in voting { first = earliest(first, routers[index].nextVote) }
-    return first
+    earliest(
+      routers.deadline, hellos.deadline, leases.deadline, claims.nextDeadline, reception.deadline, conditions.drain?.end
+    )
   }
 
-  /// Whether this node is waiting for another one to take over.
-  public var isLeaving: Bool { routers.contains(where: \.isLeaving) }
+  /// Whether nothing is left to do after ``NodeEvent/stop``.
+  public var hasStopped: Bool { !conditions.isStarted && routers.allSatisfy(\.isIdle) }
+
+  /// This node's virtual routers in the present file.
+  public var configurations: [VirtualRouterConfiguration] { routers.configurations }
 
   /// The shortest advertisement interval of all virtual routers.
   public var shortestInterval: Duration? {
-    // By index: iterating would copy every virtual router.
-    routers.indices.map { routers[$0].core.configuration.interval }.min()?.duration
+    routers.indices.lazy.map { routers[$0].configuration.interval }.min()?.duration
   }
 
-  package var drain: Drain? { conditions.drain }
-
-  /// Until when this node leaves addresses to a healthy holder, because it has not been healthy for long.
-  public var damped: [VRID: Instant] {
-    var ends: [VRID: Instant] = [:]
-    for index in routers.indices {
-      if let end = routers[index].core.dampedUntil { ends[routers[index].vrid] = end }
-    }
-    return ends
+  /// - Parameter time: when the host booted, as time since 1970 by its present clock. Only signatures and the status depend on it.
+  public mutating func setBootTime(_ time: Duration) {
+    guard max(time - conditions.bootTime, conditions.bootTime - time) >= .milliseconds(1) else { return }
+    conditions.bootTime = time
+    for index in routers.indices { routers[index].setBootTime(time) }
   }
 
-  /// Whether nothing is left to do after ``Event/stop``.
-  public var hasStopped: Bool {
-    !conditions.isStarted && routers.allSatisfy(\.isIdle)
+  /// Whether no member answers, and nothing else arrives.
+  func receivesNothing(at now: Instant) -> Bool {
+    networks.hearing(unansweredSince: members.unansweredSince, at: now) == .nothing
   }
-}
 
-extension Node {
-  /// Conditions that all virtual routers of a node share.
-  struct Conditions: Sendable {
-    var isStarted = false
-    var drain: Drain?
-    /// Which trackers are up. Those that were not checked yet are missing.
-    var trackers: [String: Bool] = [:]
-    /// Priority adjustments that trackers report, in place of their weights in the file.
-    var weights: [String: Int] = [:]
-    /// Whether each tracker's service is being stopped on purpose.
-    var stopping: [String: Bool] = [:]
-
-    /// Whether a virtual router's trackers are expected to fail: the node is drained, or its service is being stopped.
-    func isInMaintenance(for configuration: VirtualRouterConfiguration) -> Bool {
-      drain != nil || configuration.trackers.contains { stopping[$0.tracker] == true }
-    }
-  }
-}
-
-// MARK: - Finding virtual routers
-
-extension Node {
-  /// A copy for another thread. Leaves this node with an array of its own: otherwise Swift would copy hundreds of virtual routers
-  /// at the next event, when advertisements are due.
+  /// A copy for another thread.
   package mutating func snapshot() -> Node {
     let copy = self
-    routers.reserveCapacity(routers.count)
+    routers.detach()
     return copy
   }
 
-  package func router(_ vrid: VRID) -> Router? { index(of: vrid).map { routers[$0] } }
+  // MARK: - The host and the file
 
-  /// Does not copy the virtual router, which matters for each advertisement.
-  package func isActive(_ vrid: VRID) -> Bool { index(of: vrid).map { routers[$0].isActive } ?? false }
-
-  func index(of vrid: VRID) -> Int? {
-    let position = Int(positions[Int(vrid.rawValue)])
-    return position < routers.count ? position : nil
-  }
-
-  mutating func setRouters(_ new: [Router]) {
-    routers = new
-    voting = new.indices.filter { new[$0].core.configuration.majority != nil }
-    positions = Array(repeating: .max, count: 256)
-    // Groups take turns within the interval. Hundreds of advertisements together would delay everything else by 10 ms.
-    let size = 16
-    let groups = (new.count + size - 1) / size
-    for (index, router) in new.enumerated() {
-      positions[Int(router.vrid.rawValue)] = UInt8(index)
-      routers[index].core.sendOffset = Double(index / size) / Double(groups)
+  private mutating func start(_ interfaces: [NetworkInterface], at now: Instant) {
+    host.see(interfaces)
+    routers = Routers(host.resolveFile(configurations, virtual: []).map { Router($0, conditions, since: now) })
+    reception.setFilter(for: configurations, &outbox)
+    conditions.isStarted = true
+    place(at: now)
+    for index in routers.indices {
+      let vrid = routers[index].vrid
+      let hasAddresses = routers[index].site.places.contains { host.present.has($0) && host.present.isLeased($0) }
+      routers[index].updateQuorum(saved: memory.value.voters?[vrid], hasAddresses: hasAddresses, at: now)
+      // A node that has failed is no longer the chosen one.
+      if memory.value.chosen?.contains(vrid) == true, hasAddresses || memory.value.wasStopped == true {
+        routers[index].restoreChoice(at: now)
+      }
+      if hasAddresses { routers[index].resume(in: surroundings(of: index, isResuming: true), &outbox, at: now) }
     }
-    virtualLinkLocals = Self.linkLocals(of: new.map(\.core.configuration))
+    memory.remember(wasStopped: false)
+    rememberVoters()
+    for text in Diagnosis(of: self, at: now).unknownLeftovers { outbox.log(.warning, text) }
+    settleAll(at: now)
+    reviewAddresses(at: now)
   }
 
-  static func linkLocals(of configurations: [VirtualRouterConfiguration]) -> Set<IPAddress> {
-    Set(configurations.lazy.flatMap(\.addresses).map(\.address.address).filter(\.isLinkLocal))
+  private mutating func see(_ interfaces: [NetworkInterface], at now: Instant) {
+    if host.see(interfaces) { relocate(at: now) }
+    reviewAddresses(at: now)
   }
 
-  /// Hands one event to the protocol and turns its answer into directives.
-  mutating func pass(_ event: VirtualRouter.Event, to index: Int, at now: Instant) {
-    perform(routers[index].core.handle(event, at: now), of: index, at: now)
+  private mutating func apply(
+    _ file: [VirtualRouterConfiguration], _ trackers: [String: TrackerResult], at now: Instant
+  ) {
+    conditions.note(trackers)
+    reconfigure(to: host.resolveFile(file, virtual: routers.virtualLinkLocals), at: now)
+    place(at: now)
+    settleAll(at: now)
+    reviewAddresses(at: now)
+    outbox.request(.hellos)
   }
 
-  /// Starts or stops one virtual router as needed, and sets its priority.
-  ///
-  /// - Parameter isStart: whether a node that held the addresses until a moment ago may continue as the holder.
-  mutating func settle(_ index: Int, isStart: Bool = false, at now: Instant) {
-    areConnectionSettingsOld = true
-    perform(routers[index].settle(conditions, isStart: isStart, at: now), of: index, at: now)
+  /// After a change of the host's interfaces, or of the members' networks.
+  private mutating func relocate(at now: Instant) {
+    let resolved = host.resolve(configurations, virtual: routers.virtualLinkLocals)
+    if resolved != configurations { reconfigure(to: resolved, at: now) }
+    place(at: now)
+    settleAll(at: now)
+    outbox.request(.wanted)
   }
 
-  mutating func settleAll(at now: Instant) { for index in routers.indices { settle(index, at: now) } }
-}
-
-// MARK: - Messages
-
-extension Node {
-  mutating func log(_ level: Message.Level, _ text: String) { output.append(.log(Message(level: level, text: text))) }
-
-  /// Logs a message that may recur: the first time, and then at most once a minute.
-  mutating func logOccasionally(_ text: String, at now: Instant) {
-    if let message = messageLimiter.message(text, at: now) { log(.warning, message) }
+  private mutating func reconfigure(to new: [VirtualRouterConfiguration], at now: Instant) {
+    // The filter comes first: if the kernel dropped the packets of a new virtual router's peers, this node would become a second holder.
+    reception.setFilter(for: new + routers.map(\.configuration), evenIfSame: true, &outbox)
+    routers.reconfigure(to: new, conditions, &outbox, at: now)
+    for index in routers.indices {
+      routers[index].updateQuorum(saved: memory.value.voters?[routers[index].vrid], at: now)
+    }
+    rememberVoters()
+    reception.setFilter(for: routers.map(\.configuration), &outbox)
+    conditions.keepTrackers(Set(routers.flatMap(\.configuration.trackers).map(\.tracker)))
   }
 
-  /// Limits messages that received packets cause, so that no host can suppress messages about a member or about this host.
-  ///
-  /// - Parameters:
-  ///   - index: a virtual router whose members may have sent the packet.
-  ///   - isDiscarded: any host can have sent it in a member's name, so such messages have a limit of their own.
-  /// - Returns: as ``LogRateLimiter/suppressed(_:at:)``.
-  mutating func suppressed(
-    _ key: String, from source: IPAddress, to index: Int, isDiscarded: Bool = false, at now: Instant
-  ) -> Int? {
-    let node = member(source, in: index).map { isDiscarded ? "\($0.node), discarded" : $0.node }
-    return packetLimiters[node, default: LogRateLimiter(capacity: node == nil ? 32 : 256)].suppressed(key, at: now)
+  /// Finds the interfaces of each virtual router, and the members there.
+  private mutating func place(at now: Instant) {
+    for index in routers.indices {
+      let result = Result { () throws(Blocker) in
+        try Placement(of: routers[index].configuration, on: host, virtual: routers.virtualLinkLocals, members: members)
+      }
+      routers[index].place(result, &outbox, at: now)
+    }
+    reception.joinGroups(of: routers, &outbox)
+    if networks.update(routers, at: now) { members.forgetProbes() }
+
+    var roster = members.roster
+    roster.read(configurations, leaving: routers.filter(\.isRemoved).map(\.configuration), of: conditions.name)
+    let unreachable = Set(members.filter { $0.interfaceIndex == nil }.map(\.node))
+    members.update(
+      to: roster, on: ChannelHost(host.interfaces, served: networks.served), saved: memory.value.publicKeys, at: now)
+    // The network of the first addresses works again: ask for the members there.
+    if members.contains(where: { $0.interfaceIndex != nil && unreachable.contains($0.node) }) {
+      outbox.request([.hellos, .questions])
+    }
+    hellos.setRunning(!members.isEmpty, at: now)
+    _ = memory.review(members, linkedSince: networks.linkedSince, at: now)
   }
 
-  /// Reports what a host says that may be unknown: it has the limit of unknown hosts.
-  mutating func reportUnknownHost(_ text: String, _ topic: Notice.Topic, about index: Int? = nil, at now: Instant) {
-    guard packetLimiters[nil, default: LogRateLimiter(capacity: 32)].suppressed(text, at: now) != nil else { return }
-    log(.warning, text)
-    publish(topic, text, about: index)
+  /// The kernel's addresses may no longer be the wanted ones.
+  private mutating func reviewAddresses(at now: Instant) {
+    outbox.request(.wanted)
+    for problem in Diagnosis(of: self, at: now).unmanagedProblems { outbox.logOccasionally(problem.sentence, at: now) }
+    claims.watch(routers, members, host, &outbox, at: now)
   }
 
-  mutating func publish(_ topic: Notice.Topic, _ text: String, about index: Int? = nil) {
-    output.append(
-      .publish(Notice(topic: topic, text: text, virtualRouter: index.map { routers[$0].core.configuration.name })))
+  private mutating func note(_ report: KernelReport, at now: Instant) {
+    let wereStalled = leases.areStalled
+    leases.note(report, at: now)
+    for failure in report.failures { outbox.logOccasionally(failure.description, at: now) }
+    for address in report.leftovers {
+      outbox.log(.warning, "removing \(address): left over from a vipd that did not exit cleanly")
+    }
+    for (vrid, outcome) in report.outcomes.sorted(by: { $0.key < $1.key }) {
+      if let index = routers.index(of: vrid) { routers[index].note(outcome, &outbox, at: now) }
+    }
+    if leases.areStalled != wereStalled { settleAll(at: now) }
+  }
+
+  // MARK: - The virtual routers
+
+  private mutating func settleAll(at now: Instant) {
+    for index in routers.indices { routers[index].settle(in: surroundings(of: index), &outbox, at: now) }
+  }
+
+  private func surroundings(of index: Int, isResuming: Bool = false) -> Router.Surroundings {
+    let router = routers[index]
+    let withoutVRRP = memory.allSendHellos ? nil : router.site.vrrpFailure
+    return Router.Surroundings(
+      conditions: conditions,
+      obstacle: withoutVRRP ?? reception.obstacle(for: router, mayWait: !isResuming)
+        ?? (leases.areStalled ? .leaseNotRenewed : nil),
+      networkFailure: networks.failure(of: router),
+      hasReceivedNothing: networks.hasReceivedNothing(on: router.site.placement)
+        && members.contains(where: host.isNeighbor),
+      plainPeers: memory.plainPeers)
+  }
+
+  /// Comes first in each event: a holder may not have run for a while, and must not renew what it has lost.
+  private mutating func endExpiredRights(at now: Instant) {
+    guard leases.areOverdue(at: now) || !routers.voting.isEmpty else { return }
+    for index in routers.indices where routers[index].isActive && routers[index].deadline.map({ $0 <= now }) == true {
+      routers[index].update(&outbox, at: now)
+    }
+  }
+
+  private mutating func serveDeadlines(at now: Instant) {
+    for index in routers.due(at: now) {
+      if routers[index].mustAsk(at: now) { askForHolder(of: index, at: now) }
+      routers[index].serveDeadline(&outbox, at: now)
+    }
+    if let end = conditions.drain?.end, end <= now {
+      conditions.drain = nil
+      outbox.add(.drainEnded)
+      settleAll(at: now)
+    }
+    let wereStalled = leases.areStalled
+    if leases.review(at: now) { outbox.request(.wanted) }
+    if leases.areStalled != wereStalled { settleAll(at: now) }
+    reception.retry(&outbox, at: now)
+    if let due = claims.nextDeadline, due <= now { claims.review(routers, members, host, &outbox, at: now) }
+  }
+
+  private mutating func askForHolder(of index: Int, at now: Instant) {
+    let suspects = routers[index].suspects(among: members, at: now)
+    // The answers for all virtual routers must stay below the limit for frames.
+    let pause = max(Timing.leaseProbe, .milliseconds(2) * routers.count)
+    routers[index].ask(hostAnswer: suspects.compactMap(\.answered).max(), pause: pause, &outbox, at: now)
+    if claims.isPaused { return routers[index].noteAnswer(suspects: suspects, isCertain: true, at: now) }
+    // The hosts' own addresses come first: an answer for a virtual address counts only after that.
+    let addresses =
+      suspects.compactMap(host.watchedAddress) + routers[index].site.questions(for: routers[index].configuration)
+    AddressClaims.ask(for: addresses, routers, members, host, &outbox)
+  }
+
+  // MARK: - Packets
+
+  private mutating func noteTraffic(on interface: Int, at now: Instant) {
+    if networks.noteTraffic(on: interface, at: now) { settleAll(at: now) }
+  }
+
+  private mutating func receive(_ datagram: ReceivedDatagram, at now: Instant) {
+    noteTraffic(on: datagram.interfaceIndex, at: now)
+    do throws(DiscardedMessage) {
+      let accepted = try Reception.check(datagram, for: routers, clock: conditions.bootTime + now.sinceBoot)
+      routers[accepted.index].receive(accepted, &outbox, at: now)
+    } catch {
+      reception.discard(datagram, error, &routers, host, &outbox, at: now)
+    }
+  }
+
+  private mutating func receive(_ frame: ReceivedFrame, at now: Instant) {
+    guard let claim = claims.read(frame, host, &outbox, at: now), let interface = host.interface(frame.interfaceIndex)
+    else { return }
+    noteTraffic(on: interface.index, at: now)
+    switch claims.classify(claim, on: interface, routers, members, &outbox, at: now) {
+    case .member(let index, let hardwareAddress):
+      if members.noteAnswer(from: hardwareAddress, for: index, at: now) { outbox.request([.hellos, .questions]) }
+    case .answer(let index):
+      routers[index].noteAnswer(suspects: routers[index].suspects(among: members, at: now), at: now)
+    case .conflict(let claim, let interface): claims.handle(claim, on: interface, &routers, members, &outbox, at: now)
+    case nil: break
+    }
+  }
+
+  private mutating func receive(_ envelope: ReceivedEnvelope, at now: Instant) {
+    noteTraffic(on: envelope.interfaceIndex, at: now)
+    guard let delivery = members.receive(envelope, at: now) else { return }
+    let member = delivery.member
+    if members[member].appeared == now {
+      claims.watch(routers, members, host, &outbox, at: now)
+      hellos.setRunning(true, at: now)
+    }
+    // A member whose key was just pinned runs vipd.
+    if members.hasChanges, memory.review(members, linkedSince: networks.linkedSince, at: now) { settleAll(at: now) }
+    if let challenge = delivery.challenge { answer(challenge, of: member, at: now) }
+    for ballot in delivery.ballots { receive(ballot, from: member, at: now) }
+    guard let (hello, time) = delivery.hello else { return }
+    if members.believe(hello, of: member, wallClock: conditions.wallClock(at: time)) { relocate(at: now) }
+    if hello.routers.contains(where: \.hasYielded) { claims.forget(of: members[member]) }
+    var needsAnswer = hello.isQuestion
+    if members[member].counts(at: now) {
+      let origin = RouterMembers.Origin(
+        member: members[member], time: time, hearing: members.hearing(of: member, in: hello, at: now))
+      for report in hello.routers {
+        guard let index = routers.index(of: report, in: hello) else { continue }
+        if routers[index].receive(report, from: origin, &outbox, at: now) { needsAnswer = true }
+      }
+    }
+    if needsAnswer { answer(member, at: now) }
+  }
+
+  private mutating func receive(_ ballot: RouterBallot, from member: Int, at now: Instant) {
+    guard let index = routers.index(of: ballot.vrid) else { return }
+    if let answer = routers[index].receive(ballot.content, from: members[member], &outbox, at: now) {
+      outbox.send(members.envelopes(with: RouterBallot(answer, for: ballot.vrid), to: member, at: now))
+    }
+    if routers[index].quorum?.majority.lists != memory.value.voters?[ballot.vrid] { rememberVoters() }
+  }
+
+  // MARK: - Hellos and ballots
+
+  /// Sends a hello to one member, now or in a moment. A Backup asks in the last interval before it would take over.
+  private mutating func answer(_ member: Int, at now: Instant) {
+    let distance = min(Timing.leastAnswerDistance, (shortestInterval ?? Timing.helloInterval) / 2)
+    if let later = members.takeAnswer(to: member, distance: distance, at: now) { return hellos.send(at: later) }
+    outbox.send(
+      members.envelopes(
+        with: hello(to: member, isQuestion: !members[member].isCurrent(at: now), at: now), to: member, at: now))
+  }
+
+  /// Answers an envelope that this node did not believe. Any host can send those, but `FloodGuard` limits them.
+  private mutating func answer(_ challenge: Delivery.Challenge, of member: Int, at now: Instant) {
+    probe(members.takeDueProbes(only: member, at: now))
+    guard members.takeAnswer(to: challenge, of: member, at: now) else { return }
+    let hello = hello(to: member, isQuestion: challenge.isQuestion, at: now)
+    outbox.send(members.envelopes(with: hello, answering: challenge, of: member, at: now))
+  }
+
+  private mutating func sendHellos(_ kind: HelloSchedule.Kind, at now: Instant) {
+    if kind == .questions || !members.contains(where: { $0.isCurrent(at: now) }) {
+      // The repetition tells them if no answer has come.
+      if members.unansweredSince == nil { hellos.repeatLater(at: now) }
+      members.noteQuestions(at: now)
+    }
+    for member in members.indices {
+      let hello = hello(to: member, isQuestion: kind == .questions || !members[member].isCurrent(at: now), at: now)
+      outbox.send(members.envelopes(with: hello, to: member, at: now))
+    }
+  }
+
+  private func hello(to member: Int, isQuestion: Bool, at now: Instant) -> Hello {
+    let receiver = members[member]
+    var hello = Hello(
+      isQuestion: isQuestion, networks: networks.reports(at: now),
+      routers: routers.indices.map { routers[$0].report(to: receiver, at: now) })
+    hello.clock = conditions.wallClock(at: now)
+    hello.hearing = networks.hearing(unansweredSince: members.unansweredSince, at: now)
+    hello.linkLocal = routers.linkLocalSource
+    return hello
+  }
+
+  /// What grows old without an event. This comes with the hellos, so at least once a second.
+  private mutating func review(at now: Instant) {
+    members.review(at: now)
+    probe(members.takeDueProbes(at: now))
+    let arePeersNew = memory.review(members, linkedSince: networks.linkedSince, at: now)
+    if networks.review(members, &outbox, at: now) || arePeersNew { settleAll(at: now) }
+    for index in routers.indices { routers[index].review(members, &outbox, at: now) }
+  }
+
+  private mutating func probe(_ silent: [Member]) {
+    AddressClaims.ask(for: silent.compactMap(host.watchedAddress), routers, members, host, &outbox)
+  }
+
+  private mutating func sendBallots(at now: Instant) {
+    for index in routers.voting {
+      for (ballot, voter) in routers[index].ballots(isKernelSettled: leases.areSettled, &outbox, at: now) {
+        guard let member = members.firstIndex(where: { routers[index].quorum?.voter($0) == voter }) else { continue }
+        outbox.send(members.envelopes(with: RouterBallot(ballot, for: routers[index].vrid), to: member, at: now))
+      }
+    }
+  }
+
+  private mutating func rememberVoters() {
+    var voters: [VRID: VoterLists] = [:]
+    for index in routers.voting where !routers[index].isRemoved {
+      voters[routers[index].vrid] = routers[index].quorum?.majority.lists
+    }
+    memory.remember(voters: voters)
+  }
+
+  // MARK: - At the end of each event
+
+  private mutating func followUp(at now: Instant) {
+    // A ballot may say that the addresses are gone only after the kernel has confirmed that.
+    tellReconciler(at: now)
+    sendBallots(at: now)
+    hellos.note(&outbox, at: now)
+    if let kind = hellos.take(at: now) {
+      review(at: now)
+      sendHellos(kind, at: now)
+      // They have said what the review has changed.
+      _ = outbox.take(.hellos)
+      hellos.note(&outbox, at: now)
+      tellReconciler(at: now)
+    }
+    if routers.forgetRemoved() { reception.setFilter(for: routers.map(\.configuration), &outbox) }
+    if members.hasChanges { publishMembers(at: now) }
+    if outbox.take(.settings), conditions.isStarted { publishSettings(at: now) }
+    if let value = memory.takeChange() { outbox.add(.remember(value)) }
+  }
+
+  private mutating func tellReconciler(at now: Instant) {
+    let (isNew, isRenewal, isFull) = (outbox.take(.wanted), outbox.take(.renewal), outbox.take(.fullLeases))
+    guard isNew || isFull || isRenewal && leases.mayRenew(at: now) else { return }
+    outbox.add(.want(leases.want(routers, renewsNow: isFull, at: now)))
+  }
+
+  private mutating func publishMembers(at now: Instant) {
+    let changes = members.takeChanges()
+    for (node, old, new) in changes.replacedKeys {
+      let text =
+        "\(node): its key is now \(new.fingerprint), and \(old.fingerprint) is void"
+        + " (this is normal if its host was replaced, or has lost vipd's state directory)"
+      outbox.logOccasionally(text, at: now)
+      outbox.publish(.peer, text)
+    }
+    if changes.isStatusNew { outbox.add(.membersChanged) }
+    guard changes.isChannelNew else { return }
+    outbox.request(.settings)
+    // The kernel must pass the answers to this event's envelopes.
+    outbox.addFirst(.listen(members.filter(at: now), members.ports))
+    memory.remember(keys: members.pinnedKeys)
+  }
+
+  private mutating func publishSettings(at now: Instant) {
+    memory.remember(chosen: Set(routers.indices.filter { routers[$0].participation.isChosen }.map { routers[$0].vrid }))
+    let settings = ConnectionSettings(routers, members, host, conditions, at: now)
+    guard settings != connectionSettings else { return }
+    connectionSettings = settings
+    outbox.addFirst(.connections(.settings(settings)))
   }
 }

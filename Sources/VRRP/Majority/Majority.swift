@@ -57,9 +57,9 @@ public struct Majority: Sendable {
     var isForgotten = false
   }
 
-  private static let round = Duration.milliseconds(500)
+  public static let round = Duration.milliseconds(500)
   /// Time between the questions of a node that lacks a majority.
-  private static let retry = Duration.milliseconds(100)
+  public static let retry = Duration.milliseconds(100)
   /// A later yes would not leave two whole seconds of the lease.
   private static let longestAnswer = Duration.milliseconds(250)
   /// Two rounds, and the time for an answer.

@@ -33,10 +33,6 @@ public struct ReceivedAdvertisement: Sendable, Hashable {
   public var source: IPAddress
   public var destination: IPAddress
   public var hopLimit: UInt8
-  /// Whether the sender's vipd can be asked for the addresses, because its hellos arrive.
-  public var sendsHellos = false
-  /// The priority that the sender has while all its trackers are up, if it has said so.
-  public var healthyPriority: Priority?
 
   public init(
     _ advertisement: Advertisement, source: IPAddress, destination: IPAddress, hopLimit: UInt8 = 255

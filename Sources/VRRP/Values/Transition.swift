@@ -1,9 +1,17 @@
 // Why a virtual router changed its state. `MessageFormatter` turns these values into text, with the names of nodes.
 
+import NetworkTypes
+
 public struct Transition: Sendable, Hashable {
   public var from: StateName
   public var to: StateName
   public var reason: Reason
+
+  public init(from: StateName, to: StateName, reason: Reason) {
+    self.from = from
+    self.to = to
+    self.reason = reason
+  }
 
   public enum Reason: Sendable, Hashable {
     /// The node started participating.
@@ -38,14 +46,28 @@ public struct Transition: Sendable, Hashable {
 }
 
 extension Transition.Reason {
-  /// The old Active Router if it still serves; nil if it does not, or if there was none.
-  package var predecessor: ActiveRouter? {
+  /// The other router that was involved; nil if there was none.
+  public var otherRouter: ActiveRouter? {
     switch self {
-    case .released(let router), .preemption(let router), .moved(let router): router
-    case .startup, .addressOwner, .noAdvertisement, .silence, .superseded, .unheard, .blocker, .absence, .resumption,
-      .noMajority:
-      nil
+    case .silence(let router), .released(let router), .preemption(let router), .moved(let router),
+      .superseded(let router), .unheard(let router):
+      router
+    case .startup, .addressOwner, .noAdvertisement, .blocker, .absence, .resumption, .noMajority: nil
     }
+  }
+}
+
+/// Another router, as its last advertisement describes it.
+public struct ActiveRouter: Sendable, Hashable {
+  /// Its primary address.
+  public var address: IPAddress
+  public var priority: AdvertisedPriority
+  public var heard: Instant
+
+  public init(address: IPAddress, priority: AdvertisedPriority, heard: Instant) {
+    self.address = address
+    self.priority = priority
+    self.heard = heard
   }
 }
 
@@ -72,7 +94,7 @@ public enum Blocker: Sendable, Hashable {
   case stopped
   /// An admin drained this node. Unless the drain is forced, a holder keeps the addresses until another node takes over.
   case drained(isForced: Bool)
-  /// The file changed the version, the transport, or this node's own address, so the virtual router restarts.
+  /// The file changed this node's own address, its interface, or who may hold the addresses, so the virtual router restarts.
   case reconfigured
   /// The virtual router, or this node in it, was removed from the file.
   case removed
@@ -98,6 +120,8 @@ public enum Blocker: Sendable, Hashable {
   case networkFailed(String)
   /// The kernel did not accept a virtual address. The value is its error.
   case addressesRefused(String)
+  /// The thread that installs and renews addresses does not answer.
+  case leaseNotRenewed
   /// Another program on this host keeps removing the virtual addresses.
   case addressesRemoved(String)
   /// A tracker of weight 0 is down.
@@ -117,7 +141,18 @@ extension Blocker {
     case .interfaceMissing, .interfaceDown, .addressNotHeld, .addressNotOn: true
     case .stopped, .drained, .reconfigured, .removed, .interfaceReplaced, .addressOnLoopback, .peersElsewhere,
       .linkLocalMissing, .groupJoinFailed, .networkMissing, .networkFailed, .addressesRefused, .addressesRemoved,
-      .trackerDown, .unhealthy, .trackerUnchecked, .witness:
+      .trackerDown, .unhealthy, .trackerUnchecked, .witness, .leaseNotRenewed:
+      false
+    }
+  }
+
+  /// Whether a holder can serve until a successor has taken over.
+  public var leavesTime: Bool {
+    switch self {
+    case .stopped, .drained, .unhealthy, .trackerDown, .removed: true
+    case .reconfigured, .interfaceMissing, .interfaceDown, .interfaceReplaced, .addressNotHeld, .addressNotOn,
+      .addressOnLoopback, .peersElsewhere, .linkLocalMissing, .groupJoinFailed, .networkMissing, .networkFailed,
+      .addressesRefused, .addressesRemoved, .leaseNotRenewed, .trackerUnchecked, .witness:
       false
     }
   }
@@ -128,7 +163,8 @@ extension Blocker {
     case .drained(isForced: false), .addressesRemoved, .networkFailed: true
     case .drained(isForced: true), .stopped, .reconfigured, .removed, .interfaceMissing, .interfaceDown,
       .interfaceReplaced, .addressNotHeld, .addressNotOn, .addressOnLoopback, .peersElsewhere, .linkLocalMissing,
-      .groupJoinFailed, .networkMissing, .addressesRefused, .trackerDown, .unhealthy, .trackerUnchecked, .witness:
+      .groupJoinFailed, .networkMissing, .addressesRefused, .trackerDown, .unhealthy, .trackerUnchecked, .witness,
+      .leaseNotRenewed:
       false
     }
   }

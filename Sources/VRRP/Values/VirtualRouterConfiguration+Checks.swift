@@ -26,7 +26,7 @@ extension VirtualRouterConfiguration {
 
 extension FamilyConfiguration {
   /// Each address once, although a link-local one may be on several interfaces.
-  var advertisedAddresses: [IPAddress] {
+  package var advertisedAddresses: [IPAddress] {
     var linkLocals: Set<IPAddress> = []
     return addresses.map(\.address.address).filter { address in
       !address.isLinkLocal || linkLocals.insert(address).inserted
@@ -41,13 +41,16 @@ extension FamilyConfiguration {
 }
 
 extension VirtualRouterConfiguration {
-  /// Whether the virtual router can switch from `old` to this configuration without a restart: the protocol settings and the
-  /// node's own addresses are the same.
+  /// Whether the virtual router can switch from `old` to this configuration without a restart: the node's own addresses and its right to
+  /// the virtual ones are the same.
   public func canReconfigureInPlace(from old: VirtualRouterConfiguration) -> Bool {
-    settings.version == old.version && settings.transport == old.transport && (majority == nil) == (old.majority == nil)
-      && (priority == .addressOwner) == (old.priority == .addressOwner)
+    (majority == nil) == (old.majority == nil) && (priority == .addressOwner) == (old.priority == .addressOwner)
       && families.map(\.localAddress) == old.families.map(\.localAddress)
-      && families.map(\.primaryAddress) == old.families.map(\.primaryAddress)
       && families.map(\.interface) == old.families.map(\.interface)
+  }
+
+  /// For the state machine. Both families have one, which goes by the first.
+  public var parameters: VirtualRouter.Parameters {
+    VirtualRouter.Parameters(version: settings.version, primaryAddress: families[0].primaryAddress, interval: interval)
   }
 }

@@ -35,16 +35,18 @@ extension HasVirtualRouterSettings {
 
 /// What a Backup does if the Active Router has a lower priority. RFC 9568 §6.1 (Preempt_Mode)
 public enum Preemption: Sendable, Hashable {
-  /// Take over after Skew_Time instead of the rest of Active_Down_Interval. The same node wins, only sooner.
+  /// Preempt_Mode true.
   case immediate
-  /// Preempt_Mode false. This never blocks a failover, because a holder that becomes unhealthy asks for a successor.
+  /// Preempt_Mode false. This never blocks a failover, because it protects only a holder that is healthy.
   case never
-  /// Like `immediate`, but a healthy Active Router is replaced only when this node has been healthy for this time. The caller counts
-  /// that time, and sets ``VirtualRouter/dampedUntil``.
+  /// Like `immediate`, but a healthy Active Router is replaced only when this node has been healthy for this time.
   case after(Duration)
 
   /// vipd's default. A proxy that has just started passes its health check before it has loaded its routes.
   public static let standard = Preemption.after(.seconds(10))
+
+  /// Whether Preempt_Mode is false, always or for some time.
+  public var protectsLowerPriority: Bool { self != .immediate }
 
   /// How long a node must be healthy before it takes over from a healthy one, after its start or a single failure.
   public var delay: Duration { if case .after(let delay) = self { delay } else { .zero } }

@@ -2,7 +2,7 @@
 // [minimum, maximum]. Pure.
 
 import Configuration
-import Simulator
+import Plan
 import TextOutput
 
 extension FailoverPlan {

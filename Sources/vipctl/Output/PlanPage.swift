@@ -2,7 +2,7 @@
 // address. Pure.
 
 import Configuration
-import Simulator
+import Plan
 import TextOutput
 
 struct PlanPage {
@@ -16,7 +16,7 @@ struct PlanPage {
   private var verdict: String {
     let faults = plan.virtualRouters.map(\.rows.count).reduce(0, +)
     let chains = plan.virtualRouters.map(\.chains.count).reduce(0, +)
-    let counts = "\(faults) faults" + (chains > 0 ? " and \(chains) successive failures" : "") + " simulated"
+    let counts = "\(faults) faults" + (chains > 0 ? " and \(chains) successive failures" : "") + " predicted"
     let count = plan.warningCount
     let warnings = count == 0 ? "no warnings" : counted(count, "warning")
     return style("\(fileName): \(counts), \(warnings)", count == 0 ? .good : .warning) + "\n"
@@ -46,7 +46,8 @@ struct PlanPage {
     let tone: Tone = row.warning == nil ? .plain : .warning
     var cells = [
       TextTable.Cell("\(row.fault.words) \(row.fault.preposition) \(row.node)", tone),
-      TextTable.Cell(row.journey, tone), TextTable.Cell(row.movedAfter?.inWords ?? "–"),
+      TextTable.Cell(row.journey, tone),
+      TextTable.Cell(row.movedAfter.map { $0.upperBound == .zero ? "at once" : $0.inWords } ?? "–"),
       TextTable.Cell(row.noHolder?.inWords ?? "forever"),
     ]
     if isWide { cells.append(TextTable.Cell(row.reason)) }

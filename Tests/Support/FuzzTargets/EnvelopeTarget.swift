@@ -14,12 +14,14 @@ enum EnvelopeTarget: FuzzTarget {
   static var seeds: [[UInt8]] {
     guard let vrid = VRID(rawValue: 12), let pair = Pair() else { return [] }
     let address = IPAddress.v4(IPv4Address(rawValue: 0x0a00_0027))
-    let router = Hello.Router(
-      vrid: vrid, role: .active(.contending(.addressOwner)), healthyPriority: .standard, interval: .standard,
-      silence: .zero,
-      addresses: [AddressDigest(address)])
+    var router = Hello.Router(
+      vrid: vrid, fitness: Fitness(priority: 255), healthyPriority: .standard, interval: .standard)
+    (router.isHolder, router.handover, router.cause, router.addresses) = (
+      true, .toReceiver, "a check", [AddressDigest(address)]
+    )
     let texts = { (kind: Record.Kind) in Record(kind) { fields in for _ in 0..<8 { fields.text("backup") } } }
-    let status = [Record(.node, value: [1, 0, 1, 49, 0, 0])] + [.role, .tracker, .problem, .transition].map(texts)
+    let status =
+      [Record(.node, value: [1, 0, 1, 49, 0, 0])] + [.role, .tracker, .problem, .move, .transition].map(texts)
     let hello = Hello(
       isQuestion: true, networks: [.init(digest: AddressDigest(address), silence: .zero)], routers: [router])
     let stamp = Ballot.Stamp(run: 1, microseconds: 1)
@@ -91,7 +93,7 @@ enum EnvelopeTarget: FuzzTarget {
       let interface = NetworkInterface(
         index: 1, name: "eth0", hardwareAddress: nil, isUp: true, addresses: [HeldAddress(address: own, isOurs: false)])
       let sent = node.handle(.start([interface]), at: now).flatMap { directive -> [OutgoingEnvelope] in
-        if case .sendEnvelopes(let envelopes, _) = directive { envelopes } else { [] }
+        if case .sendEnvelopes(let envelopes) = directive { envelopes } else { [] }
       }
       echo = sent.first.flatMap { Envelope($0.bytes) }.map { Envelope.Echo($0.header.stamp) }
       key = secret.key(from: member, to: own.address, in: .states)

@@ -14,7 +14,7 @@ extension ClusterPicture {
     if base == 255 { return node.drain == nil ? base : 1 }
     var sum = base
     for tracker in configuration.trackers {
-      let isUp = node.trackers[tracker.tracker] ?? node.resumed.contains(vrid)
+      let isUp = node.trackers[tracker.tracker] ?? (node.active[vrid] != nil)
       if !isUp, tracker.weight == 0 || tracker.weight < 0 && configuration.releasesWhenUnhealthy { return nil }
       if (tracker.weight > 0) == isUp { sum += tracker.weight }
     }
@@ -29,9 +29,14 @@ extension ClusterPicture {
       effectivePriority(node, vrid).flatMap { isNamedByAll(node, vrid) ? (node: node, priority: $0) : nil }
     }
     return contenders.filter { holder in
-      !contenders.contains {
-        speakAlike($0.node, holder.node, vrid)
-          && mayPreempt($0.node, $0.priority, holder.node, holder.priority, vrid)
+      let others = contenders.filter { speakAlike($0.node, holder.node, vrid) && $0.priority > holder.priority }
+      let rivals = others.filter { mayPreempt($0.node, $0.priority, holder.node, holder.priority, vrid) }
+      // A holder that is as healthy as they are waits for the delay of a still better node.
+      return rivals.allSatisfy { rival in
+        !isWorseOff(holder.node, holder.priority, than: rival.node, rival.priority, vrid)
+          && others.contains {
+            $0.priority >= rival.priority && $0.node.name != rival.node.name && isDamped($0.node, vrid)
+          }
       }
     }
     .map(\.node.name)
@@ -61,14 +66,17 @@ extension ClusterPicture {
   private func mayPreempt(_ node: Node, _ priority: Int, _ holder: Node, _ theirs: Int, _ vrid: VRID) -> Bool {
     guard priority > theirs, let configuration = node.configuration(of: vrid) else { return false }
     if priority == 255 || node.chosen.contains(vrid) { return true }
-    let isDamped = node.damped[vrid].map { time < $0 } ?? false
     switch configuration.preemption {
     case .immediate, .after:
-      return !isDamped && !hasAnotherFile(holder, than: configuration, vrid)
+      let awaitsFile =
+        priority < 254 && holder.configuration(of: vrid).map { hasAnotherFile(node, than: $0, vrid) } ?? false
+      return !isDamped(node, vrid) && !awaitsFile
         || isWorseOff(holder, theirs, than: node, priority, vrid)
     case .never: return isWorseOff(holder, theirs, than: node, priority, vrid)
     }
   }
+
+  private func isDamped(_ node: Node, _ vrid: VRID) -> Bool { node.damped[vrid].map { time < $0 } ?? false }
 
   /// Whether trackers have taken more from a holder's priority than from another node's.
   private func isWorseOff(_ holder: Node, _ theirs: Int, than node: Node, _ priority: Int, _ vrid: VRID) -> Bool {

@@ -58,6 +58,8 @@ package struct ClusterPicture: Sendable {
     /// vipd has stopped in order, and left its addresses to their lease.
     package var hasLeftAddresses = false
     package var isFrozen = false
+    /// Whether the thread that changes addresses hangs.
+    package var isHanging = false
     package var lastThaw: Instant?
     package var hasLink = true
     /// The other networks on which it has no link.
@@ -70,8 +72,6 @@ package struct ClusterPicture: Sendable {
     package var trackers: [String: Bool] = [:]
     /// Until when it leaves the addresses to a healthy holder, because it has failed repeatedly.
     fileprivate(set) var damped: [VRID: Instant] = [:]
-    /// Virtual routers that vipd continued to hold after a restart. For them, trackers count as up until they are checked.
-    package var resumed: Set<VRID> = []
     /// Virtual routers for which this node lets another one be Active because of a one-way link. It can take over again at any
     /// time.
     package var defers: Set<VRID> = []
@@ -117,7 +117,7 @@ package struct ClusterPicture: Sendable {
 
   /// Whether vipd is not running, or has not yet checked its addresses after a pause.
   package func isAbsent(_ node: Node) -> Bool {
-    node.wasKilled || node.isFrozen || node.lastThaw == time || time <= stalledUntil
+    node.wasKilled || node.isFrozen || node.isHanging || node.lastThaw == time || time <= stalledUntil
   }
 
   /// The Active nodes, including frozen ones, which may still have the addresses.
@@ -263,7 +263,7 @@ extension ClusterPicture {
     networks.carriesFrames
       && time >= max(lastDisturbance, stalledUntil, attackEnd) + settlingTime + longestLease
       && nodes.allSatisfy { node in
-        !node.isFrozen && node.downLinks.isEmpty && node.defers.isEmpty && !node.hasManualAddresses
+        !node.isFrozen && !node.isHanging && node.downLinks.isEmpty && node.defers.isEmpty && !node.hasManualAddresses
           && !node.hasOrphanedAddresses
           && (node.hasLink || isIsolated(node, vrid))
       }
@@ -274,7 +274,7 @@ extension ClusterPicture {
   package var quietSince: Instant? {
     guard networks.isWhole, time >= max(stalledUntil, attackEnd), !mayLackNetwork,
       !nodes.contains(where: {
-        $0.isFrozen || !$0.downLinks.isEmpty || !$0.defers.isEmpty || $0.hasOrphanedAddresses
+        $0.isFrozen || $0.isHanging || !$0.downLinks.isEmpty || !$0.defers.isEmpty || $0.hasOrphanedAddresses
       })
     else { return nil }
     return max(lastDisturbance, stalledUntil, leaseEnd, attackEnd, networkReviewEnd, lastDampingEnd)
@@ -391,7 +391,6 @@ extension ClusterPicture {
         switch transition.to {
         case .active:
           node.active[vrid] = now
-          if transition.reason == .resumption { node.resumed.insert(vrid) }
         case .initialize, .backup: node.active[vrid] = nil
         }
         if case .unheard = transition.reason { node.defers.insert(vrid) } else { node.defers.remove(vrid) }
@@ -404,7 +403,7 @@ extension ClusterPicture {
       change(name) { $0.installed[vrid, default: []].subtract(addresses) }
     case .learned(let client, let address, let node):
       neighbors[client, default: [:]][address] = node
-    case .sent, .agreed, .discarded, .announced, .spinning:
+    case .sent, .named, .moved, .discarded, .announced, .spinning:
       break
     }
   }
@@ -426,6 +425,7 @@ extension ClusterPicture {
         $0.isFrozen = false
         $0.lastThaw = now
       }
+    case .hang(let name, let isHanging): change(name) { $0.isHanging = isHanging && ($0.isRunning || $0.isStopping) }
     case .linkDown(let name): change(name) { $0.hasLink = false }
     case .linkUp(let name): change(name) { $0.hasLink = true }
     case .stall(_, let duration): stalledUntil = max(stalledUntil, time + duration)
@@ -485,7 +485,6 @@ extension ClusterPicture.Node {
       removed = []
       knowsLink = hasLink
       trackers = [:]
-      resumed = []
       damped = [:]
       drain = nil
     case .stopped:
@@ -515,7 +514,7 @@ extension ClusterPicture.Node {
     abandoned = Set(installed.filter { !$0.value.isEmpty }.keys)
     isRunning = false
     isStopping = false
-    isFrozen = false
+    (isFrozen, isHanging) = (false, false)
     active = [:]
     defers = []
   }
@@ -539,7 +538,7 @@ extension ExternalEvent {
   fileprivate var isInterruption: Bool {
     switch self {
     case .start, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .reload: false
-    case .freeze, .thaw, .stall, .linkDown, .linkUp, .cut, .block, .partition, .heal, .quality, .linkQuality,
+    case .freeze, .thaw, .stall, .hang, .linkDown, .linkUp, .cut, .block, .partition, .heal, .quality, .linkQuality,
       .newHardwareAddress, .unknownHost, .attack, .on:
       true
     }
@@ -551,7 +550,7 @@ extension TraceEvent {
   var isDisturbance: Bool {
     switch self {
     case .incident, .noticed: true
-    case .sent, .agreed, .discarded, .transition, .installed, .removed, .expired, .taken,
+    case .sent, .named, .moved, .discarded, .transition, .installed, .removed, .expired, .taken,
       .announced, .learned,
       .spinning:
       false

@@ -1,11 +1,14 @@
 // Which nodes held a virtual router's addresses, and when, as far as clients could reach them.
 
+import Failover
 import NetworkTypes
 import Simulator
 import VRRP
 
 package struct HoldingHistory: Sendable {
   private var spells: [VRID: [Spell]]
+  /// What the nodes themselves have recorded.
+  private(set) var moves: [(time: Instant, move: Move)] = []
 
   /// The nodes that held the addresses from `begin` until the next spell.
   package struct Spell: Sendable, Hashable {
@@ -42,6 +45,7 @@ package struct HoldingHistory: Sendable {
   }
 
   mutating func record(_ step: Step, _ picture: ClusterPicture) {
+    for case .moved(_, let move) in step.trace { moves.append((step.time, move)) }
     guard step.trace.contains(where: \.mayMoveAddresses) else { return }
     for vrid in picture.vrids {
       let holders = picture.holders(vrid)
@@ -56,7 +60,7 @@ extension TraceEvent {
   fileprivate var mayMoveAddresses: Bool {
     switch self {
     case .incident, .installed, .removed, .expired, .taken: true
-    case .noticed, .sent, .agreed, .discarded, .transition, .announced, .learned, .spinning:
+    case .noticed, .sent, .named, .moved, .discarded, .transition, .announced, .learned, .spinning:
       false
     }
   }

@@ -73,7 +73,7 @@ extension Simulation {
   /// yield.
   private mutating func forgeAdvertisement(to victim: Int, _ random: inout SplitMix64) {
     guard let configuration = hosts[victim].configurations.first, let family = configuration.families.first,
-      let holder = hosts.lazy.compactMap({ $0.vipd?.configuration(of: configuration.vrid) }).map(\.priority).min(),
+      let holder = hosts.lazy.compactMap({ $0.vipd?.routers[configuration.vrid]?.configuration }).map(\.priority).min(),
       !family.peers.isEmpty
     else { return }
     let peer = family.peers[random.below(family.peers.count)]
@@ -101,11 +101,13 @@ extension Simulation {
     func flag() -> Bool { attacker.random.happens(perMille: 500) }
     let routers = hosts[victim].configurations.map { configuration in
       let priority: Priority = flag() ? .least : .addressOwner
-      return Hello.Router(
-        vrid: configuration.vrid, role: flag() ? .active(.contending(priority)) : .backup(priority),
-        healthyPriority: priority, interval: configuration.interval, silence: .zero, namesReceiver: flag(),
-        lacksAdvertisements: flag(), isRequest: flag(), isConsent: flag(),
-        addresses: configuration.addresses.map { AddressDigest($0.address.address) })
+      var report = Hello.Router(
+        vrid: configuration.vrid, fitness: Fitness(priority: priority.rawValue), healthyPriority: priority,
+        interval: configuration.interval)
+      (report.isHolder, report.namesReceiver, report.isOffer, report.hasYielded) = (flag(), flag(), flag(), flag())
+      report.handover = flag() ? .toReceiver : .none
+      report.addresses = configuration.addresses.map { AddressDigest($0.address.address) }
+      return report
     }
     let header = Envelope.Header(
       lane: .states, cluster: shortDigest(of: []), from: member.address, to: member.ownAddress,

@@ -52,6 +52,8 @@ package struct Scenario: Equatable, Sendable {
     case unheld(router: String, atMost: Duration)
     /// Until the next entry, several nodes hold the addresses for at most this time.
     case contested(router: String, atMost: Duration)
+    /// Until the next entry, the history gets one entry for each step from one of these holders to the next, and no other.
+    case moves(router: String, [String])
     /// After this time, the client's neighbor table leads to this node.
     case found(client: String, router: String, at: String, within: Duration)
   }
@@ -106,7 +108,7 @@ extension Scenario {
       script[index].expectations.map { expectation in
         switch expectation {
         case .held(_, _, let within), .found(_, _, _, let within): (script[index].time + within, index, expectation)
-        case .kept, .unheld, .contested: (end(of: index), index, expectation)
+        case .kept, .unheld, .contested, .moves: (end(of: index), index, expectation)
         }
       }
     }
@@ -140,6 +142,12 @@ extension Scenario {
     case .contested(let router, let most):
       let time = examination.history.contested(vrid(of: router), from: begin, to: end)
       return isMet(time <= most, "two nodes held them for \(time)")
+    case .moves(let router, let holders):
+      let moves = examination.history.moves.filter {
+        (begin...end).contains($0.time) && $0.move.virtualRouter == router
+      }
+      let steps = moves.map { [$0.move.from ?? "nobody", $0.move.to ?? "nobody"] }
+      return isMet(steps == zip(holders, holders.dropFirst()).map { [$0, $1] }, "the history has \(steps)")
     case .found(let client, let router, let node, _):
       let addresses = blueprint.routers.first { $0.name == router }?.addresses.map(\.address) ?? []
       let found = addresses.map { picture.neighbors[client]?[$0] ?? "no node" }

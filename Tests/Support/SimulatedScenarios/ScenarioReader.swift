@@ -220,6 +220,8 @@ extension Words {
     case "link":
       let node = try next()
       return [.incident(try isUp() ? .linkUp(node) : .linkDown(node))]
+    case "hang": return [.incident(.hang(try next(), isHanging: true))]
+    case "unhang": return [.incident(.hang(try next(), isHanging: false))]
     case "manual": return [.incident(.manual(try next(), isThere: try isUp()))]
     case "tracker":
       let tracker = try next()
@@ -343,6 +345,11 @@ extension Words {
     if take("unheld") {
       try expect("for at most")
       return .unheld(router: first, atMost: try duration())
+    }
+    if take("moves") {
+      var holders = [try next()]
+      while take(">") { holders.append(try next()) }
+      return .moves(router: first, holders)
     }
     if take("held") {
       try expect("twice for at most")

@@ -91,6 +91,7 @@ extension Scenario.Expectation {
       "\(nodes.isEmpty ? "nobody" : nodes.joined(separator: " and ")) active for \(router) within \(within.text)"
     case .kept(let node, let router): "\(node) keeps \(router)"
     case .unheld(let router, let most): "\(router) unheld for at most \(most.text)"
+    case .moves(let router, let holders): "\(router) moves \(holders.joined(separator: " > "))"
     case .contested(let router, let most): "\(router) held twice for at most \(most.text)"
     case .found(let client, let router, let node, let within):
       "\(client) finds \(router) at \(node) within \(within.text)"

@@ -20,7 +20,7 @@ package struct Transcript: Sendable {
   /// Discards that are already in the transcript.
   private var discarded: Set<TraceEvent> = []
   /// What each node's last line says, if it is a request or a release. They are repeated.
-  private var agreed: [String: TraceEvent] = [:]
+  private var requests: [String: TraceEvent] = [:]
 
   init(of cluster: SimulatedCluster, detail: Detail) {
     self.detail = detail
@@ -60,7 +60,7 @@ package struct Transcript: Sendable {
   }
 
   private mutating func write(_ time: Instant, _ subject: String, _ words: String) {
-    agreed[subject] = nil
+    requests[subject] = nil
     let padding = String(repeating: " ", count: max(0, 8 - subject.utf8.count))
     lines.append("\(time.transcriptText)  \(subject)\(padding)  \(words)")
   }
@@ -107,12 +107,13 @@ package struct Transcript: Sendable {
           + (announcement.holder == announcement.node ? "" : " at \(announcement.holder)"))
     case .learned(let client, let address, let node):
       write(time, client, "finds \(address) at \(node)")
-    case .agreed(let node, let other, let vrid, let isConsent):
-      guard detail == .everything || agreed[node] != event else { return }
+    case .named(let node, let successor, let vrid):
+      guard detail == .everything || requests[node] != event else { return }
+      write(time, node, "\(name(vrid)): asks \(successor) to take over")
+      requests[node] = event
+    case .moved(let node, let move):
       write(
-        time, node,
-        "\(name(vrid)): " + (isConsent ? "lets \(other) take over" : "asks \(other) whether it may take over"))
-      agreed[node] = event
+        time, node, "\(move.virtualRouter): records \(move.from ?? "no node") → \(move.to ?? "no node"): \(move.cause)")
     case .discarded(let node, let reason, let vrid):
       guard detail == .everything || discarded.insert(event).inserted else { return }
       write(time, node, "\(vrid.map { name($0) } ?? "vrid unknown"): discards an advertisement: \(reason.rawValue)")
@@ -163,6 +164,7 @@ package struct Transcript: Sendable {
     case .addressNotOn(let interface, let address): "\(interface) does not hold \(address)"
     case .networkMissing(let address): "no interface for \(address)"
     case .networkFailed(let cause): cause
+    case .leaseNotRenewed: "its leases are not renewed"
     case .addressesRefused(let words): "addresses refused: \(words)"
     case .addressesRemoved(let words): words
     case .trackerDown(let tracker): "\(tracker) is down"
@@ -211,6 +213,7 @@ extension ExternalEvent: CustomStringConvertible {
     case .linkDown(let node): "link \(node) down"
     case .linkUp(let node): "link \(node) up"
     case .flush(let node): "flush \(node)"
+    case .hang(let node, let isHanging): "\(isHanging ? "hang" : "unhang") \(node)"
     case .manual(let node, let isThere): "manual \(node) \(isThere ? "up" : "down")"
     case .tracker(let tracker, let node, let isUp): "tracker \(tracker) on \(node) \(isUp ? "up" : "down")"
     case .reload(let node, _): "reload \(node)"

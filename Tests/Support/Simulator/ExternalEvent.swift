@@ -24,6 +24,8 @@ public enum ExternalEvent: Sendable, Hashable {
   case thaw(String)
   /// For this time, the node handles no deadlines, but still handles what arrives.
   case stall(String, Duration)
+  /// The thread that changes addresses hangs from now on, or continues. The rest of vipd runs.
+  case hang(String, isHanging: Bool)
   /// The host loses carrier on the network that VRRP uses, and its kernel reports that.
   case linkDown(String)
   case linkUp(String)

@@ -16,6 +16,11 @@ package struct Host: Sendable {
   /// Nil if vipd does not run.
   package var vipd: Node? { didSet { due = vipd?.nextDeadline } }
   private(set) var due: Instant?
+  /// vipd's thread for addresses, and what it has still to do.
+  var reconciler = Reconciler()
+  var wanted: Wanted?
+  var announcements: [(vrid: VRID, all: [Failover.Announcement])] = []
+  var isReconcilerHanging = false
   /// What vipd last said about itself.
   var damped: [VRID: Instant] = [:]
   /// vipd got SIGTERM, and waits for successors.
@@ -114,6 +119,7 @@ package struct Host: Sendable {
 
   mutating func loseProcess() {
     vipd = nil
+    (reconciler, wanted, announcements, isReconcilerHanging) = (Reconciler(), nil, [], false)
     isStopping = false
     startsAgain = false
     isFrozen = false

@@ -14,34 +14,69 @@ extension Simulation {
     }.map(\.name)
   }
 
+  /// The thread for addresses reads the kernel's links and addresses.
+  mutating func look(on node: Int) {
+    guard !hosts[node].isReconcilerHanging, hosts[node].vipd != nil else { return }
+    let interfaces = hosts[node].interfaces
+    hosts[node].reconciler.see(interfaces)
+    handle(.interfaces(interfaces), on: node)
+  }
+
+  /// The thread for addresses does what the node has asked for, with the daemon's own reconciler.
+  mutating func reconcile(on node: Int) -> (KernelReport?, hasChanged: Bool) {
+    guard !hosts[node].isReconcilerHanging, hosts[node].wanted != nil || !hosts[node].announcements.isEmpty else {
+      return (nil, false)
+    }
+    var kernel = RecordingKernel(now: now)
+    let wanted = hosts[node].wanted.take()
+    let confirmation = wanted.map { hosts[node].reconciler.reconcile($0, on: &kernel) }
+    for (vrid, holding) in hosts[node].held.sorted(by: { $0.key < $1.key }) {
+      release(holding.places.filter(kernel.removed.contains), of: vrid, on: node)
+    }
+    for holding in wanted?.holdings ?? [] {
+      for (places, lease) in kernel.leased {
+        let own = holding.places.filter(places.contains)
+        if !own.isEmpty { hold(own, of: holding.vrid, lease, on: node) }
+      }
+    }
+    let announcements = hosts[node].announcements
+    hosts[node].announcements = []
+    for (vrid, all) in announcements {
+      kernel.announced = []
+      hosts[node].reconciler.announce(all, on: &kernel)
+      for announcement in kernel.announced { announce(announcement, of: vrid, from: node) }
+    }
+    return (confirmation, kernel.hasChanged)
+  }
+
   /// Installs addresses or renews their lease. Addresses whose lease has ended are installed again.
-  mutating func hold(_ change: AddressChange, _ lease: Duration?, on node: Int) {
-    let known = hosts[node].held[change.vrid]
-    let new = change.places.filter { known?.places.contains($0) != true }
+  private mutating func hold(_ places: [AddressPlacement], of vrid: VRID, _ lease: Duration?, on node: Int) {
+    let known = hosts[node].held[vrid]
+    let new = places.filter { known?.places.contains($0) != true }
     var holding = known ?? Host.Holding()
     holding.places += new
-    let installed = new.map { place in address(at: place, change.vrid, on: node) }
+    let installed = new.map { place in address(at: place, vrid, on: node) }
     holding.addresses += installed
     holding.end = lease.map { now + $0 }
-    hosts[node].held[change.vrid] = holding
-    if known?.end == nil, let lease { queue.add(.leaseEnd(change.vrid, node: node), at: now + lease) }
-    if !installed.isEmpty { trace.append(.installed(hosts[node].name, change.vrid, installed)) }
+    hosts[node].held[vrid] = holding
+    if known?.end == nil, let lease { queue.add(.leaseEnd(vrid, node: node), at: now + lease) }
+    if !installed.isEmpty { trace.append(.installed(hosts[node].name, vrid, installed)) }
   }
 
   /// The address as vipd's file defines it.
   private func address(at place: AddressPlacement, _ vrid: VRID, on node: Int) -> VirtualAddress {
-    let named = hosts[node].vipd?.configuration(of: vrid)?.addresses
+    let named = hosts[node].vipd?.routers[vrid]?.configuration.addresses
     return named?.first { $0.address.address == place.address.address } ?? VirtualAddress(place.address)
   }
 
-  mutating func release(_ change: AddressChange, on node: Int) {
-    guard var holding = hosts[node].held[change.vrid] else { return }
-    let left = holding.places.indices.filter { !change.places.contains(holding.places[$0]) }
+  private mutating func release(_ places: [AddressPlacement], of vrid: VRID, on node: Int) {
+    guard var holding = hosts[node].held[vrid] else { return }
+    let left = holding.places.indices.filter { !places.contains(holding.places[$0]) }
     let removed = holding.places.indices.filter { !left.contains($0) }.map { holding.addresses[$0] }
     holding.addresses = left.map { holding.addresses[$0] }
     holding.places = left.map { holding.places[$0] }
-    hosts[node].held[change.vrid] = holding.places.isEmpty ? nil : holding
-    if !removed.isEmpty { trace.append(.removed(hosts[node].name, change.vrid, removed)) }
+    hosts[node].held[vrid] = holding.places.isEmpty ? nil : holding
+    if !removed.isEmpty { trace.append(.removed(hosts[node].name, vrid, removed)) }
   }
 
   /// Another program removes what vipd has installed.
@@ -61,6 +96,42 @@ extension Simulation {
     hosts[node].held[vrid] = nil
     trace.append(.expired(hosts[node].name, vrid, holding.addresses))
     deliver(.addresses, to: node)
+  }
+}
+
+/// Accepts all that the reconciler asks for, and records it for the simulation.
+private struct RecordingKernel: AddressKernel {
+  struct Frame {
+    var address: IPAddress
+    var hardwareAddress: MACAddress
+    var interfaceIndex: Int
+  }
+
+  let now: Instant
+  var removed: [AddressPlacement] = []
+  var leased: [(places: [AddressPlacement], lease: Duration?)] = []
+  var announced: [Frame] = []
+  var hasChanged = false
+
+  mutating func prepare(removing: [AddressPlacement], installing: [AddressPlacement]) { hasChanged = true }
+
+  mutating func install(_ places: [AddressPlacement], lease: Duration?) -> Results { renew(places, lease: lease) }
+
+  mutating func renew(_ places: [AddressPlacement], lease: Duration?) -> Results {
+    leased.append((places, lease))
+    return places.map { _ in .success(()) }
+  }
+
+  mutating func remove(_ places: [AddressPlacement]) -> Results {
+    removed += places
+    return places.map { _ in .success(()) }
+  }
+
+  /// The simulation has no routes.
+  func changeRoutes(removing: [Route], installing: [Route], lease: Duration?) -> [HostNetworkFailure] { [] }
+
+  mutating func announce(_ address: IPAddress, at hardwareAddress: MACAddress, on interface: NetworkInterface) {
+    announced.append(Frame(address: address, hardwareAddress: hardwareAddress, interfaceIndex: interface.index))
   }
 }
 
@@ -133,14 +204,13 @@ extension Simulation {
     }
   }
 
-  /// Requests and releases are part of the run's transcript; other hellos are not.
+  /// Requests to take over are part of the run's transcript; other hellos are not.
   private mutating func note(_ bytes: [UInt8], from node: Int) {
     guard let envelope = Envelope(bytes), let receiver = owners[envelope.header.receiver],
       let content = hosts[node].vipd?.members.openOwn(envelope)
     else { return }
-    for router in Hello(content.records)?.routers ?? [] where router.isRequest || router.isConsent {
-      trace.append(
-        .agreed(hosts[node].name, to: hosts[receiver].name, router.vrid, isConsent: router.isConsent))
+    for router in Hello(content.records)?.routers ?? [] where router.handover == .toReceiver {
+      trace.append(.named(hosts[node].name, successor: hosts[receiver].name, router.vrid))
     }
   }
 
@@ -149,7 +219,7 @@ extension Simulation {
       ? hosts.indices.filter { $0 != node } : owners[destination].map { [$0] } ?? []
   }
 
-  mutating func announce(_ announcement: Failover.Announcement, of vrid: VRID, from node: Int) {
+  private mutating func announce(_ announcement: RecordingKernel.Frame, of vrid: VRID, from node: Int) {
     let frame = claim(of: announcement.address, at: announcement.hardwareAddress)
     var passages: [Passage] = []
     for client in clients.indices {

@@ -146,6 +146,10 @@ extension Simulation {
     case .freeze(let name): hosts[networks.number(of: name)].isFrozen = true
     case .thaw(let name): thaw(networks.number(of: name))
     case .stall(let name, let duration): hosts[networks.number(of: name)].stalledUntil = now + duration
+    case .hang(let name, let isHanging):
+      let node = networks.number(of: name)
+      hosts[node].isReconcilerHanging = isHanging && hosts[node].vipd != nil
+      deliver(.addresses, to: node)
     case .linkDown(let name): setLink(of: networks.number(of: name), on: interface, isUp: false)
     case .linkUp(let name): setLink(of: networks.number(of: name), on: interface, isUp: true)
     case .flush(let name): flush(networks.number(of: name))
@@ -191,6 +195,7 @@ extension Simulation {
     hosts[node].isSpinning = false
     trace.append(.noticed(hosts[node].name, .started(vipd.configurations)))
     if let drain = hosts[node].drain { take(.drain(drain), on: node) }
+    hosts[node].reconciler.see(hosts[node].interfaces)
     handle(.start(hosts[node].interfaces), on: node)
     for tracker in hosts[node].configurations.trackerNames {
       queue.add(.firstCheck(tracker, node: node), at: now + Self.firstCheckDelay)
@@ -241,22 +246,22 @@ extension Simulation {
     case .envelope(let envelope): handle(.envelope(envelope), on: node)
     case .tracker(let tracker, let isUp):
       trace.append(.noticed(name, .tracker(tracker, isUp: isUp)))
-      handle(.tracker(tracker, isUp: isUp), on: node)
+      handle(.tracker(tracker, TrackerResult(isUp: isUp)), on: node)
     case .link(let isUp):
       trace.append(.noticed(name, .link(isUp: isUp)))
-      handle(.interfaces(hosts[node].interfaces), on: node)
-    case .addresses: handle(.interfaces(hosts[node].interfaces), on: node)
+      look(on: node)
+    case .addresses: look(on: node)
     case .reload where hosts[node].isStopping: break
     case .reload:
       let configurations = hosts[node].configurations
       trace.append(.noticed(name, .reloaded(configurations)))
       // Check new trackers before the file takes effect. An unchecked tracker counts as down, and could move the addresses.
       var reports: [String: Bool] = [:]
-      for tracker in configurations.trackerNames where hosts[node].vipd?.isTracking(tracker) == false {
+      for tracker in configurations.trackerNames where hosts[node].vipd?.conditions.trackers[tracker] == nil {
         reports[tracker] = hosts[node].trackers[tracker] ?? true
         trace.append(.noticed(name, .tracker(tracker, isUp: reports[tracker] ?? true)))
       }
-      handle(.file(configurations, trackers: reports), on: node)
+      handle(.file(configurations, trackers: reports.mapValues { TrackerResult(isUp: $0) }), on: node)
     case .drain(let drain):
       hosts[node].drain = drain
       trace.append(.noticed(name, .drained(isForced: drain?.isForced)))
@@ -271,14 +276,14 @@ extension Simulation {
   }
 
   private mutating func receive(_ datagram: ReceivedDatagram, on node: Int) {
-    if let discarded = hosts[node].vipd?.discards(datagram) {
+    if let discarded = hosts[node].vipd.flatMap({ Reception.discards(datagram, for: $0.routers) }) {
       trace.append(.discarded(hosts[node].name, discarded.reason, discarded.vrid))
     }
     handle(.datagram(datagram), on: node)
   }
 
   private mutating func serveDeadline(of node: Int) {
-    // The second event is for leases.
+    // One event may make another one due, such as hellos.
     for _ in 0..<2 where hosts[node].due.map({ $0 <= now }) ?? false {
       handle(.deadline, on: node, isRoutine: true)
     }
@@ -288,16 +293,19 @@ extension Simulation {
     }
   }
 
-  mutating func handle(_ event: Node.Event, on node: Int, isRoutine: Bool = false) {
+  mutating func handle(_ event: NodeEvent, on node: Int, isRoutine: Bool = false) {
     if !isRoutine { hosts[node].isSpinning = false }
     let directives = hosts[node].vipd?.handle(event, at: now) ?? []
     if !isRoutine, !event.isPacket || directives.contains(where: \.isTransition) { noteDamping(of: node) }
     let isRoutine = isRoutine && !directives.contains(where: \.isTransition)
-    var hasChanged = false
-    for directive in directives { hasChanged = perform(directive, on: node, isRoutine: isRoutine) || hasChanged }
+    // As in the daemon, reports come last.
+    for directive in directives where !directive.isReport { perform(directive, on: node, isRoutine: isRoutine) }
+    let (confirmation, hasChanged) = reconcile(on: node)
+    for directive in directives where directive.isReport { perform(directive, on: node, isRoutine: isRoutine) }
+    if let confirmation { handle(.confirmed(confirmation), on: node) }
+    if hasChanged { look(on: node) }
     if directives.contains(where: \.isJoin) { handle(.notJoined([:]), on: node) }
     if directives.contains(.countTraffic) { handle(.traffic(traffic(of: node)), on: node) }
-    if hasChanged { handle(.interfaces(hosts[node].interfaces), on: node) }
     // Programs and units take no time.
     for case .transition(_, let configuration) in directives where configuration.majority != nil {
       handle(.followers(configuration.vrid, .none), on: node)
@@ -309,29 +317,22 @@ extension Simulation {
   }
 
   private mutating func noteDamping(of node: Int) {
-    let damped = hosts[node].vipd?.damped ?? [:]
+    var damped: [VRID: Instant] = [:]
+    for router in hosts[node].vipd?.routers.map(\.self) ?? [] { damped[router.vrid] = router.participation.dampingEnd }
     guard damped != hosts[node].damped else { return }
     hosts[node].damped = damped
     trace.append(.noticed(hosts[node].name, .damped(damped)))
   }
 
-  /// - Returns: whether the kernel's addresses have changed.
-  private mutating func perform(_ directive: Directive, on node: Int, isRoutine: Bool) -> Bool {
+  private mutating func perform(_ directive: Directive, on node: Int, isRoutine: Bool) {
     switch directive {
     case .send(let transmission):
       send(transmission, from: node, isRoutine: isRoutine)
-    case .sendEnvelopes(let envelopes, _): send(envelopes, from: node)
+    case .sendEnvelopes(let envelopes): send(envelopes, from: node)
     case .listen(let filter, _): hosts[node].envelopeFilter = filter
-    case .install(let change, let lease):
-      hold(change, lease, on: node)
-      return true
-    case .renew(let change, let lease):
-      hold(change, lease, on: node)
-    case .remove(let change):
-      release(change, on: node)
-      return true
-    case .announce(let vrid, let announcements):
-      for announcement in announcements { announce(announcement, of: vrid, from: node) }
+    case .want(let wanted): hosts[node].wanted = wanted
+    case .announce(let vrid, let announcements): hosts[node].announcements.append((vrid, announcements))
+    case .moved(let move): trace.append(.moved(hosts[node].name, move))
     case .probe(let probes): for outgoing in probes { send(outgoing, from: node) }
     case .watch(let addresses): hosts[node].watched = Set(addresses.map(\.address))
     case .remember(let memory):
@@ -343,14 +344,13 @@ extension Simulation {
     case .transition(let transition, let configuration):
       trace.append(.transition(hosts[node].name, configuration.vrid, transition))
     case .join, .countTraffic,  // `handle` reports the result after all directives.
-      .filter, .connections, .membersChanged, .route, .repeatPrograms, .stopUnits, .log, .publish:
+      .filter, .connections, .membersChanged, .repeatPrograms, .stopUnits, .log, .publish:
       break  // The simulation has no connections, routes, programs, or logs.
     }
-    return false
   }
 }
 
-extension Node.Event {
+extension NodeEvent {
   fileprivate var isPacket: Bool {
     switch self {
     case .datagram, .frame, .envelope: true

@@ -4,7 +4,7 @@
 ///
 /// This does not use the standard library's functions for random values, because their results may change between versions.
 /// Recorded transcripts depend on these numbers.
-public struct SplitMix64: Sendable, Hashable {
+public struct SplitMix64: RandomNumberGenerator, Sendable, Hashable {
   private var state: UInt64
 
   public init(seed: UInt64) { state = seed }

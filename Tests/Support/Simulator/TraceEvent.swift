@@ -1,5 +1,6 @@
 // The events of a run, in order. Checkers, transcripts, and plans use only these, never the simulator's state.
 
+import Failover
 import NetworkTypes
 import VRRP
 
@@ -19,8 +20,10 @@ public enum TraceEvent: Sendable, Hashable {
   /// vipd on this node received an input other than an advertisement.
   case noticed(String, Notice)
   case sent(Sending)
-  /// A node asks another one for the addresses, or gives them to it.
-  case agreed(String, to: String, VRID, isConsent: Bool)
+  /// A holder asks another node to take over.
+  case named(String, successor: String, VRID)
+  /// A node adds this to the history.
+  case moved(String, Move)
   /// The VRID is nil if it could not be read.
   case discarded(String, DiscardReason, VRID?)
   case transition(String, VRID, Transition)

@@ -1,7 +1,7 @@
 // From a cluster file to networks, faults, and predictions, without a kernel.
 
 import Configuration
-import Simulator
+import Plan
 import Testing
 
 @testable import Testbed
@@ -54,12 +54,12 @@ struct PredictionTests {
     fault: Prediction, repair: Prediction
   ) {
     let router = cluster.virtualRouters[0]
-    var simulated = SimulatedRouter(router, in: cluster)
+    var predicted = PredictedRouter(router, in: cluster)
     let interval = router.interval.duration
     let node = cluster.nodes[0].name
     return (
-      simulated.predict(fault, on: node, isRepair: false, interval: interval),
-      simulated.predict(fault, on: node, isRepair: true, interval: interval)
+      predicted.predict(fault, on: node, isRepair: false, interval: interval),
+      predicted.predict(fault, on: node, isRepair: true, interval: interval)
     )
   }
 
@@ -69,19 +69,19 @@ struct PredictionTests {
   private let process = RehearsalFault.stubKilled(.process(name: "dockerd"), trackers: [docker])
   private let oneSecond = ClusterConfiguration.swarm(router: "interval: 1s")
 
-  /// Skew_Time of priority 150 at 1 s, which is 106/256 s, plus the latency of the simulated network.
+  /// Skew_Time of priority 150 at 1 s, which is 106/256 s.
   private let skew = Duration.milliseconds(414)...(.milliseconds(416))
 
   @Test(
     "A client waits for the service until the address has moved, and for a dead host until its successor takes over")
   func outages() throws {
     #expect(predict(.node(.daemonStopped), oneSecond).fault.outage == .zero ... .zero)
-    #expect(skew.contains(try #require(predict(.node(.daemonStopped), oneSecond).fault.movedWithin)))
+    #expect(predict(.node(.daemonStopped), oneSecond).fault.movedWithin == .zero)
     let death = try #require(predict(.node(.hostKilled), oneSecond).fault.outage)
     #expect(skew.contains(death.lowerBound - .seconds(2)) && skew.contains(death.upperBound - .seconds(3)))
     #expect(predict(.node(.linkCut), oneSecond).fault.holder == "swarm2")
     let dead = try #require(predict(service, oneSecond).fault.outage)
-    #expect(dead.lowerBound == .zero && skew.contains(dead.upperBound - .seconds(1)))
+    #expect(dead == .zero ... .seconds(1))
     #expect(predict(process, oneSecond).fault.outage == .zero ... .zero)
     #expect(predict(process, oneSecond).repair.holder == "swarm1")
   }
@@ -105,9 +105,9 @@ struct PredictionTests {
     let cluster = ClusterConfiguration.swarm(router: "preempt: false")
     let router = cluster.virtualRouters[0]
     let second = cluster.nodes[1].name
-    #expect(SimulatedRouter(router, in: cluster, holder: second).holder == second)
+    #expect(PredictedRouter(router, in: cluster, holder: second).holder == second)
     let failed: [NodeName: Set<TrackerName>] = [cluster.nodes[0].name: [Self.docker]]
-    #expect(SimulatedRouter(router, in: cluster, failed: failed).holder == second)
+    #expect(PredictedRouter(router, in: cluster, failed: failed).holder == second)
   }
 
   @Test("Faults follow from what the trackers check")

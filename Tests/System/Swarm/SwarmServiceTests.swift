@@ -32,6 +32,9 @@ struct SwarmServiceTests {
       try await swarm.holds("n1", nodes: ["n1", "n2", "n3"])
       let page = try swarm.run("docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl status", on: "n2")
       #expect(page.contains("swarm: OK  (as n2 sees it)") && page.contains("10.0.10.39  ingress  n1 "), "\(page)")
+      let history = try swarm.run(
+        "docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl history --json", on: "n2")
+      #expect(history.ranges(of: "\"cause\"").count <= 2, "one holder, and one move at most: \(history)")
       // On a busy machine, two nodes may have held the address for a moment at the start.
       try await eventually(within: DockerEngine.patience, "no other host claims the address") {
         (try? swarm.status("n1"))?.addressConflicts?.isEmpty == true

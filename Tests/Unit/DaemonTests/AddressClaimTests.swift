@@ -173,8 +173,7 @@ import VRRP
     #expect(conflicts.nextDeadline == at(31))
     let gone = [30, 31].map { conflicts.forget(at: at($0)) }
     #expect(gone == [[], [conflict(2)]])
-    #expect(conflicts.sorted.map(\.claim) == [conflict(1)])
-    #expect(conflicts.sorted.first?.sightings == AddressClaims.Sightings(first: at(10), last: at(30), count: 2))
+    #expect(conflicts.known == [conflict(1): AddressClaims.Sightings(first: at(10), last: at(30), count: 2)])
     // The host answers the next probe, a minute later.
     #expect(conflicts.forget(at: at(91)) == [] && !conflicts.record(conflict(1), at: at(91)))
     for number in 0..<100 { _ = conflicts.record(conflict(number), at: at(92)) }

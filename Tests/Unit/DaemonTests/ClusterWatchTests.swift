@@ -27,6 +27,11 @@ final class ClusterWatchTests {
     ControlEvent(kind: .transition, message: "transition \(number)")
   }
 
+  private static func move(_ second: Int, cause: String = "why") -> AddressMove {
+    AddressMove(
+      time: "2026-01-01T00:00:0\(second).000Z", virtualRouter: "ingress", from: nil, to: "swarm2", cause: cause)
+  }
+
   private func report(_ transitions: [ControlEvent] = []) -> [Record] {
     var report = NodeReport(status)
     report.transitions = transitions
@@ -46,10 +51,21 @@ final class ClusterWatchTests {
     var report = NodeReport(status)
     report.health.problems = [Problem("a_new_kind", virtualRouter: "ingress", "it fails", advice: "mend it")]
     report.transitions = [
-      ControlEvent(kind: .transition, message: "up", family: .ipv6, from: .backup, to: .active, cause: "why")
+      ControlEvent(kind: .transition, message: "up", family: .ipv6, from: .backup, to: .active)
     ]
+    report.moves = [Self.move(1)]
     let newer = report.records.flatMap { [Record(.init(99), value: [1]), Record($0.kind, value: $0.value + [7, 7])] }
     #expect(NodeReport(report.records) == report && NodeReport(newer) == report)
+  }
+
+  @Test("Each move is in the history once and in order, whichever nodes report it")
+  func moves() async throws {
+    for (peer, seconds) in [(0, [1, 3]), (1, [1, 2, 3]), (0, [3, 4])] {
+      var report = NodeReport(status)
+      report.moves = seconds.map { Self.move($0) }
+      await receive(report.records, from: peer)
+    }
+    #expect(daemon.history.moves == (1...4).map { Self.move($0) })
   }
 
   @Test("A repeated transition is published once, even if other nodes had hundreds in the meantime")

@@ -15,23 +15,23 @@ import VRRP
 
   @Test("A different interval or address list is reported once, until it is resolved; the advertisements still count")
   func intervalAndAddresses() async throws {
-    let bench = try Bench(Bench.clusterFile(interval: "1s"))
+    let bench = try Bench(Bench.clusterFile(interval: "20s"))
     let first = bench.agent.events.nextNumber
-    bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 200, addresses: ["10.0.0.9", "10.0.0.8"])
-    bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 200, addresses: ["10.0.0.9", "10.0.0.8"])
+    bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 4000, addresses: ["10.0.0.9", "10.0.0.8"])
+    bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 4000, addresses: ["10.0.0.9", "10.0.0.8"])
     try await eventually("received") { await bench.agent.status().peers.first?.advertisementsReceived == 2 }
     let words = [
-      "ingress: n2 (10.0.0.2) advertises every 2s, but this node's file says 1s: 'interval' must be the same on all nodes",
+      "ingress: n2 (10.0.0.2) advertises every 40s, but this node's file says 20s: 'interval' must be the same on all nodes",
       "ingress: n2 (10.0.0.2) has 10.0.0.8, which this node's file does not have: 'addresses' must be the same on all nodes",
     ]
     #expect(await problems(bench) == words)
     let peer = try #require(await bench.agent.status().peers.first)
     #expect(peer.mismatches == words)
-    #expect(peer.interval == .seconds(2) && peer.protocolVersion == 3 && peer.hopLimit == 255)
+    #expect(peer.interval == .seconds(40) && peer.protocolVersion == 3 && peer.hopLimit == 255)
     #expect(
       await bench.agent.status().virtualRouters.first?.activeRouter?.node == "n2", "its advertisements still count")
 
-    bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 100)
+    bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 2000)
     try await eventually("resolved") { await problems(bench).isEmpty }
     let reported = (bench.agent.events.events(from: first, limit: 256) ?? []).map(\.event.message)
     #expect(
@@ -41,15 +41,15 @@ import VRRP
 
   @Test("Two address owners are reported with their names")
   func twoOwners() async throws {
-    let bench = try Bench(Bench.clusterFile(interval: "1s", priorities: [255, 150, 100]))
-    bench.hear(from: "10.0.0.2", priority: priority(255), centiseconds: 100)
+    let bench = try Bench(Bench.clusterFile(interval: "40s", priorities: [255, 150, 100]))
+    bench.hear(from: "10.0.0.2", priority: priority(255), centiseconds: 4000)
     try await eventually("reported") {
       await problems(bench) == [
         "ingress: n2 (10.0.0.2) and this node both have priority 255, but only one node can own the addresses "
           + "(use 255 only for the host that permanently has them, or for none)"
       ]
     }
-    bench.hear(from: "10.0.0.3", priority: priority(100), centiseconds: 100)
+    bench.hear(from: "10.0.0.3", priority: priority(100), centiseconds: 4000)
     try await eventually("the other Active Router is reported") {
       await problems(bench).contains(
         "ingress: n3 (10.0.0.3) advertises priority 100, though this node owns the addresses (priority 255)")

@@ -63,7 +63,9 @@ struct HookTests {
       }
     }
     try await reaches("backup")
+    // Skew_Time depends on the last holder's interval.
     bench.hear(from: "10.0.0.2", priority: priority(250))
+    bench.hear(from: "10.0.0.2", priority: .releasing)
     try await reaches("active")
     bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 4000)
     try await reaches("backup")
@@ -97,10 +99,8 @@ struct HookTests {
     try await eventually("Active") { await isActive(bench) }
     // The last advertisement of the previous holder must not make the hook run again.
     bench.hear(from: "10.0.0.2", priority: priority(50))
-    try await eventually("received") {
-      await bench.agent.node.router(VRID(rawValue: 12)!)?.competingAdvertisements == 1
-    }
-    #expect(await bench.agent.node.router(VRID(rawValue: 12)!)?.repetitions == [])
+    try await eventually("received") { await bench.agent.node.routers[0].advertiser[.ipv4].received == 1 }
+    #expect(await bench.agent.node.routers[0].followers.deadline == nil)
     bench.hear(from: "10.0.0.2", priority: priority(50))
     try await eventually("the hook ran again", within: .seconds(30)) {
       listener.heard.contains("active active another node was Active too")
@@ -158,13 +158,15 @@ struct HookTests {
       TransitionHistory(try LastingFile("history.jsonl", beside: "\(directory)/vipd.sock", owner: nil))
     }
     let history = try open()
-    for number in 1...2500 { history.append(ControlEvent(kind: .transition, message: "\(number)")) }
+    history.add([AddressMove(Move(virtualRouter: "ingress", from: nil, to: "n1", cause: "why"))])
+    for number in 1...3500 { history.append(ControlEvent(kind: .transition, message: "\(number)")) }
     #expect(history.transitions.count == 1000)
-    #expect(history.transitions.first?.message == "1501" && history.transitions.last?.message == "2500")
+    #expect(history.transitions.first?.message == "2501" && history.transitions.last?.message == "3500")
     history.flush()
     let size = try #require(SmallFile.text("\(directory)/history.jsonl")).utf8.count
     #expect(size < 2000 * 100, "the file does not grow without a limit")
     #expect(try open().transitions == history.transitions, "another daemon loads the same history")
+    #expect(try open().moves.map(\.cause) == ["why"], "transitions do not displace moves")
   }
 
   @Test("A state that was written, but not yet shortened, is loaded")

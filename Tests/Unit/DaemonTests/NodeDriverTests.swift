@@ -35,15 +35,14 @@ import VRRP
     await bench.end()
   }
 
-  @Test("FSM-11: removes the addresses, then advertises to the winner only")
+  @Test("FSM-11: advertises to the winner only, and removes the addresses")
   func yields() async throws {
     let bench = try Bench()
     try await bench.becomesActive()
     bench.host.clearCalls()
     bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 4000)
-    try await eventually("removed, then advertised to the winner") {
-      bench.host.calls.drop { $0 != .removed(["10.0.0.9/24"]) }.dropFirst().first
-        == .sent(priority(200), to: IPAddress("10.0.0.2")!)
+    try await eventually("advertised to the winner, and removed") {
+      bench.host.calls.suffix(2) == [.sent(priority(200), to: IPAddress("10.0.0.2")!), .removed(["10.0.0.9/24"])]
     }
     let router = try #require(await bench.agent.status().virtualRouters.first)
     #expect(router.activeRouter?.node == "n2")
@@ -206,7 +205,7 @@ import VRRP
         subject: "eth0", operation: "add 10.0.0.9/24", cause: "no buffer space available", code: ENOBUFS))
     let vrid = VRID(rawValue: 12)!
     try await eventually("failed twice", within: .seconds(30)) {
-      await bench.agent.node.router(vrid)?.installFailure?.pause == .seconds(10)
+      await bench.agent.node.routers[vrid]?.troubles.pause == .seconds(10)
     }
     await bench.end()
   }
@@ -229,7 +228,7 @@ import VRRP
   func takenAgainAndAgain() async throws {
     let bench = try Bench()
     try await bench.becomesActive()
-    for number in 1...(AddressLosses.most + 1) {
+    for number in 1...(AddressTroubles.mostLosses + 1) {
       bench.host.change { $0[0].addresses.removeAll { $0.isOurs } }
       try await eventually("the removal is counted") {
         await bench.agent.status().virtualRouters.first?.addressesLost == number

@@ -200,16 +200,16 @@ import VRRP
     await bench.end()
   }
 
-  @Test("Changing to multicast and back: the node leaves the election, joins or leaves the group, and starts again")
+  @Test("Changing to multicast and back: the node joins or leaves the group, and stays the holder")
   func transport() async throws {
     let bench = try await activeBench()
+    let transitions = await bench.agent.node.routers[0].statistics.transitions
     bench.host.clearCalls()
     bench.rewriteFile(Bench.clusterFile(keys: ["transport: multicast"]))
     _ = await bench.agent.reload()
     let group = IPFamily.ipv4.vrrpGroup
     try await eventually("advertises to the group") { bench.host.checksumForms[group] != nil }
     #expect(bench.host.memberships == [GroupMembership(group: group, interfaceIndex: 2)])
-    #expect(bench.host.calls.contains(.sent(.releasing, to: IPAddress("10.0.0.2")!)), "priority 0 to the peers")
     #expect(bench.host.filter?.groups.map(\.vrids) == [[12], []] && bench.host.filter?.vrids == [])
 
     bench.host.clearCalls()
@@ -217,12 +217,12 @@ import VRRP
     _ = await bench.agent.reload()
     try await eventually("advertises to its peers") { bench.host.checksumForms[IPAddress("10.0.0.3")!] != nil }
     #expect(bench.host.memberships.isEmpty)
-    #expect(bench.host.calls.contains(.sent(.releasing, to: group)), "priority 0 to the group")
+    #expect(await bench.agent.node.routers[0].statistics.transitions == transitions)
     await bench.end()
   }
 }
 
 extension NodeDriver {
   fileprivate var isCheckingNewTrackers: Bool { !trackers.candidates.isEmpty }
-  fileprivate var interfaceCount: Int { node.interfaces.count }
+  fileprivate var interfaceCount: Int { node.host.interfaces.count }
 }

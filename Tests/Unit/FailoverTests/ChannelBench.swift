@@ -94,12 +94,13 @@ struct ChannelBench {
     return true
   }
 
-  mutating func tell(_ host: Int, _ event: Node.Event) {
+  mutating func tell(_ host: Int, _ event: NodeEvent) {
     for directive in hosts[host].node?.handle(event, at: now) ?? [] {
       switch directive {
-      case .sendEnvelopes(let envelopes, _): for envelope in envelopes { send(envelope, from: host) }
+      case .sendEnvelopes(let envelopes): for envelope in envelopes { send(envelope, from: host) }
       case .listen(let filter, _): hosts[host].filter = filter
       case .remember(let memory): hosts[host].memory = memory
+      case .want(let wanted): tell(host, .confirmed(KernelReport(number: wanted.number)))
       case .log(let message): hosts[host].log.append(message.text)
       default: break
       }
@@ -122,7 +123,7 @@ struct ChannelBench {
     }
   }
 
-  func isActive(_ host: Int) -> Bool { hosts[host].node?.isActive(vrid(12)) == true }
+  func isActive(_ host: Int) -> Bool { hosts[host].node?.routers.isActive(vrid(12)) == true }
 
   /// What a host knows about its first member.
   func member(of host: Int) -> Member? { hosts[host].node?.members.first }

@@ -41,7 +41,7 @@ struct ChannelTests {
     let before = bench.sent.count
     bench.run(for: .seconds(9))
     let sent = bench.sent[before...].filter { $0.host == 0 }.map(\.envelope.bytes)
-    #expect(sent.count >= 27 && sent.allSatisfy { $0.count < 230 })
+    #expect(sent.count >= 27 && sent.allSatisfy { $0.count < 240 })
   }
 
   @Test("A node of the next version, with unknown records and longer ones, takes part as any other")

@@ -31,7 +31,7 @@ struct DoubtTests {
     }
     var expected: [DiscardReason: Int] = [.replay: 1, .signature: 1, .unknownKey: 1]
     if mode == .enforce { expected[.unsigned] = 1 }
-    #expect(node.node.routers[0].statistics[.ipv4].discarded == expected)
+    #expect(node.node.routers[0].advertiser[.ipv4].discarded == expected)
   }
 
   @Test("A Backup that did not run in time to ask for a holder asks before it takes over")

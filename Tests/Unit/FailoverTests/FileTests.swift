@@ -15,31 +15,30 @@ struct FileTests {
   func unchanged() {
     let own = [configuration(vrid: first, priority: 255), configuration(vrid: second)]
     var node = TestNode.started(own)
-    let before = node.node.routers.map(\.core)
-    let directives = node.handle(.file(own), at: at(.seconds(1)))
+    let before = node.node.routers.map(\.election.router)
+    let directives = node.handle(.file(own), at: at(.milliseconds(100)))
     #expect(directives.withoutHellos.allSatisfy { if case .filter = $0 { true } else { false } })
-    #expect(node.node.routers.map(\.core) == before)
+    #expect(node.node.routers.map(\.election.router) == before)
   }
 
   @Test("A new virtual router starts, a removed one leaves, and the others are not touched")
   func addedAndRemoved() {
     var node = TestNode.started([configuration(vrid: first, priority: 255), configuration(vrid: second, priority: 255)])
-    let kept = node.node.router(second)?.core
+    let kept = node.node.routers[second]?.election.router
     let third = vrid(14)
     let file = [configuration(name: "third", vrid: third), configuration(vrid: second, priority: 255)]
-    let directives = node.handle(.file(file), at: at(.seconds(1)))
+    let directives = node.handle(.file(file), at: at(.milliseconds(990)))
     #expect(transitions(directives) == ["14 initialize → backup"])
     #expect(sent(directives) == [0])
-    #expect(
-      !directives.contains { if case .remove = $0 { true } else { false } }, "another node may still take over")
+    #expect(wanted(directives) == [second, first], "another node may still take over")
     #expect(node.node.routers.map(\.vrid) == [third, second, first], "in the new file's order")
-    #expect(node.node.router(second)?.core == kept)
-    #expect(node.node.router(first)?.blocker == .removed && node.node.isLeaving)
+    #expect(node.node.routers[second]?.election.router == kept)
+    #expect(node.node.routers[first]?.blocker == .removed && node.node.routers.contains(where: \.election.isLeaving))
 
     let successor = advertisement(100, from: "low", vrid: first)
     #expect(transitions(node.hear(successor, at: at(.seconds(2)))) == ["12 active → initialize"])
     _ = node.handle(.deadline, at: at(.seconds(3)))
-    #expect(node.node.router(first) == nil, "removed after its connections have moved")
+    #expect(node.node.routers[first] == nil, "removed after its connections have moved")
   }
 
   @Test("A removed virtual router stays Active if it is added again before it has left")
@@ -48,7 +47,7 @@ struct FileTests {
     var node = TestNode.started(own)
     _ = node.handle(.file([]), at: at(.seconds(1)))
     #expect(sent(node.handle(.file(own), at: at(.milliseconds(1100)))) == [255])
-    #expect(node.node.router(first)?.blocker == nil && !node.node.isLeaving)
+    #expect(node.node.routers[first]?.blocker == nil && !node.node.routers.contains(where: \.election.isLeaving))
   }
 
   @Test("A blocker affects only its own virtual router, also after a file change")
@@ -60,7 +59,7 @@ struct FileTests {
       at: at(.seconds(2)))
     #expect(node.node.routers.map(\.blocker) == [.interfaceDown("eth0"), nil])
     #expect(node.states == [.initialize, .backup])
-    #expect(node.node.router(first)?.core.priority == priority(120))
+    #expect(node.node.routers[first]?.participation.priority == priority(120))
   }
 
   @Test("A changed name or priority does not move an address")
@@ -70,6 +69,22 @@ struct FileTests {
     let directives = node.handle(.file([configuration(name: "front", priority: 150)]), at: at(.seconds(5)))
     #expect(sent(directives) == [150] && transitions(directives) == [])
     #expect(node.node.configurations.map(\.name) == ["front"] && node.states == [.active])
+  }
+
+  @Test("Another version, transport, interval, or address is advertised at once, and moves nothing")
+  func otherParameters() {
+    var node = TestNode.started([configuration(priority: 255)])
+    var new = configuration(
+      priority: 255, every: 200, addresses: ["10.0.0.39/24", "10.0.0.40/24"], transport: .multicast)
+    (new.version, new.password) = (.v2, SimplePassword("secret"))
+    let directives = node.handle(.file([new]), at: at(.milliseconds(500)))
+    let all = directives.compactMap { if case .send(let transmission) = $0 { transmission } else { nil } }
+    #expect(all.map(\.advertisement.version) == [.v2] && all.map(\.advertisement.interval) == [every(200)])
+    #expect(all.map(\.advertisement.password) == [new.password])
+    #expect(all.flatMap(\.datagrams).map(\.destination) == [IPFamily.ipv4.vrrpGroup] && transitions(directives) == [])
+    #expect(node.interfaces[0].addresses.count(where: \.isOurs) == 2)
+    let next = node.pass(.deadline, at: at(.milliseconds(500)))
+    #expect(next.contains { if case .announce(_, let all) = $0 { all.count == 2 } else { false } })
   }
 
   @Test("A changed VRID does not move an address")
@@ -86,14 +101,12 @@ struct FileTests {
 
   @Test(
     "For a change that cannot be applied in place, it sends priority 0 and starts again",
-    arguments: ["interface", "transport", "version", "families", "owner"])
+    arguments: ["interface", "families", "owner"])
   func otherGround(what: String) throws {
     let own = configuration(priority: what == "owner" ? 200 : 100).on("eth0")
     var new = own
     switch what {
     case "interface": new = own.on("eth1")
-    case "transport": new.transport = .multicast
-    case "version": new.version = .v2
     case "families": new.families = configuration(families: [.ipv4, .ipv6]).on("eth0").families
     default: new.priority = .addressOwner
     }
@@ -118,14 +131,16 @@ struct FileTests {
     var node = TestNode([configuration(trackers: [docker])])
     _ = node.handle(.tracker("docker", isUp: true), at: at(.zero))
     _ = node.start(at: at(.zero))
-    #expect(node.node.routers[0].core.priority == priority(100))
+    #expect(node.node.routers[0].participation.priority == priority(100))
     // The driver checks new trackers before it passes the file to the node.
-    _ = node.handle(.file([configuration(trackers: [docker, proxy])], trackers: ["proxy": true]), at: at(.seconds(1)))
-    #expect(node.node.routers[0].core.priority == priority(100))
+    _ = node.handle(
+      .file([configuration(trackers: [docker, proxy])], trackers: ["proxy": TrackerResult(isUp: true)]),
+      at: at(.seconds(1)))
+    #expect(node.node.routers[0].participation.priority == priority(100))
     _ = node.handle(.file([configuration(trackers: [proxy])]), at: at(.seconds(2)))
-    #expect(node.node.trackers == ["proxy": true])
+    #expect(node.node.conditions.trackers == ["proxy": TrackerResult(isUp: true)])
     _ = node.handle(.file([configuration(trackers: [docker])]), at: at(.seconds(3)))
-    #expect(node.node.routers[0].core.priority == priority(80))
+    #expect(node.node.routers[0].participation.priority == priority(80))
   }
 
   @Test("If a changed tracker no longer reports a weight, the one in the file applies")
@@ -133,8 +148,8 @@ struct FileTests {
     let file = [configuration(trackers: [TrackerWeight(tracker: "load", weight: -20)])]
     var node = TestNode.started(file)
     _ = node.handle(.tracker("load", isUp: true, weight: -50), at: at(.seconds(1)))
-    #expect(node.node.routers[0].core.priority == priority(50))
-    _ = node.handle(.file(file, trackers: ["load": true]), at: at(.seconds(2)))
-    #expect(node.node.routers[0].core.priority == priority(100))
+    #expect(node.node.routers[0].participation.priority == priority(50))
+    _ = node.handle(.file(file, trackers: ["load": TrackerResult(isUp: true)]), at: at(.seconds(2)))
+    #expect(node.node.routers[0].participation.priority == priority(100))
   }
 }

@@ -21,10 +21,11 @@ struct ParticipationTests {
     #expect(
       node.node.nextDeadline == at(.milliseconds(200)),
       "the earlier one asks for a holder an interval before it takes over")
-    #expect(node.node.router(second)?.core.nextDeadline == at(.microseconds(321_875)), "300 ms + 56/256 × 100 ms")
+    #expect(
+      node.node.routers[second]?.election.router.deadline == at(.microseconds(321_875)), "300 ms + 56/256 × 100 ms")
 
     _ = node.hear(advertisement(250, vrid: first), at: at(.milliseconds(100)))
-    #expect(node.node.router(second)?.core.activeRouter == nil)
+    #expect(node.node.routers[second]?.election.holder == nil)
     #expect(transitions(node.handle(.deadline, at: at(.milliseconds(322)))) == ["13 backup → active"])
     #expect(node.states == [.backup, .active])
   }
@@ -32,9 +33,9 @@ struct ParticipationTests {
   @Test("A deadline that fires early has no effect")
   func earlyDeadline() {
     var node = TestNode.started([configuration(vrid: first), configuration(vrid: second)])
-    let before = node.node.routers.map(\.core)
+    let before = node.node.routers.map(\.election.router)
     #expect(node.handle(.deadline, at: at(.seconds(1))).withoutHellos == [])
-    #expect(node.node.routers.map(\.core) == before)
+    #expect(node.node.routers.map(\.election.router) == before)
   }
 
   @Test("Stopping a node stops all its virtual routers, and a holder waits for a successor")
@@ -54,10 +55,10 @@ struct ParticipationTests {
     var node = TestNode.started([
       configuration(priority: 200, trackers: [TrackerWeight(tracker: "docker", weight: -120)])
     ])
-    #expect(node.node.router(first)?.core.priority == priority(80))
+    #expect(node.node.routers[first]?.participation.priority == priority(80))
     #expect(node.handle(.tracker("docker", isUp: true), at: at(.seconds(1))).withoutHellos == [])
-    #expect(node.node.router(first)?.core.priority == priority(200))
-    #expect(node.node.router(first)?.health.adjustments == [])
+    #expect(node.node.routers[first]?.participation.priority == priority(200))
+    #expect(node.node.routers[first]?.participation.health.adjustments == [])
   }
 
   @Test("Trackers: each virtual router has its own weight, and a holder advertises immediately")
@@ -67,8 +68,9 @@ struct ParticipationTests {
       configuration(vrid: second, priority: 100, trackers: [TrackerWeight(tracker: "proxy", weight: 20)]),
     ])
     _ = node.handle(.tracker("docker", isUp: true), at: at(.zero))
+    _ = node.handle(.tracker("proxy", isUp: false), at: at(.zero))
     _ = node.start(at: at(.zero))
-    _ = node.handle(.deadline, at: at(.milliseconds(3700)))
+    _ = node.handle(.deadline, at: at(.seconds(5)))
     #expect(node.states == [.active, .active])
 
     #expect(sent(node.handle(.tracker("docker", isUp: false), at: at(.seconds(5)))) == [80])
@@ -81,12 +83,13 @@ struct ParticipationTests {
   func release() {
     var node = TestNode([configuration(priority: 200, trackers: [TrackerWeight(tracker: "docker", weight: 0)])])
     #expect(transitions(node.start(at: at(.zero))) == [])
-    #expect(node.node.router(first)?.blocker == .trackerUnchecked("docker"))
+    #expect(node.node.routers[first]?.blocker == .trackerUnchecked("docker"))
     #expect(transitions(node.handle(.tracker("docker", isUp: true), at: at(.seconds(1)))) == ["12 initialize → backup"])
     _ = node.handle(.deadline, at: at(.milliseconds(4300)))
     let left = node.handle(.tracker("docker", isUp: false), at: at(.seconds(5)))
-    #expect(sent(left) == [0] && transitions(left) == ["12 active → initialize"])
-    #expect(node.node.router(first)?.statistics.lastTransition?.reason == .blocker(.trackerDown("docker")))
+    #expect(sent(left) == [0])
+    #expect(transitions(node.handle(.deadline, at: at(.milliseconds(6020)))) == ["12 active → initialize"])
+    #expect(node.node.routers[first]?.statistics.lastTransition?.reason == .blocker(.trackerDown("docker")))
   }
 
   @Test("Trackers: if a holder resumes a virtual router, its unchecked trackers count as up")
@@ -103,12 +106,12 @@ struct ParticipationTests {
     }
     let started = node.start(at: at(.zero))
     #expect(node.states == [.active, .initialize])
-    #expect(node.node.routers.map(\.health.priority) == [priority(100), priority(50)])
+    #expect(node.node.routers.map(\.participation.health.priority) == [priority(100), priority(50)])
     #expect(sent(started) == [100])
     _ = node.handle(.tracker("quorum", isUp: true), at: at(.milliseconds(5)))
-    #expect(node.node.routers.map(\.health.priority) == [priority(100), priority(50)])
+    #expect(node.node.routers.map(\.participation.health.priority) == [priority(100), priority(50)])
     _ = node.handle(.tracker("docker", isUp: false), at: at(.milliseconds(9)))
-    #expect(node.node.routers.map(\.health.priority) == [priority(50), priority(50)])
+    #expect(node.node.routers.map(\.participation.health.priority) == [priority(50), priority(50)])
   }
 
   @Test("Trackers: the priority is set before the node participates, so that the timers are correct")
@@ -119,7 +122,7 @@ struct ParticipationTests {
         trackers: [TrackerWeight(tracker: "docker", weight: -128), TrackerWeight(tracker: "gate", weight: 0)])
     ])
     _ = node.handle(.tracker("gate", isUp: true), at: at(.zero))
-    #expect(node.node.routers.first?.core.nextDeadline == at(.microseconds(3_609_375)), "as with priority 100")
+    #expect(node.node.routers.first?.election.router.deadline == at(.microseconds(3_609_375)), "as with priority 100")
   }
 
   @Test("Links: one virtual router leaves and returns by itself; a tracker can block it longer")
@@ -166,15 +169,15 @@ struct ParticipationTests {
     _ = node.handle(.drain(Drain(isForced: false)), at: at(.zero))
     _ = node.start(at: at(.zero))
     #expect(node.node.routers.map(\.blocker) == [.drained(isForced: false), .drained(isForced: false)])
-    #expect(node.node.routers.map(\.core.priority) == [.least, .least])
+    #expect(node.node.routers.map(\.participation.priority) == [.least, .least])
     _ = node.handle(.tracker("docker", isUp: true), at: at(.seconds(1)))
     _ = node.setLink("eth1", isUp: false, at: at(.seconds(1)))
     _ = node.setLink("eth1", isUp: true, at: at(.seconds(2)))
     for time in [4, 5, 6] { _ = node.handle(.deadline, at: at(.seconds(time))) }
     #expect(node.states == [.active, .active])
-    #expect(node.node.routers.map(\.core.priority) == [.least, .least])
+    #expect(node.node.routers.map(\.participation.priority) == [.least, .least])
     _ = node.handle(.drain(nil), at: at(.seconds(7)))
-    #expect(node.node.routers.map(\.core.priority) == [priority(100), priority(100)])
+    #expect(node.node.routers.map(\.participation.priority) == [priority(100), priority(100)])
     _ = node.handle(.drain(Drain(isForced: true, end: at(.seconds(20)))), at: at(.seconds(8)))
     _ = node.handle(.deadline, at: at(.seconds(10)))
     #expect(node.states == [.initialize, .initialize])
@@ -212,11 +215,7 @@ struct ParticipationTests {
       configuration(vrid: second, priority: 255, every: 30, addresses: ["10.0.0.40/24"], isLeased: true),
     ])
     _ = node.handle(.deadline, at: at(.seconds(2)))
-    _ = node.pass(.deadline, at: at(.seconds(6)))
-    let renewed = node.pass(.deadline, at: at(.seconds(6))).compactMap { directive -> VRID? in
-      if case .renew(let change, _) = directive { change.vrid } else { nil }
-    }
-    #expect(renewed == [first])
+    #expect(wanted(node.change(at: at(.seconds(7))) { _ in }) == [first])
     #expect(node.states == [.active, .backup])
   }
 
@@ -227,24 +226,7 @@ struct ParticipationTests {
       configuration(vrid: second, priority: 255, addresses: ["10.0.0.40/24"], isLeased: true),
     ])
     _ = node.handle(.deadline, at: at(.seconds(1)))
-    _ = node.pass(.deadline, at: at(.milliseconds(3500)))
-    let renewed = node.pass(.deadline, at: at(.milliseconds(3500))).compactMap { directive -> VRID? in
-      if case .renew(let change, _) = directive { change.vrid } else { nil }
-    }
-    #expect(renewed == [first, second])
-  }
-
-  @Test("vipd does not remove the addresses of the next one on the same host", arguments: [false, true])
-  func nextContainer(isStopping: Bool) {
-    var node = TestNode.started([configuration(priority: 200)])
-    if isStopping { _ = node.handle(.stop, at: at(.seconds(1))) }
-    #expect(node.states == [isStopping ? .initialize : .backup])
-    let directives = node.change(at: at(.seconds(2))) { interfaces in
-      let address = HeldAddress(
-        address: InterfaceAddress("10.0.0.39/24")!, isOurs: true, isSecondary: true, isLeased: !isStopping)
-      interfaces[0].addresses.append(address)
-    }
-    #expect(!directives.contains { if case .remove = $0 { true } else { false } })
+    #expect(wanted(node.pass(.deadline, at: at(.milliseconds(3500)))) == [first, second])
   }
 
   @Test("RX-6: advertisements for another virtual router, or on another interface, have no effect in any state")
@@ -252,16 +234,16 @@ struct ParticipationTests {
     var node = TestNode.started([configuration(priority: 200)])
     for time in [1000, 3300] {
       _ = node.handle(.deadline, at: at(.milliseconds(time)))
-      let before = node.node.routers.map(\.core)
+      let before = node.node.routers.map(\.election.router)
       _ = node.hear(advertisement(250, vrid: vrid(99)), at: at(.milliseconds(time)))
       var elsewhere = TestNode.datagram(advertisement(250))
       elsewhere.interfaceIndex = 2
       _ = node.handle(.datagram(elsewhere), at: at(.milliseconds(time)))
       _ = node.handle(.rejected(TestNode.datagram(advertisement(250))), at: at(.milliseconds(time)))
-      #expect(node.node.routers.map(\.core) == before)
+      #expect(node.node.routers.map(\.election.router) == before)
     }
-    #expect(node.node.strays == [.vrid: 2])
-    #expect(node.node.router(first)?.statistics[.ipv4].discarded == [.vrid: 2])
+    #expect(node.node.reception.strays == [.vrid: 2])
+    #expect(node.node.routers[first]?.advertiser[.ipv4].discarded == [.vrid: 2])
     #expect(node.states == [.active])
   }
 }
@@ -299,7 +281,7 @@ struct IsolationTests {
       _ = node.handle(.frame(claim("10.0.0.32")), at: at(.seconds(second)))
       #expect(node.states == [.active])
     }
-    #expect(node.node.foreignProblems(at: at(.seconds(10))).contains { $0.kind == .addressConflict })
+    #expect(Diagnosis(of: node.node, at: at(.seconds(10))).foreignProblems.contains { $0.kind == .addressConflict })
   }
 
   @Test(

@@ -10,6 +10,9 @@ struct TestNode {
   private(set) var node: Node
   private(set) var interfaces: [NetworkInterface]
   private var isStarted = false
+  private var reconciler = Reconciler()
+  /// Whether the kernel confirms nothing.
+  var isHanging = false
 
   static let hardwareAddress = MACAddress(bytes: [2, 0, 0, 0, 0, 1])
   static let memory = MemberMemory(privateKey: PrivateKey(bytes: Array(1...32))!)
@@ -33,11 +36,12 @@ struct TestNode {
 
   mutating func start(at now: Instant) -> [Directive] {
     isStarted = true
+    reconciler.see(interfaces)
     return handle(.start(interfaces), at: now)
   }
 
   /// Before a deadline, serves the earlier ones.
-  mutating func handle(_ event: Node.Event, at now: Instant) -> [Directive] {
+  mutating func handle(_ event: NodeEvent, at now: Instant) -> [Directive] {
     guard case .deadline = event else { return pass(event, at: now) }
     var directives: [Directive] = []
     while let due = node.nextDeadline, due < now { directives += pass(.deadline, at: due) }
@@ -45,35 +49,34 @@ struct TestNode {
   }
 
   /// Handles an event, even if a deadline was missed.
-  mutating func pass(_ event: Node.Event, at now: Instant) -> [Directive] {
+  mutating func pass(_ event: NodeEvent, at now: Instant) -> [Directive] {
     let directives = node.handle(event, at: now)
-    var hasChanged = false
+    var more: [Directive] = []
     for directive in directives {
       switch directive {
-      case .install(let change, _):
-        for place in change.places { add(HeldAddress(address: place.address, isOurs: true, isSecondary: true), place) }
-        hasChanged = true
-      case .remove(let change):
-        for place in change.places {
-          interfaces[place.interfaceIndex - 1].addresses.removeAll { $0.address == place.address }
-        }
-        hasChanged = true
-      case .join: return directives + pass(.notJoined([:]), at: now)
+      case .want(let wanted) where !isHanging:
+        var kernel = TestKernel(interfaces, at: now)
+        let confirmation = reconciler.reconcile(wanted, on: &kernel)
+        let hasChanged = kernel.interfaces != interfaces
+        interfaces = kernel.interfaces
+        more += pass(.confirmed(confirmation), at: now)
+        if hasChanged { more += look(at: now) }
+      case .join: more += pass(.notJoined([:]), at: now)
       default: break
       }
     }
-    return hasChanged ? directives + pass(.interfaces(interfaces), at: now) : directives
+    return directives + more
   }
 
-  private mutating func add(_ address: HeldAddress, _ place: AddressPlacement) {
-    interfaces[place.interfaceIndex - 1].addresses.removeAll { $0.address == address.address }
-    interfaces[place.interfaceIndex - 1].addresses.append(address)
+  private mutating func look(at now: Instant) -> [Directive] {
+    reconciler.see(interfaces)
+    return pass(.interfaces(interfaces), at: now)
   }
 
   /// Changes the host's interfaces, as another program would.
   mutating func change(at now: Instant, _ edit: (inout [NetworkInterface]) -> Void) -> [Directive] {
     edit(&interfaces)
-    return isStarted ? handle(.interfaces(interfaces), at: now) : []
+    return isStarted ? look(at: now) : []
   }
 
   mutating func setLink(_ name: String, isUp: Bool, at now: Instant) -> [Directive] {
@@ -93,15 +96,15 @@ struct TestNode {
       source: received.source, destination: received.destination, hopLimit: received.hopLimit, interfaceIndex: 1)
   }
 
-  var states: [StateName] { node.routers.map(\.core.state.name) }
+  var states: [StateName] { node.routers.map(\.role) }
 }
 
 extension [Directive] {
-  /// Without what a node does for hellos, once a second.
+  /// Without what a node does for hellos and leases, once a second.
   var withoutHellos: [Directive] {
     filter { directive in
       switch directive {
-      case .sendEnvelopes, .listen, .probe, .remember, .countTraffic, .connections(.settings): false
+      case .sendEnvelopes, .want, .listen, .probe, .remember, .countTraffic, .connections(.settings): false
       default: true
       }
     }
@@ -131,4 +134,15 @@ extension VirtualRouterConfiguration {
     for index in here.families.indices { here.families[index].interface = interface }
     return here
   }
+}
+
+extension NodeEvent {
+  static func tracker(_ name: String, isUp: Bool, weight: Int? = nil) -> NodeEvent {
+    .tracker(name, TrackerResult(isUp: isUp, weight: weight))
+  }
+}
+
+/// The virtual routers in the last wanted value; nil if there is none.
+func wanted(_ directives: [Directive]) -> [VRID]? {
+  directives.compactMap { if case .want(let wanted) = $0 { wanted.holdings.map(\.vrid) } else { nil } }.last
 }

@@ -136,3 +136,16 @@ struct ProtocolValueTests {
     #expect(IPFamily.ipv6.vrrpGroup == ip("ff02::12"))
   }
 }
+
+/// A row of a table in a test.
+struct Row: Sendable, CustomTestStringConvertible {
+  var columns: [String]
+  var testDescription: String { columns.dropLast().joined(separator: " + ") }
+}
+
+/// The rows of a table, without the heading.
+func rows(of table: String) -> [Row] {
+  table.split(separator: "\n").dropFirst().map { line in
+    Row(columns: line.split(separator: "|").map { $0.split(separator: " ").joined(separator: " ") })
+  }
+}

@@ -74,12 +74,14 @@ struct ReceiveCheckTests {
   @Test("Not discarded: a different interval, different addresses, and priority 255 received by an owner")
   func accepted() {
     let own = configuration(priority: 255)
-    var router = VirtualRouter(configuration: own)
+    var router = VirtualRouter(own.parameters, priority: own.priority)
     _ = router.handle(.startup, at: at(.zero))
     var received = advertisement(255, every: 30)
     received.advertisement.addresses = [ip("10.0.0.77")]
     #expect(own.discards(received) == nil)
-    _ = router.handle(.advertisement(received), at: at(.seconds(1)))
+    _ = router.handle(
+      .advertisement(.contending(.addressOwner), every(30), sender: received.source, preemptMode: true),
+      at: at(.seconds(1)))
     #expect(router.state.name == .backup, "erratum 8298: the advertisement is processed")
   }
 

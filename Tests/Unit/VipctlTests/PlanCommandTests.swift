@@ -84,23 +84,23 @@ import TextOutput
   private static let swarm = """
     virtual router ingress: 192.168.20.39/24, advertised every 300ms, held by swarm1
 
-    FAULT                    ADDRESS            MOVES AFTER   NO HOLDER FOR  BECAUSE
-    proxy fails on swarm1    swarm1 → swarm2    20 ms–1.02 s  none           swarm1: 250 → 229; swarm2 (240) takes over
-    swarm fails on swarm1    swarm1 → swarm2    20 ms–5.02 s  none           swarm1: 250 → 229; swarm2 (240) takes over
-    host dies on swarm1      swarm1 → swarm2    619–919 ms    619–919 ms     swarm2 receives nothing from swarm1
-    link cut on swarm1       swarm1 → swarm2    619–919 ms    619–919 ms     swarm2 receives nothing from swarm1
-    vipd stopped on swarm1   swarm1 → swarm2    19 ms         none           it asks for a successor, and swarm2 takes over
-    partition around swarm1  swarm1 and swarm2  619–919 ms    619–919 ms     each side has a holder until it heals
-      both hold it during the partition, and for up to 254 ms after it
-    partition around swarm2  swarm1 and swarm2  619–919 ms    none           each side has a holder until it heals
-      both hold it during the partition, and for up to 254 ms after it
-    partition around swarm3  swarm1 and swarm3  631–931 ms    none           each side has a holder until it heals
-      both hold it during the partition, and for up to 242 ms after it
+    FAULT                    ADDRESS            MOVES AFTER  NO HOLDER FOR  BECAUSE
+    proxy fails on swarm1    swarm1 → swarm2    ≤ 1 s        none           swarm1: 250 → 229; swarm2 (240) takes over
+    swarm fails on swarm1    swarm1 → swarm2    ≤ 5 s        none           swarm1: 250 → 229; swarm2 (240) takes over
+    host dies on swarm1      swarm1 → swarm2    619–919 ms   619–919 ms     swarm2 receives nothing from swarm1
+    link cut on swarm1       swarm1 → swarm2    619–919 ms   619–919 ms     swarm2 receives nothing from swarm1
+    vipd stopped on swarm1   swarm1 → swarm2    at once      none           it asks for a successor, and swarm2 takes over
+    partition around swarm1  swarm1 and swarm2  619–919 ms   619–919 ms     each side has a holder until it heals
+      both hold it during the partition, and for up to 300 ms after it
+    partition around swarm2  swarm1 and swarm2  619–919 ms   none           each side has a holder until it heals
+      both hold it during the partition, and for up to 300 ms after it
+    partition around swarm3  swarm1 and swarm3  630–930 ms   none           each side has a holder until it heals
+      both hold it during the partition, and for up to 300 ms after it
       proxy fails on swarm1, then on swarm2, then on swarm3: swarm1 → swarm2 → swarm3 → swarm1
       swarm fails on swarm1, then on swarm2, then on swarm3: swarm1 → swarm2 → swarm3 → swarm1
       no move: proxy fails, swarm fails, host dies, link cut, vipd stopped on swarm2, swarm3
 
-    EXAMPLES/swarm.yaml: 18 faults and 4 successive failures simulated, no warnings
+    EXAMPLES/swarm.yaml: 18 faults and 4 successive failures predicted, no warnings
 
     """
 }

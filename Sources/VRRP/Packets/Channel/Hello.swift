@@ -8,6 +8,7 @@ import NetworkTypes
 public struct Hello: Sendable, Hashable {
   /// Whether the receiver should answer immediately.
   public var isQuestion = false
+  public var hearing = Hearing.members
   /// The carriers by which the sender has lately received something from the receiver, on the network of the first addresses.
   public var carriers: Set<EnvelopeCarrier> = []
   /// The sender's wall clock, in seconds since 1970. Only for people.
@@ -43,53 +44,65 @@ public struct Hello: Sendable, Hashable {
     }
   }
 
-  /// The sender's state in one virtual router.
+  /// The sender's state in one virtual router. The latest one replaces all earlier ones.
   public struct Router: Sendable, Hashable {
     public var vrid: VRID
-    public var role: MemberRole
+    public var fitness: Fitness
     /// The priority that it has while all trackers are up.
     public var healthyPriority: Priority
     public var interval: AdvertisementInterval
-    /// Time since it last advertised.
-    public var silence: Duration
+    /// With priority 0, it is the holder only until another node takes over.
+    public var isHolder = false
+    public var handover = Handover.none
+    /// For the history: why a holder leaves.
+    public var cause: String?
+    /// Time since a holder last advertised.
+    public var silence = Duration.zero
+    /// Whether it has just removed the addresses, so that the holder should announce them again.
+    public var hasYielded = false
     /// Whether the sender's cluster file has the receiver in this virtual router.
-    public var namesReceiver: Bool
+    public var namesReceiver = true
     /// Whether the receiver is Active, but its advertisements do not arrive.
-    public var lacksAdvertisements: Bool
-    /// Whether it asks the receiver if it may take over.
-    public var isRequest: Bool
-    /// Whether it lets the receiver take over.
-    public var isConsent: Bool
+    public var lacksAdvertisements = false
     /// Whether an admin wants the receiver to take over.
-    public var isOffer: Bool
+    public var isOffer = false
     /// Whether it advertises to the group. Over IPv6, its primary address is then a link-local one.
-    public var isMulticast: Bool
+    public var isMulticast = false
     /// Whether it is Active, and a program that follows the addresses has not succeeded yet.
-    public var isUnfinished: Bool
+    public var isUnfinished = false
     /// Only the first ``mostAddresses`` are sent.
-    public var addresses: [AddressDigest]
+    public var addresses: [AddressDigest] = []
 
     static let mostAddresses = 128
+    /// In bytes. A record must fit into an envelope beside the most networks.
+    static let longestCause = 120
 
-    public init(
-      vrid: VRID, role: MemberRole, healthyPriority: Priority, interval: AdvertisementInterval, silence: Duration,
-      namesReceiver: Bool = true, lacksAdvertisements: Bool = false, isRequest: Bool = false, isConsent: Bool = false,
-      isOffer: Bool = false, isMulticast: Bool = false, isUnfinished: Bool = false, addresses: [AddressDigest] = []
-    ) {
-      self.namesReceiver = namesReceiver
-      self.lacksAdvertisements = lacksAdvertisements
+    public init(vrid: VRID, fitness: Fitness, healthyPriority: Priority, interval: AdvertisementInterval) {
       self.vrid = vrid
-      self.role = role
+      self.fitness = fitness
       self.healthyPriority = healthyPriority
       self.interval = interval
-      self.silence = silence
-      self.isRequest = isRequest
-      self.isConsent = isConsent
-      self.isOffer = isOffer
-      self.isUnfinished = isUnfinished
-      self.isMulticast = isMulticast
-      self.addresses = addresses
     }
+  }
+
+  /// What arrives at the sender.
+  public enum Hearing: UInt8, Sendable, Hashable {
+    case members = 0
+    /// No member answers its questions. Its interface may only count packets that are dropped later, or may not have been silent for long.
+    case noMember = 1
+    /// Nothing at all has arrived for seconds.
+    case nothing = 2
+  }
+
+  /// What a holder asks of the receiver.
+  public enum Handover: UInt8, Sendable, Hashable {
+    case none = 0
+    /// The receiver is its successor, and should take over now.
+    case toReceiver = 1
+    /// A router without vipd may be the best one, so VRRP's own preemption decides.
+    case byVRRP = 2
+    /// For the status: its file gives the receiver another priority, so a failback waits.
+    case afterReload = 3
   }
 }
 
@@ -166,6 +179,7 @@ extension Hello {
       fields.number(knownStatus)
       fields.fixedBytes((hardwareAddress ?? .broadcast).bytes)
       fields.address(linkLocal)
+      fields.number(hearing.rawValue)
     }
   }
 }
@@ -181,21 +195,21 @@ extension Hello.Network {
 
 extension Hello.Router {
   fileprivate var record: Record {
-    let (isActive, priority): (Bool, UInt8) =
-      switch role {
-      case .backup(let priority): (false, priority.rawValue)
-      case .active(let priority): (true, priority.fieldValue)
-      }
-    return Record(.router) { fields in
+    Record(.router) { fields in
       fields.number(vrid.rawValue)
       fields.flags(
-        isActive, namesReceiver, lacksAdvertisements, isRequest, isConsent, isMulticast, isOffer, isUnfinished)
-      fields.number(priority)
-      fields.number(healthyPriority.rawValue)
+        isHolder, namesReceiver, lacksAdvertisements, fitness.isEligible, hasYielded, isMulticast, isOffer, isUnfinished
+      )
+      for byte in [
+        fitness.priority, healthyPriority.rawValue, fitness.loss, fitness.failback.rawValue, handover.rawValue,
+      ] {
+        fields.number(byte)
+      }
       fields.number(UInt16(interval.centiseconds))
       fields.milliseconds(silence)
       fields.number(UInt8(min(addresses.count, Self.mostAddresses)))
       for address in addresses.prefix(Self.mostAddresses) { fields.number(address.rawValue) }
+      fields.countedBytes(Array((cause ?? "").utf8.prefix(Self.longestCause)))
     }
   }
 }
@@ -233,6 +247,7 @@ extension Hello {
     hardwareAddress = flags[3] ? hardware : nil
     let source = try fields.address()
     linkLocal = source.isLinkLocal ? source : nil
+    hearing = try Hearing(rawValue: fields.number()) ?? .members
   }
 }
 
@@ -247,17 +262,22 @@ extension Hello.Router {
     let vrid = try FieldReader.valid(VRID(rawValue: fields.number()))
     let flags = try fields.flags()
     let priority = try fields.number(UInt8.self)
-    try self.init(
-      vrid: vrid,
-      role: flags[0]
-        ? .active(AdvertisedPriority(fieldValue: priority)) : .backup(FieldReader.valid(Priority(rawValue: priority))),
-      healthyPriority: FieldReader.valid(Priority(rawValue: fields.number())),
-      interval: FieldReader.valid(AdvertisementInterval(centiseconds: Int(fields.number(UInt16.self)))),
-      silence: fields.milliseconds(), namesReceiver: flags[1], lacksAdvertisements: flags[2], isRequest: flags[3],
-      isConsent: flags[4], isOffer: flags[6], isMulticast: flags[5], isUnfinished: flags[7])
+    let healthy = try FieldReader.valid(Priority(rawValue: fields.number()))
+    // A later version may have more cases.
+    let fitness = try Fitness(
+      priority: priority, loss: fields.number(), failback: Fitness.Failback(rawValue: fields.number()) ?? .never,
+      isEligible: flags[3])
+    let handover = try Hello.Handover(rawValue: fields.number()) ?? .none
+    let interval = try FieldReader.valid(AdvertisementInterval(centiseconds: Int(fields.number(UInt16.self))))
+    self.init(vrid: vrid, fitness: fitness, healthyPriority: healthy, interval: interval)
+    self.handover = handover
+    (isHolder, namesReceiver, lacksAdvertisements) = (flags[0], flags[1], flags[2])
+    (hasYielded, isMulticast, isOffer, isUnfinished) = (flags[4], flags[5], flags[6], flags[7])
+    silence = try fields.milliseconds()
     let count = try fields.number(UInt8.self)
     addresses = Array(
       try (0..<count).map { _ in AddressDigest(rawValue: try fields.number()) }.prefix(Self.mostAddresses))
+    cause = try fields.optionalText()
   }
 }
 

@@ -29,6 +29,7 @@ public struct Record: Sendable, Hashable {
     public static let tracker = Kind(18)
     public static let problem = Kind(19)
     public static let transition = Kind(20)
+    public static let move = Kind(21)
 
     // In the lane for connections.
     public static let stream = Kind(32)

@@ -51,7 +51,7 @@ struct AdvertisementChecker: Checker {
       case .discarded where picture.time <= picture.forgeryEnd + picture.worstLatency: nil
       case .discarded(let node, let reason, let vrid):
         "\(node), VRID \(vrid?.description ?? "unknown"), discards a peer's advertisement: \(reason.rawValue)"
-      case .incident, .noticed, .agreed, .transition, .installed, .removed, .expired, .taken, .announced,
+      case .incident, .noticed, .named, .moved, .transition, .installed, .removed, .expired, .taken, .announced,
         .learned, .spinning:
         nil
       }
@@ -70,7 +70,9 @@ struct AdvertisementChecker: Checker {
     let due = picture.effectivePriority(node, advertisement.vrid)
     // With `preempt: false`, a holder that has received nothing yet uses priority 1.
     let mayBeBlind = priority == .least && configuration.preemption.protectsLowerPriority
-    if due != Int(priority.rawValue), !mayBeBlind, !picture.isIsolated(node, advertisement.vrid),
+    // A tracker without a result counts as up only from the second advertisement on.
+    let isChecked = configuration.trackers.allSatisfy { node.trackers[$0.tracker] != nil }
+    if due != Int(priority.rawValue), !mayBeBlind, isChecked, !picture.isIsolated(node, advertisement.vrid),
       !picture.mayLackNetwork
     {
       return

@@ -63,7 +63,7 @@ struct HandOverChecker: Checker {
     case .noticed(let node, .stopped): expectTakeover(after: event, on: node, .word, picture)
     case .noticed(let node, .drained(isForced: _?)): expectTakeover(after: event, on: node, .word, picture)
     case .noticed(let node, .tracker(_, isUp: false)): expectTakeover(after: event, on: node, .word, picture)
-    case .incident, .noticed, .sent, .agreed, .discarded, .transition, .installed, .removed,
+    case .incident, .noticed, .sent, .named, .moved, .discarded, .transition, .installed, .removed,
       .expired, .taken,
       .announced,
       .learned, .spinning:

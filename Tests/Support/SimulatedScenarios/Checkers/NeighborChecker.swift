@@ -63,7 +63,7 @@ struct NeighborChecker: Checker {
         yields[Place(node: node, vrid: vrid)] = picture.time
         deaf[Place(node: node, vrid: vrid)] = picture.nodes.filter { !picture.connects($0, loser) }.map(\.name)
       }
-    case .incident, .noticed, .sent, .agreed, .discarded, .installed, .removed, .expired,
+    case .incident, .noticed, .sent, .named, .moved, .discarded, .installed, .removed, .expired,
       .taken, .learned,
       .spinning:
       break

@@ -31,7 +31,7 @@ struct StabilityChecker: Checker {
       // Packets that were sent before the disturbance may still cause a transition.
       guard picture.hasDelivered else { continue }
       // Without VRRP's own network, a node does not know those that it has never met.
-      if let own = picture[node], picture.isIsolated(own, vrid),
+      if let own = picture[node], picture.nodes.contains(where: { picture.isIsolated($0, vrid) }),
         !picture.nodes.allSatisfy({ $0.name == node || !$0.isRunning || picture.haveMet($0, own) })
       {
         continue
@@ -74,7 +74,7 @@ struct StabilityChecker: Checker {
         if let healthy = recoveries[name], step.time < healthy + preemption.delay {
           complaints.append("\(name), VRID \(vrid): preempts after \(step.time - healthy), not \(preemption.delay)")
         }
-      case .incident, .noticed, .sent, .agreed, .discarded, .installed, .removed, .expired,
+      case .incident, .noticed, .sent, .named, .moved, .discarded, .installed, .removed, .expired,
         .taken, .announced,
         .learned,
         .spinning:
@@ -102,7 +102,7 @@ struct StabilityChecker: Checker {
         let theirs = picture.effectivePriority(other, vrid),
         theirs > mine, picture.isNamedByAll(other, vrid), picture.hasHeard(since: max(since, other.lastChange)),
         !picture.isIsolated(other, vrid),
-        !picture.isIsolated(node, vrid) || picture.haveMet(node, other)
+        !picture.isIsolated(node, vrid) || picture.haveMet(node, other) && picture.isNamedByAll(node, vrid)
       else { return nil }
       return "\(name), VRID \(vrid): takes over with \(mine), although \(other.name) is Active with \(theirs)"
     }

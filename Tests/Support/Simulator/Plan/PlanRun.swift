@@ -14,8 +14,6 @@ struct PlanRun: Sendable {
 
   /// In order of time. Not empty.
   private(set) var periods = [Period(begin: Instant(sinceBoot: .zero), holders: [])]
-  /// Why each node last became Active.
-  private(set) var takeovers: [String: Transition.Reason] = [:]
   private var simulation: Simulation
   private let router: ClusterConfiguration.VirtualRouter
 
@@ -100,9 +98,6 @@ struct PlanRun: Sendable {
   }
 
   private mutating func record(_ step: Step) {
-    for case .transition(let node, _, let transition) in step.trace where transition.to == .active {
-      takeovers[node] = transition.reason
-    }
     let holders = simulation.holders(of: router.vrid)
     guard self.holders != holders else { return }
     if periods.last?.begin == step.time { periods.removeLast() }

@@ -1,7 +1,7 @@
-// What the simulation predicts for one step of a rehearsal, as a client measures it.
+// What `vipctl plan` predicts for one step of a rehearsal, as a client measures it.
 
 import Configuration
-import Simulator
+import Plan
 import Testbed
 
 struct Prediction: Sendable, Hashable {
@@ -17,25 +17,25 @@ struct Prediction: Sendable, Hashable {
 }
 
 extension Prediction {
-  init(_ simulated: FailoverPrediction, of fault: RehearsalFault, isRepair: Bool, interval: Duration) {
-    holder = simulated.after.first?.rawValue
-    if fault.keyword == .service, !(isRepair && simulated.isMove) {
+  init(_ predicted: FailoverPrediction, of fault: RehearsalFault, isRepair: Bool, interval: Duration) {
+    holder = predicted.after.first?.rawValue
+    if fault.keyword == .service, !(isRepair && predicted.isMove) {
       // A client gets no answer until the addresses have moved, or until the service is back.
-      outage = simulated.isMove ? simulated.movedAfter.map { .zero...$0.upperBound } : nil
+      outage = predicted.isMove ? predicted.movedAfter.map { .zero...$0.upperBound } : nil
     } else {
-      outage = simulated.noHolder
+      outage = predicted.noHolder
     }
-    let moved = simulated.movedAfter?.upperBound
+    let moved = predicted.movedAfter?.upperBound
     movedWithin = isRepair ? nil : moved
-    settledWithin = moved ?? (simulated.detection?.upperBound ?? .zero) + interval * 2
+    settledWithin = moved ?? (predicted.detection?.upperBound ?? .zero) + interval * 2
     // vipd and the stubs take time to start.
     if isRepair { settledWithin += .seconds(2) }
-    reason = simulated.reason
+    reason = predicted.reason
   }
 }
 
-extension SimulatedRouter {
-  /// Simulates a step of a rehearsal, and continues from there.
+extension PredictedRouter {
+  /// Predicts a step of a rehearsal, and continues from there.
   mutating func predict(
     _ fault: RehearsalFault, on node: NodeName, isRepair: Bool, interval: Duration
   ) -> Prediction {

@@ -5,7 +5,7 @@ import ControlAPI
 import Glibc
 import HostTools
 import NetworkTypes
-import Simulator
+import Plan
 import Testbed
 import TextOutput
 
@@ -49,12 +49,12 @@ struct RouterRehearsal {
     for run in 1...max(1, runs) {
       for fault in faults {
         guard let node = holder, let name = NodeName(node) else { break }
-        var simulated = SimulatedRouter(router, in: cluster.configuration, failed: failed, holder: name)
+        var predicted = PredictedRouter(router, in: cluster.configuration, failed: failed, holder: name)
         for isRepair in [false, true] {
           let words = isRepair ? fault.repair : fault.happening
           tell(.step(step + report.rows.count, of: steps, "\(router.name): \(words) on \(node)"))
           if isRepair { try await cluster.forgetEarlierFailures(than: fault, on: name, isHolder: holder == node) }
-          let prediction = simulated.predict(fault, on: name, isRepair: isRepair, interval: router.interval.duration)
+          let prediction = predicted.predict(fault, on: name, isRepair: isRepair, interval: router.interval.duration)
           try await perform(fault, on: node, isRepair: isRepair, run: run, prediction)
         }
       }
@@ -76,7 +76,7 @@ struct RouterRehearsal {
       return trackers.values.joined().allSatisfy { $0.pending != true }
     }
     let failed = trackers.mapValues { Set($0.filter { !$0.up }.compactMap { TrackerName($0.name) }) }
-    let expected = SimulatedRouter(router, in: cluster.configuration, failed: failed).holder
+    let expected = PredictedRouter(router, in: cluster.configuration, failed: failed).holder
     holder = try await settle(
       on: expected?.rawValue, since: .now(), within: router.interval.duration * 8 + .seconds(10), isAnswering: true
     ).first

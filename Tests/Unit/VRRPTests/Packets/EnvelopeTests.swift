@@ -29,11 +29,14 @@ struct EnvelopeTests {
       networks: Array(
         repeating: .init(digest: AddressDigest(ip("10.0.0.0")), silence: .milliseconds(1230)), count: networks),
       routers: (1...routers).map { number in
-        Hello.Router(
-          vrid: vrid(UInt8(number)), role: number.isMultiple(of: 2) ? .backup(.least) : .active(.releasing),
-          healthyPriority: priority(100), interval: every(30), silence: .milliseconds(40), namesReceiver: false,
-          lacksAdvertisements: true, isRequest: true, isOffer: true,
-          addresses: (0..<addresses).map { AddressDigest(.v4(IPv4Address(rawValue: UInt32($0)))) })
+        var router = Hello.Router(
+          vrid: vrid(UInt8(number)), fitness: Fitness(priority: 80, loss: 20, failback: .later),
+          healthyPriority: priority(100), interval: every(30))
+        (router.isHolder, router.handover, router.silence) = (!number.isMultiple(of: 2), .toReceiver, .milliseconds(40))
+        (router.namesReceiver, router.lacksAdvertisements, router.isOffer) = (false, true, true)
+        router.cause = String(repeating: "x", count: addresses > 100 ? 120 : 1)
+        router.addresses = (0..<addresses).map { AddressDigest(.v4(IPv4Address(rawValue: UInt32($0)))) }
+        return router
       })
     hello.carriers = [.udp]
     hello.clock = 2
@@ -72,16 +75,21 @@ struct EnvelopeTests {
 
   @Test("The bytes of an envelope never change, because other versions must read them")
   func golden() throws {
-    let content = Envelope.Content(
-      echo: .init(.init(run: 1, time: 2), delay: .microseconds(3)), Self.hello().envelopes()[0])
     #expect(
-      content.records.bytes
+      Self.hello().envelopes()[0].bytes
         == Self.bytes(
           """
-          01 0023 0b 00000002 0000000000000003 020000000001 fe800000000000000000000000000031
+          01 0024 0b 00000002 0000000000000003 020000000001 fe800000000000000000000000000031 00
           02 0008 0a000000 000004ce
-          03 000f 01 4d 00 64 001e 00000028 01 00000000
+          03 0015 01 4d 50 64 14 01 01 001e 00000028 01 00000000 0001 78
           """))
+    let records = """
+      01 0023 0b 00000002 0000000000000003 020000000001 fe800000000000000000000000000031
+      02 0008 0a000000 000004ce
+      03 000f 01 4d 00 64 001e 00000028 01 00000000
+      """
+    let content = Envelope.Content(
+      echo: .init(.init(run: 1, time: 2), delay: .microseconds(3)), [Record](reading: Self.bytes(records)[...]))
     let sealed = Self.header.seal(content, with: Self.key)
     // Computed from the reference page, with another implementation of HKDF and AES-GCM.
     let expected = """

@@ -3,6 +3,7 @@
 
 import NetworkTypes
 import ProtocolFixtures
+import Simulator
 import Testing
 import VRRP
 

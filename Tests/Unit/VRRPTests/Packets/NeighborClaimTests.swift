@@ -2,6 +2,7 @@
 
 import NetworkTypes
 import ProtocolFixtures
+import Simulator
 import Testing
 
 @testable import VRRP

@@ -1,0 +1,61 @@
+// When an Active Router repeats its announcements: gratuitous ARP and unsolicited neighbor advertisements.
+
+import NetworkTypes
+
+/// The repetitions of an announcement.
+struct AnnouncementSchedule: Sendable, Hashable {
+  /// When the next one is due.
+  private(set) var next: Instant
+  private var following: [Duration]
+  private var last: Instant
+  /// When this node answered other hosts' claims, within the last ``Timing/defenseMemory``.
+  private var defenses: [Instant] = []
+
+  static let mostDefenses = 3
+
+  init(announcedAt now: Instant) {
+    last = now
+    next = now + Timing.announcementRepetitions[0]
+    following = Array(Timing.announcementRepetitions.dropFirst())
+  }
+
+  /// The first announcement is still to come.
+  init(dueAt now: Instant) { (next, following, last) = (now, Timing.announcementRepetitions, now) }
+
+  /// Whether to announce at `now`. If so, the announcement counts as made.
+  mutating func isDue(at now: Instant) -> Bool {
+    guard now >= next else { return false }
+    last = now
+    next = now + (following.isEmpty ? Timing.announcementRefresh : following.removeFirst())
+    return true
+  }
+
+  /// Another host claimed the addresses without speaking VRRP. Returns whether to announce them now.
+  ///
+  /// Neighbors believe the latest announcement, so another one follows when the burst is over. Only 3 bursts in 10 s are answered
+  /// immediately, because two hosts that answer each other's claims would never stop. RFC 5227 §2.4
+  mutating func defend(at now: Instant) -> Bool {
+    defenses.removeAll { now - $0 >= Timing.defenseMemory }
+    if let latest = defenses.last, now - latest < Timing.claimBurst { return false }
+    guard defenses.count < Self.mostDefenses else {
+      next = min(next, defenses[0] + Timing.defenseMemory)
+      return false
+    }
+    defenses.append(now)
+    last = now
+    next = now + Timing.claimBurst
+    return true
+  }
+
+  /// Another Active Router advertised. Returns whether to announce now. If the last announcement was less than 50 ms ago, the
+  /// next one is scheduled instead.
+  mutating func conflict(at now: Instant) -> Bool {
+    guard now - last >= Timing.leastAnnouncementDistance else {
+      next = min(next, last + Timing.leastAnnouncementDistance)
+      following = Timing.announcementRepetitions
+      return false
+    }
+    self = AnnouncementSchedule(announcedAt: now)
+    return true
+  }
+}

@@ -1,0 +1,109 @@
+// Before a Backup takes over from a silent holder, it asks whether that holder still serves.
+//
+// If advertisements stop, VRRP assumes that the holder is dead (FSM-4). But they may only be lost: then its vipd answers with a hello. If its
+// vipd was killed, only its kernel answers, and serves clients until the lease ends. So there are two rules:
+// - A Backup takes over only after its questions have had no answer for a while. For a dead host, that is when the RFC requires it.
+// - If the host answers, but no longer for the addresses, the lease has ended, and the Backup does not wait for its timer.
+//
+// Any host can answer for an address. So an answer counts only if the holder's own address is answered for too, and only during one lease.
+
+import NetworkTypes
+import VRRP
+
+struct HolderProbe: Sendable {
+  /// When the holder last advertised, or when this node began to wait for one.
+  let since: Instant
+  private let interval: AdvertisementInterval
+  private let leaseEnd: ClosedRange<Instant>
+  /// Whether the end of the lease is worth watching: the holder is known, and its addresses have one.
+  private let watchesLease: Bool
+
+  private(set) var nextQuestion: Instant
+  private var lastQuestion: Instant?
+  private var nextHello: Instant
+  /// The first question after the last answer.
+  private var unansweredSince: Instant?
+  private var lastAnswer: Instant?
+  /// How often in a row the kernel has answered only for its own address.
+  private var misses = 0
+  private var vacancy: Instant?
+
+  /// One or two answers may be lost.
+  private static let neededMisses = 4
+
+  /// - Parameter isLeased: whether the holder is known, and the kernel removes its addresses.
+  init(since: Instant, interval: AdvertisementInterval, version: VRRPVersion, isLeased: Bool) {
+    let end = Timing.leaseEnd(version, at: interval)
+    (self.since, self.interval, watchesLease) = (since, interval, isLeased)
+    leaseEnd = since + end.lowerBound...since + end.upperBound
+    nextHello = Self.firstHello(after: since, interval)
+    nextQuestion = isLeased ? min(nextHello, leaseEnd.lowerBound) : nextHello
+  }
+
+  /// No question is due before this time.
+  static func earliestQuestion(after since: Instant, _ interval: AdvertisementInterval) -> Instant {
+    min(
+      firstHello(after: since, interval), since + max(Timing.shortestLease - Timing.renewal, interval.duration * 3 / 2))
+  }
+
+  /// All Backups ask in the last interval before the first one could take over.
+  private static func firstHello(after since: Instant, _ interval: AdvertisementInterval) -> Instant {
+    since + interval.duration * 2
+  }
+
+  /// - Parameter skewTime: this node's, which orders the Backups as always.
+  func permission(skewTime: Duration, at now: Instant) -> Election.Permission {
+    if let vacancy { return vacancy <= now ? .atOnce : .wait }
+    return patienceEnd.map { $0 + skewTime <= now } == true ? .byTimer : .wait
+  }
+
+  /// When a question is due, or the permission changes.
+  func deadline(skewTime: Duration, at now: Instant) -> Instant {
+    if let vacancy { return vacancy }
+    guard let end = patienceEnd.map({ $0 + skewTime }), end > now else { return nextQuestion }
+    return min(end, nextQuestion)
+  }
+
+  private var patienceEnd: Instant? {
+    let afterAnswer = lastAnswer.map { $0 + max(interval.duration / 2, Timing.leastProbeSilence) } ?? since
+    return unansweredSince.map { max($0 + interval.duration / 2, afterAnswer) }
+  }
+
+  /// Call this at ``nextQuestion``, and then ask the kernels.
+  ///
+  /// - Parameters:
+  ///   - hostAnswer: when the holder's host last answered for its own address.
+  ///   - pause: between two questions while the lease ends.
+  ///   - rank: the number of better Backups.
+  /// - Returns: Whether to ask the members too.
+  mutating func ask(hostAnswer: Instant?, pause: Duration, rank: Int, at now: Instant) -> Bool {
+    if let lastQuestion, watchesLease, leaseEnd.contains(lastQuestion) {
+      let hostAnswered = hostAnswer.map { $0 > lastQuestion } ?? false
+      let addressAnswered = lastAnswer.map { $0 > lastQuestion } ?? false
+      misses = hostAnswered && !addressAnswered ? misses + 1 : 0
+      if misses == Self.neededMisses { vacancy = now + pause * 3 * rank }
+    }
+    lastQuestion = now
+    let asksMembers = nextHello <= now
+    if asksMembers {
+      nextHello = now + interval.duration / 4
+      unansweredSince = unansweredSince ?? now
+    }
+    nextQuestion = nextHello
+    let watchBegin = max(leaseEnd.lowerBound, Self.earliestQuestion(after: since, interval))
+    let isHostAlive = now - max(hostAnswer ?? since, watchBegin) < pause * 5
+    if watchesLease, isHostAlive, now < leaseEnd.upperBound {
+      nextQuestion = min(nextHello, max(now + pause, leaseEnd.lowerBound))
+    }
+    return asksMembers
+  }
+
+  /// For how long an answer for the holder's own address shows that its host is alive: two questions.
+  var hostMemory: Duration { max(interval.duration * 3 / 5, Timing.leaseProbe * 2) }
+
+  /// The holder's kernel has answered for the addresses.
+  mutating func noteAnswer(at now: Instant) {
+    guard now < leaseEnd.upperBound else { return }
+    (lastAnswer, unansweredSince, vacancy) = (now, nil, nil)
+  }
+}

@@ -1,0 +1,76 @@
+// What a node must know after a restart, and what it has learned about members that run another VRRP implementation.
+
+import NetworkTypes
+import VRRP
+
+/// What a node must know about members after a restart. Otherwise it could not recognize them while their own network is down, and
+/// any host could take their place. A version may add optional properties, and never changes one.
+public struct MemberMemory: Codable, Sendable, Hashable {
+  public var privateKey: PrivateKey
+  /// The pinned key of each member, by its first address.
+  public var publicKeys: [IPAddress: PublicKey] = [:]
+  /// Members that answer for their address, but send no hellos: they run another VRRP implementation.
+  public var others: Set<IPAddress> = []
+  /// Whether this node has been on VRRP's network long enough to know `others`.
+  public var isComplete = false
+  /// The virtual routers for which an admin has chosen this node.
+  public var chosen: Set<VRID>?
+  /// Whether vipd was stopped in order, and did not fail. Only kept for `chosen`.
+  public var wasStopped: Bool?
+  /// For virtual routers with `when_cut_off: release`.
+  public var voters: [VRID: VoterLists]?
+
+  public init(privateKey: PrivateKey) { self.privateKey = privateKey }
+}
+
+struct Memory: Sendable {
+  private(set) var value: MemberMemory
+  /// The members whose hosts answer now, but from which no hello has ever come. One of them may be the best Backup.
+  private(set) var plainPeers: Set<String> = []
+  /// Whether hellos can replace VRRP while its own network has no link: all members understand them.
+  private(set) var allSendHellos = false
+  private var isSaved = true
+
+  init(_ value: MemberMemory) { self.value = value }
+
+  /// The value, if it has changed since the last call.
+  mutating func takeChange() -> MemberMemory? {
+    defer { isSaved = true }
+    return isSaved ? nil : value
+  }
+
+  mutating func remember(keys: [IPAddress: PublicKey]) {
+    change { ($0.publicKeys, $0.others) = (keys, $0.others.subtracting(keys.keys)) }
+  }
+
+  mutating func remember(chosen: Set<VRID>) { if chosen != value.chosen ?? [] { change { $0.chosen = chosen } } }
+
+  mutating func remember(voters: [VRID: VoterLists]) {
+    if voters != value.voters ?? [:] { change { $0.voters = voters } }
+  }
+
+  mutating func remember(wasStopped: Bool) {
+    change { $0.wasStopped = wasStopped && $0.chosen?.isEmpty == false ? true : nil }
+  }
+
+  /// - Parameter linkedSince: since when VRRP's own network has had link.
+  /// - Returns: Whether ``plainPeers`` or ``allSendHellos`` has changed.
+  mutating func review(_ members: Members, linkedSince: Instant?, at now: Instant) -> Bool {
+    let named = members.filter(\.isNamed)
+    let others = named.filter { !$0.runsVipd && $0.answered != nil }
+    if let linkedSince, now - linkedSince >= Timing.acquaintance {
+      change { ($0.isComplete, $0.others) = (true, $0.others.union(others.map(\.address))) }
+    }
+    let before = (plainPeers, allSendHellos)
+    plainPeers = Set(others.filter { now - ($0.answered ?? now) < Timing.currency }.map(\.node))
+    let isKnown = value.isComplete || named.isEmpty || named.contains(where: \.runsVipd)
+    allSendHellos = isKnown && others.isEmpty && !named.contains { value.others.contains($0.address) }
+    return before != (plainPeers, allSendHellos)
+  }
+
+  private mutating func change(_ edit: (inout MemberMemory) -> Void) {
+    let before = value
+    edit(&value)
+    if value != before { isSaved = false }
+  }
+}

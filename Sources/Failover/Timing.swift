@@ -1,0 +1,115 @@
+// The durations of the protocol between nodes, each with the reason for its value. VRRP's own are in `VirtualRouter`, and those on which the
+// proof of the majority rests are in `MajorityRule`.
+
+import VRRP
+
+package enum Timing {
+  // MARK: The channel
+
+  /// Between two hellos to a member while nothing changes.
+  package static let helloInterval = Duration.seconds(1)
+  /// A hello may leave this much earlier if the thread is awake anyway: a wake-up of its own costs more than the hello. At the default
+  /// interval, that is with every third advertisement.
+  static let earliness = Duration.milliseconds(150)
+  /// A member is current for this long after it made its latest hello. One hello may be lost, and the next one late.
+  package static let currency = Duration.milliseconds(2500)
+  /// A pinned key is replaced only after this silence. Virtual machines stand still for up to 3 s.
+  package static let keyChange = Duration.seconds(5)
+  /// A node that the file no longer names may hold addresses for this long, until it has read the file too.
+  static let longestRollout = Duration.seconds(60)
+  /// After a flood, the kernel drops more for this long.
+  static let floodPause = Duration.seconds(1)
+  /// Hundreds of virtual routers may change together, each in an event of its own.
+  static let leastHelloDistance = Duration.milliseconds(10)
+  /// After a change of roles, hellos are repeated once, in case the first ones were lost. Longer than ``answerTime``, so that the repetition
+  /// shows whether an answer has arrived.
+  static let helloRepetition = Duration.milliseconds(200)
+  /// Between two answers to one member, unless the advertisement interval needs more of them.
+  static let leastAnswerDistance = Duration.milliseconds(20)
+
+  // MARK: The election
+
+  /// A member that receives a question answers within this time, also on a busy host.
+  static let answerTime = Duration.milliseconds(150)
+  /// A holder names another successor if the first one has answered neither its hello nor the repetition.
+  static let successorTime = helloRepetition + .milliseconds(50)
+  /// A request to take over that has waited longer in a queue is out of date: the holder repeats it with each hello.
+  static let longestRequest = helloInterval
+  /// A holder that leaves waits at most this long for a successor. Docker kills a container after 10 s.
+  static let longestHandover = Duration.seconds(8)
+  /// How long a node that has yielded tells a member so, if the member does not confirm it.
+  static let longestFarewell = Duration.seconds(10)
+
+  /// How long a holder that leaves waits for a router without vipd: any Skew_Time, and 20 ms for its advertisement to arrive.
+  static func handoverTime(_ version: VRRPVersion, at interval: AdvertisementInterval) -> Duration {
+    min(version.longestSkewTime(at: interval) + .milliseconds(20), longestHandover)
+  }
+
+  /// Between two answers to other Active Routers, so that forged advertisements cannot make this node flood its peers.
+  static func leastReplyDistance(at interval: AdvertisementInterval) -> Duration {
+    min(interval.duration / 10, .milliseconds(10))
+  }
+
+  // MARK: Fitness
+
+  /// How long a node passes on an admin's `vipctl move`. By then, the member is Active, or cannot be.
+  static let offer = Duration.seconds(3)
+  /// A chosen node that was stopped in order gets the addresses back if it is healthy again within this time.
+  static let longestRestart = Duration.seconds(600)
+  /// A holder waits at least this long for the host's own address, which DHCP clients remove and add again. Hellos bridge the gap.
+  static let ownAddressGap = Duration.milliseconds(300)
+  /// A network is silent if nothing has arrived during two reviews, which may each be early.
+  static let silentNetwork = (helloInterval - earliness) * 2
+  /// After this time on VRRP's network, a member that answers for its address has had the time to send a hello too.
+  static let acquaintance = currency
+
+  // MARK: Leases
+
+  /// On a busy host, a renewal may wait for more than half a second until other programs have changed the network.
+  package static let shortestLease = Duration.seconds(2)
+  /// The least time between two renewals. Each one makes the kernel check all addresses that have a lease.
+  static let renewal = shortestLease / 4
+  /// A renewal that is performed within this time gets the whole lease. The kernel counts whole seconds.
+  static let renewalSlack = Duration.milliseconds(900)
+  /// How long the kernel may keep an address after its lifetime, if another address changed shortly before (measured for both families;
+  /// `ADDRCONF_TIMER_FUZZ_MAX` in the kernel's net/ipv4/devinet.c).
+  static let kernelTardiness = Duration.seconds(1)
+  /// The kernel has at least this time to confirm a renewal, also if the lease ends sooner.
+  static let leastConfirmationTime = Duration.seconds(1)
+  /// Between two questions to a silent holder's kernel, in the time in which its lease ends. Each moment after that is an outage.
+  static let leaseProbe = Duration.milliseconds(10)
+  /// A kernel that has answered for the addresses may lose several answers within this time.
+  static let leastProbeSilence = Duration.milliseconds(120)
+
+  /// The lease of an address. If possible, it has ended before the peer with the highest priority takes over. At intervals below a second
+  /// that is not possible, and the peers wait: see `HolderProbe`.
+  package static func lease(_ version: VRRPVersion, at interval: AdvertisementInterval) -> Duration {
+    let rest = version.activeDownInterval(of: .addressOwner, at: interval) - kernelTardiness
+    return max(shortestLease, .seconds(rest.components.seconds))
+  }
+
+  /// When the kernel of a holder whose vipd no longer runs removes the addresses, counted from its last advertisement. The last renewal may
+  /// have been somewhat before that advertisement, or up to an interval after it.
+  package static func leaseEnd(_ version: VRRPVersion, at interval: AdvertisementInterval) -> ClosedRange<Duration> {
+    let lease = lease(version, at: interval)
+    return lease - renewal...lease + kernelTardiness + interval.duration
+  }
+
+  // MARK: Announcements
+
+  /// From each announcement to the next. A frame may be lost, and another host's announcement may come later than this node's.
+  static let announcementRepetitions: [Duration] = [.milliseconds(200), .seconds(1), .seconds(5)]
+  /// Then once in this time: some routers and switches keep an outdated entry for hours.
+  static let announcementRefresh = Duration.seconds(60)
+  /// Another Active Router may advertise every 10 ms, but neighbors do not need announcements that often.
+  static let leastAnnouncementDistance = Duration.milliseconds(50)
+  /// Claims within this time are one burst: keepalived announces five times in a row. A predecessor's last one may be as late.
+  static let claimBurst = Duration.milliseconds(200)
+  /// DEFEND_INTERVAL of RFC 5227 §2.4
+  static let defenseMemory = Duration.seconds(10)
+}
+
+extension VirtualRouterConfiguration {
+  /// How long the kernel keeps a virtual address that is not renewed; nil for no limit.
+  public var lease: Duration? { settings.isLeased ? Timing.lease(settings.version, at: interval) : nil }
+}

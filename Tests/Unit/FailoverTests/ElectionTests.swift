@@ -1,0 +1,199 @@
+// The rules at the head of `Election.swift`, one at a time. Whole clusters are in the simulator's scenarios.
+
+import Failover
+import NetworkTypes
+import ProtocolFixtures
+import Testing
+import VRRP
+
+@Suite("The election's rules")
+struct ElectionTests {
+  /// A node with priority 100 and an interval of 1 s. Times are in milliseconds.
+  private struct Bench {
+    var election = Election(VirtualRouter(configuration().parameters, priority: priority(100)))
+    var members: [MemberState] = []
+
+    /// It is Active from 1 s on, if at all.
+    init(as role: StateName, failback: Fitness.Failback = .atOnce) {
+      election.conditions.fitness = Fitness(priority: 100, failback: failback)
+      _ = update(at: 0)
+      if role == .active { _ = update(.atOnce, at: 1000) }
+    }
+
+    var role: StateName { election.role }
+
+    mutating func update(_ permission: Election.Permission = .byTimer, at now: Int) -> [Election.Action] {
+      election.update(members, permission: permission, at: time(now))
+    }
+
+    mutating func hear(_ field: UInt8, of healthy: UInt8? = nil, from node: String = "high", at now: Int) -> [Election
+      .Action]
+    {
+      let router = ActiveRouter(
+        address: address(node), priority: AdvertisedPriority(fieldValue: field), heard: time(now))
+      let sighting = Election.Sighting(
+        router, interval: every(100), healthyPriority: priority(healthy ?? max(field, 1)))
+      return election.receive(sighting, members, at: time(now))
+    }
+
+    /// A hello of a member that has been there for a while, and receives this node.
+    mutating func hello(
+      _ field: UInt8, loss: UInt8 = 0, from node: String = "high", at now: Int,
+      _ edit: (inout MemberState) -> Void = { _ in }
+    ) -> [Election.Action] {
+      let report = Hello.Router(
+        vrid: vrid(12), fitness: Fitness(priority: field, loss: loss), healthyPriority: priority(max(field + loss, 1)),
+        interval: every(100))
+      var member = MemberState(
+        node: node, address: address(node), report: report, time: time(now), since: time(0), confirmed: time(now - 1))
+      edit(&member)
+      members = members.filter { $0.node != node } + [member]
+      return election.receive(member, members, at: time(now))
+    }
+  }
+
+  @Test("Rule 1: a holder's hello counts as its advertisement, from the time when that was sent")
+  func helloCounts() {
+    var bench = Bench(as: .backup)
+    _ = bench.hello(200, at: 2000) { ($0.report.isHolder, $0.report.silence) = (true, .milliseconds(400)) }
+    #expect(bench.election.router.deadline == at(.microseconds(5_209_375)))
+    _ = bench.hear(200, at: 2600)
+    _ = bench.hello(200, at: 2700) { ($0.report.isHolder, $0.report.silence) = (true, .milliseconds(1100)) }
+    #expect(bench.election.router.deadline == at(.microseconds(6_209_375)), "an older one does not shorten the timer")
+  }
+
+  @Test("Rule 1: a holder that receives nothing is replaced, whatever its priority")
+  func deafHolder() {
+    var bench = Bench(as: .backup, failback: .never)
+    _ = bench.hello(200, at: 3000) { ($0.report.isHolder, $0.hearing, $0.confirmed) = (true, .nothing, nil) }
+    _ = bench.hear(200, at: 3500)
+    _ = bench.update(at: 3700)
+    _ = bench.hear(200, at: 4500)
+    #expect(bench.role == .active)
+  }
+
+  @Test("Rule 2: a holder names the best member, and the next one if that does not answer")
+  func naming() {
+    var bench = Bench(as: .active)
+    _ = bench.hello(90, at: 1100)
+    _ = bench.hello(80, from: "low", at: 1100)
+    #expect(bench.election.successor == nil)
+    bench.election.conditions.fitness = Fitness(priority: 50, loss: 50)
+    #expect(bench.update(at: 1200) == [.advertise(.contending(priority(50)))])
+    #expect(bench.election.successor == address("high") && bench.election.deadline(.byTimer) == time(1450))
+    _ = bench.update(at: 1450)
+    #expect(bench.election.successor == address("low") && bench.role == .active)
+  }
+
+  @Test("Rule 2: units stop before a successor is named, and a better router without vipd leaves it to VRRP")
+  func conditions() {
+    var bench = Bench(as: .active)
+    bench.election.conditions.areUnitsRunning = true
+    #expect(bench.hello(150, at: 1100) == [.stopUnits] && bench.election.successor == nil)
+    (bench.election.conditions.areUnitsRunning, bench.election.conditions.bestPlainPeer) = (false, 160)
+    _ = bench.update(at: 1200)
+    #expect(bench.election.handover(to: bench.members[0]) == .byVRRP)
+    bench.election.conditions.bestPlainPeer = 140
+    _ = bench.update(at: 1300)
+    #expect(bench.election.handover(to: bench.members[0]) == .toReceiver)
+  }
+
+  @Test("Rule 2: the successor takes over at once, and its predecessor's last advertisement does not undo that")
+  func named() {
+    var bench = Bench(as: .backup)
+    _ = bench.hello(80, loss: 120, at: 1000) { $0.report.isHolder = true }
+    _ = bench.update(at: 4000)
+    #expect(bench.role == .backup, "it does not preempt a member")
+    _ = bench.hello(80, loss: 120, at: 4100) { ($0.report.isHolder, $0.report.handover) = (true, .toReceiver) }
+    #expect(bench.hear(200, at: 4101) == [] && bench.role == .active)
+  }
+
+  @Test(
+    "Rule 2: a router without vipd is preempted as in the RFC, and `preempt: false` protects it only while it is healthy",
+    arguments: [
+      (Fitness.Failback.atOnce, 80, StateName.active), (.never, 80, .backup), (.later, 80, .backup),
+      (.never, 200, .active),
+    ])
+  func plainHolder(_ failback: Fitness.Failback, _ healthy: Int, _ role: StateName) {
+    var bench = Bench(as: .backup, failback: failback)
+    for now in [1000, 2000, 3000] { _ = bench.hear(80, of: UInt8(healthy), at: now) }
+    _ = bench.update(at: 3610)
+    #expect(bench.role == role)
+  }
+
+  @Test("FSM-5: priority 0 of a third router starts no election, and a repetition does not restart Skew_Time")
+  func thirdRelease() {
+    var bench = Bench(as: .backup)
+    _ = bench.hear(200, at: 1000)
+    _ = bench.hear(0, from: "low", at: 1100)
+    #expect(bench.election.router.deadline == at(.microseconds(4_609_375)))
+    _ = bench.hear(0, at: 1200)
+    _ = bench.hear(0, at: 1500)
+    #expect(bench.election.router.deadline == at(.microseconds(1_809_375)))
+  }
+
+  @Test(
+    "Rule 3: a holder yields to one that does not receive it, if that one can serve",
+    arguments: [
+      (Hello.Hearing.members, 0, StateName.backup), (.noMember, 0, .active),
+      (.members, 20, .active),
+    ])
+  func oneWay(_ hearing: Hello.Hearing, _ loss: Int, _ role: StateName) {
+    var bench = Bench(as: .active)
+    for now in [1500, 1600, 1700] {
+      #expect(bench.role == .active, "it has had no time to answer")
+      _ = bench.hello(50, loss: UInt8(loss), at: now) {
+        ($0.report.isHolder, $0.hearing, $0.roleSince, $0.confirmed) = (true, hearing, time(1500), time(900))
+      }
+    }
+    #expect(bench.role == role)
+  }
+
+  @Test("Rule 4: a Backup waits for the probe, and for its majority")
+  func waiting() {
+    var bench = Bench(as: .backup)
+    #expect(bench.update(.wait, at: 5000) == [] && bench.election.deadline(.wait) == nil)
+    bench.election.conditions.hasQuorum = false
+    #expect(bench.update(at: 5100) == [] && bench.election.candidacy == .noAdvertisement)
+    bench.election.conditions.hasQuorum = true
+    _ = bench.update(at: 5200)
+    #expect(bench.role == .active)
+  }
+
+  @Test(
+    "Rule 5: a holder that leaves serves until another router advertises, or until any would have",
+    arguments: [true, false])
+  func leaving(hasSuccessor: Bool) {
+    var bench = Bench(as: .active)
+    bench.election.conditions.fitness = .absent
+    #expect(bench.update(at: 1100) == [.advertise(.releasing)] && bench.role == .active)
+    #expect(bench.election.deadline(.byTimer) == time(2120))
+    let actions = hasSuccessor ? bench.hear(1, at: 1200) : bench.update(at: 2120)
+    #expect(actions == [.transition(Transition(from: .active, to: .initialize, reason: .blocker(.stopped)))])
+  }
+
+  @Test("Rule 6: a holder gives up without its majority, and after it has stood still for too long")
+  func givingUp() {
+    var bench = Bench(as: .active)
+    #expect(bench.update(at: 3900) == [.advertise(.contending(priority(100)))])
+    #expect(
+      bench.hear(50, at: 6900) == [.transition(Transition(from: .active, to: .backup, reason: .absence(.seconds(3))))])
+    bench = Bench(as: .active)
+    bench.election.conditions.hasQuorum = false
+    #expect(
+      bench.update(at: 1100) == [
+        .advertise(.releasing), .transition(Transition(from: .active, to: .backup, reason: .noMajority)),
+      ])
+  }
+
+  @Test("FSM-12: at most one reply in 10 ms. A router that yields advertises once more, to the winner")
+  func replies() {
+    var bench = Bench(as: .active)
+    let replies = [1100, 1105, 1110].map { bench.hear(50, at: $0).contains(.advertise(.contending(priority(100)))) }
+    #expect(replies == [true, false, true])
+    #expect(bench.hear(200, at: 1200).first == .farewell(to: address("high")))
+  }
+}
+
+private func time(_ milliseconds: Int) -> Instant { at(.milliseconds(milliseconds)) }
+private func address(_ node: String) -> IPAddress { primaryAddress(of: node, .ipv4) }

@@ -1,0 +1,75 @@
+// What a holder does beside advertising: it renews its lease, and announces the addresses.
+
+import Failover
+import NetworkTypes
+import ProtocolFixtures
+import Testing
+import VRRP
+
+@Suite("Leases and announcements")
+struct HoldingTests {
+  /// The milliseconds at which the node gives such a directive.
+  private func times(of node: inout TestNode, until end: Duration, _ isMeant: (Directive) -> Bool) -> [Int] {
+    var times: [Int] = []
+    while let due = node.node.nextDeadline, due <= at(end) {
+      if node.pass(.deadline, at: due).contains(where: isMeant) { times.append(Int(due.sinceBoot / .milliseconds(1))) }
+    }
+    return times
+  }
+
+  @Test(
+    "The lease is 2 s at least, and else ends before a peer takes over",
+    arguments: [(1, 2), (30, 2), (100, 2), (200, 5), (4095, 122)])
+  func length(_ centiseconds: Int, _ seconds: Int) {
+    #expect(configuration(every: centiseconds, isLeased: true).lease == .seconds(seconds))
+  }
+
+  @Test("The lease is renewed with an advertisement, at most twice a second")
+  func renewals() {
+    var node = TestNode.started([configuration(priority: 255, every: 30, isLeased: true)])
+    #expect(times(of: &node, until: .seconds(2)) { wanted([$0]) != nil } == [600, 1200, 1800])
+  }
+
+  @Test("If the kernel confirms no renewal, the node leaves when its lease ends, and says why")
+  func unconfirmed() {
+    var node = TestNode.started([configuration(priority: 255, every: 30, isLeased: true)])
+    node.isHanging = true
+    #expect(times(of: &node, until: .seconds(10)) { sent([$0]) == [0] } == [2000])
+    #expect(node.states == [.initialize])
+    #expect(
+      Diagnosis(of: node.node, at: at(.seconds(10))).problems.map(\.text) == [
+        "ingress: vipd's thread for addresses hangs, so no lease is renewed"
+      ])
+    node.isHanging = false
+    _ = node.change(at: at(.seconds(11))) { _ in }
+    #expect(node.states == [.active])
+  }
+
+  @Test(
+    "While the kernel still has the addresses, a thread that hangs is no reason to leave", arguments: [true, false])
+  func longLease(isLeased: Bool) {
+    var node = TestNode.started([configuration(priority: 255, every: 500, isLeased: isLeased)])
+    node.isHanging = true
+    _ = node.change(at: at(.seconds(1))) { _ in }
+    #expect(times(of: &node, until: .seconds(20)) { sent([$0]) == [0] } == (isLeased ? [14_000] : []))
+  }
+
+  @Test("A machine that stands still before the kernel has confirmed a renewal keeps its role")
+  func paused() {
+    var node = TestNode.started([configuration(priority: 255, isLeased: true)])
+    node.isHanging = true
+    _ = node.handle(.deadline, at: at(.seconds(1)))
+    _ = node.pass(.deadline, at: at(.milliseconds(3500)))
+    #expect(node.states == [.active])
+  }
+
+  @Test("Announcements are repeated after 200 ms, 1 s, and 5 s, then each minute, and from the start after a conflict")
+  func announcements() {
+    func isAnnouncement(_ directive: Directive) -> Bool { if case .announce = directive { true } else { false } }
+    var node = TestNode.started([configuration(priority: 255)])
+    #expect(times(of: &node, until: .seconds(70), isAnnouncement) == [200, 1200, 6200, 66_200])
+    #expect(node.hear(advertisement(50), at: at(.seconds(70))).contains(where: isAnnouncement))
+    #expect(!node.hear(advertisement(50), at: at(.milliseconds(70_010))).contains(where: isAnnouncement))
+    #expect(times(of: &node, until: .seconds(72), isAnnouncement) == [70_050, 70_250, 71_250])
+  }
+}

@@ -1,0 +1,154 @@
+// The reconciler against a kernel in memory: wanted minus present.
+
+import Failover
+import NetworkTypes
+import ProtocolFixtures
+import Testing
+import VRRP
+
+@Suite("The reconciler")
+struct ReconcilerTests {
+  private struct Bench {
+    var reconciler = Reconciler()
+    var kernel = TestKernel([], at: at(.zero))
+    var report: KernelReport?
+
+    init(_ addresses: [HeldAddress] = []) { see(addresses) }
+
+    /// The interface has these addresses beside the host's own.
+    mutating func see(_ addresses: [HeldAddress], hardware: UInt8 = 1) {
+      let own = HeldAddress(address: virtual("10.0.0.2/24").address, isOurs: false)
+      let interface = NetworkInterface(
+        index: 1, name: "eth0", hardwareAddress: MACAddress(bytes: [2, 0, 0, 0, 0, hardware]), isUp: true,
+        addresses: [own] + addresses)
+      kernel = TestKernel([interface], at: kernel.now)
+      reconciler.see([interface])
+    }
+
+    /// - Parameters:
+    ///   - hosts: the last bytes of the wanted addresses, each in a virtual router of its own.
+    ///   - end: of the right to them, in milliseconds.
+    mutating func want(_ hosts: [UInt8], until end: Int?, isStrict: Bool = false, at now: Int) -> [String] {
+      var wanted = Wanted()
+      wanted.fileAddresses = [ip("10.0.0.39"), ip("10.0.0.40")]
+      wanted.holdings = hosts.map { host in
+        let place = AddressPlacement(address: virtual("10.0.0.\(host)/24").address, interfaceIndex: 1)
+        var holding = Wanted.Holding(vrid: vrid(host), places: [place], end: end.map { at(.milliseconds($0)) })
+        holding.isStrict = isStrict
+        return holding
+      }
+      (kernel.now, kernel.calls) = (at(.milliseconds(now)), [])
+      report = reconciler.reconcile(wanted, on: &kernel)
+      return kernel.calls
+    }
+  }
+
+  private func held(_ host: Int, isOurs: Bool = true, isSecondary: Bool = true) -> HeldAddress {
+    HeldAddress(address: virtual("10.0.0.\(host)/24").address, isOurs: isOurs, isSecondary: isSecondary)
+  }
+
+  private let failure = HostNetworkFailure(subject: "eth0", operation: "change", cause: "no", code: 1)
+
+  @Test("It installs, renews, and removes, each in one exchange, and confirms the lease")
+  func life() {
+    var bench = Bench()
+    #expect(bench.want([39, 40], until: 2900, at: 0) == ["install 10.0.0.39/24 10.0.0.40/24 for 2"])
+    #expect(bench.report?.leaseEnd == at(.seconds(2)))
+    #expect(bench.want([39, 40], until: 2900, at: 100) == [])
+    #expect(bench.want([39, 40], until: 3500, at: 600) == ["renew 10.0.0.39/24 10.0.0.40/24 for 2"])
+    #expect(bench.want([40], until: 3500, at: 700) == ["remove 10.0.0.39/24"])
+    #expect(bench.want([40], until: nil, at: 800) == ["renew 10.0.0.40/24"])
+    #expect(bench.report?.leaseEnd == nil)
+  }
+
+  @Test("A wanted value whose right is over installs nothing")
+  func tooLate() {
+    var bench = Bench()
+    #expect(bench.want([39], until: 2900, at: 2000) == [])
+    #expect(bench.report?.leaseEnd == nil)
+  }
+
+  @Test("An address that is gone is installed again, with the cause", arguments: [(500, false), (2500, true)])
+  func repair(_ time: Int, hasExpired: Bool) {
+    var bench = Bench()
+    _ = bench.want([39], until: 2900, at: 0)
+    bench.see([])
+    #expect(bench.want([39], until: time + 2900, at: time) == ["install 10.0.0.39/24 for 2"])
+    let lost = [held(39).address]
+    #expect(bench.report?.outcomes[vrid(39)]?.repair == (hasExpired ? .expired(lost) : .removed(lost)))
+  }
+
+  @Test("It removes what an earlier vipd has left of the file's addresses, and touches nothing else")
+  func leftovers() {
+    var bench = Bench([held(39), held(40, isOurs: false), held(41)])
+    #expect(bench.want([40], until: 2900, at: 0) == ["remove 10.0.0.39/24"])
+    #expect(bench.report?.leftovers == [held(39).address])
+    #expect(bench.want([], until: nil, at: 100) == [])
+  }
+
+  @Test("The rules for connections learn of an address that an earlier vipd has installed, and of one that has expired")
+  func connections() {
+    var bench = Bench([held(39)])
+    _ = bench.want([39], until: 2900, at: 0)
+    let places = bench.kernel.held
+    bench.see([])
+    bench.kernel.held = places
+    #expect(bench.want([], until: nil, at: 3000) == [] && places.count == 1 && bench.kernel.held.isEmpty)
+  }
+
+  @Test("A renewal that fails confirms nothing, and is a refusal when the lease is about to end")
+  func failedRenewal() {
+    var bench = Bench()
+    _ = bench.want([39], until: 2900, at: 0)
+    bench.kernel.failure = failure
+    _ = bench.want([39], until: 3500, at: 600)
+    #expect(bench.report?.leaseEnd == at(.seconds(2)) && bench.report?.outcomes == [:])
+    _ = bench.want([39], until: 4700, at: 1800)
+    #expect(bench.report?.outcomes[vrid(39)]?.refusals == [ip("10.0.0.39"): failure.description])
+  }
+
+  @Test("A removal that fails is repeated, and is not confirmed until then")
+  func failedRemoval() {
+    var bench = Bench()
+    _ = bench.want([41], until: nil, at: 0)
+    bench.kernel.failure = failure
+    #expect(bench.want([], until: nil, at: 100) == ["remove 10.0.0.41/24"] && bench.report?.isComplete == false)
+    bench.kernel.failure = nil
+    #expect(bench.want([], until: nil, at: 600) == ["remove 10.0.0.41/24"] && bench.report?.isComplete == true)
+  }
+
+  @Test(
+    "With a majority, a lease that the kernel may have started too late is shortened or ended",
+    arguments: [(500, "renew 10.0.0.39/24 for 1"), (1500, "remove 10.0.0.39/24")])
+  func slowKernel(_ delay: Int, _ correction: String) {
+    var bench = Bench()
+    bench.kernel.delay = .milliseconds(delay)
+    #expect(bench.want([39], until: 2300, isStrict: true, at: 0) == ["install 10.0.0.39/24 for 2", correction])
+  }
+
+  @Test(
+    "Addresses that have become the host's source address are installed again behind its own, at most once a second")
+  func demotion() {
+    let addresses = [held(39, isSecondary: false), held(40)]
+    var bench = Bench(addresses)
+    #expect(
+      bench.want([39, 40], until: nil, at: 0) == [
+        "remove 10.0.0.39/24 10.0.0.40/24", "install 10.0.0.39/24 10.0.0.40/24",
+      ])
+    bench.see(addresses)
+    #expect(bench.want([39, 40], until: nil, at: 500) == [] && bench.report?.isComplete == false)
+    #expect(bench.want([39, 40], until: nil, at: 1000).count == 2)
+  }
+
+  @Test("It announces the present hardware address, and only for an address that the kernel has")
+  func announcements() {
+    var bench = Bench()
+    bench.kernel.failure = failure
+    _ = bench.want([40], until: nil, at: 0)
+    #expect(bench.report?.outcomes[vrid(40)]?.refusals == [ip("10.0.0.40"): failure.description])
+    bench.see([held(39)], hardware: 7)
+    bench.reconciler.announce(
+      ["10.0.0.39", "10.0.0.40"].map { Announcement(address: ip($0), interfaceIndex: 1) }, on: &bench.kernel)
+    #expect(bench.kernel.calls == ["announce 10.0.0.39 at 02:00:00:00:00:07"])
+  }
+}
