@@ -50,6 +50,11 @@ package enum Timing {
     min(interval.duration / 10, .milliseconds(10))
   }
 
+  /// With `connections: keep`, a holder that was silent holds back its resets for this time, until the lists of its stand-in have arrived.
+  static let listExchange = Duration.milliseconds(500)
+  /// Between two such times. Otherwise a lasting split brain would keep this host from telling clients of lost connections.
+  static let leastListExchangeDistance = Duration.seconds(2)
+
   // MARK: Fitness
 
   /// How long a node passes on an admin's `vipctl move`. By then, the member is Active, or cannot be.
@@ -112,4 +117,14 @@ package enum Timing {
 extension VirtualRouterConfiguration {
   /// How long the kernel keeps a virtual address that is not renewed; nil for no limit.
   public var lease: Duration? { settings.isLeased ? Timing.lease(settings.version, at: interval) : nil }
+}
+
+extension VirtualRouterConfiguration {
+  /// The longest silence after which a holder keeps the addresses. A majority waits for the old holder anyway.
+  public var longestPause: Duration { majority == nil ? settings.provisionalTime : .zero }
+
+  /// Whether a Backup can take over before ``longestPause`` is over.
+  var hasProvisionalTakeovers: Bool {
+    longestPause > settings.version.activeDownInterval(of: .addressOwner, at: interval)
+  }
 }

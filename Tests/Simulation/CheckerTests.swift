@@ -39,6 +39,7 @@ struct Stage {
     [
       .installed(node, vrid, addresses), announces(node, .arrives),
       .transition(node, vrid, Transition(from: .backup, to: .active, reason: .noAdvertisement)),
+      .followed(node, vrid, .active),
     ]
   }
 

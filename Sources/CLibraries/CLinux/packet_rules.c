@@ -17,6 +17,7 @@ static struct {
   int (*buffer_errors)(struct clinux_packet_rules *);
   int (*unbuffer_errors)(struct clinux_packet_rules *);
   const char *(*errors)(struct clinux_packet_rules *);
+  void (*set_dry_run)(struct clinux_packet_rules *, bool);
   int (*run)(struct clinux_packet_rules *, const char *script);
 } library;
 
@@ -38,6 +39,7 @@ static void load(void) {
   find(handle, "nft_ctx_buffer_error", &library.buffer_errors);
   find(handle, "nft_ctx_unbuffer_error", &library.unbuffer_errors);
   find(handle, "nft_ctx_get_error_buffer", &library.errors);
+  find(handle, "nft_ctx_set_dry_run", &library.set_dry_run);
   find(handle, "nft_run_cmd_from_buffer", &library.run);
 }
 
@@ -68,7 +70,8 @@ struct clinux_packet_rules *clinux_packet_rules_open(void) {
   return rules;
 }
 
-const char *clinux_packet_rules_change(struct clinux_packet_rules *rules, const char *script) {
+const char *clinux_packet_rules_change(struct clinux_packet_rules *rules, const char *script, bool is_dry_run) {
+  library.set_dry_run(rules, is_dry_run);
   // A new buffer, because the old one still contains the errors of earlier scripts.
   library.unbuffer_errors(rules);
   library.buffer_errors(rules);

@@ -13,19 +13,25 @@ public struct AddressMove: Codable, Sendable, Hashable {
   @ExplicitNull public var to: String?
   /// `proxy failed on web1: connection refused`
   public var cause: String
+  /// Set if the entry is no move, but tells of a silence of this length. `from` and `to` are both the holder then.
+  public var silence: Seconds?
 
   enum CodingKeys: String, CodingKey {
     case time, from, to, cause
     case virtualRouter = "virtual_router"
+    case silence = "silence_seconds"
   }
 }
 
 extension AddressMove {
   /// A move that this node records now.
   package init(_ move: Move) {
+    // In whole milliseconds, as the other nodes get it.
+    let silence = move.silence.map { Seconds(wrappedValue: .milliseconds(Int($0 / .milliseconds(1)))) }
     self.init(
-      time: Duration.wallClock.timestamp(), virtualRouter: move.virtualRouter, from: move.from, to: move.to,
-      cause: move.cause)
+      time: (Duration.wallClock - move.age).timestamp(), virtualRouter: move.virtualRouter, from: move.from,
+      to: move.to,
+      cause: move.cause, silence: silence)
     shorten()
   }
 

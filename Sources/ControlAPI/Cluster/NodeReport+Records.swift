@@ -107,12 +107,17 @@ extension ControlEvent {
 
 extension AddressMove {
   fileprivate var record: Record {
-    Record(.move) { fields in for field in [time, virtualRouter, from, to, cause] { fields.text(field) } }
+    Record(.move) { fields in
+      for field in [time, virtualRouter, from, to, cause] { fields.text(field) }
+      fields.milliseconds(silence?.wrappedValue ?? .zero)
+    }
   }
 
   fileprivate init(fields: inout FieldReader) throws {
     try self.init(
       time: fields.text(), virtualRouter: fields.text(), from: fields.optionalText(), to: fields.optionalText(),
       cause: fields.text())
+    let duration = (try? fields.milliseconds()) ?? .zero
+    silence = duration > .zero ? Seconds(wrappedValue: duration) : nil
   }
 }

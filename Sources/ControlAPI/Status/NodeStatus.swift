@@ -29,6 +29,8 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var nodeNames: [String]?
   /// Whether something is wrong in the cluster, and where each address is.
   public var summary: ClusterSummary?
+  /// Those of the last week, for each virtual router that has had any.
+  public var silences: [Silences]?
   /// Whether this node can hold its addresses, and its problems. `GET /healthz` returns the same.
   public var health = NodeHealth(isHealthy: true)
   public var configuration: ConfigurationStatus?
@@ -52,7 +54,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
 
   enum CodingKeys: String, CodingKey {
     case cluster, node, version, trackers, peers, addresses, nodes, summary, health, configuration, pid, strays, drain
-    case clock, followers, signing, fingerprint, connections
+    case clock, followers, signing, fingerprint, connections, silences
     case nodeNames = "node_names"
     case uptime = "uptime_seconds"
     case virtualRouters = "virtual_routers"

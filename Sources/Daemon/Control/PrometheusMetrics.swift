@@ -86,6 +86,14 @@ enum PrometheusMetrics {
     page.add("standby_ready", "Whether the node that takes over next is ready; the label names it.", standbys) {
       $0.isReady
     }
+    let routers = Series(status.virtualRouters.map(\.name).uniqued) { ["virtual_router": $0] }
+    func silences(of name: String) -> Silences? { status.silences?.first { $0.virtualRouter == name } }
+    page.add("silences", "Pauses in the last week that were long enough for a takeover.", routers) {
+      silences(of: $0)?.count ?? 0
+    }
+    page.add("longest_silence_seconds", "The longest of those pauses; 0 if there was none.", routers) {
+      silences(of: $0)?.longest.first?.length ?? .zero
+    }
     let nodes = Series((status.nodes ?? []).filter { $0.node != status.node }) { ["peer": $0.node] }
     page.add(
       "node_last_report_seconds", "Time since the node sent or confirmed its report; absent if it sent none.", nodes
@@ -169,7 +177,10 @@ enum PrometheusMetrics {
     page.add("followers_done", "Whether all programs and units have reached the role.", all) { $0.isDone }
     let failed = Series(followers.filter { $0.failure != nil }) {
       // Without numbers that change with each attempt, which would each make a new series.
-      ["virtual_router": $0.virtualRouter, "failure": ($0.failure ?? "").replacing(/[0-9][0-9a-f:.-]{3,}/, with: "…")]
+      [
+        "virtual_router": $0.virtualRouter,
+        "failure": ($0.failure ?? "").replacing(/[0-9][0-9a-f:.-]{2,}[0-9a-f]/, with: "…"),
+      ]
     }
     page.add(
       "followers_failing_seconds", "For how long a program or a unit has failed; the cause is in the labels.", failed

@@ -159,11 +159,21 @@ private struct HostKernel: AddressKernel {
 
   var now: Instant { .now() }
 
+  /// Whether the kernel must have new rules before clients send to this host.
+  private var needsRules: Bool {
+    events.contains { event in
+      switch event {
+      case .willInherit: true
+      case .holdBackResets(_, let end): now < end
+      default: false
+      }
+    }
+  }
+
   mutating func prepare(removing: [AddressPlacement], installing: [AddressPlacement]) {
-    let inherits = events.contains { if case .willInherit = $0 { true } else { false } }
     if !removing.isEmpty { events.append(.willRemove(removing.map(\.address.address))) }
     if !installing.isEmpty { events.append(.willInstall(installing.map(\.address.address))) }
-    connections?.tell(events, waits: inherits || !removing.isEmpty)
+    connections?.tell(events, waits: needsRules || !removing.isEmpty)
     (events, hasChanged) = ([], true)
   }
 
@@ -181,6 +191,7 @@ private struct HostKernel: AddressKernel {
   }
 
   mutating func announce(_ address: IPAddress, at hardwareAddress: MACAddress, on interface: NetworkInterface) {
+    if needsRules { connections?.tell(exchange(&events, with: []), waits: true) }
     let frame =
       switch address {
       case .v4(let address): GratuitousARP(address: address, hardwareAddress: hardwareAddress).frame

@@ -26,6 +26,9 @@ actor ConnectionWorker {
   /// As of the last check; nil while no connections are tracked.
   private var trackingTable: (entries: Int, limit: Int)?
   private var nextCheck = Instant.now()
+  /// The families in which the rules that hold back resets were tried.
+  private var triedFamilies: Set<IPFamily> = []
+  private var hasWarnedOfResets = false
 
   private struct Shared {
     var status = ConnectionsStatus()
@@ -93,6 +96,7 @@ extension ConnectionWorker {
   private func report(_ failure: HostNetworkFailure, after events: [Connections.Event]) {
     let now = Instant.now()
     for case .settings(let settings) in events { connections.handle(.settings(settings), at: now) }
+    if !connections.provisionalFamilies.isEmpty { warnOfResets(failure) }
     publish(
       ConnectionsStatus(connections.summary, failure: connections.scope.addresses.isEmpty ? nil : failure, at: now))
     loop.onDeadline { self.step() }
@@ -108,7 +112,10 @@ extension ConnectionWorker {
     readChanges(host, at: now)
     for event in events { connections.handle(event, at: now) }
     if watched == nil { start(host, at: now) }
-    if !events.isEmpty { watch(host, at: now) }
+    if !events.isEmpty {
+      watch(host, at: now)
+      tryPausingResets(on: host)
+    }
     if nextCheck <= now { check(host, at: now) }
     if connections.needsDump(at: now) { dump(host, at: now) }
     perform(connections.work(at: now), host, at: now)
@@ -149,6 +156,19 @@ extension ConnectionWorker {
     nextCheck = now
   }
 
+  private func tryPausingResets(on host: ConnectionHost) {
+    for family in connections.provisionalFamilies where triedFamilies.insert(family).inserted {
+      do throws(HostNetworkFailure) { try host.tryPausingResets(in: family) } catch { warnOfResets(error) }
+    }
+  }
+
+  private func warnOfResets(_ failure: HostNetworkFailure) {
+    guard !exchange(&hasWarnedOfResets, with: true) else { return }
+    logger.warning(
+      "if this node takes over from a holder that is only paused, busy connections break: \(failure.subject): \(failure.cause) (install nftables, and restart vipd)"
+    )
+  }
+
   private func check(_ host: ConnectionHost, at now: Instant) {
     nextCheck = now + Self.checkInterval
     trackingTable = connections.scope.addresses.isEmpty ? nil : host.trackingTable
@@ -171,6 +191,9 @@ extension ConnectionWorker {
   }
 
   private func perform(_ work: Connections.Work, _ host: ConnectionHost, at now: Instant) {
+    if let pauses = work.resetPauses {
+      do throws(HostNetworkFailure) { try host.pauseResets(pauses) } catch { warnOfResets(error) }
+    }
     for envelope in work.envelopes { host.lists.send(envelope) }
     if let rules = work.rules {
       attempt { () throws(HostNetworkFailure) in try host.apply(rules) }

@@ -11,6 +11,7 @@ import Glibc
 import HostTools
 import Logging
 import NetworkTypes
+import TextOutput
 import VRRP
 
 /// A running node.
@@ -173,6 +174,9 @@ extension NodeDriver {
     guard !isStopping else { return }
     guard node.routers.allSatisfy({ router in !router.isActive || router.configuration.lease != nil }) else {
       return stop(because: "a restart, and addresses without a lease cannot wait for it")
+    }
+    guard !node.routers.contains(where: { router in router.isActive && router.mayBeSecondHolder }) else {
+      return stop(because: "a restart, and another node may hold the addresses too")
     }
     Task {
       // The next vipd knows only its own file, so it would not stop the units and remove the routes of this one's. And the helpers
@@ -338,7 +342,9 @@ extension NodeDriver {
     timerDelay.record(delay)
     // Backups wait through shorter delays, which are common without real-time scheduling.
     guard delay > .milliseconds(300), let shortest = node.shortestInterval, delay > shortest else { return }
-    logOccasionally("the VRRP thread ran more than an interval late: too little CPU time", at: now)
+    // A paused machine looks the same from here as a busy one.
+    guard messageLimiter.suppressed("late", at: now) != nil else { return }
+    logger.warning("vipd stood still for \(delay.inWords), which is longer than an advertisement interval")
   }
 
   private func workerReported(_ event: NodeEvent) {
@@ -376,7 +382,10 @@ extension NodeDriver {
       endDrain("the drain has expired")
       save()
     case .transition(let transition, let configuration): tell(transition, configuration, at: now)
+    case .follow(let transition, let configuration):
+      follow(transition, of: configuration, reason: cause(of: transition, in: configuration, at: now))
     case .moved(let move):
+      if move.silence != nil { logger.notice("\(move.virtualRouter): \(move.cause)") }
       history.add([AddressMove(move)])
       events.wakeListeners()
     case .repeatPrograms(let vrid, let reason): repeatPrograms(of: vrid, reason: reason)
@@ -409,11 +418,12 @@ extension NodeDriver {
   }
 
   private func tell(_ transition: Transition, _ configuration: VirtualRouterConfiguration, at now: Instant) {
-    let health = node.routers[configuration.vrid]?.participation.health
-    var cause = MessageFormatter(configuration: configuration, now: now).cause(of: transition.reason, health: health)
-    if case .superseded = transition.reason { cause += failures(of: health) }
-    follow(transition, of: configuration, reason: cause)
-    let message = "\(configuration.name): \(transition.from) → \(transition.to): \(cause)"
+    var message =
+      "\(configuration.name): \(transition.from) → \(transition.to): "
+      + cause(of: transition, in: configuration, at: now)
+    if let provisional = node.routers[configuration.vrid]?.election.provisional {
+      message += "; " + MessageFormatter(configuration: configuration, now: now).text(for: provisional)
+    }
     logger.notice("\(message)")
     for family in configuration.families {
       let event = ControlEvent(
@@ -423,6 +433,14 @@ extension NodeDriver {
       // Both families change their state together, which is one entry in the history.
       if family == configuration.families.first { history.append(event) }
     }
+  }
+
+  private func cause(of transition: Transition, in configuration: VirtualRouterConfiguration, at now: Instant) -> String
+  {
+    let health = node.routers[configuration.vrid]?.participation.health
+    let cause = MessageFormatter(configuration: configuration, now: now).cause(of: transition.reason, health: health)
+    guard case .superseded = transition.reason else { return cause }
+    return cause + failures(of: health)
   }
 
   /// Why trackers have lowered the priority, for the end of a sentence.

@@ -47,7 +47,7 @@ struct Followers: Sendable {
 // MARK: - Roles
 
 extension NodeDriver {
-  /// Call this after each transition.
+  /// Call this for each new role.
   func follow(_ transition: Transition, of router: VirtualRouterConfiguration, reason: String) {
     let peer = transition.reason.otherRouter.map { router.peer(at: $0.address)?.node ?? $0.address.description }
     follow(router, from: transition.from, to: transition.to, reason: reason, peer: peer)
@@ -79,7 +79,7 @@ extension NodeDriver {
     }
     for entry in configuration.virtualRouters where entry.hasFollowers || followers[entry.name.rawValue] != nil {
       guard isMeant(entry), followers[entry.name.rawValue]?.order.digest != entry.followerDigest,
-        let state = node.routers[entry.vrid]?.role,
+        let state = node.routers[entry.vrid]?.followedRole,
         let router = node.routers[entry.vrid]?.configuration
       else { continue }
       follow(router, from: state, to: state, reason: reason)

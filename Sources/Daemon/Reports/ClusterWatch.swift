@@ -186,6 +186,7 @@ actor ClusterWatch {
     var complete = status
     complete.nodes = view.nodes
     complete.summary = view.summary
+    complete.silences = Silences.all(in: history.moves, at: .wallClock)
     return complete
   }
 

@@ -248,13 +248,14 @@ package struct AddressClaims: Sendable {
       if let member, router.election.isLeaving || router.election.successor == member.address { return }
       routers[index].defend(&outbox, at: now)
       // Its vipd is Active too, which is reported as a split brain.
-      if let member, member.isActive || router.splitBrain.present != nil { return }
+      if let member, member.isActive || member.report.hasYielded || router.splitBrain.present != nil { return }
       claim.virtualRouter = router.configuration.name
     }
     guard record(claim, at: now) else { return }
     nextProbe = nextProbe.map { min($0, now + Self.confirmation) }
-    let mayBeMember = claim.virtualRouter != nil && members.contains { $0.isNamed && !$0.isCurrent(at: now) }
-    guard !mayBeMember || claim.named(members).node != nil else {
+    // A member's next hello may explain it.
+    let mayBeMember = claim.named(members).node != nil || members.contains { $0.isNamed && !$0.isCurrent(at: now) }
+    guard claim.virtualRouter == nil || !mayBeMember else {
       return unreported[claim] = now + Timing.helloInterval * 3 / 2
     }
     outbox.report(.warning, claim.named(members).text, .address, from: nil, at: now)

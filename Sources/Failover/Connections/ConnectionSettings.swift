@@ -8,6 +8,8 @@ public struct ConnectionSettings: Sendable, Hashable {
   var addresses: [IPAddress: Address] = [:]
   var partners: [Partner] = []
   var interfaces: [NetworkInterface] = []
+  /// The families in which this node may take over provisionally.
+  var provisionalFamilies: Set<IPFamily> = []
 
   struct Address: Sendable, Hashable {
     var interfaceIndex: Int?
@@ -66,6 +68,9 @@ extension ConnectionSettings {
     self.init(partners: members.partners(at: now), interfaces: host.interfaces)
     // Virtual routers that the file no longer has come last. Their addresses may belong to others now.
     for router in routers.reversed() {
+      if router.configuration.hasProvisionalTakeovers, !members.isEmpty {
+        provisionalFamilies.formUnion(router.configuration.families.map(\.family))
+      }
       let keeping = members.isEmpty ? .never : Self.keeping(for: router.configuration, conditions)
       for address in router.configuration.addresses where !address.address.address.isLinkLocal {
         let carrier = router.site.placement?.carrying[address]

@@ -85,6 +85,9 @@ extension Connections {
   /// The cluster file's addresses whose connections are not tracked.
   public var ignored: Set<IPAddress> { Set(settings.addresses.keys.filter { !isTracked($0) }) }
 
+  /// The families in which the kernel may have to hold back resets.
+  public var provisionalFamilies: Set<IPFamily> { settings.provisionalFamilies }
+
   /// How the members' messages start.
   public var marks: [UInt32] { settings.partners.flatMap(\.acceptedKeys).map(\.mark).sorted() }
 

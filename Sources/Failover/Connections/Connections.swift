@@ -15,6 +15,8 @@ public struct Connections: Sendable {
     case settings(ConnectionSettings)
     /// The next installation replaces a holder that may still serve. If that has sent no list, its address in the file is used.
     case willInherit(IPAddress, from: String?, at: IPAddress?)
+    /// Until then, another node may serve connections to these addresses that this host does not know. It must not refuse them.
+    case holdBackResets([IPAddress], until: Instant)
     /// The next removal is a planned move.
     case willHandOver([IPAddress])
     case willInstall([IPAddress])
@@ -38,6 +40,8 @@ public struct Connections: Sendable {
     public var envelopes: [OutgoingEnvelope] = []
     /// Nil if they need neither a change nor a renewal.
     public var rules: ConnectionRules?
+    /// For how long the kernel should refuse no connection to each address; nil if that has not changed.
+    public var resetPauses: [IPAddress: Duration]?
     public var tickles: [Tickle] = []
     /// To delete from the kernel's connection tracking, which would not see their end.
     public var forgotten: [ClientConnection] = []
@@ -84,6 +88,7 @@ public struct Connections: Sendable {
   /// The addresses that the kernel has, including those that are not tracked: a new file may change that.
   private var held: Set<IPAddress> = []
   private var handovers: Set<IPAddress> = []
+  private var resetPauses = ResetPauses()
   private var changes: [ListMessage.Entry] = []
   private var forgotten: [ClientConnection] = []
   private var nextReview: Instant
@@ -107,6 +112,7 @@ public struct Connections: Sendable {
     case .settings(let new): apply(new, at: now)
     case .willInherit(let address, let node, let nextHop):
       if isTracked(address) { predecessors[address] = (node, nextHop, now + Self.longestGap) }
+    case .holdBackResets(let addresses, let end): resetPauses.set(addresses, until: end)
     case .willHandOver(let addresses): handovers.formUnion(addresses)
     case .willInstall(let addresses):
       held.formUnion(addresses)
@@ -125,7 +131,7 @@ public struct Connections: Sendable {
 
   /// Call this after events, and at ``nextDeadline``.
   public mutating func work(at now: Instant) -> Work {
-    var work = Work()
+    var work = Work(resetPauses: resetPauses.takeChange(at: now))
     let isSuspended = suspensionEnd.map { now < $0 } ?? false
     let validity = isSuspended ? Self.pause : Self.validity
     let isReview = nextReview <= now
@@ -137,7 +143,9 @@ public struct Connections: Sendable {
     }
     work.envelopes = envelopes(isRenewal: isReview && !services.isEmpty, validity: validity, at: now)
     work.tickles = lost.tickles(
-      isHeld: { [services] in services[$0].map { $0.isHolder && $0.wasKeeper == nil } ?? false },
+      isHeld: { [services, resetPauses] address in
+        services[address].map { $0.isHolder && $0.wasKeeper == nil && !resetPauses.contains(address) } ?? false
+      },
       isAlive: { [own, members] each in own[each] != nil || members.values.contains { $0.connections.contains(each) } },
       at: now)
     swap(&work.forgotten, &forgotten)
@@ -147,7 +155,7 @@ public struct Connections: Sendable {
 
   public var nextDeadline: Instant? {
     let isBusy = members.values.contains(where: \.isListDue)
-    return earliest(nextReview + slack, isBusy ? lastWork + Self.tick : nil, lost.nextDeadline)
+    return earliest(nextReview + slack, isBusy ? lastWork + Self.tick : nil, lost.nextDeadline, resetPauses.deadline)
   }
 
   /// A wake-up costs more than a review. With the default file, there is nothing to review.
@@ -221,7 +229,7 @@ extension Connections {
 
   private mutating func review(isSuspended: Bool, at now: Instant) {
     for node in Array(members.keys) { lost.add(members[node]?.expire(at: now) ?? [], at: now) }
-    let tracked = held.filter(isTracked)
+    let tracked = held.filter { address in isTracked(address) && !resetPauses.contains(address) }
     for node in Array(members.keys) { members[node]?.noteResets(of: tracked) }
     if services.keys.contains(where: { interface(of: $0)?.isUp == false }) { interruption = now }
     members = members.filter { $0.value.link != nil || $0.value.end != nil }

@@ -19,7 +19,7 @@ package struct Diagnosis {
     guard !router.hasLeft else { return [] }
     guard !router.isWitness else { return votingProblems(of: router) }
     var problems: [Problem] = []
-    switch router.blocker {
+    switch router.site.lostLink ?? router.blocker {
     // A drain is a problem of the whole node.
     case nil, .drained?: break
     case let blocker?: problems.append(blocker.problem)
@@ -152,8 +152,17 @@ package struct Diagnosis {
     // If advertisements are lost too, that is the better description.
     let deafness = links.isEmpty ? node.members.deafnessProblems(at: now) : []
     let claims = node.claims.sorted(node.members).map(\.claim.problem)
-    return silence + conflicts + links + deafness + mismatches + claims + failedDetections
+    return silence + provisionalTakeovers + conflicts + links + deafness + mismatches + claims + failedDetections
       + node.members.problems(at: now)
+  }
+
+  private var provisionalTakeovers: [Problem] {
+    node.routers.flatMap { router in
+      guard router.isActive, let provisional = router.election.provisional else { return [Problem]() }
+      let old = router.name(of: provisional.predecessor)
+      let text = "it serves provisionally, in case \(old) returns; resets, units, and programs wait"
+      return named([Problem(.provisional, text)], after: router)
+    }
   }
 
   private var silence: [Problem] {

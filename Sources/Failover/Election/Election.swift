@@ -6,7 +6,8 @@
 // 3. A holder yields to another one that does not receive it, because that one will never yield; but only if that one can serve as well.
 // 4. A Backup does not take over while a silent holder's kernel still serves the addresses, or without a majority that it needs.
 // 5. A holder that leaves serves until another node is Active.
-// 6. A holder gives up when its right has ended: it has lost its majority, or has stood still for longer than its lease.
+// 6. A holder gives up when its right has ended: it has lost its majority, or has stood still for too long.
+// 7. A takeover after silence is provisional: if the old holder returns in time, it keeps the addresses.
 //
 // A value without a clock or I/O. Architecture.md explains it with a picture.
 
@@ -31,6 +32,8 @@ package struct Election: Sendable {
     package var bestPlainPeer: UInt8 = 0
     /// After this time without an advertisement, the lease has ended, and another node may have taken over.
     package var longestAbsence = Duration.seconds(3)
+    /// A takeover is provisional until the old holder has been silent for this time.
+    package var longestPause = Duration.zero
   }
 
   /// Rule 4: what `HolderProbe` has found out about a silent holder.
@@ -44,6 +47,9 @@ package struct Election: Sendable {
     /// Another Active Router may have announced the addresses.
     case announceAgain
     case stopUnits
+    case askMembers
+    /// The provisional takeover has become final.
+    case confirm
     /// Always last.
     case transition(Transition)
   }
@@ -68,6 +74,7 @@ package struct Election: Sendable {
   package private(set) var holder: ActiveRouter?
   /// Set while this node would be Active if it had a majority: why.
   package private(set) var candidacy: Transition.Reason?
+  package private(set) var provisional: Provisional?
   /// The member that this holder asks to take over.
   package private(set) var successor: IPAddress?
   /// Whether this holder names no successor, because a router without vipd may be a better one.
@@ -92,11 +99,18 @@ package struct Election: Sendable {
   /// Whether this node has sent priority 0, and waits for a successor.
   package var isLeaving: Bool { handoverEnd != nil }
 
+  /// What this node advertises, and tells the members.
+  package var fitness: Fitness {
+    var fitness = conditions.fitness
+    fitness.priority = min(fitness.priority, provisional?.priority ?? .max)
+    return fitness
+  }
+
   /// When ``update(_:permission:at:)`` is due.
   package func deadline(_ permission: Permission) -> Instant? {
     let isHeldBack = role == .backup && (permission == .wait || candidacy != nil && holder == nil)
     let answerEnd = successor.flatMap { unanswered[$0] }.map { $0 + Timing.successorTime }
-    return earliest(isHeldBack ? nil : router.deadline, handoverEnd, answerEnd)
+    return earliest(isHeldBack ? nil : router.deadline, handoverEnd, answerEnd, isActive ? provisional?.deadline : nil)
   }
 
   /// Since when a Backup has heard no holder; nil if its timer runs for another reason.
@@ -112,9 +126,9 @@ package struct Election: Sendable {
   /// Call this after each change of the conditions, and at the deadline. Calling it more often does no harm.
   package mutating func update(_ members: [MemberState], permission: Permission, at now: Instant) -> [Action] {
     giveUpIfOverdue(at: now)
-    if let priority = Priority(rawValue: conditions.fitness.priority) {
+    if let priority = Priority(rawValue: fitness.priority) {
       participate(with: priority, at: now)
-      fireTimer(permission, at: now)
+      fireTimer(permission, members, at: now)
     } else {
       leave(members, at: now)
     }
@@ -148,7 +162,7 @@ package struct Election: Sendable {
   package mutating func resume(_ members: [MemberState], at now: Instant) -> [Action] {
     guard let priority = Priority(rawValue: conditions.fitness.priority) else { return [] }
     participate(with: priority, at: now)
-    takeOver(because: .resumption, at: now)
+    takeOver(because: .resumption, [], at: now)
     return finish(members, at: now)
   }
 
@@ -174,21 +188,21 @@ package struct Election: Sendable {
       (reason, handoverEnd) = (priority == .addressOwner ? .addressOwner : .startup, nil)
       restart(at: now)
       // It was about to leave, and still has the addresses.
-      if role == .active { takeOver(because: .resumption, at: now) }
+      if role == .active { takeOver(because: .resumption, [], at: now) }
     } else if isNews {
       run(.timer, at: now)
     }
   }
 
-  private mutating func fireTimer(_ permission: Permission, at now: Instant) {
+  private mutating func fireTimer(_ permission: Permission, _ members: [MemberState], at now: Instant) {
     let isDue = router.deadline.map { $0 <= now } ?? false
     if isActive {
       if isDue { run(.timer, at: now) }
     } else if permission == .atOnce || isDue && permission == .byTimer {
-      takeOver(because: candidacy ?? expectation, at: now)
+      takeOver(because: candidacy ?? expectation, members, at: now)
       holder = nil
     } else if let candidacy {
-      takeOver(because: candidacy, at: now)
+      takeOver(because: candidacy, members, at: now)
     }
   }
 
@@ -204,8 +218,10 @@ package struct Election: Sendable {
   }
 
   /// Rule 4
-  private mutating func takeOver(because reason: Transition.Reason, at now: Instant) {
+  private mutating func takeOver(because reason: Transition.Reason, _ members: [MemberState], at now: Instant) {
     guard conditions.hasQuorum else { return candidacy = reason }
+    if reason != .resumption { provisional = provisionalTakeover(because: reason, members, at: now) }
+    router.priority = Priority(rawValue: fitness.priority) ?? router.priority
     self.reason = reason
     run(.takeOver, at: now)
   }
@@ -227,10 +243,39 @@ package struct Election: Sendable {
     if !conditions.hasQuorum {
       reason = .noMajority
       restart(at: now)
-    } else if now - lastAdvertisement >= conditions.longestAbsence {
+    } else if now - lastAdvertisement >= max(conditions.longestAbsence, conditions.longestPause) {
       reason = .absence(now - lastAdvertisement)
       run(.yield, at: now)
     }
+  }
+
+  /// Rule 7. The successor of a provisional holder waits for the same old holder.
+  private func provisionalTakeover(because reason: Transition.Reason, _ members: [MemberState], at now: Instant)
+    -> Provisional?
+  {
+    let pause = conditions.longestPause
+    let standIn = members.first { member in member.address == reason.otherRouter?.address }
+    if let standIn, case let end = standIn.time + standIn.report.provisionalRest, now < end,
+      standIn.report.isProvisional
+    {
+      return Provisional(replacing: nil, among: members, silentSince: end - pause, longestPause: pause, at: now)
+    }
+    switch reason {
+    case .silence where holder != nil || formerHolder == nil, .noAdvertisement:
+      let since = holder?.heard ?? silence?.since ?? now
+      return Provisional(replacing: holder, among: members, silentSince: since, longestPause: pause, at: now)
+    default: return nil
+    }
+  }
+
+  private mutating func reviewProvisional(_ members: [MemberState], at now: Instant) {
+    // A holder that leaves may stay after all.
+    guard isActive else { return provisional = isLeaving ? provisional : nil }
+    if provisional?.takeQuestion(at: now) == true { actions.append(.askMembers) }
+    guard provisional?.isOver(members, at: now) == true else { return }
+    provisional = nil
+    if let priority = Priority(rawValue: fitness.priority) { participate(with: priority, at: now) }
+    actions.append(.confirm)
   }
 
   // MARK: - Other holders
@@ -254,14 +299,15 @@ package struct Election: Sendable {
     let isContested = members.contains {
       $0.address != member.address && $0.isActive && $0.isCurrent(at: now) && !$0.seemsDeaf
     }
-    if !isContested, conditions.fitness.shouldReplace(member.report.fitness) {
-      takeOver(because: replacement(of: other), at: now)
+    if !isContested || member.report.isProvisional, conditions.fitness.shouldReplace(member.report.fitness) {
+      takeOver(because: replacement(of: other), members, at: now)
     }
   }
 
   /// Rule 3
   private func mustYield(to member: MemberState) -> Bool {
-    let staysActive = !member.report.namesReceiver || member.hasMissedAll(since: max(activeSince, member.roleSince))
+    let missesThisNode = !member.report.isProvisional && member.hasMissedAll(since: max(activeSince, member.roleSince))
+    let staysActive = !member.report.namesReceiver || missesThisNode
     let theirs = member.report.fitness
     let servesClients = member.hearing == .members && !conditions.fitness.rescues(from: theirs)
     return member.isActive && staysActive && servesClients && theirs.priority <= router.priority.rawValue
@@ -366,6 +412,8 @@ package struct Election: Sendable {
       return member.isStandby(at: now) && member.receivesThisNode && !isOverdue && (member.isNamed || isLeaving)
     }
     var best = Failover.successor(of: conditions.fitness, among: reachable.map(\.candidate))
+    // The old holder may return, and then a failback would have been a second move.
+    if provisional != nil, best?.fitness.rescues(from: conditions.fitness) == false { best = nil }
     leavesItToVRRP = best.map { $0.fitness.priority < conditions.bestPlainPeer } ?? false
     if best != nil, isActive, conditions.areUnitsRunning {
       actions.append(.stopUnits)
@@ -415,6 +463,7 @@ package struct Election: Sendable {
 
   /// Comes last in each event.
   private mutating func finish(_ members: [MemberState], at now: Instant) -> [Action] {
+    reviewProvisional(members, at: now)
     nameSuccessor(among: members, at: now)
     releaseMajority(members, at: now)
     let new = isLeaving && role == .active && conditions.blocker.leavesTime ? .active : router.state.name

@@ -37,6 +37,9 @@ package struct MemberState: Sendable {
   /// Whether it is the holder, and does not leave.
   var isActive: Bool { report.isHolder && report.fitness.priority > 0 }
 
+  /// Whether it is the holder, and has started its units and programs.
+  var isRival: Bool { isActive && !report.isProvisional }
+
   /// Whether it has received what this node sent at this time, or something later. Envelopes have their times in microseconds.
   func hasConfirmed(_ time: Instant) -> Bool { confirmed.map { $0 + .microseconds(1) > time } ?? false }
 

@@ -38,7 +38,7 @@ extension Router {
         continue
       }
       if isActive && member.report.lacksAdvertisements
-        || member.isActive && (!member.receivesThisNode || hasYielded(to: member))
+        || member.isRival && (!member.receivesThisNode || hasYielded(to: member))
       {
         links.append(OneWayLink(from: nodeName, to: member.node, cause: .unknown))
       }
@@ -78,16 +78,22 @@ extension Router {
   }
 }
 
-/// Logs each one-way link when it begins.
+/// Logs each one-way link once. For a moment after a pause, any link may look like one.
 struct LinkReports: Sendable {
-  private var reported: [OneWayLink] = []
+  /// When each one is due for the log; nil if it is there.
+  private var due: [OneWayLink: Instant?] = [:]
 
   mutating func report(
     _ links: [OneWayLink], of configuration: VirtualRouterConfiguration, on node: String, _ outbox: inout Outbox,
     at now: Instant
   ) {
-    defer { reported = links }
-    for link in links where !reported.contains(link) {
+    guard !links.isEmpty || !due.isEmpty else { return }
+    due = due.filter { link, _ in links.contains(link) }
+    for link in links {
+      var time = due[link] ?? (link.cause == .unknown ? now + Timing.helloInterval * 3 / 2 : now)
+      let isDue = time.takeIfDue(at: now)
+      due[link] = .some(time)
+      guard isDue else { continue }
       let text = MessageFormatter(configuration: configuration, now: now).problem(link).sentence
       guard link.cause != .file(of: node) else {
         outbox.report(.warning, text, .peer, from: nil, about: configuration.name, at: now)

@@ -43,7 +43,7 @@ public struct MessageFormatter {
         + " node or does not have it in its file; leaving the addresses to it until it does"
     case .blocker(let blocker): blocker.sentence
     case .absence(let absence):
-      "vipd did not run for \(absence.inWords) (frozen, paused, or short of CPU time), so another node may have taken over"
+      "vipd stood still for \(absence.inWords), so another node may have taken over"
     case .noMajority: "no majority of the nodes has renewed the lease (when_cut_off: release)"
     case .resumption: "vipd restarted before another node could take over"
     }
@@ -57,7 +57,13 @@ public struct MessageFormatter {
     let isBlind = router.isActive && router.participation.isBlind
     let blindness =
       isBlind ? "; nothing had arrived when it took over, so it advertises priority 1 until the nodes have met" : ""
-    return protocolStanding(of: router) + blindness + (failure ?? "")
+    let provisional = router.election.provisional.map { "; " + text(for: $0) } ?? ""
+    return protocolStanding(of: router) + provisional + blindness + (failure ?? "")
+  }
+
+  package func text(for provisional: Provisional) -> String {
+    let old = configuration.peer(at: provisional.predecessor)?.node ?? provisional.predecessor.description
+    return "provisional for \(max(.zero, provisional.end - now).inWords), in case \(old) returns"
   }
 
   private func protocolStanding(of router: Router) -> String {

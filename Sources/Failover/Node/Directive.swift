@@ -36,6 +36,8 @@ public enum Directive: Sendable, Hashable {
   case drainEnded
 
   case transition(Transition, of: VirtualRouterConfiguration)
+  /// Give programs and units a new role. That waits until a takeover is final.
+  case follow(Transition, of: VirtualRouterConfiguration)
   /// Add this to the history of the cluster.
   case moved(Move)
   /// Run the programs of the Active role once more.
@@ -86,7 +88,7 @@ extension Directive {
   /// Whether it only informs people and programs.
   public var isReport: Bool {
     switch self {
-    case .transition, .moved, .repeatPrograms, .stopUnits, .log, .publish: true
+    case .transition, .follow, .moved, .repeatPrograms, .stopUnits, .log, .publish: true
     default: false
     }
   }

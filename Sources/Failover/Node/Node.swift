@@ -194,11 +194,13 @@ public struct Node: Sendable {
 
   /// Finds the interfaces of each virtual router, and the members there.
   private mutating func place(at now: Instant) {
+    let isCutOff = networks.served.allSatisfy { index in host.interface(index)?.isUp != true }
     for index in routers.indices {
       let result = Result { () throws(Blocker) in
         try Placement(of: routers[index].configuration, on: host, virtual: routers.virtualLinkLocals, members: members)
       }
-      routers[index].place(result, &outbox, at: now)
+      let isPaused = isCutOff && routers[index].site.places.allSatisfy(host.present.has)
+      routers[index].place(result, isPaused: isPaused, &outbox, at: now)
     }
     reception.joinGroups(of: routers, &outbox)
     if networks.update(routers, at: now) { members.forgetProbes() }

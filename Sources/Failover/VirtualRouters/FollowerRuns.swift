@@ -23,6 +23,12 @@ public struct FollowerProgress: Sendable, Hashable {
 
 struct FollowerRuns: Sendable {
   var progress = FollowerProgress()
+  /// The role that they were last given. It is not Active while the takeover is provisional.
+  private(set) var role = StateName.initialize
+  /// The provisional takeover that they have not been told of.
+  private var postponed: Transition?
+  /// Whether they have not run for the latest takeover.
+  private(set) var haveSkippedTakeover = false
   private var repetitions: [Instant] = []
   /// Advertisements of other Active Routers since this node became Active.
   private var competingAdvertisements = 0
@@ -30,10 +36,20 @@ struct FollowerRuns: Sendable {
   var deadline: Instant? { repetitions.first }
 
   /// Call this after each transition.
-  mutating func begin(isActive: Bool) {
-    if isActive { progress.haveStopped = nil }
+  ///
+  /// - Returns: The transition as programs and units see it; nil if their role stays.
+  mutating func follow(_ transition: Transition, isProvisional: Bool) -> Transition? {
     (repetitions, competingAdvertisements) = ([], 0)
+    if transition.to == .active { haveSkippedTakeover = isProvisional }
+    postponed = isProvisional ? transition : nil
+    guard !isProvisional, transition.to != role else { return nil }
+    if transition.to == .active { progress.haveStopped = nil }
+    defer { role = transition.to }
+    return Transition(from: role, to: transition.to, reason: transition.reason)
   }
+
+  /// Call this when a provisional takeover has become final.
+  mutating func confirm() -> Transition? { postponed.flatMap { takeover in follow(takeover, isProvisional: false) } }
 
   /// - Returns: Whether it shows a second holder. The first one may be the previous holder's last advertisement.
   mutating func countCompetitor() -> Bool {

@@ -1,7 +1,7 @@
 // Writes each move of the addresses into the history, once, on the node that knows it.
 //
 // That is the node that takes over, with the cause that its predecessor gave. If the new holder cannot know of a move, because it has been
-// Active all the time or does not run vipd, the node that yields records it.
+// Active all the time or does not run vipd, the node that yields records it. A provisional takeover is a move only when it has become final.
 
 import NetworkTypes
 import TextOutput
@@ -16,39 +16,99 @@ public struct Move: Sendable, Hashable {
   public var to: String?
   /// `proxy failed on web1: connection refused`
   public var cause: String
+  /// Set if the entry is no move, but tells of a silence of this length. `from` and `to` are both the holder then.
+  public var silence: Duration?
+  /// How long ago it happened.
+  public var age = Duration.zero
 }
 
 struct MoveRecorder: Sendable {
   /// The members that have been Backups while this node was the holder. If one of them is Active, it has taken over, and has recorded that.
   private var standbys: Set<String> = []
+  /// For how long this node did not run, if it has stepped back because of that, and has not found a holder since.
+  private var standstill: Duration?
+  private var pending: PendingMove?
 
-  /// Whether this node has stepped back only because it did not run. If it finds no other holder, nothing has moved.
-  private var hasStoodStill = false
+  /// A provisional takeover.
+  private struct PendingMove {
+    var move: Move
+    var provisional: Provisional
+    var time: Instant
+    /// Whether no other node answered, so that this one was probably cut off.
+    var wasAlone: Bool
+  }
+
+  var awaitsHolder: Bool { standstill != nil }
 
   mutating func noteStandby(_ node: String) { if !standbys.contains(node) { standbys.insert(node) } }
 
   /// - Parameter router: after the transition.
-  mutating func move(for transition: Transition, of router: Router, at now: Instant) -> Move? {
-    defer {
-      standbys = []
-      if case .absence = transition.reason { hasStoodStill = true } else { hasStoodStill = false }
+  mutating func moves(for transition: Transition, of router: Router, at now: Instant) -> [Move] {
+    defer { standbys = [] }
+    if case .absence(let duration) = transition.reason { standstill = duration }
+    guard transition.to == .active else {
+      guard transition.from == .active else { return [] }
+      return pending == nil
+        ? [release(transition, of: router, at: now)].compactMap(\.self) : withdrawal(transition, of: router, at: now)
     }
+    // If this node has found no other holder after its pause, nothing has moved.
+    guard standstill == nil || transition.reason != .noAdvertisement,
+      let cause = router.cause(ofTakeover: transition.reason, at: now)
+    else { return [] }
+    let from = transition.reason.otherRouter.map { router.name(of: $0.address) }
+    var move = Move(virtualRouter: router.configuration.name, from: from, to: router.nodeName, cause: cause)
+    guard let provisional = router.election.provisional else { return [move] }
+    if let standIn = transition.reason.otherRouter, standIn.address != provisional.predecessor {
+      let old = router.name(of: provisional.predecessor)
+      (move.from, move.cause) = (old, "\(old) stopped answering")
+    }
+    let wasAlone = router.hasMissedAllAnswers(since: provisional.silentSince, at: now)
+    pending = PendingMove(move: move, provisional: provisional, time: now, wasAlone: wasAlone)
+    return []
+  }
+
+  /// Call this when a provisional takeover has become final.
+  mutating func confirm(at now: Instant) -> Move? {
+    guard var pending = pending.take() else { return nil }
+    pending.move.age = now - pending.time
+    return pending.move
+  }
+
+  /// Only the node that stood still knows for how long. It says so when it has found the holder.
+  mutating func noteHolder(of router: Router) -> Move? {
+    let other = router.election.holder.map { router.name(of: $0.address) }
+    guard let holder = router.isActive ? router.nodeName : other, let duration = standstill.take() else { return nil }
+    let cause = "\(router.nodeName) had stood still for \(duration.inWords)"
+    return Move(virtualRouter: router.configuration.name, from: holder, to: holder, cause: cause, silence: duration)
+  }
+
+  /// The end of a takeover that has not become final.
+  private mutating func withdrawal(_ transition: Transition, of router: Router, at now: Instant) -> [Move] {
+    guard let taken = pending else { return [] }
+    defer { pending = nil }
+    if let holder = router.election.holder, holder.address == taken.provisional.predecessor {
+      let (old, own, silence) = (router.name(of: holder.address), router.nodeName, now - taken.provisional.silentSince)
+      let cause =
+        taken.wasAlone
+        ? "\(own) heard no other node for \(silence.inWords); \(old) kept the address"
+        : "\(old) was silent for \(silence.inWords); \(own) served meanwhile"
+      return [Move(virtualRouter: taken.move.virtualRouter, from: old, to: old, cause: cause, silence: silence)]
+    }
+    // Another node is provisional now, and records what becomes of that.
+    guard router.election.holder == nil, !taken.wasAlone else { return [] }
+    return [confirm(at: now), release(transition, of: router, at: now)].compactMap(\.self)
+  }
+
+  private func release(_ transition: Transition, of router: Router, at now: Instant) -> Move? {
     let (name, own) = (router.configuration.name, router.nodeName)
-    if transition.to == .active {
-      if hasStoodStill, transition.reason == .noAdvertisement { return nil }
-      let from = transition.reason.otherRouter.map { router.name(of: $0.address) }
-      return router.cause(ofTakeover: transition.reason, at: now).map {
-        Move(virtualRouter: name, from: from, to: own, cause: $0)
-      }
-    }
-    guard transition.from == .active else { return nil }
     if let holder = router.election.holder {
       let node = router.name(of: holder.address)
       guard !standbys.contains(node) else { return nil }
       return Move(virtualRouter: name, from: own, to: node, cause: router.trouble ?? router.preference(for: holder))
     }
     // A node that is cut off cannot know whether another one takes over. Nor does it know yet whether a router without vipd will.
-    guard case .blocker(let blocker) = transition.reason, !blocker.isCutOff, !router.isLeftToLease,
+    guard case .blocker(let blocker) = transition.reason, !blocker.isCutOff, router.site.lostLink == nil,
+      !router.isLeftToLease,
       !router.election.hasStandby(among: router.members.states, at: now),
       blocker.leavesTime || router.election.conditions.bestPlainPeer == 0
     else { return nil }
@@ -82,7 +142,8 @@ extension Router {
     case .silence where state?.isDeaf == true: return state?.report.cause ?? "\(predecessor) receives nothing"
     case .silence where state?.report.fitness.priority == 0: return state?.report.cause ?? "\(predecessor) released it"
     case .silence(let holder):
-      return hasMissedAllAnswers(since: holder.heard, at: now)
+      let hasWaited = now - holder.heard >= configuration.interval.duration * 2 + Timing.answerTime
+      return hasWaited && hasMissedAllAnswers(since: holder.heard, at: now)
         ? "\(nodeName) no longer heard any other node" : "\(predecessor) stopped answering"
     case .released: return state?.report.cause ?? "\(predecessor) released it"
     case .preemption: return state?.report.cause ?? "\(nodeName) is ready, and has the higher priority"
@@ -94,10 +155,10 @@ extension Router {
   }
 
   /// Whether the other Backups, which were there a moment ago, have not answered this node's questions either.
-  private func hasMissedAllAnswers(since silence: Instant, at now: Instant) -> Bool {
+  fileprivate func hasMissedAllAnswers(since silence: Instant, at now: Instant) -> Bool {
     let firstQuestion = silence + configuration.interval.duration * 2
-    let others = members.states.filter { $0.isStandby(at: now) }
-    return now - firstQuestion >= Timing.answerTime && !others.isEmpty && others.allSatisfy { $0.time < firstQuestion }
+    let others = members.states.filter { member in member.isStandby(at: now) && member.report.fitness.priority > 0 }
+    return !others.isEmpty && others.allSatisfy { $0.time < firstQuestion }
   }
 
   /// Why this node has yielded although nothing is wrong with it.

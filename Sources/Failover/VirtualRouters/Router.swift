@@ -43,6 +43,8 @@ package struct Router: Sendable {
   private var told: Summary?
   private var lastYield: Instant?
   private var lastLeaseEnd: Instant?
+  /// Until when this host's kernel refuses no connection to the addresses.
+  private var resetsResume: Instant?
   /// vipd does not end before this time: handshakes finish, and voters learn that this node has left.
   private var lingerEnd: Instant?
 
@@ -70,6 +72,7 @@ package struct Router: Sendable {
   private struct Summary: Equatable {
     var fitness: Fitness
     var isHolder: Bool
+    var isProvisional: Bool
     var successor: IPAddress?
     var leavesItToVRRP: Bool
   }
@@ -85,6 +88,8 @@ package struct Router: Sendable {
   package var vrid: VRID { configuration.vrid }
   package var role: StateName { election.role }
   package var isActive: Bool { election.role == .active }
+  /// The role of its programs and units.
+  package var followedRole: StateName { followers.role }
   package var blocker: Blocker? { participation.blocker }
   package var isWitness: Bool { configuration.majority?.isWitness == true }
   /// Whether it was removed from the file and has released its addresses. It may still serve connections.
@@ -178,6 +183,7 @@ extension Router {
     election.conditions.areUnitsRunning = followers.progress.mustStop
     let earliestTakeover = configuration.version.activeDownInterval(of: .addressOwner, at: configuration.interval)
     election.conditions.longestAbsence = max(earliestTakeover, configuration.lease ?? .zero)
+    election.conditions.longestPause = configuration.longestPause
     // Units and votes need a successor that waits for them.
     let mayLeaveItToVRRP = configuration.followTimeout == nil && configuration.majority == nil
     let plain = configuration.families[0].peers.filter { mayLeaveItToVRRP && surroundings.plainPeers.contains($0.node) }
@@ -201,7 +207,16 @@ extension Router {
       case .announce:
         announcements = AnnouncementSchedule(announcedAt: now)
         announce(&outbox)
-      case .announceAgain: if announcements?.conflict(at: now) == true { announce(&outbox) }
+      case .announceAgain:
+        awaitLists(&outbox, at: now)
+        if announcements?.conflict(at: now) == true { announce(&outbox) }
+      case .askMembers:
+        outbox.request([.hellos, .questions])
+        if let end = election.provisional?.end, end != resetsResume { holdBackResets(until: end, &outbox) }
+      case .confirm:
+        if let move = moves.confirm(at: now) { outbox.add(.moved(move)) }
+        if let takeover = followers.confirm() { outbox.add(.follow(takeover, of: configuration)) }
+        beginForGood(&outbox, at: now)
       case .stopUnits: outbox.add(.stopUnits(vrid))
       case .transition(let transition):
         record(transition, &outbox, at: now)
@@ -215,6 +230,11 @@ extension Router {
       assess(&outbox, at: now)
       return update(&outbox, at: now)
     }
+    if moves.awaitsHolder {
+      var recorder = moves
+      if let entry = recorder.noteHolder(of: self) { outbox.add(.moved(entry)) }
+      moves = recorder
+    }
     tellMembers(&outbox)
     updateDeadline(at: now)
   }
@@ -222,21 +242,32 @@ extension Router {
   private mutating func record(_ transition: Transition, _ outbox: inout Outbox, at now: Instant) {
     (statistics.since, statistics.lastTransition) = (now, transition)
     statistics.transitions += 1
-    followers.begin(isActive: isActive)
+    let followed = followers.follow(transition, isProvisional: election.provisional != nil)
     if isActive {
       (statistics.takeover, lastYield, lingerEnd) = (transition.reason, nil, nil)
       if let predecessor = transition.reason.otherRouter { inheritConnections(from: predecessor.address, &outbox) }
-      if members.states.contains(where: { $0.report.isUnfinished && now - $0.time < Timing.longestFarewell }) {
-        followers.scheduleRepetitions(configuration, at: now)
+      if let end = election.provisional?.end {
+        holdBackResets(until: end, &outbox)
+      } else {
+        beginForGood(&outbox, at: now)
       }
     } else if transition.from == .active {
       release(because: transition.reason, &outbox, at: now)
     }
     if transition.from == .active || isActive { outbox.request(.wanted) }
     outbox.add(.transition(transition, of: configuration))
+    if let followed { outbox.add(.follow(followed, of: configuration)) }
     var recorder = moves
-    if let move = recorder.move(for: transition, of: self, at: now) { outbox.add(.moved(move)) }
+    for move in recorder.moves(for: transition, of: self, at: now) { outbox.add(.moved(move)) }
     moves = recorder
+  }
+
+  /// The takeover is final.
+  private mutating func beginForGood(_ outbox: inout Outbox, at now: Instant) {
+    if let end = resetsResume, now < end { holdBackResets(until: now, &outbox) }
+    if members.states.contains(where: { $0.report.isUnfinished && now - $0.time < Timing.longestFarewell }) {
+      followers.scheduleRepetitions(configuration, at: now)
+    }
   }
 
   private mutating func release(because reason: Transition.Reason, _ outbox: inout Outbox, at now: Instant) {
@@ -247,7 +278,7 @@ extension Router {
       guard configuration.keepsConnections else { return }
       lingerEnd = now + Connections.overlap
       outbox.add(.connections(.willHandOver(configuration.addresses.map(\.address.address))))
-    } else if reason == .blocker(.stopped), configuration.isLeased, quorum == nil,
+    } else if reason == .blocker(.stopped), configuration.isLeased, quorum == nil, !mayBeSecondHolder,
       !election.hasStandby(among: members.states, at: now),
       Timing.handoverTime(configuration.version, at: configuration.interval) < Timing.longestHandover
     {
@@ -256,9 +287,12 @@ extension Router {
     }
   }
 
+  /// Then nothing must stay behind for a vipd that ends.
+  package var mayBeSecondHolder: Bool { followers.haveSkippedTakeover || site.lostLink != nil }
+
   private mutating func doChores(_ outbox: inout Outbox, at now: Instant) {
     if announcements?.isDue(at: now) == true { announce(&outbox) }
-    guard followers.takeRepetition(at: now) else { return }
+    guard followers.takeRepetition(at: now), followers.role == .active else { return }
     outbox.add(
       .repeatPrograms(
         vrid, reason: "another node was Active too: running again, so that this node's changes apply last"))
@@ -293,6 +327,8 @@ extension Router {
     readQuorum(at: now)
     perform(election.receive(sighting, members.states, at: now), &outbox, at: now)
     guard wasActive, isActive, case .contending(let priority) = received.advertisement.priority else { return }
+    // An advertisement does not say whether its sender is only provisional. A member's hello does.
+    guard members.states.first(where: { $0.address == sighting.router.address })?.isRival ?? true else { return }
     if followers.countCompetitor() { followers.scheduleRepetitions(configuration, at: now) }
     noteSplitBrain(with: received.source, priority, &outbox, at: now)
   }
@@ -318,6 +354,7 @@ extension Router {
   private mutating func advertise(
     _ priority: AdvertisedPriority, only peer: IPAddress? = nil, _ outbox: inout Outbox, at now: Instant
   ) {
+    guard site.lostLink == nil else { return }
     for family in configuration.families where peer == nil || peer?.family == family.family {
       guard let interface = site.placement?.speaking[family.family]?.index,
         let transmission = advertiser.transmission(
@@ -351,7 +388,7 @@ extension Router {
     with other: IPAddress, _ priority: Priority, _ outbox: inout Outbox, at now: Instant
   ) {
     defer { updateDeadline(at: now) }
-    guard hasHeldForAnInterval(at: now) else { return }
+    guard hasHeldForAnInterval(at: now), election.provisional == nil else { return }
     guard
       splitBrain.record(other, configuration.peer(at: other)?.node, priority, at: now, memory: configuration.memory),
       let text = MessageFormatter(configuration: configuration, now: now).text(for: splitBrain)
@@ -402,23 +439,26 @@ extension Router {
     }
     guard wasActive, isActive else { return false }
     // The predecessor says so too, but only for a moment.
-    if report.hasYielded, now - statistics.since > Timing.currency {
+    let wasRival = report.hasYielded && !report.isProvisional && now - statistics.since > Timing.currency
+    if wasRival || member.isRival && hasHeldForAnInterval(at: now) {
       followers.scheduleRepetitions(configuration, at: now)
+      if let priority = Priority(rawValue: report.fitness.priority) {
+        noteSplitBrain(with: member.address, priority, &outbox, at: now)
+      }
     }
     updateDeadline(at: now)
-    guard member.isActive, let priority = Priority(rawValue: report.fitness.priority) else { return false }
-    if hasHeldForAnInterval(at: now) { followers.scheduleRepetitions(configuration, at: now) }
-    noteSplitBrain(with: member.address, priority, &outbox, at: now)
-    return true
+    return member.isActive
   }
 
   /// What this node tells a member.
   func report(to member: Member, at now: Instant) -> Hello.Router {
     let state = members[member.node]
     var report = Hello.Router(
-      vrid: vrid, fitness: election.conditions.fitness, healthyPriority: configuration.healthyPriority,
+      vrid: vrid, fitness: election.fitness, healthyPriority: configuration.healthyPriority,
       interval: configuration.interval)
     report.isHolder = isActive || election.isLeaving
+    report.isProvisional = followers.haveSkippedTakeover
+    report.provisionalRest = election.provisional.map { max(.zero, $0.end - now) } ?? .zero
     if report.isHolder {
       report.silence = now - election.lastAdvertisement
       report.handover = state.map(election.handover) ?? .none
@@ -442,7 +482,8 @@ extension Router {
 
   private mutating func tellMembers(_ outbox: inout Outbox) {
     let summary = Summary(
-      fitness: election.conditions.fitness, isHolder: isActive || election.isLeaving, successor: election.successor,
+      fitness: election.fitness, isHolder: isActive || election.isLeaving, isProvisional: election.provisional != nil,
+      successor: election.successor,
       leavesItToVRRP: election.leavesItToVRRP)
     guard summary != told else { return }
     if let successor = summary.successor, successor != told?.successor {
@@ -564,12 +605,25 @@ extension Router {
   }
 
   /// Call this when the host's interfaces or the file have changed, and then ``settle(in:_:at:)``.
-  mutating func place(_ result: Result<Placement, Blocker>, _ outbox: inout Outbox, at now: Instant) {
+  ///
+  /// - Parameter isPaused: whether the kernel still has the addresses, and no network has link. The members then see only a silence.
+  mutating func place(_ result: Result<Placement, Blocker>, isPaused: Bool, _ outbox: inout Outbox, at now: Instant) {
     // In any other state, the transition to Initialize is logged with this reason.
     if case .failure(let blocker) = result, role == .initialize, blocker != site.displacement, !isRemoved {
       outbox.logOccasionally("\(configuration.name): cannot hold its addresses: \(blocker.sentence)", at: now)
     }
-    switch site.move(to: result, for: configuration, isHolder: isActive, at: now) {
+    // The members count from the last advertisement.
+    let patience =
+      isPaused && election.provisional == nil ? election.lastAdvertisement + configuration.longestPause - now : .zero
+    let hadLink = site.lostLink == nil
+    let change = site.move(to: result, for: configuration, isHolder: isActive, linkPatience: patience, at: now)
+    if hadLink, let blocker = site.lostLink {
+      outbox.log(
+        .warning,
+        "\(configuration.name): \(blocker.sentence); keeping the addresses for \(patience.inWords), in case the link returns"
+      )
+    }
+    switch change {
     case .replaced(let name):
       troubles.forgetRefusals()
       assess(interruption: .interfaceReplaced(name), &outbox, at: now)
@@ -577,15 +631,18 @@ extension Router {
     case .ownAddressReturned where isActive:
       outbox.log(.notice, "\(configuration.name): this host's own address was removed and added again")
       repair(&outbox)
+    case .linkReturned where isActive:
+      outbox.log(.notice, "\(configuration.name): the link is back")
+      perform(election.refresh(configuration.parameters, at: now) + [.announceAgain], &outbox, at: now)
     case .hardwareAddress where isActive: announce(&outbox)
-    case .ownAddressReturned, .hardwareAddress, nil: break
+    case .ownAddressReturned, .linkReturned, .hardwareAddress, nil: break
     }
   }
 
   /// What the reconciler has done for this virtual router.
   mutating func note(_ outcome: KernelReport.Outcome, _ outbox: inout Outbox, at now: Instant) {
     let name = configuration.name
-    for failure in (outcome.refusals ?? [:]).values.sorted() + outcome.routeFailures {
+    for failure in (outcome.refusals ?? [:]).values.sorted() + outcome.routeFailures where site.lostLink == nil {
       outbox.logOccasionally(failure, at: now)
     }
     guard isActive else { return }
@@ -609,13 +666,20 @@ extension Router {
         "\(name): its addresses had become this host's source addresses; installing them again after the host's")
     case nil: break
     }
-    if outcome.repair != nil, refusals.isEmpty { repair(&outbox) }
+    if case .expired? = outcome.repair {
+      // A pause must not run the programs again.
+      awaitLists(&outbox, at: now)
+      announce(&outbox)
+    } else if outcome.repair != nil, refusals.isEmpty {
+      repair(&outbox)
+    }
     assess(&outbox, at: now)
     update(&outbox, at: now)
   }
 
   /// Another host has claimed the addresses without speaking VRRP to this node. Neighbors use the latest announcement.
   mutating func defend(_ outbox: inout Outbox, at now: Instant) {
+    awaitLists(&outbox, at: now)
     if announcements?.defend(at: now) == true { announce(&outbox) }
     updateDeadline(at: now)
   }
@@ -630,7 +694,21 @@ extension Router {
   /// What depends on the addresses may have gone with them.
   private mutating func repair(_ outbox: inout Outbox) {
     announce(&outbox)
-    outbox.add(.repeatPrograms(vrid, reason: "an address was installed again"))
+    if followers.role == .active { outbox.add(.repeatPrograms(vrid, reason: "an address was installed again")) }
+  }
+
+  /// Another node may have served the addresses. Connections that began there come here after the next announcement, perhaps before its list.
+  private mutating func awaitLists(_ outbox: inout Outbox, at now: Instant) {
+    let isDue = resetsResume.map { now - $0 >= Timing.leastListExchangeDistance } ?? true
+    guard configuration.keepsConnections, isDue, hasHeldForAnInterval(at: now) else { return }
+    holdBackResets(until: now + Timing.listExchange, &outbox)
+  }
+
+  /// This lasts also if the node yields before the end: its announcements may reach clients late.
+  private mutating func holdBackResets(until end: Instant, _ outbox: inout Outbox) {
+    resetsResume = end
+    let addresses = configuration.addresses.map(\.address.address)
+    outbox.add(.connections(.holdBackResets(addresses, until: end)))
   }
 
   private mutating func announce(_ outbox: inout Outbox) {

@@ -22,9 +22,11 @@ public final class ConnectionHost {
   private let identifier = String(UInt32.random(in: .min ... .max), radix: 16)
   /// Whether the kernel removes the table for resets when this process ends. Otherwise the table stays after a crash, where it matches
   /// no packet, until the next vipd of this cluster replaces it.
-  private lazy var ownsTables = succeeds(trial(.ipv4).ownershipTrial)
+  private lazy var ownsTables = (try? run(trial(.ipv4).ownershipTrial, isDryRun: true)) != nil
   /// The families that have the table for resets.
   private var prepared: Set<IPFamily> = []
+  /// The families that have the table that holds back resets.
+  private var paused: Set<IPFamily> = []
   /// Tables that the kernel has not accepted yet.
   private var untried: [RuleScript] = []
   /// The content of each table. If it is unknown, the table may exist and have anything.
@@ -92,6 +94,7 @@ public final class ConnectionHost {
   /// Call this before the process ends. It removes what the kernel would not remove.
   public func prepareToEnd() {
     if !prepared.isEmpty, !ownsTables { removeResets(of: prepared) }
+    try? pauseResets([:])
   }
 
   /// Errors are ignored: the table may be gone already.
@@ -113,6 +116,35 @@ public final class ConnectionHost {
 
   private func unownedResets(_ family: IPFamily) -> RuleScript {
     RuleScript(family: family, name: "vipd-resets-\(cluster)")
+  }
+}
+
+// MARK: - Holding back resets
+
+extension ConnectionHost {
+  /// Makes the kernel refuse no connection to these addresses, each for its time, and ends that for all others.
+  public func pauseResets(_ pauses: [IPAddress: Duration]) throws(HostNetworkFailure) {
+    let families = Set(pauses.keys.map(\.family))
+    let updates = families.map { family in pause(family).update(to: pauses.filter { $0.key.family == family }) }
+    let deletions = paused.subtracting(families).map { family in pause(family).deletion(isOwned: ownsTables) }
+    func script(defining new: Set<IPFamily>) -> String {
+      (new.map { family in pause(family).definition(isOwned: ownsTables) } + updates + deletions).joined()
+    }
+    guard !families.isEmpty || !paused.isEmpty else { return }
+    // An update fails if another program has flushed the packet filter.
+    if !succeeds(script(defining: families.subtracting(paused))) { try run(script(defining: families)) }
+    paused = families
+  }
+
+  /// Lets the kernel check the rules of ``pauseResets(_:)``. That also loads the kernel's modules, which would delay a takeover.
+  public func tryPausingResets(in family: IPFamily) throws(HostNetworkFailure) {
+    try run(pause(family).definition(isOwned: ownsTables), isDryRun: true)
+    // That of a vipd that was killed.
+    if !ownsTables, !paused.contains(family) { try? run(pause(family).removal) }
+  }
+
+  private func pause(_ family: IPFamily) -> ResetPauseScript {
+    ResetPauseScript(family: family, name: "vipd-provisional-\(ownsTables ? identifier : cluster)")
   }
 }
 
@@ -225,10 +257,10 @@ extension ConnectionHost {
   private func succeeds(_ script: String) -> Bool { (try? run(script)) != nil }
 
   /// Performs a script completely or not at all.
-  private func run(_ script: String) throws(HostNetworkFailure) {
+  private func run(_ script: String, isDryRun: Bool = false) throws(HostNetworkFailure) {
     var failure = HostNetworkFailure(.keepConnections, on: "libnftables.so.1", code: ENOENT)
     guard let session else { throw failure }
-    guard let message = clinux_packet_rules_change(session, script) else { return }
+    guard let message = clinux_packet_rules_change(session, script, isDryRun) else { return }
     // "internal:0:0-0: Error: Could not process rule: Operation not permitted", and then the rule.
     failure.subject = "nftables"
     failure.cause = String(String(cString: message).prefix { $0 != "\n" }.split(separator: "Error: ").last ?? "")

@@ -164,8 +164,8 @@ struct RuleScript {
     """
   }
 
-  /// Succeeds if the kernel can remove a table when its process ends (Linux 5.12). Leaves nothing.
-  var ownershipTrial: String { "add table \(table) { flags owner; }\n" + removal }
+  /// Succeeds if the kernel can remove a table when its process ends (Linux 5.12). For a dry run.
+  var ownershipTrial: String { "add table \(table) { flags owner; }\n" }
 
   /// Succeeds if the table of ``resets(isOwned:)`` exists. Changes nothing.
   var resetsTrial: String { "add chain \(table) tracking\n" }

@@ -100,6 +100,8 @@ extension Problem.Kind {
   public static let silentNode: Self = "silent_node"
   /// Only VRRP connects this node with another one: that runs no vipd, or neither carrier passes.
   public static let plainVRRP: Self = "plain_vrrp"
+  /// A node has taken over from a silent holder, which may still return.
+  public static let provisional: Self = "provisional"
   public static let stoppedNode: Self = "stopped_node"
   /// Another node's clock differs from this host's.
   public static let clockSkew: Self = "clock_skew"
@@ -163,6 +165,8 @@ extension Problem.Kind {
   public static let addressInUse: Self = "address_in_use"
   /// This host's clock was set, or stops while the host sleeps.
   public static let clock: Self = "clock"
+  /// Nodes were silent for long enough that another one took over, and then returned.
+  public static let silences: Self = "silences"
   public static let daemon: Self = "daemon"
   /// A check that could not run.
   public static let notChecked: Self = "not_checked"

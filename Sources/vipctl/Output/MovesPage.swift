@@ -1,4 +1,4 @@
-// The output of `vipctl history`: a line for each time that an address moved. Pure.
+// The output of `vipctl history`: a line for each time that an address moved, or that its holder was silent. Pure.
 
 import ControlAPI
 import TextOutput
@@ -19,7 +19,8 @@ struct MovesPage {
         .init(String(move.time.prefix(19)).replacing("T", with: " "), .dim),
         .init(time.map { max(now - $0, .zero).ageInWords } ?? "–"),
         .init(status.title(of: move)), .init(move.from ?? "no node"),
-        .init(move.to ?? "no node", move.to == nil ? .bad : .bold), .init(move.cause))
+        move.silence == nil ? .init(move.to ?? "no node", move.to == nil ? .bad : .bold) : .init("(no move)", .dim),
+        .init(move.cause))
     }
     return table.rendered(width: width, style: style)
   }

@@ -53,6 +53,11 @@ extension ClusterPicture {
     }
   }
 
+  /// Whether a holder has neither VRRP's network nor a place in another node's file. That node cannot know of it.
+  func hasOutcast(_ vrid: VRID) -> Bool {
+    nodes.contains { node in node.active[vrid] != nil && isIsolated(node, vrid) && !isNamedByAll(node, vrid) }
+  }
+
   /// Whether all files name each node that has this virtual router in its file, or had it before.
   func filesNameAll(_ vrid: VRID) -> Bool {
     let members = nodes.filter { $0.configuration(of: vrid) != nil || $0.removed.contains { $0.vrid == vrid } }

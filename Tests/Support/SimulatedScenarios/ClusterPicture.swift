@@ -77,6 +77,8 @@ package struct ClusterPicture: Sendable {
     package var defers: Set<VRID> = []
     /// Since when the node is Active, for each virtual router.
     package var active: [VRID: Instant] = [:]
+    /// The virtual routers for which it is Active, but has not run its programs yet.
+    package var provisional: Set<VRID> = []
     /// When vipd last received anything other than an advertisement.
     package var lastChange = Instant(sinceBoot: .zero)
     package var installed: [VRID: Set<VirtualAddress>] = [:]
@@ -96,6 +98,15 @@ package struct ClusterPicture: Sendable {
         let known = configuration(of: vrid)?.addresses ?? []
         return installed[vrid]?.contains { !known.contains($0) } ?? false
       }
+    }
+
+    /// Whether it is a holder, and waits for the old one or for its own link to return.
+    var awaitsReturn: Bool {
+      !provisional.isEmpty
+        || !knowsLink
+          && active.keys.contains { vrid in
+            configuration(of: vrid)?.addresses.contains { $0.interface == nil } ?? false
+          }
     }
 
     package func configuration(of vrid: VRID) -> VirtualRouterConfiguration? {
@@ -264,7 +275,7 @@ extension ClusterPicture {
       && time >= max(lastDisturbance, stalledUntil, attackEnd) + settlingTime + longestLease
       && nodes.allSatisfy { node in
         !node.isFrozen && !node.isHanging && node.downLinks.isEmpty && node.defers.isEmpty && !node.hasManualAddresses
-          && !node.hasOrphanedAddresses
+          && !node.hasOrphanedAddresses && !node.awaitsReturn
           && (node.hasLink || isIsolated(node, vrid))
       }
   }
@@ -275,6 +286,7 @@ extension ClusterPicture {
     guard networks.isWhole, time >= max(stalledUntil, attackEnd), !mayLackNetwork,
       !nodes.contains(where: {
         $0.isFrozen || $0.isHanging || !$0.downLinks.isEmpty || !$0.defers.isEmpty || $0.hasOrphanedAddresses
+          || $0.awaitsReturn
       })
     else { return nil }
     return max(lastDisturbance, stalledUntil, leaseEnd, attackEnd, networkReviewEnd, lastDampingEnd)
@@ -372,7 +384,7 @@ extension ClusterPicture {
       for node in nodes where node.name == name { note(node.virtualRouters) }
     case .transition(let name, let vrid, let transition):
       let now = time
-      if self[name]?.defers.contains(vrid) == true { lastDisturbance = now }
+      if let node = self[name], node.defers.contains(vrid) || node.awaitsReturn { lastDisturbance = now }
       // A holder that a file no longer names is replaced after a minute.
       if transition.to == .active, nodes.contains(where: { $0.active[vrid] != nil && !isNamedByAll($0, vrid) }) {
         lastDisturbance = now
@@ -391,7 +403,10 @@ extension ClusterPicture {
         switch transition.to {
         case .active:
           node.active[vrid] = now
-        case .initialize, .backup: node.active[vrid] = nil
+          node.provisional.insert(vrid)
+        case .initialize, .backup:
+          node.active[vrid] = nil
+          node.provisional.remove(vrid)
         }
         if case .unheard = transition.reason { node.defers.insert(vrid) } else { node.defers.remove(vrid) }
       }
@@ -403,7 +418,12 @@ extension ClusterPicture {
       change(name) { $0.installed[vrid, default: []].subtract(addresses) }
     case .learned(let client, let address, let node):
       neighbors[client, default: [:]][address] = node
-    case .sent, .named, .moved, .discarded, .announced, .spinning:
+    case .followed(let name, let vrid, _):
+      guard let node = self[name], node.provisional.contains(vrid) else { break }
+      // Its priority rises now.
+      if node.active[vrid] != time { lastDisturbance = time }
+      change(name) { $0.provisional.remove(vrid) }
+    case .sent, .named, .moved, .discarded, .announced, .spinning, .holdsBackResets:
       break
     }
   }
@@ -428,7 +448,7 @@ extension ClusterPicture {
     case .hang(let name, let isHanging): change(name) { $0.isHanging = isHanging && ($0.isRunning || $0.isStopping) }
     case .linkDown(let name): change(name) { $0.hasLink = false }
     case .linkUp(let name): change(name) { $0.hasLink = true }
-    case .stall(_, let duration): stalledUntil = max(stalledUntil, time + duration)
+    case .stall(_, let duration), .delay(_, let duration): stalledUntil = max(stalledUntil, time + duration)
     case .manual(let name, let isThere): change(name) { $0.hasManualAddresses = isThere && $0.hasPower }
     case .attack(_, let duration):
       attackEnd = max(attackEnd, time + duration)
@@ -515,7 +535,7 @@ extension ClusterPicture.Node {
     isRunning = false
     isStopping = false
     (isFrozen, isHanging) = (false, false)
-    active = [:]
+    (active, provisional) = ([:], [])
     defers = []
   }
 }
@@ -538,7 +558,8 @@ extension ExternalEvent {
   fileprivate var isInterruption: Bool {
     switch self {
     case .start, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .reload: false
-    case .freeze, .thaw, .stall, .hang, .linkDown, .linkUp, .cut, .block, .partition, .heal, .quality, .linkQuality,
+    case .freeze, .thaw, .stall, .delay, .hang, .linkDown, .linkUp, .cut, .block, .partition, .heal, .quality,
+      .linkQuality,
       .newHardwareAddress, .unknownHost, .attack, .on:
       true
     }
@@ -550,7 +571,8 @@ extension TraceEvent {
   var isDisturbance: Bool {
     switch self {
     case .incident, .noticed: true
-    case .sent, .named, .moved, .discarded, .transition, .installed, .removed, .expired, .taken,
+    case .sent, .named, .moved, .discarded, .transition, .installed, .removed, .expired, .taken, .followed,
+      .holdsBackResets,
       .announced, .learned,
       .spinning:
       false

@@ -181,6 +181,7 @@ extension Words {
         router.members = try members()
       case "interval": router.interval = try interval()
       case "preempt": router.preemption = try preemption()
+      case "provisional_for": router.provisionalTime = try duration()
       case "track":
         let (tracker, weight) = try pair()
         router.trackers.append(TrackerWeight(tracker: String(tracker), weight: Int(weight) ?? 0))
@@ -217,6 +218,7 @@ extension Words {
       repeat { incidents.append(.incident(try incident(verb, try next()))) } while !isEmpty
       return incidents
     case "stall": return [.incident(.stall(try next(), try duration()))]
+    case "delay": return [.incident(.delay(take("switch") ? nil : try next(), try duration()))]
     case "link":
       let node = try next()
       return [.incident(try isUp() ? .linkUp(node) : .linkDown(node))]

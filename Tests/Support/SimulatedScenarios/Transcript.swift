@@ -21,6 +21,7 @@ package struct Transcript: Sendable {
   private var discarded: Set<TraceEvent> = []
   /// What each node's last line says, if it is a request or a release. They are repeated.
   private var requests: [String: TraceEvent] = [:]
+  private var lastTransitions: [String: Instant] = [:]
 
   init(of cluster: SimulatedCluster, detail: Detail) {
     self.detail = detail
@@ -92,6 +93,12 @@ package struct Transcript: Sendable {
       break  // The event or its transitions have their own lines.
     case .transition(let node, let vrid, let transition):
       write(time, node, "\(name(vrid)): \(transition.to.rawValue), \(words(transition.reason))")
+      lastTransitions[node] = time
+    case .followed(let node, let vrid, let role):
+      // That is usual with a transition.
+      if lastTransitions[node] != time { write(time, node, "\(name(vrid)): runs its programs for \(role.rawValue)") }
+    case .holdsBackResets(let node, _, let end):
+      write(time, node, end > time ? "holds back resets for \((end - time).shortText)" : "sends resets again")
     case .installed(let node, let vrid, let addresses):
       write(time, node, "\(name(vrid)): installs \(list(addresses.map(\.address)))")
     case .removed(let node, let vrid, let addresses):
@@ -111,6 +118,8 @@ package struct Transcript: Sendable {
       guard detail == .everything || requests[node] != event else { return }
       write(time, node, "\(name(vrid)): asks \(successor) to take over")
       requests[node] = event
+    case .moved(let node, let move) where move.silence != nil:
+      write(time, node, "\(move.virtualRouter): records that \(move.cause)")
     case .moved(let node, let move):
       write(
         time, node, "\(move.virtualRouter): records \(move.from ?? "no node") → \(move.to ?? "no node"): \(move.cause)")
@@ -210,6 +219,7 @@ extension ExternalEvent: CustomStringConvertible {
     case .freeze(let node): "freeze \(node)"
     case .thaw(let node): "thaw \(node)"
     case .stall(let node, let duration): "stall \(node) \(duration.shortText)"
+    case .delay(let node, let duration): "delay \(node ?? "switch") \(duration.shortText)"
     case .linkDown(let node): "link \(node) down"
     case .linkUp(let node): "link \(node) up"
     case .flush(let node): "flush \(node)"

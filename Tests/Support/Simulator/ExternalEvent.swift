@@ -44,6 +44,8 @@ public enum ExternalEvent: Sendable, Hashable {
   case block(from: String, to: String)
   /// Only hosts in the same group can reach each other. A host that is in no group can reach all others.
   case partition([[String]])
+  /// For this time, all frames from and to a host wait in a queue. Nil: those of all hosts, because the switch stands still.
+  case delay(String?, Duration)
   /// Ends all partitions, cuts, and blocks.
   case heal
   /// Sets the quality of all links.

@@ -76,6 +76,15 @@ package struct Segment: Sendable {
     }
   }
 
+  /// See ``ExternalEvent/delay(_:_:)``.
+  mutating func delayFrames(of host: String?, until end: Instant) {
+    for from in endpoints {
+      for to in endpoints where host == nil || host == from || host == to {
+        links[link(from, to)].lastArrival = max(links[link(from, to)].lastArrival, end)
+      }
+    }
+  }
+
   private func link(_ from: String, _ to: String) -> Int { number(of: from) * endpoints.count + number(of: to) }
 
   /// Whether frames of any family arrive, apart from random losses.

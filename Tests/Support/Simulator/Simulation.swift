@@ -146,6 +146,7 @@ extension Simulation {
     case .freeze(let name): hosts[networks.number(of: name)].isFrozen = true
     case .thaw(let name): thaw(networks.number(of: name))
     case .stall(let name, let duration): hosts[networks.number(of: name)].stalledUntil = now + duration
+    case .delay(let name, let duration): networks.segments[interface - 1].delayFrames(of: name, until: now + duration)
     case .hang(let name, let isHanging):
       let node = networks.number(of: name)
       hosts[node].isReconcilerHanging = isHanging && hosts[node].vipd != nil
@@ -343,8 +344,13 @@ extension Simulation {
     case .drainEnded: hosts[node].drain = nil
     case .transition(let transition, let configuration):
       trace.append(.transition(hosts[node].name, configuration.vrid, transition))
+    case .follow(let transition, let configuration):
+      trace.append(.followed(hosts[node].name, configuration.vrid, transition.to))
+    case .repeatPrograms(let vrid, _): trace.append(.followed(hosts[node].name, vrid, .active))
+    case .connections(.holdBackResets(let addresses, let end)):
+      trace.append(.holdsBackResets(hosts[node].name, addresses, until: end))
     case .join, .countTraffic,  // `handle` reports the result after all directives.
-      .filter, .connections, .membersChanged, .repeatPrograms, .stopUnits, .log, .publish:
+      .filter, .connections, .membersChanged, .stopUnits, .log, .publish:
       break  // The simulation has no connections, routes, programs, or logs.
     }
   }

@@ -27,6 +27,10 @@ public enum TraceEvent: Sendable, Hashable {
   /// The VRID is nil if it could not be read.
   case discarded(String, DiscardReason, VRID?)
   case transition(String, VRID, Transition)
+  /// The node's programs run for this role.
+  case followed(String, VRID, StateName)
+  /// Until then, the node's kernel refuses no connection that it does not know.
+  case holdsBackResets(String, [IPAddress], until: Instant)
   case installed(String, VRID, [VirtualAddress])
   case removed(String, VRID, [VirtualAddress])
   /// The kernel removed addresses because their lease ended.

@@ -55,20 +55,22 @@ struct HalfDeadHolderTests {
       let before = try cluster.moves(on: "n1").count
       try await cluster.stop("n3")
       try cluster.testbed.partition(cluster["n1"])
-      try await cluster.wait(until: "n2 takes over") { cluster["n2"].holds(Cluster.address) }
+      try await cluster.wait(until: "n2 takes over for good") { try cluster.moves(on: "n2").count == before + 1 }
       try cluster.testbed.heal(cluster["n1"])
       try await cluster.holder(is: "n1")
       try await cluster.testbed.pause(cluster["n1"]) {
-        try await cluster.wait(until: "n2 takes over again") { cluster["n2"].holds(Cluster.address) }
+        try await cluster.wait(until: "n2 takes over again") { try cluster.moves(on: "n2").count == before + 3 }
       }
       try await cluster.holder(is: "n1")
       try cluster.start("n3")
       try await cluster.wait(until: "all have the same history") {
         let all = try ["n1", "n2", "n3"].map(cluster.moves)
-        return Set(all).count == 1 && all[0].count >= before + 4
+        return Set(all).count == 1 && all[0].count >= before + 5
       }
-      let moves = try cluster.moves(on: "n3").dropFirst(before)
+      let entries = try cluster.moves(on: "n3").dropFirst(before)
+      let moves = entries.filter { $0.silence == nil }
       #expect(moves.map(\.step) == ["n1 → n2", "n2 → n1", "n1 → n2", "n2 → n1"], "\(moves)")
+      #expect(entries.count { $0.cause.hasPrefix("n1 had stood still for") } == 1, "\(entries)")
       #expect(
         moves.prefix(3).map(\.cause) == [
           "n1 stopped answering", "n1 had kept it, and n2 hears it again", "n1 stopped answering",
@@ -92,12 +94,6 @@ struct HalfDeadHolderTests {
       #expect(try cluster.status("n1").addressConflicts?.map(\.node) == ["n2"])
       #expect(try !cluster.daemon("n1").log.contains("not a node of this cluster"))
     }
-  }
-}
-
-extension Cluster {
-  fileprivate func moves(on node: String) throws -> [AddressMove] {
-    try JSON.decode(TransitionRecord.self, from: self[node].ask("/v1/history").body).moves ?? []
   }
 }
 

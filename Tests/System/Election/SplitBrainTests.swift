@@ -17,14 +17,16 @@ struct SplitBrainTests {
       try await cluster.wait(until: "two nodes hold the address") {
         cluster["n2"].holds(Cluster.address) && cluster["n1"].holds(Cluster.address)
       }
+      try await cluster.wait(until: "the takeover is final") { try cluster.moves(on: "n2").last?.to == "n2" }
       let client = try await cluster.client(answeredBy: "n2")
       // Neighbors that receive no announcement ask again after some 30 s.
       try cluster.testbed.heal(cluster["n1"])
       try await client.waitForAnswer(from: "n1", for: .milliseconds(200), within: .seconds(15))
       #expect(client.stop().responders.last == "n1")
       try await cluster.holder(is: "n1")
-      #expect(
-        try cluster.daemon("n1").log.contains("is Active too, with priority 150: two nodes answer for 10.0.10.39"))
+      try await cluster.wait(until: "n1 logs the split brain") {
+        try cluster.daemon("n1").log.contains("is Active too, with priority 150: two nodes answer for 10.0.10.39")
+      }
       #expect(try cluster.router(on: "n1").conflicts == 1)
     }
   }
@@ -42,7 +44,7 @@ struct SplitBrainTests {
       try await client.waitForAnswer(from: "n2", for: .milliseconds(300))
       let reason = try cluster.router(on: "n1").reason
       #expect(reason.contains("n2 (10.0.10.32) does not receive this node's hellos"), "\(reason)")
-      #expect(try cluster.daemon("n1").log.contains(Self.oneWay))
+      try await cluster.wait(until: "n1 logs the link") { try cluster.daemon("n1").log.contains(Self.oneWay) }
       #expect(try reportsLink("n1", cluster))
       #expect(try cluster.router(on: "n1").oneWayLinks == [OneWayLinkStatus(from: "n1", to: "n2")])
 

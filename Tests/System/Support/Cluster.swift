@@ -108,6 +108,11 @@ final class Cluster: Sendable {
     return try JSON.decode(NodeStatus.self, from: answer.body)
   }
 
+  /// What `vipctl history` shows.
+  func moves(on node: String) throws -> [AddressMove] {
+    try JSON.decode(TransitionRecord.self, from: self[node].ask("/v1/history").body).moves ?? []
+  }
+
   /// The status of a virtual router. Without `family`, that of its first family.
   func router(
     _ name: String = "ingress", _ family: IPFamily? = nil, on node: String

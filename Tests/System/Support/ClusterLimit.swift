@@ -1,7 +1,6 @@
 // Limits how many tests run clusters at the same time. Tests spend most of their time waiting for protocol timers, so several
 // share the machine. No test may depend on the speed of the machine; measurements belong in Tests/Tools/benchmark.
 
-import Dispatch
 import HostTools
 import NetworkTypes
 import Testbed
@@ -38,17 +37,6 @@ extension Trait where Self == ClusterLimit {
   package static var runsClusters: ClusterLimit { ClusterLimit() }
   /// For tests that take a minute or more.
   package static var runsClustersForMinutes: ClusterLimit { ClusterLimit(isLong: true) }
-}
-
-/// Runs one test's tasks on their own thread. Tests block while they wait for programs. On the shared pool, which has one thread
-/// for each processor, they would block other tests.
-private final class OwnThreadExecutor: TaskExecutor {
-  private let queue = DispatchQueue(label: "test")
-
-  func enqueue(_ job: consuming ExecutorJob) {
-    let job = UnownedJob(job)
-    queue.async { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
-  }
 }
 
 private actor Slots {

@@ -30,8 +30,8 @@ import Testbed
   @Option(help: "With how many open connections a reboot and a death are measured; 0 leaves that out.")
   var connections = 10_000
   @Flag(inversion: .prefixedNo, help: "Measure a holder that stands still.") var standstills = true
-  @Option(help: "How often each pause and slow link is measured with the defaults; 0 leaves that out.")
-  var falseAlarms = 5
+  @Option(help: "How often each kind of pause is measured with each of five lengths; 0 leaves that out.")
+  var falseAlarms = 2
   @Option(help: "Of the random phases at which things happen.") var seed: UInt64 = 9568
   @Flag(help: "Print JSON instead of tables.") var json = false
   @Option(help: "Also write the JSON to this file.") var output: String?
@@ -148,13 +148,18 @@ struct Program: Sendable {
   }
 
   private func measureFalseAlarms(_ report: inout Report, _ progress: Progress) async throws {
-    for cause in FalseAlarm.Cause.allCases where falseAlarms > 0 {
-      for contender in contenders {
-        progress.say("\(contender.rawValue): \(cause.rawValue)")
-        for keeps in contender == .vipd ? [false, true] : [false] {
-          report.falseAlarms.append(try await FalseAlarm(cause, contender, keepsConnections: keeps, runs: falseAlarms))
-        }
-      }
+    guard falseAlarms > 0 else { return }
+    progress.say("pauses and deaths, for \(falseAlarms * 8) minutes")
+    // At the same time, because they mostly wait.
+    let columns = contenders.flatMap(FalseAlarms.columns).map { column in
+      Task(executorPreference: OwnThreadExecutor()) { try await column.measured(runs: falseAlarms) }
+    }
+    try await withTaskCancellationHandler {
+      var results: [Result<FalseAlarms, any Error>] = []
+      for column in columns { results.append(await column.result) }
+      report.falseAlarms = try results.map { try $0.get() }
+    } onCancel: {
+      for column in columns { column.cancel() }
     }
   }
 

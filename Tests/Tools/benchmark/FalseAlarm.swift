@@ -1,62 +1,92 @@
-// Disturbances in which nothing has failed, with each daemon's defaults: whether the address moves, and what clients notice.
+// What clients notice when something stands still although nothing has failed, and what patience costs them after a real death.
 
 import HostTools
 import NetworkTypes
 import Testbed
 
-struct FalseAlarm: Sendable, Codable {
-  enum Cause: String, Sendable, Codable, CaseIterable {
-    case shortPause = "host paused for 0.5 s"
-    case longPause = "host paused for 2 s"
-    case slowStandby = "standby's link delayed for 1 s"
-  }
-
-  var cause: Cause
+/// The results of one daemon with one interval.
+struct FalseAlarms: Sendable, Codable {
   var contender: Contender
+  /// In milliseconds.
+  var interval: Int
   /// Whether vipd's file has `connections: keep`. Everything else is the default.
-  var keepsConnections: Bool
-  /// The runs in which a standby has had the address.
-  var takeovers = 0
-  /// The longest time without an answer in each run, in milliseconds.
+  var keepsConnections = false
+  var pauses: [Row] = []
+  /// For each death, in milliseconds: until a new client is served, and until the last busy connection is refused.
   var outages: [Double] = []
-  /// Of ``connectionsPerRun`` in each run. Half of them are busy.
-  var broken = 0
+  var refusals: [Double] = []
 
-  static let connectionsPerRun = 10
-
-  init(_ cause: Cause, _ contender: Contender, keepsConnections: Bool, runs: Int) async throws {
-    (self.cause, self.contender, self.keepsConnections) = (cause, contender, keepsConnections)
-    let setup = Contender.Setup(interval: contender.defaultInterval, keepsConnections: keepsConnections)
-    for _ in 0..<runs {
-      let cluster = try await BenchmarkCluster(contender, setup)
-      defer { cluster.close() }
-      try await measure(on: cluster)
-    }
+  struct Row: Sendable, Codable {
+    var pause: Pause
+    var runs = 0
+    /// The runs in which a standby has had the address.
+    var takeovers = 0
+    /// Of ten in each run.
+    var broken = 0
   }
 
-  private mutating func measure(on cluster: BenchmarkCluster) async throws {
+  /// In milliseconds.
+  static let lengths = [100, 500, 1000, 2000, 2500]
+
+  static func columns(for contender: Contender) -> [FalseAlarms] {
+    let usual = FalseAlarms(contender: contender, interval: contender.defaultInterval)
+    guard contender == .vipd else { return [usual] }
+    let keeping = FalseAlarms(contender: contender, interval: usual.interval, keepsConnections: true)
+    return [usual, keeping] + [100, 30].map { FalseAlarms(contender: contender, interval: $0) }
+  }
+
+  func measured(runs: Int) async throws -> FalseAlarms {
+    var result = self
+    for pause in Pause.allCases { result.pauses.append(try await measure(pause, runs: runs)) }
+    for _ in 0..<runs * Self.lengths.count { try await result.measureDeath() }
+    return result
+  }
+
+  private func start() async throws -> BenchmarkCluster {
+    let cluster = try await BenchmarkCluster(
+      contender, Contender.Setup(interval: interval, keepsConnections: keepsConnections))
+    for node in cluster.testbed.nodes { try node.startEchoService() }
+    return cluster
+  }
+
+  private func measure(_ pause: Pause, runs: Int) async throws -> Row {
+    let cluster = try await start()
+    defer { cluster.close() }
     let (testbed, address) = (cluster.testbed, cluster.setup.address())
-    let link = try SlowLink(of: testbed["n2"], in: testbed)
-    for node in testbed.nodes { try node.startEchoService() }
-    let idle = try testbed.client.converse(with: address, count: Self.connectionsPerRun / 2)
-    let busy = try idle.map { _ in try Transfers(from: testbed.client, to: address, count: 1, lasting: .seconds(600)) }
+    let nodes = try PausableNodes(holder: "n1", standby: "n2", in: testbed)
+    var row = Row(pause: pause)
+    for length in repeatElement(Self.lengths, count: runs).joined() {
+      let connections = try TenConnections(from: testbed.client, to: [address])
+      try await waitForRandomPhase()
+      let watch = try HolderWatch(testbed)
+      try await nodes.cause(pause) { try await Task.sleep(for: .milliseconds(length)) }
+      // A Backup with keepalived's timers may still take over.
+      try await Task.sleep(for: .milliseconds(max(500, interval * 4 - length)))
+      try await cluster.settle()
+      row.runs += 1
+      if watch.holdings(of: address).contains(where: { $0.node != "n1" }) { row.takeovers += 1 }
+      row.broken += connections.countBroken()
+    }
+    return row
+  }
+
+  private mutating func measureDeath() async throws {
+    let cluster = try await start()
+    defer { cluster.close() }
+    let (testbed, address) = (cluster.testbed, cluster.setup.address())
+    let connections = try TenConnections(from: testbed.client, to: [address])
     let client = try TrafficClient(
       from: testbed.client, to: address, period: .milliseconds(5), noticed: Standstill.noticed)
-    // A random phase of the advertisements.
-    try await Task.sleep(for: .milliseconds(.random(in: 500...1500)))
-    let (watch, begin) = (try HolderWatch(testbed), Instant.now())
-    switch cause {
-    case .shortPause, .longPause:
-      try await testbed.pause(testbed["n1"]) { try await Task.sleep(for: .seconds(cause == .longPause ? 2 : 0.5)) }
-    case .slowStandby:
-      link.setDelay(.seconds(1))
-      try await Task.sleep(for: .seconds(4))
-      link.setDelay(.zero)
-    }
-    try await cluster.settle()
-    try await client.waitForAnswer(from: "n1", for: .milliseconds(700))
-    if watch.holdings(of: address).contains(where: { $0.node != "n1" }) { takeovers += 1 }
-    outages.append(client.stop().longestOutage(since: begin).inMilliseconds)
-    broken += idle.count { !$0.isWhole } + busy.count { $0.stop().broken > 0 }
+    try await waitForRandomPhase()
+    let death = Instant.now()
+    try testbed.killHost(testbed["n1"])
+    try await client.waitForAnswer(from: "n2", for: .milliseconds(100), within: .seconds(15))
+    outages.append(client.stop().longestOutage(since: death).inMilliseconds)
+    try await eventually(within: .seconds(30), "all busy connections are refused") { connections.refusals != nil }
+    refusals.append(((connections.refusals?.max() ?? death) - death).inMilliseconds)
+  }
+
+  private func waitForRandomPhase() async throws {
+    try await Task.sleep(for: .milliseconds(300 + .random(in: 0...interval)))
   }
 }

@@ -18,7 +18,7 @@ struct Report: Sendable, Codable {
   var endurance: [Endurance] = []
   var connections: [ConnectionMeasurement] = []
   var standstills: [Standstill] = []
-  var falseAlarms: [FalseAlarm] = []
+  var falseAlarms: [FalseAlarms] = []
   var footprints: [Footprint] = []
   var scale: [ScaleMeasurement] = []
   /// Measurements that came to nothing.
@@ -124,16 +124,24 @@ extension Report {
   }
 
   private var falseAlarmTable: String? {
-    guard !falseAlarms.isEmpty else { return nil }
-    let rows = falseAlarms.map { alarm in
-      let (runs, sorted) = (alarm.outages.count, alarm.outages.sorted())
-      return [
-        alarm.cause.rawValue, title(alarm.contender) + (alarm.keepsConnections ? ", keep" : ""),
-        "\(alarm.takeovers) of \(runs)", "\(Self.number(sorted[runs / 2])) / \(Self.number(sorted[runs - 1]))",
-        "\(alarm.broken) of \(runs * FalseAlarm.connectionsPerRun)",
-      ]
+    guard let runs = falseAlarms.first?.pauses.first?.runs else { return nil }
+    let titles = falseAlarms.map {
+      "\($0.contender.rawValue), \($0.interval) ms" + ($0.keepsConnections ? ", keep" : "")
     }
-    return Self.table(["nothing has failed", "with its defaults", "takeovers", "outage: median / max", "broken"], rows)
+    let pauses = Pause.allCases.enumerated().map { index, pause in
+      [pause.rawValue]
+        + falseAlarms.map { column in "\(column.pauses[index].broken) (\(column.pauses[index].takeovers))" }
+    }
+    func spread(_ times: [Double]) -> String {
+      "\(Self.number(times.sorted()[times.count / 2])) / \(Self.number(times.max() ?? 0))"
+    }
+    let deaths = [
+      ["new clients are served"] + falseAlarms.map { spread($0.outages) },
+      ["busy connections are refused"] + falseAlarms.map { spread($0.refusals) },
+    ]
+    return Self.table(["what stands still"] + titles, pauses)
+      + "(broken connections of \(runs * 10), and takeovers in \(runs) pauses of 0.1 to 2.5 s)\n\n"
+      + Self.table(["ms after a death: median / max"] + titles, deaths)
   }
 
   private var standstillTable: String? {

@@ -52,7 +52,7 @@ struct ScaleMeasurement: Sendable, Codable {
     return deviations.isEmpty ? .nan : deviations[deviations.count * 99 / 100]
   }
 
-  /// Kills n1. On n2, each virtual router's Active_Down_Interval begins with n1's last advertisement.
+  /// Kills n1. With hundreds of them, n3 may be faster than n2. Each virtual router's Active_Down_Interval begins with n1's last advertisement.
   private static func takeover(in cluster: BenchmarkCluster) async throws -> Double {
     let routers = 0..<cluster.setup.virtualRouters
     let watch = try HolderWatch(cluster.testbed)
@@ -60,9 +60,11 @@ struct ScaleMeasurement: Sendable, Codable {
     try await Task.sleep(for: .seconds(1))
     try cluster.testbed.killHost(cluster.testbed.nodes[0])
     func installed(_ router: Int) -> Instant? {
-      watch.holdings(of: cluster.setup.address(router)).first { $0.node == "n2" }?.from
+      watch.holdings(of: cluster.setup.address(router)).first { $0.node != "n1" }?.from
     }
-    try await eventually(within: .seconds(10), "n2 holds all addresses") { routers.allSatisfy { installed($0) != nil } }
+    try await eventually(within: .seconds(10), "all addresses have moved") {
+      routers.allSatisfy { installed($0) != nil }
+    }
     try await capture.stop()
     let advertisements = try times(in: capture)
     let activeDownInterval = 3 * Double(interval) + Contender.Setup.skewTime(interval: interval)

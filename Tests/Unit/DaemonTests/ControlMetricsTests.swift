@@ -124,6 +124,12 @@ import Testing
         # HELP vipd_unknown_senders Multicast routers that are not in the cluster file.
         # TYPE vipd_unknown_senders gauge
         vipd_unknown_senders 0
+        # HELP vipd_silences Pauses in the last week that were long enough for a takeover.
+        # TYPE vipd_silences gauge
+        vipd_silences{virtual_router="ingress"} 0
+        # HELP vipd_longest_silence_seconds The longest of those pauses; 0 if there was none.
+        # TYPE vipd_longest_silence_seconds gauge
+        vipd_longest_silence_seconds{virtual_router="ingress"} 0.0
 
         """)
   }

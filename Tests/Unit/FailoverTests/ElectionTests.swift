@@ -193,6 +193,17 @@ struct ElectionTests {
     #expect(replies == [true, false, true])
     #expect(bench.hear(200, at: 1200).first == .farewell(to: address("high")))
   }
+
+  @Test("Rule 7: a takeover is provisional, also if an earlier holder has said that it is none any longer")
+  func provisionalAfterAnotherHolder() {
+    var bench = Bench(as: .backup)
+    bench.election.conditions.longestPause = .seconds(30)
+    _ = bench.hear(150, from: "low", at: 100)
+    _ = bench.hello(150, from: "low", at: 200)
+    _ = bench.hear(200, at: 300)
+    _ = bench.update(at: 5000)
+    #expect(bench.role == .active && bench.election.provisional?.predecessor == address("high"))
+  }
 }
 
 private func time(_ milliseconds: Int) -> Instant { at(.milliseconds(milliseconds)) }

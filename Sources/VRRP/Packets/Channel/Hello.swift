@@ -54,6 +54,10 @@ public struct Hello: Sendable, Hashable {
     /// With priority 0, it is the holder only until another node takes over.
     public var isHolder = false
     public var handover = Handover.none
+    /// Whether it holds the addresses, or has yielded them, without having started its units and programs.
+    public var isProvisional = false
+    /// Until a provisional takeover is final.
+    public var provisionalRest = Duration.zero
     /// For the history: why a holder leaves.
     public var cause: String?
     /// Time since a holder last advertised.
@@ -210,6 +214,8 @@ extension Hello.Router {
       fields.number(UInt8(min(addresses.count, Self.mostAddresses)))
       for address in addresses.prefix(Self.mostAddresses) { fields.number(address.rawValue) }
       fields.countedBytes(Array((cause ?? "").utf8.prefix(Self.longestCause)))
+      fields.flags(isProvisional)
+      fields.milliseconds(provisionalRest)
     }
   }
 }
@@ -278,6 +284,8 @@ extension Hello.Router {
     addresses = Array(
       try (0..<count).map { _ in AddressDigest(rawValue: try fields.number()) }.prefix(Self.mostAddresses))
     cause = try fields.optionalText()
+    isProvisional = (try? fields.flags()[0]) ?? false
+    provisionalRest = (try? fields.milliseconds()) ?? .zero
   }
 }
 

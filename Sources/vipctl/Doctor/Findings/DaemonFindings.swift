@@ -15,7 +15,7 @@ struct DaemonFindings: Sendable {
   let memory: Duration
 
   var findings: [Problem] {
-    [file, clock, connections].compactMap(\.self) + addressConflicts + silentPeers + trackers + addresses
+    [file, clock, connections].compactMap(\.self) + addressConflicts + silentPeers + trackers + addresses + silences
   }
 
   /// What the doctor finds by listening, where vipd reports a ``Problem/Kind/peerMismatch``.
@@ -111,6 +111,31 @@ struct DaemonFindings: Sendable {
       why:
         "elections do not depend on it, but the nodes' logs cannot be compared, and certificates may seem to be expired",
       advice: "let one time service adjust the clock", fix: ["timedatectl"])
+  }
+
+  private var silences: [Problem] {
+    (status.silences ?? []).compactMap { silences in
+      guard let router = context.routers.first(where: { $0.name.rawValue == silences.virtualRouter }),
+        let longest = silences.longest.first?.length
+      else { return nil }
+      let lengths = silences.longest.map(\.length.inWords).joined(separator: ", ")
+      // A Backup takes over after three intervals. The next pause may be a tenth longer.
+      let needed = longest * 11 / 30
+      let interval = Duration.milliseconds(100) * Int((needed / .milliseconds(100)).rounded(.up))
+      let isRecurring = silences.count >= 3 && router.interval.duration < interval && interval <= .seconds(5)
+      return Problem(
+        .silences, isRecurring ? .warning : .note, silences.virtualRouter,
+        seen: silences.count == 1
+          ? "a node was silent for \(lengths) in the last week, and then returned"
+          : "nodes were silent \(silences.count) times in the last week, and then returned; the longest silences: \(lengths)",
+        why: longest < router.provisionalTime
+          ? "another node serves meanwhile, and connections that begin there may break"
+          : "a silence of more than \(router.provisionalTime.inWords) moves the address, and breaks open connections",
+        advice: isRecurring
+          ? "with `interval: \(interval.written)`, no node would have taken over, but a failover would take \((interval * 3).inWords)"
+          : nil,
+        fix: ["vipctl history"])
+    }
   }
 
   private var addressConflicts: [Problem] {

@@ -36,7 +36,8 @@ struct AddressChecker: Checker {
       if announcement.holder != announcement.node, isHeld {
         return "\(announcement.node) announces \(announcement.address) for \(announcement.holder), but holds it"
       }
-    case .incident, .noticed, .sent, .named, .moved, .discarded, .transition, .learned, .spinning:
+    case .incident, .noticed, .sent, .named, .moved, .discarded, .transition, .learned, .spinning, .followed,
+      .holdsBackResets:
       break
     }
     return nil
@@ -76,7 +77,7 @@ extension TraceEvent {
   fileprivate var concernsAddresses: Bool {
     switch self {
     case .transition, .installed, .removed, .expired, .taken, .announced, .noticed, .incident: true
-    case .sent, .named, .moved, .discarded, .learned, .spinning: false
+    case .sent, .named, .moved, .discarded, .learned, .spinning, .followed, .holdsBackResets: false
     }
   }
 }

@@ -7,9 +7,12 @@ import VRRP
 struct AdvertisementChecker: Checker {
   /// When an Active Router last advertised.
   private var last: [Place: Instant] = [:]
+  /// Before this step.
+  private var wereProvisional: [String] = []
 
   mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
     let missedAdvertisements = missedAdvertisements(step, picture)
+    defer { wereProvisional = picture.nodes.filter { !$0.provisional.isEmpty }.map(\.name) }
     return missedAdvertisements + wrongAdvertisements(step, picture)
   }
 
@@ -52,7 +55,7 @@ struct AdvertisementChecker: Checker {
       case .discarded(let node, let reason, let vrid):
         "\(node), VRID \(vrid?.description ?? "unknown"), discards a peer's advertisement: \(reason.rawValue)"
       case .incident, .noticed, .named, .moved, .transition, .installed, .removed, .expired, .taken, .announced,
-        .learned, .spinning:
+        .learned, .spinning, .followed, .holdsBackResets:
         nil
       }
     }
@@ -72,7 +75,9 @@ struct AdvertisementChecker: Checker {
     let mayBeBlind = priority == .least && configuration.preemption.protectsLowerPriority
     // A tracker without a result counts as up only from the second advertisement on.
     let isChecked = configuration.trackers.allSatisfy { node.trackers[$0.tracker] != nil }
-    if due != Int(priority.rawValue), !mayBeBlind, isChecked, !picture.isIsolated(node, advertisement.vrid),
+    let isProvisional = node.provisional.contains(advertisement.vrid) || wereProvisional.contains(node.name)
+    let isLowered = isProvisional && Int(priority.rawValue) < due ?? 0
+    if due != Int(priority.rawValue), !mayBeBlind, !isLowered, isChecked, !picture.isIsolated(node, advertisement.vrid),
       !picture.mayLackNetwork
     {
       return

@@ -36,6 +36,7 @@ struct AgreementChecker: Checker {
     }
     // A holder that another file no longer names has a minute to read that file.
     if active.count == 1, let holder = picture[active[0]], !picture.isNamedByAll(holder, vrid) { return [] }
+    if picture.hasOutcast(vrid) { return [] }
     let isHeldWithoutVRRP = active.isEmpty && picture.nodes.contains(where: \.hasManualAddresses)
     if active.count == 1 || isHeldWithoutVRRP, picture.nodes.contains(where: { picture.isIsolated($0, vrid) }) {
       return []

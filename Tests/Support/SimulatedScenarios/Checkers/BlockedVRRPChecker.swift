@@ -12,7 +12,8 @@ struct BlockedVRRPChecker: Checker {
   mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
     guard !picture.carriesVRRP || picture.nodes.contains(where: { !$0.hasLink }) else { return [] }
     return picture.vrids.compactMap { vrid in
-      guard examined[vrid] != picture.lastDisturbance, picture.isSettledDirectly(vrid) else { return nil }
+      guard examined[vrid] != picture.lastDisturbance, picture.isSettledDirectly(vrid) && !picture.hasOutcast(vrid)
+      else { return nil }
       examined[vrid] = picture.lastDisturbance
       return complaint(about: vrid, picture)
     }

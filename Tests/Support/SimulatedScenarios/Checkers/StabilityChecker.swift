@@ -74,7 +74,8 @@ struct StabilityChecker: Checker {
         if let healthy = recoveries[name], step.time < healthy + preemption.delay {
           complaints.append("\(name), VRID \(vrid): preempts after \(step.time - healthy), not \(preemption.delay)")
         }
-      case .incident, .noticed, .sent, .named, .moved, .discarded, .installed, .removed, .expired,
+      case .incident, .noticed, .sent, .followed, .holdsBackResets, .named, .moved, .discarded, .installed, .removed,
+        .expired,
         .taken, .announced,
         .learned,
         .spinning:

@@ -64,6 +64,7 @@ struct PlanRun: Sendable {
     var delay = router.preemption.delay
     // After its link is back, a Backup waits 3 s for the advertisement of a holder whose addresses are on another link.
     if router.addresses.contains(where: { $0.interface != nil }) { delay = max(delay, .seconds(3)) }
+    delay = max(delay, router.provisionalTime)
     if let term = router.term { delay += term + .seconds(2) }
     run(until: now + router.interval.duration * 7 + delay + LinkQuality().latency * 4)
   }

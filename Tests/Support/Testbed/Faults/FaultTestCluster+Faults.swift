@@ -14,10 +14,11 @@ extension FaultTestCluster {
       try await ended(holder)
       try start(holder)
     case .suspend: try await suspended(for: .seconds(8))
-    case .freeze: try await frozen(for: .seconds(2))
+    case .freeze: try await frozen(for: .seconds(4))
     case .linkCut:
       try testbed.cutLink(of: holder)
       try await successor()
+      try await eventually("the holder has stopped waiting for its link") { !holder.holds(Self.address) }
       try testbed.restoreLink(of: holder)
     case .partition: return try await partitioned()
     case .oneWay: return try await oneWayLink()

@@ -159,7 +159,7 @@ public struct IdleClients: Sendable {
 
 /// A constant number of slow transfers. Each one that ends is replaced.
 public final class Transfers: Sendable {
-  private let state = Mutex((finished: 0, broken: 0, isStopping: false))
+  private let state = Mutex((finished: 0, broken: 0, firstBreak: Instant?.none, isStopping: false))
   private let thread = Mutex<HostThread?>(nil)
 
   public init(from node: TestbedNode, to address: String, count: Int, lasting duration: Duration) throws {
@@ -186,13 +186,23 @@ public final class Transfers: Sendable {
     guard !state.withLock({ $0.isStopping }) else { return false }
     let isWhole = conversation?.isWhole == true
     guard !isWhole || end <= .now() else { return false }
-    state.withLock { if isWhole { $0.finished += 1 } else { $0.broken += 1 } }
+    state.withLock { state in
+      if isWhole {
+        state.finished += 1
+      } else {
+        (state.broken, state.firstBreak) = (state.broken + 1, state.firstBreak ?? .now())
+      }
+    }
     return true
   }
 
+  var firstBreak: Instant? { state.withLock { $0.firstBreak } }
+
+  func beginToStop() { state.withLock { $0.isStopping = true } }
+
   @discardableResult
   public func stop() -> (finished: Int, broken: Int) {
-    state.withLock { $0.isStopping = true }
+    beginToStop()
     thread.withLock { $0 }?.join()
     return state.withLock { ($0.finished, $0.broken) }
   }

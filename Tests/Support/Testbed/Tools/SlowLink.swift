@@ -7,23 +7,28 @@ import NetworkTypes
 import Synchronization
 
 public final class SlowLink: Sendable {
-  private let state = Mutex((delay: Duration.zero, isStopped: false))
+  private let state = Mutex((delay: Duration.zero, isDropping: false, isStopped: false))
 
   /// Puts the thread into the first link of a node, until the test bed is closed. Frames pass without a delay at first.
   public init(of node: TestbedNode, in testbed: Testbed) throws {
     let (port, wire) = (try node.ports()[0], testbed.wire)
-    try wire.perform("ip link add slow type veth peer name slowport", "ip link set slow up", "ip link set slowport up")
-    let sockets = try wire.living().inNetwork { Result { try [port, "slow"].map(Self.socket) } }.get()
+    let (near, far) = ("slow-\(node.name)", "port-\(node.name)")
+    try wire.perform(
+      "ip link add \(near) type veth peer name \(far)", "ip link set \(near) up", "ip link set \(far) up")
+    let sockets = try wire.living().inNetwork { Result { try [port, near].map(Self.socket) } }.get()
     let thread = try startThread(named: "slow-link") { [self] in relay(between: sockets) }
     wire.beforePowerOff { [self] in
       state.withLock { $0.isStopped = true }
       thread.join()
     }
-    try wire.require("ip", ["-batch", "-"], input: "link set \(port) nomaster\nlink set slowport master br0")
+    try wire.require("ip", ["-batch", "-"], input: "link set \(port) nomaster\nlink set \(far) master br0")
   }
 
   /// In each direction.
   public func setDelay(_ delay: Duration) { state.withLock { $0.delay = delay } }
+
+  /// Whether frames are lost, in each direction.
+  public func setDropping(_ isDropping: Bool) { state.withLock { $0.isDropping = isDropping } }
 
   /// packet(7)
   private static func socket(on interface: String) throws -> Descriptor {
@@ -47,12 +52,12 @@ public final class SlowLink: Sendable {
     HostThread.becomeRealTime()
     var waiting: [(received: Instant, frame: [UInt8], exit: Int32)] = []
     var buffer = [UInt8](repeating: 0, count: 1 << 17)
-    while case let (delay, isStopped) = state.withLock({ $0 }), !isStopped {
+    while case let (delay, isDropping, isStopped) = state.withLock({ $0 }), !isStopped {
       var ends = sockets.map { pollfd(fd: $0.number, events: Int16(POLLIN), revents: 0) }
       poll(&ends, 2, 5)
       for (entry, exit) in zip(sockets, sockets.reversed()) {
         while case let count = recv(entry.number, &buffer, buffer.count, Int32(MSG_DONTWAIT)), count > 0 {
-          waiting.append((.now(), Array(buffer[..<count]), exit.number))
+          if !isDropping { waiting.append((.now(), Array(buffer[..<count]), exit.number)) }
         }
       }
       let now = Instant.now()

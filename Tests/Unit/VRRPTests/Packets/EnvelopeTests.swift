@@ -81,7 +81,7 @@ struct EnvelopeTests {
           """
           01 0024 0b 00000002 0000000000000003 020000000001 fe800000000000000000000000000031 00
           02 0008 0a000000 000004ce
-          03 0015 01 4d 50 64 14 01 01 001e 00000028 01 00000000 0001 78
+          03 001a 01 4d 50 64 14 01 01 001e 00000028 01 00000000 0001 78 00 00000000
           """))
     let records = """
       01 0023 0b 00000002 0000000000000003 020000000001 fe800000000000000000000000000031
@@ -142,7 +142,9 @@ struct EnvelopeTests {
   @Test("A record that is too short is skipped, and the others count")
   func shortRecord() {
     var records = Self.hello(routers: 2).envelopes()[0]
-    records[2].value.removeLast()
+    // A record may end before the fields of a provisional holder, which came later.
+    records[3].value.removeLast(5)
+    records[2].value.removeLast(6)
     #expect(Hello(records)?.routers.map(\.vrid) == [vrid(2)])
   }
 

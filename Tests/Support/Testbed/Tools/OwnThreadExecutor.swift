@@ -1,0 +1,15 @@
+// Runs one test's or one measurement's tasks on their own thread. They block while they wait for programs. On the shared pool, which has one thread
+// for each processor, they would delay each other.
+
+import Dispatch
+
+package final class OwnThreadExecutor: TaskExecutor {
+  private let queue = DispatchQueue(label: "test")
+
+  package init() {}
+
+  package func enqueue(_ job: consuming ExecutorJob) {
+    let job = UnownedJob(job)
+    queue.async { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+  }
+}
