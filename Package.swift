@@ -127,7 +127,7 @@ let package = Package(
     pureModule("Sources/vipctl/Plan", ["Failover", "Configuration", "VRRP", "NetworkTypes"], settings: []),
     module(
       "Sources/vipctl/Doctor",
-      ["Configuration", "VRRP", "ControlAPI", "LinuxNetwork", subprocess, systemPackage] + support),
+      ["Configuration", "VRRP", "ControlAPI", "HealthChecks", "LinuxNetwork", subprocess, systemPackage] + support),
 
     // MARK: What all of them use
     pureModule("Sources/Support/NetworkTypes"),

@@ -4,9 +4,11 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/fsuid.h>
 #include <sys/mman.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 _Bool clinux_contains(const void *bytes, size_t size, const void *part, size_t part_size) {
@@ -18,6 +20,16 @@ const char *clinux_signal_name(int number) { return sigabbrev_np(number); }
 _Bool clinux_is_mounted_noexec(const char *path) {
   struct statvfs file_system;
   return statvfs(path, &file_system) == 0 && (file_system.f_flag & ST_NOEXEC) != 0;
+}
+
+_Bool clinux_has_access_list(const char *path) { return lgetxattr(path, "system.posix_acl_access", NULL, 0) > 0; }
+
+_Bool clinux_access_files_as(uid_t user, gid_t group, const gid_t *groups, size_t count) {
+  // glibc's setgroups would change all threads.
+  if (syscall(SYS_setgroups, count, groups) != 0) return 0;
+  setfsgid(group);
+  setfsuid(user);
+  return (uid_t)setfsuid(user) == user;
 }
 
 int clinux_file_in_memory(const void *bytes, size_t size) {

@@ -41,7 +41,30 @@ struct ClusterSummary {
   let cluster: ClusterConfiguration
   let style: TextStyle
 
-  var paragraphs: [String] { [nodes] + cluster.virtualRouters.map { virtualRouter($0) } }
+  var paragraphs: [String] { [nodes] + cluster.virtualRouters.map { virtualRouter($0) } + leftovers }
+
+  /// Settings that `vipctl convert` writes only so that vipd and keepalived can share an election.
+  private var leftovers: [String] {
+    let routers = cluster.virtualRouters
+    // Priorities alone may be an admin's choice.
+    guard routers.contains(where: { $0.version == .v2 || $0.interval == .oneSecond }) else { return [] }
+    let hasWeights = routers.flatMap(\.trackers).contains { !$0.isAutomatic && $0.weight != 0 }
+    let hasPriorities = cluster.nodes.indices.contains {
+      cluster.nodes[$0].priority != PriorityRules.implicitPriority(at: $0)
+    }
+    let lines = [
+      routers.contains { $0.version == .v2 } ? "`version: 2` and `password`" : nil,
+      routers.contains { $0.transport == .multicast } ? "`transport: multicast`" : nil,
+      routers.contains { $0.interval == .oneSecond }
+        ? "`interval: 1s`: a dead host is then replaced in 0.9 s, not in 3 s or more" : nil,
+      hasPriorities
+        ? "each `priority`\(hasWeights ? ", and each `weight` but 0" : ""): the order of the nodes is enough" : nil,
+    ]
+    return [
+      ([style("if no host runs keepalived, you can remove", .bold)] + lines.compactMap(\.self)).joined(
+        separator: "\n  ")
+    ]
+  }
 
   private var nodes: String {
     var table = TextTable()

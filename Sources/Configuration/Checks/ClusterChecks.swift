@@ -147,12 +147,34 @@ struct ClusterChecks {
       if case .http(let check) = tracker.kind, !check.isSecure, !check.verifies {
         problems.warn("'verify' has no effect without https", at: node["http"]?["verify"]?.keyPosition)
       }
+      if let address = virtualAddress(askedBy: tracker) {
+        problems.warn(
+          "'\(tracker.name)' asks the virtual address \(address), so all nodes get the holder's result, and none is better if that fails",
+          at: node[tracker.kind.key], hint: "ask 127.0.0.1 or ::1")
+      }
       if !used.contains(tracker.name), used.isSubset(of: cluster.trackers.map(\.name)) {
         problems.warn(
           "tracker '\(tracker.name)' is not used", at: node.keyPosition,
           hint: "add it to the 'track' list of a virtual router")
       }
     }
+  }
+
+  /// Only one of a virtual router that tracks it. A script may also look whether this host has the address, which is no request.
+  private func virtualAddress(askedBy tracker: ClusterConfiguration.Tracker) -> IPAddress? {
+    let hosts: [String]
+    switch tracker.kind {
+    case .http(let check): hosts = check.socket == nil ? [check.service.host] : []
+    case .tcp(let service): hosts = [service.host]
+    case .script(let check) where !check.words.contains(where: { word in word.hasSuffix("grep") }):
+      hosts = check.words.flatMap { word in
+        word.split { "/[]@".contains($0) }.flatMap { part in [String(part), String(part.prefix { $0 != ":" })] }
+      }
+    default: hosts = []
+    }
+    let asked = hosts.compactMap { IPAddress($0) }
+    return cluster.virtualRouters.filter { router in router.trackers.contains { $0.tracker == tracker.name } }
+      .flatMap(\.addresses).map(\.address.address).first(where: asked.contains)
   }
 
   // MARK: Virtual routers

@@ -18,8 +18,8 @@ extension ClusterConfiguration {
     public var rise: Int
     /// Consecutive failures needed to mark a tracker as down. At least 1.
     public var fall: Int
-    /// Whether its script runs as root.
-    public var isRoot = false
+    /// The user of its script, which may be root; nil for the helper without privileges.
+    public var user: String?
     /// The nodes that have it; empty for all.
     public var nodes: [NodeName] = []
 

@@ -68,6 +68,9 @@ extension ClusterConfiguration {
     /// A command line for `/bin/sh -c`.
     case shell(String)
 
+    /// What is executed.
+    public var command: [String] { if case .shell(let line) = self { ["/bin/sh", "-c", line] } else { words } }
+
     /// The program and its arguments. For a shell's line, this is a guess.
     public var words: [String] {
       switch self {

@@ -76,7 +76,8 @@ extension ClusterConfiguration {
     public var command: [String]
     /// The roles for which it runs.
     public var roles = Role.allCases
-    public var isRoot = false
+    /// May be root; nil for the helper without privileges.
+    public var user: String?
     /// Empty for all nodes.
     public var nodes: [NodeName] = []
 

@@ -16,12 +16,35 @@ extension ClusterConfiguration.Program {
         example: "[active]",
         "The roles for which it runs: `active`, `backup`, `fault` (the node cannot participate), `stop` (vipd ends). Default: all."
       ),
-      Key(
-        "root", \.isRoot, .boolean, example: "true",
-        "`true`: it runs as root, and only root may be able to change it and the cluster file. Default: as the user vipd-checks."
-      ),
       Key("nodes", \.nodes, .list(of: .name()), example: "[swarm1]", "The nodes on which it runs. Default: all."),
-    ])
+    ] + Key.forUser(\.user, of: "the program"))
+}
+
+extension Key {
+  /// `root: true` is the usual way to write `user: root`.
+  static func forUser(_ property: any WritableKeyPath<Target, String?> & Sendable, of subject: String) -> [Key] {
+    let root = Key(
+      "root", example: "true",
+      "`true`: \(subject) runs as root, and only root may be able to change it and the cluster file."
+    ) { node, target in
+      if try Format.boolean.read(node) { target[keyPath: property] = "root" }
+    } write: { target, _ in
+      target[keyPath: property] == "root" ? "true" : nil
+    }
+    let user = Key(
+      "user", example: "postgres",
+      "The user as which \(subject) runs, with that user's groups and `HOME`. Only root and this user may be able to change it. "
+        + "Default: vipd-checks, in a sandbox without /home."
+    ) { node, target in
+      guard target[keyPath: property] == nil else {
+        throw node.error("'user' cannot be combined with 'root: true'", atKey: true)
+      }
+      target[keyPath: property] = try Format.userName.read(node)
+    } write: { target, _ in
+      target[keyPath: property].flatMap { name in name == "root" ? nil : name.yaml }
+    }
+    return [root, user]
+  }
 }
 
 extension Format<[ClusterConfiguration.Program]> {

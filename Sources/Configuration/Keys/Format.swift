@@ -128,6 +128,10 @@ extension Format<String> {
 
   static let plainName = Format<Name<Void>>.name().map({ $0.rawValue }, back: { valid(Name($0)) })
 
+  static let userName = string("the name of a user") { text in
+    text.isVisibleASCII && !text.contains { ":/".contains($0) }
+  }
+
   static let credentialName = string("the name of a credential") { text in
     text != "." && text != ".." && text.isVisibleASCII && !text.contains("/")
   }

@@ -119,7 +119,7 @@ private let keywordHints = [
   "trackers": "track",
   "unicast_peer": "nodes",
   "unicast_src_ip": "address",
-  "user": "root",
+  "script_user": "user",
   "vip": "addresses",
   "vips": "addresses",
   "virtual_ipaddress": "addresses",

@@ -43,10 +43,7 @@ extension ClusterConfiguration.Tracker {
         "fall", \.fall, .integer(1...1000), example: "1",
         "Consecutive failures needed to mark a tracker as down. Default: 1."),
       Key("nodes", \.nodes, .list(of: .name()), example: "[swarm1]", "The nodes that have this tracker. Default: all."),
-      Key(
-        "root", \.isRoot, .boolean, example: "true",
-        "`true`: `script` runs as root, and only root may be able to change it and the cluster file."),
-    ])
+    ] + Key.forUser(\.user, of: "`script`"))
 
   private static let time = Format.duration(.milliseconds(10) ... .seconds(3600))
 
@@ -60,7 +57,7 @@ extension ClusterConfiguration.Tracker {
     kind(
       "script", scriptFormat, { .script($0) }, example: "[/usr/local/bin/check-site, --port, \"443\"]",
       "A list of a program's absolute path and its arguments. It must exit with 0 before the timeout; then its whole process "
-        + "group is killed. It runs as the user vipd-checks, without capabilities, with `VIPD_TRACKER` and `PATH` as its environment."
+        + "group is killed. By default, it runs as the user vipd-checks, without capabilities, with `VIPD_TRACKER` and `PATH` as its environment."
     ) { if case .script(let check) = $0 { check } else { nil } },
     kind(
       "http", .mapping(ClusterConfiguration.HTTPCheck.keys), { .http($0) }, example: "http://127.0.0.1:8080/ping",
@@ -120,11 +117,15 @@ extension ClusterConfiguration.Tracker {
     return text.isVisibleASCII ? .init(text[...], standardPort: nil) : nil
   }
 
-  private static let unitFormat = Format.string("the name of a systemd unit with its type") { text in
-    text.contains(".") ? nil : "write '\(text).service'"
+  private static let unitFormat = Format.string("the name of a systemd unit that has processes") { text in
+    switch text.split(separator: ".").dropFirst().last {
+    case nil: "write '\(text).service'"
+    case "mount": "check the mount with 'script: [/usr/bin/mountpoint, -q, PATH]'"
+    default: "track the service behind it, or use 'script: [/usr/bin/systemctl, is-active, \(text)]'"
+    }
   } accepts: { text in
-    let types = [".service", ".scope", ".slice", ".socket", ".mount", ".swap"]
-    return types.contains { text.hasSuffix($0) && text != $0 } && !text.contains { $0 == "/" || $0.isWhitespace }
+    [".service", ".scope", ".slice"].contains { type in text.hasSuffix(type) && text != type }
+      && !text.contains { $0 == "/" || $0.isWhitespace }
   }
 
   // MARK: Reading
@@ -150,7 +151,9 @@ extension ClusterConfiguration.Tracker {
   /// `script` is a list, or a text if there is `shell: true`.
   private static func requireShellForText(_ node: YAMLNode) throws {
     guard let script = node["script"] else {
-      if let key = node["shell"] ?? node["root"] { throw key.error("'\(key.key)' is only for 'script'", atKey: true) }
+      if let key = node["shell"] ?? node["root"] ?? node["user"] {
+        throw key.error("'\(key.key)' is only for 'script'", atKey: true)
+      }
       return
     }
     let usesShell = try node["shell"].map(Format.boolean.read) ?? false
@@ -250,9 +253,15 @@ extension ClusterConfiguration.HTTPCheck {
         "status", \.statuses, .oneOrMore(statusFormat), example: "[200, 204]",
         "The status codes that count as success: one, or a list with ranges, `[200-299, 401]`."),
       Key("body", \.body, .optional(.anyText), example: "OK", "A text that the response body must contain."),
-    ])
+    ]
+  ) { node, check in
+    if check.method == "HEAD", let body = node["body"] {
+      throw body.error(
+        "the response to HEAD has no body, so this check always fails", atKey: true, hint: "remove 'method' or 'body'")
+    }
+  }
 
-  private static let urlFormat = Format<Self>.text("a URL that starts with http:// or https://") { text in
+  static let urlFormat = Format<Self>.text("a URL that starts with http:// or https://") { text in
     text.contains("@") ? "a user and a password are not supported (use a script)" : nil
   } parse: { text in
     guard text.isVisibleASCII, let scheme = ["http://", "https://"].first(where: { text.lowercased().hasPrefix($0) })
@@ -267,11 +276,11 @@ extension ClusterConfiguration.HTTPCheck {
     $0.url
   }
 
-  private static let methodFormat = Format.string("an HTTP method in capital letters") { text in
+  static let methodFormat = Format.string("an HTTP method in capital letters") { text in
     text.allSatisfy { ("A"..."Z").contains($0) }
   }
 
-  private static let statusFormat = Format<ClosedRange<Int>>.text("an HTTP status, or a range as in 200-299") { text in
+  static let statusFormat = Format<ClosedRange<Int>>.text("an HTTP status, or a range as in 200-299") { text in
     let bounds = text.split(separator: "-", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
     guard bounds.count <= 2, let low = bounds.first, let high = bounds.last, low <= high, low >= 100, high <= 599
     else { return nil }

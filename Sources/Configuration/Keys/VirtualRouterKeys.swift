@@ -162,7 +162,20 @@ extension VirtualAddress {
         "interface", \.interface, .optional(.interface), example: "eth1",
         "The interface for this address. Default: the one that VRRP uses, or another one with an address in the same network."
       ),
-    ])
+      Key(
+        "label", \.label, .optional(labelFormat), example: "eth0:vip",
+        "A name for an IPv4 address, under which `ifconfig` and older programs see it. A change applies at the next takeover."
+      ),
+    ]
+  ) { node, virtual in
+    if virtual.address.family == .ipv6, let label = node["label"] {
+      throw label.error("only IPv4 addresses have labels", atKey: true)
+    }
+  }
+
+  private static let labelFormat = Format.string("up to 15 characters without spaces") {
+    $0.isVisibleASCII && $0.utf8.count <= 15
+  }
 
   private static let addressFormat = Format.text("an address that a host can have, with its prefix length") { text in
     guard let bare = IPAddress(text) else { return nil }
@@ -178,7 +191,7 @@ extension VirtualAddress {
 extension InterfaceAddress {
   /// Whether it is the first or the last address of an IPv4 network: the network's own, or the broadcast address. Networks of
   /// one or two addresses have neither. RFC 3021
-  fileprivate var isReserved: Bool {
+  package var isReserved: Bool {
     guard case .v4(let address) = address, prefixLength < 31 else { return false }
     let hostMask = UInt32.max >> prefixLength
     return [0, hostMask].contains(address.rawValue & hostMask)

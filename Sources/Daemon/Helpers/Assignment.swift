@@ -15,7 +15,7 @@ struct Assignment: Sendable {
   var report: @Sendable (Job.Result) -> Void
 
   enum Step: Sendable {
-    case program([String])
+    case program(ClusterConfiguration.Program)
     case start(String)
     case stop(String)
 
@@ -25,8 +25,9 @@ struct Assignment: Sendable {
   /// Units start last, and stop first.
   var steps: [Step] {
     let programs = router.notify.filter { program in
-      program.isRoot == isRoot && program.roles.contains(order.role) && NodeName(order.node).map(program.runs) == true
-    }.map { Step.program($0.command) }
+      (program.user != nil) == isRoot && program.roles.contains(order.role)
+        && NodeName(order.node).map(program.runs) == true
+    }.map(Step.program)
     if order.isHolding { return programs + startedUnits.map { .start($0) } }
     return (isRoot ? router.units.reversed().map { .stop($0) } : []) + (order.isLeaving ? [] : programs)
   }
@@ -46,9 +47,9 @@ struct Assignment: Sendable {
   /// - Returns: The error; nil if it has succeeded.
   func perform(_ step: Step) async -> String? {
     switch step {
-    case .program(let command):
-      if isRoot, let problem = ownershipProblem(of: command[0]) { return "notify \(problem)" }
-      return await TrackerHost().run(hook(command), timeout: router.timeout).map { "notify \(command[0]): \($0)" }
+    case .program(let program):
+      let failure = await TrackerHost().run(hook(for: program), timeout: router.timeout)
+      return failure.map { cause in "notify \(program.command[0]): \(cause)" }
     case .start(let unit): return await systemctl("start", unit).map { "\(unit) does not start: \($0)" }
     case .stop(let unit):
       guard let failure = await systemctl("stop", unit) else { return nil }
@@ -96,7 +97,7 @@ struct Assignment: Sendable {
   /// The program gets environment variables, and the same as JSON on standard input.
   ///
   /// Texts from vipd are checked, because a script that runs as root may give them to a shell.
-  private func hook(_ command: [String]) -> Hook {
+  private func hook(for program: ClusterConfiguration.Program) -> Hook {
     let reason = printable(order.reason).filter {
       !isRoot || $0.isASCII && ($0.isLetter || $0.isNumber) || " .,:_".contains($0)
     }
@@ -120,6 +121,8 @@ struct Assignment: Sendable {
     // Text and numbers can always be written as JSON.
     let json = (try? JSON.line(notice)) ?? ""
     let words = ["$STATE": order.role == .active ? "MASTER" : role.uppercased(), "$PRIORITY": "\(order.priority)"]
-    return Hook(command.map { words[$0] ?? $0 }, environment: environment, input: Array((json + "\n").utf8))
+    return Hook(
+      program.command.map { words[$0] ?? $0 }, user: program.user, environment: environment,
+      input: Array((json + "\n").utf8))
   }
 }

@@ -4,7 +4,6 @@ import Configuration
 import ControlAPI
 import Glibc
 import HealthChecks
-import TextOutput
 
 struct Definitions {
   private let kind: HelperKind
@@ -26,11 +25,6 @@ struct Definitions {
   mutating func tracker(_ digest: String) throws(ControlFailure) -> ClusterConfiguration.Tracker {
     if trackers[digest] == nil { try read() }
     guard let tracker = trackers[digest], HelperKind(for: tracker) == kind else { throw otherFile }
-    if tracker.isRoot, case .script(.program(let path, _)) = tracker.kind,
-      let problem = ownershipProblem(of: path)
-    {
-      throw ControlFailure(problem)
-    }
     return tracker
   }
 
@@ -53,7 +47,7 @@ struct Definitions {
   private mutating func read() throws(ControlFailure) {
     if kind == .root {
       guard geteuid() == 0 else { throw ControlFailure("not root (start vipd as root, or with its systemd units)") }
-      if let problem = ownershipProblem(of: source.name) { throw ControlFailure(problem) }
+      if let problem = FileTrust().problem(with: source.name) { throw ControlFailure(problem) }
     }
     guard let file = try source.outcome().configuration else {
       throw ControlFailure("\(source.name): it has errors (vipctl check)")
@@ -62,22 +56,4 @@ struct Definitions {
     trackers = Dictionary(file.trackers.map { ($0.digest, $0) }) { $1 }
     virtualRouters = Dictionary(file.virtualRouters.map { ($0.followerDigest, $0) }) { $1 }
   }
-}
-
-/// Why root must not trust a file: another user can change it, or a directory on the way to it. Nil if only root can.
-func ownershipProblem(of path: String) -> String? {
-  let resolved = realpath(path, nil)
-  defer { free(resolved) }
-  for way in [path, resolved.map { String(cString: $0) } ?? path] {
-    for part in way.indices.dropFirst().filter({ way[$0] == "/" }).map({ String(way[..<$0]) }) + [way] {
-      var (link, file) = (stat(), stat())
-      // Another user might create it in the next moment.
-      guard lstat(part, &link) == 0, stat(part, &file) == 0 else { return "\(part): \(systemError(errno))" }
-      let isSticky = file.st_mode & (S_IFDIR | S_ISVTX) == S_IFDIR | S_ISVTX
-      let isShared = file.st_mode & (file.st_gid == 0 ? S_IWOTH : S_IWOTH | S_IWGRP) != 0
-      guard link.st_uid != 0 || file.st_uid != 0 || isShared && !isSticky else { continue }
-      return "\(part): other users than root can change it (chown root \(part); chmod go-w \(part))"
-    }
-  }
-  return nil
 }

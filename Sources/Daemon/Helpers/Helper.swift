@@ -57,7 +57,9 @@ package struct Helper {
       // All that waits is read before anything is judged: if this process did not run for a while, newer limits are among it.
       let hasInput = channel.hasInput
       if !hasInput { start(all: &received) }
-      let deadline = hasInput ? .now() + .seconds(1) : earliest(next, limits.values.min()) ?? next
+      let urgentHeartbeat = isStoppingForMajority ? Instant.now() + HelperLink.urgentHeartbeat : nil
+      if urgentHeartbeat != nil { channel.sendHeartbeat() }
+      let deadline = hasInput ? .now() + .seconds(1) : earliest(next, limits.values.min(), urgentHeartbeat) ?? next
       switch channel.receive(until: deadline) {
       case .message(let message):
         heard = .now()

@@ -126,7 +126,9 @@ extension NodeDriver {
   private func send(_ name: String, to kind: HelperKind) {
     guard let (order, since) = followers[name].map({ ($0.order, $0.since) }) else { return }
     followers[name]?.progress[kind] = order.isDone ? .done : .running
-    helper(kind).start("follow \(name)", .follow(order)) { [loop] result in
+    let hasMajority = followers[name].flatMap { node.routers[$0.vrid] }?.quorum != nil
+    let isUrgent = hasMajority && order.from == .active && order.role != .active
+    helper(kind).start("follow \(name)", .follow(order), isUrgent: isUrgent) { [loop] result in
       loop.execute {
         self.assumeIsolated { if $0.followers[name]?.since == since { $0.record(result, of: name, from: kind) } }
       }
@@ -229,7 +231,7 @@ extension ClusterConfiguration.VirtualRouter {
   fileprivate var hasFollowers: Bool { !notify.isEmpty || !units.isEmpty }
 
   fileprivate func helpers(on node: NodeName) -> [HelperKind] {
-    Array(Set(notify.filter { $0.runs(on: node) }.map { $0.isRoot ? .root : .checks } + units.map { _ in .root }))
+    Array(Set(notify.filter { $0.runs(on: node) }.map { $0.user == nil ? .checks : .root } + units.map { _ in .root }))
   }
 }
 

@@ -16,6 +16,8 @@ final class HelperLink: Sendable {
 
   /// After this number of seconds without a message, a helper is replaced. A new one gets more for its start.
   private static let longestSilence = (running: 5, starting: 9)
+  /// While the next holder waits for programs to stop, the helper sends a heartbeat this often, and is replaced after a second without one.
+  static let urgentHeartbeat = Duration.milliseconds(250)
   /// After this number of seconds without a working helper, its jobs count as failed.
   static let longestOutage = 10
 
@@ -36,6 +38,7 @@ final class HelperLink: Sendable {
     var report: @Sendable (Job.Result) -> Void
     /// Whether the present helper has reported a result.
     var isAnswered = false
+    var isUrgent = false
   }
 
   init(_ kind: HelperKind, logger: Logger, connect: @escaping Connect) {
@@ -45,11 +48,13 @@ final class HelperLink: Sendable {
   }
 
   /// Starts or replaces a job. `report` is called on the link's thread.
-  func start(_ id: String, _ job: Job, report: @escaping @Sendable (Job.Result) -> Void) {
+  ///
+  /// - Parameter isUrgent: whether the next holder starts after a certain time, whatever has become of this job.
+  func start(_ id: String, _ job: Job, isUrgent: Bool = false, report: @escaping @Sendable (Job.Result) -> Void) {
     state.withLock { state in
       state.serial += 1
       let message = JobMessage(id: id, serial: state.serial, content: job)
-      state.jobs[id] = Entry(message: message, report: report)
+      state.jobs[id] = Entry(message: message, report: report, isUrgent: isUrgent)
       // A follower's limit must be known before its role, even if a newer limit replaces the one that waits.
       state.channel?.send(message, isFirst: message.isLimit)
       if !state.hasThread { state.hasThread = HostThread(named: "to-\(kind.name)") { self.run() } != nil }
@@ -104,17 +109,23 @@ extension HelperLink {
   private func serve(_ channel: Channel, _ outage: inout Int) {
     use(channel)
     defer { use(nil) }
-    var (silence, heartbeats) = (0, 0)
+    var (silence, urgentSilence, heartbeats) = (0, 0, 0)
     var next = Instant.now() + .seconds(1)
     while silence < (heartbeats == 0 ? Self.longestSilence.starting : Self.longestSilence.running) {
-      switch channel.receive(until: next) {
+      // Only followers of a majority have limits.
+      let mayBecomeUrgent = state.withLock { state in state.jobs.values.contains(where: \.message.isLimit) }
+      switch channel.receive(until: mayBecomeUrgent ? min(next, .now() + Self.urgentHeartbeat) : next) {
       case .message(let message): deliver(message)
       case .unknown: continue
       case .heartbeat:
-        (silence, heartbeats) = (0, heartbeats + 1)
+        (silence, urgentSilence, heartbeats) = (0, 0, heartbeats + 1)
         // A helper that always ends soon after its start does not work either.
         if heartbeats > 2 { outage = 0 }
       case .timeout:
+        let isUrgent = state.withLock { state in state.jobs.values.contains { $0.isUrgent && !$0.isAnswered } }
+        urgentSilence = isUrgent && heartbeats > 0 ? urgentSilence + 1 : 0
+        if urgentSilence > 3 { return warn("no answer while it must stop programs", outage) }
+        guard .now() >= next else { continue }
         if state.withLock({ $0.jobs.isEmpty }) { return }
         (silence, next) = (silence + 1, .now() + .seconds(1))
         count(&outage)

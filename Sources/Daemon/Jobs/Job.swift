@@ -17,14 +17,14 @@ package enum HelperKind: String, Sendable, Codable, CaseIterable {
   case checks
   /// Questions to Docker. It starts no programs.
   case docker
-  /// Units, and programs and trackers with `root: true`.
+  /// Units, and programs and trackers with `root: true` or a `user`.
   case root
 
   /// The name of its process and of its systemd unit.
   var name: String { "vipd-\(rawValue)" }
 
   init(for tracker: ClusterConfiguration.Tracker) {
-    self = tracker.isRoot ? .root : tracker.kind.engineSocket == nil ? .checks : .docker
+    self = tracker.user != nil ? .root : tracker.kind.engineSocket == nil ? .checks : .docker
   }
 }
 
@@ -109,7 +109,7 @@ extension JobMessage<Job> {
 
 extension ClusterConfiguration {
   var needsRoot: Bool {
-    trackers.contains(where: \.isRoot)
-      || virtualRouters.contains { !$0.units.isEmpty || $0.notify.contains(where: \.isRoot) }
+    trackers.contains { $0.user != nil }
+      || virtualRouters.contains { router in !router.units.isEmpty || router.notify.contains { $0.user != nil } }
   }
 }

@@ -184,7 +184,7 @@ extension VirtualAddress {
   func placed(on interface: NetworkInterface) -> AddressPlacement {
     let host = address.family == .ipv4 ? interface.hostAddress(covering: address.address) : nil
     let placed = host.flatMap { InterfaceAddress(address: address.address, prefixLength: $0.prefixLength) }
-    return AddressPlacement(address: placed ?? address, interfaceIndex: interface.index)
+    return AddressPlacement(address: placed ?? address, interfaceIndex: interface.index, label: label)
   }
 }
 

@@ -16,12 +16,7 @@ struct ScriptProbe: Probe {
   let changes: ChangeWatch?
 
   init(_ check: ClusterConfiguration.ScriptCheck, of tracker: ClusterConfiguration.Tracker, _ host: TrackerHost) {
-    let command =
-      switch check {
-      case .program(let path, let arguments): [path] + arguments
-      case .shell(let line): ["/bin/sh", "-c", line]
-      }
-    script = Hook(command, environment: ["VIPD_TRACKER": tracker.name.rawValue])
+    script = Hook(check.command, user: tracker.user, environment: ["VIPD_TRACKER": tracker.name.rawValue])
     timeout = tracker.timeout
     descriptors = host.descriptors
     changes = ClusterConfiguration.ScriptCheck.port(in: check.words).flatMap(ChangeWatch.listeners)

@@ -9,12 +9,15 @@ public struct Hook: Sendable {
   /// Its whole environment, except `PATH`.
   var environment: [String: String]
   var input: [UInt8]
+  /// As in the cluster file. If there is one, the program is validated before each run, and this process must be root.
+  var user: String?
 
-  public init(_ command: [String], environment: [String: String] = [:], input: [UInt8] = []) {
+  public init(_ command: [String], user: String? = nil, environment: [String: String] = [:], input: [UInt8] = []) {
     precondition(!command.isEmpty, "empty commands are rejected when the cluster file is read")
     self.command = command
     self.environment = environment
     self.input = input
+    self.user = user
   }
 }
 

@@ -40,6 +40,7 @@ enum RouteRequest {
       let seconds = lifetime.map { UInt32(clamping: max(1, $0.components.seconds)) } ?? .max
       let isIPv6 = placement.address.family == .ipv6
       if isIPv6 { rtnl_addr_set_flags(address, UInt32(IFA_F_NODAD | (addsRoute ? 0 : IFA_F_NOPREFIXROUTE))) }
+      if let label = placement.label { require(rtnl_addr_set_label(address, label)) }
       rtnl_addr_set_valid_lifetime(address, seconds)
       rtnl_addr_set_preferred_lifetime(address, isIPv6 ? 0 : seconds)
       var message: OpaquePointer?

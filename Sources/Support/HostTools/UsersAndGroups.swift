@@ -13,6 +13,29 @@ package func userName(_ id: uid_t) -> String {
   return String(cString: name)
 }
 
+/// A user of this host.
+package struct Account: Sendable {
+  package let name: String
+  package let id: uid_t
+  package let group: gid_t
+  /// Including ``group``.
+  package let groups: [gid_t]
+  package let home: String
+
+  /// Nil if there is no such user. May block.
+  package init?(named name: String) {
+    var entry = passwd()
+    var found: UnsafeMutablePointer<passwd>?
+    let buffer = UnsafeMutablePointer<CChar>.allocate(capacity: 16 << 10)
+    defer { buffer.deallocate() }
+    guard getpwnam_r(name, &entry, buffer, 16 << 10, &found) == 0, found != nil else { return nil }
+    (self.name, id, group, home) = (name, entry.pw_uid, entry.pw_gid, entry.pw_dir.map { String(cString: $0) } ?? "/")
+    var all = [gid_t](repeating: 0, count: 1024)
+    var count = CInt(all.count)
+    groups = getgrouplist(name, group, &all, &count) < 0 ? [group] : Array(all.prefix(Int(count)))
+  }
+}
+
 /// Nil if there is no group with this name. May block.
 package func groupNumber(_ name: String) -> gid_t? {
   var entry = group()

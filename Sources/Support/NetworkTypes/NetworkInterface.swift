@@ -94,9 +94,19 @@ public struct ReceivedDatagram: Sendable, Hashable {
 public struct AddressPlacement: Sendable, Hashable {
   public var address: InterfaceAddress
   public var interfaceIndex: Int
+  /// IFA_LABEL. It does not tell addresses apart, and the kernel sets it only when it adds one.
+  public var label: String?
 
-  public init(address: InterfaceAddress, interfaceIndex: Int) {
-    self.address = address
-    self.interfaceIndex = interfaceIndex
+  public init(address: InterfaceAddress, interfaceIndex: Int, label: String? = nil) {
+    (self.address, self.interfaceIndex, self.label) = (address, interfaceIndex, label)
+  }
+
+  public static func == (one: Self, other: Self) -> Bool {
+    one.address == other.address && one.interfaceIndex == other.interfaceIndex
+  }
+
+  public func hash(into hasher: inout Hasher) {
+    hasher.combine(address)
+    hasher.combine(interfaceIndex)
   }
 }

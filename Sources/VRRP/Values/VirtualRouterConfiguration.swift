@@ -112,6 +112,8 @@ public struct VirtualAddress: Sendable, Hashable {
   public var address: InterfaceAddress
   /// The interface for the address; nil for the one that VRRP uses.
   public var interface: String?
+  /// IPv4 only: the name under which `ifconfig` and older programs see the address.
+  public var label: String?
 
   public init(_ address: InterfaceAddress, interface: String? = nil) {
     self.address = address

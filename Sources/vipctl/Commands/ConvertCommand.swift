@@ -5,6 +5,7 @@ import Configuration
 import Convert
 import Doctor
 import Glibc
+import HealthChecks
 import HostTools
 import NetworkTypes
 import TextOutput
@@ -49,7 +50,7 @@ struct ConvertCommand: ParsableCommand {
     guard Set(hosts.map(\.name)).count == hosts.count else {
       throw ValidationError("two hosts have the same name; give each as NAME=FILE")
     }
-    let conversion = KeepalivedConversion(of: hosts, cluster: cluster, addresses: addresses)
+    let conversion = KeepalivedConversion(of: hosts, cluster: cluster, addresses: addresses, inspector: Self.inspector)
     // The findings follow with the answer.
     guard conversion.questions.isEmpty else { throw CommandFailure(question(conversion.questions)) }
     for finding in conversion.findings { Terminal.report("\(finding)") }
@@ -103,6 +104,35 @@ struct ConvertCommand: ParsableCommand {
   }
 
   // MARK: Files
+
+  /// A script is either at its path on this host, or a copy is beside the keepalived.conf.
+  private static var inspector: ScriptInspector {
+    ScriptInspector(hasDefaultUser: Account(named: "keepalived_script") != nil) { command, user, file in
+      func locate(_ path: String) -> String {
+        let directory = String(file.prefix(upTo: file.lastIndex(of: "/").map(file.index(after:)) ?? file.startIndex))
+        let copies = [path.trimmingPrefix("/etc/keepalived/"), path.split(separator: "/").last ?? ""].map {
+          directory + $0
+        }
+        return file.hasPrefix("/etc/keepalived/") ? path : copies.first { access($0, F_OK) == 0 } ?? path
+      }
+      let validation = ScriptValidation(command, user: user)
+      let files = ScriptCommand(command).executedFiles.filter { $0.hasPrefix("/") }
+      // Users and permissions are those of another host, unless the scripts are here.
+      let isHere =
+        files.allSatisfy { access($0, F_OK) == 0 } && validation.texts().count > 1
+        && (user.map { Account(named: $0) != nil } ?? true)
+      let copy = locate(command[0])
+      let lacksInterpreter = SmallFile.head(copy).map { !$0.contains(0) && !$0.starts(with: "#!".utf8) } ?? false
+      let problem =
+        isHere
+        ? validation.problem : lacksInterpreter ? "\(command[0]): its first line is not of the form #!/bin/sh" : nil
+      let warnings = [
+        problem.map { "vipd would not run it: \($0)" },
+        validation.dependenceOnKeepalived(locate: locate).map { "\(files.last ?? command[0]): \($0)" },
+      ]
+      return ScriptInspector.Result(warnings: warnings.compactMap(\.self), texts: validation.texts(locate: locate))
+    }
+  }
 
   /// A relative pattern starts in the directory of the file that includes it. The files are usually copies from other hosts, so
   /// /etc/keepalived means the directory of the main file.

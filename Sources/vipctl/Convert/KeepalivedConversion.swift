@@ -18,8 +18,11 @@ public struct KeepalivedConversion: Sendable {
   /// - Parameters:
   ///   - hosts: at least one.
   ///   - addresses: the hosts' own addresses. Other names are hosts without a file.
-  public init(of hosts: [KeepalivedHost], cluster: String, addresses: [String: [IPAddress]] = [:]) {
-    var merger = Merger(hosts, cluster: cluster, addresses: addresses)
+  public init(
+    of hosts: [KeepalivedHost], cluster: String, addresses: [String: [IPAddress]] = [:],
+    inspector: ScriptInspector = ScriptInspector()
+  ) {
+    var merger = Merger(hosts, cluster: cluster, addresses: addresses, inspector: inspector)
     configuration = merger.merge()
     questions = merger.questions
     var seen: Set<KeepalivedFinding> = []

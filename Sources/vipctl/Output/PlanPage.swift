@@ -24,6 +24,10 @@ struct PlanPage {
 
   private func section(_ router: FailoverPlan.VirtualRouter) -> String {
     let addresses = router.addresses.map(\.address.description).joined(separator: ", ")
+    if let tracker = router.primaryTracker {
+      return style("virtual router \(router.name)", .bold)
+        + ": \(addresses) is where '\(tracker)' passes\n  no prediction: the database decides when that changes\n"
+    }
     let holder = router.holder.map { "held by \($0)" } ?? "no holder"
     var table =
       isWide

@@ -17,7 +17,12 @@ public struct FailoverPlan: Sendable, Hashable {
   ) {
     cluster = configuration.name
     virtualRouters = configuration.virtualRouters.filter { routers?.contains($0.name) ?? true }.map { router in
-      Planner(router, in: configuration).plan(nodes: nodes)
+      guard let primary = router.trackers.first(where: \.isPrimary) else {
+        return Planner(router, in: configuration).plan(nodes: nodes)
+      }
+      return VirtualRouter(
+        name: router.name, addresses: router.addresses, interval: router.interval, rows: [], chains: [],
+        primaryTracker: primary.tracker)
     }
   }
 
@@ -36,6 +41,8 @@ public struct FailoverPlan: Sendable, Hashable {
     public var rows: [Row]
     /// Successive failures.
     public var chains: [Chain]
+    /// With `primary: true` a database chooses the holder, so nothing is predicted.
+    public var primaryTracker: TrackerName?
   }
 
   public enum Fault: Sendable, Hashable {

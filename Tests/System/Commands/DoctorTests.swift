@@ -354,7 +354,7 @@ struct DoctorTests {
     try await beforeSetUp(ClusterFile(trackers: ["database": "script: [/run/check], root: true"])) {
       doctor, arguments in
       try doctor.testbed["n1"].write("#!/bin/sh\nexit 0\n", toRun: "check")
-      try await doctor.cure("tracker", on: "n1", saying: "not executable for root", arguments: arguments) {
+      try await doctor.cure("tracker", on: "n1", saying: "not executable by user root", arguments: arguments) {
         try doctor.testbed["n1"].perform("chmod 700 /run/check")
       }
       #expect(try doctor.examine("n1", arguments)["tracker"] == [])

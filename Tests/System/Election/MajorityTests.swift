@@ -91,8 +91,9 @@ struct MajorityTests {
         ({ try cluster.daemon("n1").kill() }, { try cluster.start("n1") }),
       ]
       try await primary("n1")
-      // On a busy host, the helper may not run for longer than a vote lasts, while vipd does.
-      try cluster["n1"].perform("pkill -STOP -x vipd-checks", "sleep 4", "pkill -CONT -x vipd-checks", "sleep 1")
+      // On a busy host, the helper may not run for longer than a vote lasts, while vipd does. vipd may have replaced it by the end.
+      try cluster["n1"].perform(
+        "pkill -STOP -x vipd-checks", "sleep 4", "pkill -CONT -x vipd-checks || true", "sleep 1")
       let roles = try cluster["n1"].shell("cat /run/db/roles").split(separator: "\n")
       #expect(roles.last == "active" && !roles.contains("stop"), "\(roles)")
       for (fault, repair) in faults {
@@ -107,6 +108,20 @@ struct MajorityTests {
       let lines = try ["n1", "n2"].flatMap { try cluster[$0].shell("cat /run/db/writes").split(separator: "\n") }
       let promotions = lines.sorted().map { $0.drop { $0 != " " } }
       #expect(Set(promotions).count >= 8 && promotions == promotions.sorted(), "\(lines.sorted())")
+    }
+  }
+
+  @Test("If the helper hangs on a holder that is cut off, its program still stops before the next one starts")
+  func hangingHelper() async throws {
+    let followers = "notify: {run: [/bin/sh, -c, 'echo $VIPD_ROLE >/run/role'], root: true}, timeout: 500ms"
+    try await withOneHolder(Self.file([1, 2, 3], followers)) { cluster in
+      func isActive(_ node: String) -> Bool { SmallFile.text(cluster[node].runDirectory + "/role") == "active\n" }
+      try await cluster.wait(until: "n1's program has run") { isActive("n1") }
+      try cluster.testbed.partition(cluster["n1"])
+      try cluster["n1"].perform("pkill -STOP -x vipd-root")
+      try await cluster.wait(until: "n2's program has run") { isActive("n2") }
+      #expect(!isActive("n1"))
+      #expect(try cluster.daemon("n1").log.contains("no answer while it must stop programs"))
     }
   }
 

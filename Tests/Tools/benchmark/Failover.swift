@@ -60,9 +60,10 @@ enum Fault: String, Sendable, CaseIterable, Codable, ExpressibleByArgument {
     case .hostDeath, .linkCut: 2 * interval + skew...3 * interval + skew
     // A holder that serves until its successor takes over causes no outage.
     case .stop: 0...skew
-    case .tracker: skew...skew
+    // vipd's holder names its successor, which does not wait for Skew_Time.
+    case .tracker: 0...skew
     // The last check ran between 0 and 1 s before the fault. vipd does not wait for the next one.
-    case .script, .container: skew...1000 + skew
+    case .script, .container: 0...1000 + skew
     // The time from the end of the lease until a Backup has noticed it.
     case .kill: 0...100
     case .restart: 0...0

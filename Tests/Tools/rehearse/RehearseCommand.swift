@@ -118,7 +118,7 @@ extension ClusterConfiguration {
     var cluster = self
     // The keys may be on the nodes only.
     cluster.signing = nil
-    for index in trackers.indices { cluster.trackers[index].isRoot = false }
+    for index in trackers.indices { cluster.trackers[index].user = nil }
     for index in virtualRouters.indices {
       cluster.virtualRouters[index].notify = []
       cluster.virtualRouters[index].units = []

@@ -53,6 +53,10 @@ import TextOutput
               proxy fails on swarm1: 200 → 99, swarm2 (150) takes over
               proxy fails on swarm2 (swarm1 away): 150 → 49, swarm3 (100) takes over
 
+          if no host runs keepalived, you can remove
+            `interval: 1s`: a dead host is then replaced in 0.9 s, not in 3 s or more
+            each `priority`, and each `weight` but 0: the order of the nodes is enough
+
           design.yaml: good
 
           """)

@@ -34,14 +34,14 @@ struct TrackerKindTests {
         == .http(.init(ClusterConfiguration.Service(host: "::1", port: 443), isSecure: true)))
     var all = ClusterConfiguration.HTTPCheck(service, isSecure: true, target: "/")
     all.socket = "/run/proxy.sock"
-    all.method = "HEAD"
+    all.method = "POST"
     all.host = "www.example.com"
     all.verifies = false
     all.statuses = [200...204, 301...301]
     all.body = "all: well"
     #expect(
       try kind(
-        "http: {url: 'https://127.0.0.1:8080', socket: /run/proxy.sock, method: HEAD, host: www.example.com,",
+        "http: {url: 'https://127.0.0.1:8080', socket: /run/proxy.sock, method: POST, host: www.example.com,",
         "  verify: false, status: [200-204, 301], body: 'all: well'}"
       ).kind == .http(all))
   }
@@ -105,10 +105,11 @@ struct TrackerKindTests {
     Case(withTracker("tcp: example.com"), "7:10: error: 'tcp' must be a host and a port, not 'example.com'"),
     Case(withTracker("tcp: a:65536"), "7:10: error: 'tcp' must be a host and a port, not 'a:65536'"),
     Case(
-      withTracker("unit: docker"), "7:11: error: 'unit' must be the name of a systemd unit with its type, not 'docker'"),
+      withTracker("unit: docker"),
+      "7:11: error: 'unit' must be the name of a systemd unit that has processes, not 'docker'"),
     Case(
       withTracker("unit: a/b.service"),
-      "7:11: error: 'unit' must be the name of a systemd unit with its type, not 'a/b.service'"),
+      "7:11: error: 'unit' must be the name of a systemd unit that has processes, not 'a/b.service'"),
     Case(withTracker("file: run/x"), "7:11: error: 'file' must be an absolute path, not 'run/x'"),
     Case(
       withTracker("file: {path: /run/x, holds: number}"), "7:33: error: 'holds' must be 'weight', not 'number'"),

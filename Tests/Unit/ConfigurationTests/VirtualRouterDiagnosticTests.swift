@@ -326,8 +326,8 @@ private func many(_ count: Int) -> String {
     #expect(
       hints(about: clusterFile(trackerKey: "color: red"))
         == [
-          "the keys here are docker, fall, file, http, interface, interval, nodes, process, rise, root, script, shell, swarm, tcp,"
-            + " timeout, unit, weight"
+          "the keys here are docker, fall, file, http, interface, interval, nodes, primary, process, rise, root, script, shell, swarm, tcp,"
+            + " timeout, unit, user, weight"
         ])
     #expect(
       hints(about: clusterFile(trackers: "trackers:\n  dcoker: {process: x}"))

@@ -9,7 +9,8 @@ import VRRP
 @Suite("Shapes of keepalived clusters")
 struct ClusterShapeTests {
   /// - Parameter text: the file of the hosts `a` and `b`, with `;` for line breaks. `N` is 1 for the first and 2 for the second.
-  private func convert(_ text: String, own: [String] = ["10.0.1.N"]) throws -> (ClusterConfiguration, findings: String)
+  private func convert(_ text: String, own: [String] = ["10.0.1.N"], inspector: ScriptInspector = ScriptInspector())
+    throws -> (ClusterConfiguration, findings: String)
   {
     let hosts = [("a", "1"), ("b", "2")]
     let files = hosts.map { name, number in
@@ -18,7 +19,7 @@ struct ClusterShapeTests {
     }
     let addresses = hosts.map { name, number in (name, own.map { IPAddress($0.replacing("N", with: number))! }) }
     let conversion = KeepalivedConversion(
-      of: files, cluster: "c", addresses: Dictionary(uniqueKeysWithValues: addresses))
+      of: files, cluster: "c", addresses: Dictionary(uniqueKeysWithValues: addresses), inspector: inspector)
     return (
       try ClusterFile.parse(text: conversion.text, fileName: "\(conversion.findings)").get(), "\(conversion.findings)"
     )
@@ -32,6 +33,46 @@ struct ClusterShapeTests {
   func sameLinkLocal() throws {
     let (cluster, _) = try convert(instance("eth0", ";fe80::9/64 dev eth7;fe80::9/64 dev eth8;"), own: ["fd00::N"])
     #expect(cluster.virtualRouters[0].addresses.map(\.interface) == ["eth7", "eth8"])
+  }
+
+  private func tracking(_ script: String, _ more: String = "") -> String {
+    "vrrp_script c {;script \"\(script)\";\(more);};" + instance("eth0", "10.0.1.9/24", "track_script { c }")
+  }
+
+  @Test(
+    "A script keeps its user, without a wrapper",
+    arguments: [("user daemon", false, "daemon"), ("", true, "keepalived_script"), ("", false, "root")])
+  func users(_ line: String, hasDefaultUser: Bool, user: String) throws {
+    let (cluster, _) = try convert(tracking("/check", line), inspector: ScriptInspector(hasDefaultUser: hasDefaultUser))
+    #expect(
+      cluster.trackers.map(\.user) == [user]
+        && cluster.trackers[0].kind == .script(.program(path: "/check", arguments: [])))
+  }
+
+  @Test(
+    "The shell's part of a command is left out",
+    arguments: [
+      ("|| exit 1", "says the same"), (">/dev/null 2>&1", "says the same"), ("| grep ok", "if you meant one"),
+    ])
+  func shellSyntax(_ rest: String, finding: String) throws {
+    let (cluster, findings) = try convert(tracking("/check -q \(rest)"))
+    #expect(
+      cluster.trackers[0].kind == .script(.program(path: "/check", arguments: ["-q"])) && findings.contains(finding))
+  }
+
+  @Test("Host addresses on two links can share their elections with keepalived")
+  func twoLinks() throws {
+    let (cluster, findings) = try convert(
+      instance("eth0", "10.0.1.9", vrid: 8) + instance("eth1", "10.0.2.9"), own: ["10.0.1.N", "10.0.2.N"])
+    let routers = cluster.virtualRouters(for: cluster.nodes[0].name)
+    #expect(
+      routers.map { "\($0.families[0].localAddress) \($0.transport)" } == ["10.0.1.1 multicast", "10.0.2.1 multicast"])
+    #expect(!findings.contains("stop keepalived"))
+  }
+
+  @Test func labels() throws {
+    let (cluster, _) = try convert(instance("eth0", "10.0.1.9/24 dev eth0 label eth0:vip"))
+    #expect(cluster.virtualRouters[0].addresses.map(\.label) == ["eth0:vip"])
   }
 
   @Test("Each host keeps its own checks and scripts")

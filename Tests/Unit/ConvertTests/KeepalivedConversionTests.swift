@@ -141,8 +141,8 @@ struct KeepalivedConversionTests {
         more: "vrrp_script a {\n script \"pidof ftpd > /dev/null\"\n}", message: "", text: "process: ftpd"),
       Difference(
         testDescription: "another user", keys: "track_script { a }",
-        more: "vrrp_script a {\n script /x\n user postgres\n}", message: "postgres: scripts run as this user",
-        text: "runuser, \"-u\", postgres, \"--\", /x]"),
+        more: "vrrp_script a {\n script /x\n user postgres\n}", message: "",
+        text: "script: [/x]\n    weight: 0\n    user: postgres"),
       Difference(
         testDescription: "a weight that is too small", keys: "track_script { a }",
         more: "vrrp_script a {\n script /bin/true\n weight -50\n}",
@@ -215,8 +215,9 @@ struct KeepalivedConversionTests {
         message: "", text: "10.0.10.40/32"),
       Difference(
         testDescription: "an option after an address",
-        keys: "virtual_ipaddress {\n 203.0.113.9/28 dev eth1 label eth1:1\n }",
-        message: "label: vipd has no such option", text: "{address: 203.0.113.9/28, interface: eth1}"),
+        keys: "virtual_ipaddress {\n 203.0.113.9/28 dev eth1 label eth1:1 scope link\n }",
+        message: "scope: vipd has no such option", text: #"{address: 203.0.113.9/28, interface: eth1, label: "eth1:1"}"#
+      ),
       Difference(
         testDescription: "excluded addresses", keys: "virtual_ipaddress_excluded {\n 10.0.10.50/24\n }",
         message: "excluded addresses too: stop keepalived on all hosts first", text: "10.0.10.50/24"),
@@ -225,14 +226,14 @@ struct KeepalivedConversionTests {
         text: "notify: [{run: [/up.sh, \"a;b\", \"c d\"], when: [active], root: true}]"),
       Difference(
         testDescription: "a hook for all states", keys: "notify /tell.sh nobody", message: "",
-        text: "notify: [[/tell.sh, INSTANCE, VI_1, \"$STATE\", \"$PRIORITY\"]]"),
+        text: "notify: [{run: [/tell.sh, INSTANCE, VI_1, \"$STATE\", \"$PRIORITY\"], user: nobody}]"),
       Difference(
         testDescription: "a hook for an event other than a transition", keys: "notify_master_rx_lower_pri /x",
         message: "notify_master_rx_lower_pri: not carried over", text: "vrid: 12"),
       Difference(
         testDescription: "a shell command", keys: "track_script {\n a\n }",
         more: "vrrp_script a {\n script \"curl -s localhost | grep OK\"\n weight -101\n}",
-        message: "'|': an ordinary argument", text: #"script: [/usr/bin/env, curl, "-s", localhost, "|", grep, OK]"#),
+        message: "'| grep OK': left out", text: #"script: [/usr/bin/env, curl, "-s", localhost]"#),
       Difference(
         testDescription: "another link", keys: "track_interface {\n eth1 weight -101\n }", message: "",
         text: "interface: eth1"),

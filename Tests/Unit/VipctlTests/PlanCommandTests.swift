@@ -32,6 +32,12 @@ import TextOutput
     #expect(run.errors.contains("no failure of a check can move the address"))
   }
 
+  @Test func leavesAPrimaryToItsDatabase() async throws {
+    let run = try await vipctl("plan", "\(Repository.root)/Tests/Unit/ConfigurationTests/Fixtures/primary.yaml")
+    #expect(run.code == 0)
+    #expect(run.output.contains("192.168.20.40/24 is where 'patroni' passes\n  no prediction"))
+  }
+
   @Test func printsJSON() async throws {
     let run = try await vipctl("plan", "--json", "--node", "swarm1", "\(examples)/swarm.yaml")
     #expect(run.code == 0)

@@ -12,6 +12,12 @@ const char *clinux_signal_name(int number);
 /// Whether the file system of `path` is mounted with noexec.
 _Bool clinux_is_mounted_noexec(const char *path);
 
+/// Whether a file has a POSIX ACL beyond its mode. acl(5)
+_Bool clinux_has_access_list(const char *path);
+
+/// Gives the calling thread the file permissions of a user, until it ends. Needs root. setfsuid(2)
+_Bool clinux_access_files_as(uid_t user, gid_t group, const gid_t *groups, size_t count);
+
 /// Creates a file in memory with these bytes, to be read from its start. It is closed on exec. Returns -1 with errno if that
 /// fails.
 int clinux_file_in_memory(const void *bytes, size_t size);

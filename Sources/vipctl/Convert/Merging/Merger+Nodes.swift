@@ -92,6 +92,38 @@ extension Merger {
     hosts.append(host)
   }
 
+  // MARK: Networks
+
+  /// On hosts with several networks, only a virtual address's prefix length tells vipd where to advertise. keepalived needs none.
+  mutating func findNetworks() {
+    for host in hosts.indices {
+      let links = Set(hosts[host].meaning.instances.map(\.interface)).count
+      guard cluster.nodes.allSatisfy({ $0.addresses.count >= max(2, links) }) else { continue }
+      for (number, instance) in hosts[host].meaning.instances.enumerated() where instance.networks.isEmpty {
+        for (index, virtual) in instance.addresses.enumerated()
+        where instance.realInterface(virtual.interface) == instance.interface {
+          guard let network = network(of: virtual.address) else { continue }
+          hosts[host].meaning.instances[number].addresses[index].address = network
+          say(
+            .note,
+            "it gets a prefix length, which tells vipd on which network to advertise (correct it if you know the real one)",
+            about: "\(network)", at: instance.place)
+        }
+      }
+    }
+  }
+
+  /// The smallest usual network that has this address, and exactly one of the several that each node has.
+  private func network(of virtual: InterfaceAddress) -> InterfaceAddress? {
+    guard !virtual.address.isLinkLocal,
+      cluster.nodes.allSatisfy({ node in node.addresses.count { $0.family == virtual.family } > 1 })
+    else { return nil }
+    let lengths = virtual.family == .ipv4 ? Array((16...24).reversed()) : [64]
+    return lengths.compactMap { InterfaceAddress(address: virtual.address, prefixLength: $0) }.first { network in
+      !network.isReserved && cluster.nodes.allSatisfy { node in node.addresses.count(where: network.network) == 1 }
+    }
+  }
+
   // MARK: Priorities
 
   /// A node gets its priority in its first virtual router. The others use the same numbers, in their own order.

@@ -14,6 +14,7 @@ extension Merger {
     var entry = Entry(
       name: Name(cleaning: router.first.name, unlike: cluster.virtualRouters.map(\.name)), vrid: vrid,
       addresses: addresses(of: router).map { VirtualAddress($0) }, members: members(of: router))
+    setLabels(of: &entry, router)
     setProtocol(of: &entry, router)
     setNetwork(of: &entry, router)
     separate(&entry, router)
@@ -71,6 +72,19 @@ extension Merger {
     return [InterfaceAddress("169.254.112.\(fullest.vrid ?? 0)/32")].compactMap(\.self)
   }
 
+  private mutating func setLabels(of entry: inout Entry, _ router: Router) {
+    for (index, virtual) in entry.addresses.enumerated() {
+      let labels = router.members.flatMap(\.instance.allAddresses).filter {
+        $0.address.address == virtual.address.address
+      }.compactMap(\.label)
+      entry.addresses[index].label = labels.first
+      guard Set(labels).count > 1 else { continue }
+      say(
+        .note, "the hosts have different labels, and all get \(labels[0])", about: "\(virtual.address)",
+        at: router.first.place)
+    }
+  }
+
   /// vipd advertises on the interface that has the node's address. Other interfaces are named with the virtual address.
   private mutating func setNetwork(of entry: inout Entry, _ router: Router) {
     let own = router.members.map { member in
@@ -78,6 +92,11 @@ extension Merger {
     }
     let isSame = zip(router.members, own).allSatisfy { member, own in own.map { member.advertises(from: $0) } ?? false }
     if !isSame {
+      if let link = router.first.interface, cluster.nodes.contains(where: { $0.addresses.count == 1 }) {
+        say(
+          .note, "to migrate one host at a time, add each host's address on this interface with --address", about: link,
+          at: router.first.place)
+      }
       cannotShare(
         router, because: "vipd advertises from \(own[0]?.description ?? ""), which may not be keepalived's address")
     }

@@ -29,69 +29,101 @@ extension Merger {
       .note,
       "notify scripts run again until they exit with 0, so they must be safe to repeat; their background jobs end with them (use setsid)",
       at: hook.place)
-    let (command, isRoot) = command(hook.command, user: hook.user ?? host.meaning.scriptUser, at: hook.place)
+    let command = Self.absolute(withoutShell(hook.command, at: hook.place))
     var program = ClusterConfiguration.Program(command + (hook.role == nil ? arguments + ["$STATE", "$PRIORITY"] : []))
-    program.isRoot = isRoot
+    program.user = user(named: hook.user ?? host.meaning.scriptUser, at: hook.place)
     if let role = hook.role { program.roles = [role] }
+    inspect(command, user: program.user, at: hook.place)
     return program
   }
 
-  mutating func check(_ script: KeepalivedMeaning.Script, user: String?) -> (
-    ClusterConfiguration.TrackerKind, isRoot: Bool
+  mutating func check(_ script: KeepalivedMeaning.Script, user named: String?) -> (
+    ClusterConfiguration.TrackerKind, user: String?
   ) {
-    if let match = Self.processSearch(script.command) { return (.process(.init(match)), false) }
-    let name = script.command[0].baseName
-    if name == "curl", !script.command.contains(where: { $0.prefixMatch(of: /--fail|-[a-zA-Z]*f/) != nil }) {
+    let words = withoutShell(script.command, at: script.place)
+    if let match = Self.processSearch(words) { return (.process(.init(match)), nil) }
+    let name = words[0].baseName
+    if name == "curl", !words.contains(where: { $0.prefixMatch(of: /--fail|-[a-zA-Z]*f/) != nil }) {
       say(
         .note, "curl without -f succeeds with any HTTP status (add it, or use an `http` tracker)", about: script.name,
         at: script.place)
     }
     let isHarmless =
-      Self.harmless.contains(name) && !script.command.dropFirst().contains { $0.hasPrefix("/") && $0 != "/dev/null" }
-    let (command, isRoot) = command(script.command, user: isHarmless ? "nobody" : user, at: script.place)
-    if isRoot, !["test", "[", "killall", "systemctl"].contains(name) {
+      Self.harmless.contains(name) && !words.dropFirst().contains { $0.hasPrefix("/") && $0 != "/dev/null" }
+    let (command, user) = (Self.absolute(words), isHarmless ? nil : user(named: named, at: script.place))
+    let texts = inspect(command, user: user, at: script.place)
+    if texts.count == 1, !isHarmless, !["test", "[", "killall", "systemctl", "pgrep"].contains(name) {
       say(
         .note,
-        "runs as \(user ?? "root"), as before. If it stops keepalived to move the address, it must exit with 1 instead",
+        "if the script stops keepalived to move the address, it must exit with 1 instead (`vipctl doctor` reads it on each host)",
         about: script.name, at: script.place)
     }
-    return (.script(.program(path: command[0], arguments: Array(command.dropFirst()))), isRoot)
+    return (.script(.program(path: command[0], arguments: Array(command.dropFirst()))), user)
   }
 
   /// Programs that need no privileges, unless they read a file.
   private static let harmless = ["curl", "nc", "ncat", "dig", "nslookup", "pgrep", "true", "false"]
 
-  private mutating func command(_ words: [String], user: String?, at place: KeepalivedPlace) -> ([String], isRoot: Bool)
-  {
-    if words[0].wholeMatch(of: #/if|exit|\[\[|!|[<(].*|[^/].*[/=].*/#) != nil {
+  /// - Returns: The command line, and the scripts that were found.
+  @discardableResult
+  private mutating func inspect(_ command: [String], user: String?, at place: KeepalivedPlace) -> [String] {
+    let result = inspector.inspect(command, user, place.file)
+    for warning in result.warnings { say(.warning, warning, at: place) }
+    return result.texts
+  }
+
+  /// The user as the cluster file has it. keepalived's default is keepalived_script if that exists, and otherwise root.
+  private mutating func user(named name: String?, at place: KeepalivedPlace) -> String? {
+    if name == nil, !inspector.hasDefaultUser {
+      say(
+        .note,
+        "scripts run as root, as keepalived does unless the hosts have the user keepalived_script (then write `user: keepalived_script`)",
+        at: place)
+      return "root"
+    }
+    let user = name ?? "keepalived_script"
+    guard user != "root" else { return user }
+    guard user != "nobody" else { return nil }
+    say(.note, "scripts run as this user, which must still exist without keepalived", about: user, at: place)
+    return user
+  }
+
+  /// keepalived 2 passes `|| exit 1` and the like to the program as arguments, with which most programs fail.
+  private mutating func withoutShell(_ words: [String], at place: KeepalivedPlace) -> [String] {
+    guard words[0].wholeMatch(of: #/if|exit|\[\[|!|[<(].*|[^/].*[/=].*/#) == nil else {
       say(
         .error, "not a program, and keepalived 2 uses no shell (write \"/bin/bash -c '…'\", or an absolute path)",
         about: words[0], at: place)
-    } else if let word = words.first(where: { $0.wholeMatch(of: /[|&;]+|[12&]?>.*|[`].*|[$][(].*/) != nil }),
-      !words.contains("-c") || words.count > 3
-    {
+      return words
+    }
+    // The argument of -c is for a shell.
+    let begin = words[0].hasSuffix("sh") ? words.firstIndex(of: "-c").map { $0 + 2 } ?? 1 : 1
+    let syntax = /[|&;]+|[12&]?>.*|[`].*|[$][(].*/
+    guard let end = words.indices.dropFirst(begin).first(where: { words[$0].wholeMatch(of: syntax) != nil }) else {
+      return words
+    }
+    let rest = words[end...].joined(separator: " ")
+    if rest.wholeMatch(of: #/([12&]?>>? ?(/dev/null|&[12]) ?)*(&& exit 0 ?)?(\|\| exit [1-9]\d*)?/#) != nil {
       say(
-        .warning, "an ordinary argument, because keepalived 2 uses no shell (if you meant one: [/bin/sh, -c, \"…\"])",
-        about: "'\(word)'", at: place)
+        .note, "left out: keepalived 2 uses no shell, and the program's exit status says the same", about: "'\(rest)'",
+        at: place)
+    } else {
+      say(
+        .warning, "left out, because keepalived 2 uses no shell (if you meant one: [/bin/sh, -c, \"…\"])",
+        about: "'\(rest)'", at: place)
     }
-    // env searches the PATH, and replaces itself, so that `pgrep -f` does not find it.
-    let command = words[0].hasPrefix("/") ? words : ["/usr/bin/env"] + words
-    switch user {
-    case nil, "root": return (command, true)
-    case "nobody": return (command, false)
-    case let user?:
-      say(.note, "scripts run as this user, which must still exist without keepalived", about: user, at: place)
-      return (["/usr/bin/env", "runuser", "-u", user, "--"] + words, true)
-    }
+    return Array(words[..<end])
+  }
+
+  /// env searches the PATH, and replaces itself, so that `pgrep -f` does not find it.
+  private static func absolute(_ words: [String]) -> [String] {
+    words[0].hasPrefix("/") ? words : ["/usr/bin/env"] + words
   }
 
   /// A command that only checks whether a process runs. A tracker for the process notices its end immediately.
-  private static func processSearch(_ command: [String]) -> ClusterConfiguration.ProcessCheck.Match? {
-    // pidof takes a redirection for more names, which does no harm.
-    let words =
-      command[0].baseName == "pidof" ? command.filter { $0.wholeMatch(of: #/[12&]?>.*|/dev/null/#) == nil } : command
+  private static func processSearch(_ words: [String]) -> ClusterConfiguration.ProcessCheck.Match? {
     guard words.count > 1, let name = words.last, name.wholeMatch(of: /\w[\w -]*/) != nil else { return nil }
-    switch ([command[0].baseName] + words.dropFirst().dropLast()).joined(separator: " ") {
+    switch ([words[0].baseName] + words.dropFirst().dropLast()).joined(separator: " ") {
     case "pidof", "pgrep -x", "killall -0": return .name(name)
     case "pgrep -f": return .commandLine(name)
     // It matches any part of a name: `pgrep docker` finds dockerd.

@@ -94,12 +94,12 @@ extension Merger {
     case .script:
       guard let script = meaning.scripts.first(where: { $0.name == track.name }) else { return nil }
       func duration(_ seconds: Double) -> Duration { .milliseconds(Int((seconds * 1000).rounded())) }
-      let (kind, isRoot) = check(script, user: script.user ?? meaning.scriptUser)
+      let (kind, user) = check(script, user: script.user ?? meaning.scriptUser)
       var tracker = Tracker(
         name: name, kind: kind, weight: track.weight ?? script.weight, interval: duration(script.interval),
         timeout: kind.reportsImmediately ? nil : duration(script.timeout ?? script.interval), rise: script.rise,
         fall: script.fall)
-      tracker.isRoot = isRoot
+      tracker.user = user
       return tracker
     case .process:
       guard let process = meaning.processes.first(where: { $0.name == track.name }) else { return nil }
@@ -128,7 +128,7 @@ extension Merger {
     var tracker = Tracker(
       name: name, kind: .script(.program(path: "/bin/sh", arguments: ["-c", line, file.path])),
       weight: min(max(weight, -253), 253))
-    tracker.isRoot = true
+    tracker.user = "root"
     return tracker
   }
 

@@ -8,6 +8,7 @@ import VRRP
 struct Merger: FindingCollector {
   var hosts: [Host] = []
   let given: [String: [IPAddress]]
+  let inspector: ScriptInspector
   /// The result so far.
   var cluster: ClusterConfiguration
   var findings: [KeepalivedFinding] = []
@@ -40,7 +41,8 @@ struct Merger: FindingCollector {
     var first: KeepalivedMeaning.Instance { members[0].instance }
   }
 
-  init(_ files: [KeepalivedHost], cluster name: String, addresses: [String: [IPAddress]]) {
+  init(_ files: [KeepalivedHost], cluster name: String, addresses: [String: [IPAddress]], inspector: ScriptInspector) {
+    self.inspector = inspector
     cluster = ClusterConfiguration(name: NodeName(cleaning: name).rawValue, nodes: [], virtualRouters: [])
     given = Dictionary(addresses.map { (NodeName(cleaning: $0.key).rawValue, $0.value) }, uniquingKeysWith: +)
     for file in files {
@@ -60,6 +62,7 @@ struct Merger: FindingCollector {
     guard !hasErrors else { return nil }
     addNodes()
     guard questions.isEmpty else { return nil }
+    findNetworks()
     let routers = routers()
     rankNodes(routers)
     for router in routers { add(router) }

@@ -95,6 +95,8 @@ extension KeepalivedReader {
     while let word = words.popFirst() {
       if word == "dev" {
         result.interface = words.popFirst().map { String($0.prefix { $0 != ":" }) }
+      } else if word == "label", address.family == .ipv4, let label = words.first, label.utf8.count <= 15 {
+        result.label = words.popFirst()
       } else if let count = KeepalivedKeywords.addressOptions[word] {
         words = words.dropFirst(count)
         other(KeepalivedStatement(words: [word], place: line.place), in: "an address")

@@ -245,6 +245,7 @@ struct DaemonFindings: Sendable {
 
   /// Runs a command as vipd runs the tracker's script: as the user of scripts, if this host has it, or as root.
   private func asUser(of tracker: ClusterConfiguration.Tracker, _ command: String) -> String {
-    (tracker.isRoot || getpwnam("vipd-checks") == nil ? "" : "sudo -u vipd-checks ") + command
+    let user = tracker.user ?? "vipd-checks"
+    return (user == "root" || getpwnam(user) == nil ? "" : "sudo -u \(user.shellWord) ") + command
   }
 }

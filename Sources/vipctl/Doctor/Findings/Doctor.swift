@@ -32,7 +32,8 @@ public struct Doctor: Sendable {
     let capabilities = Capabilities()
     var findings = [capabilities?.finding].compactMap(\.self)
     findings +=
-      HostFindings.interfaces(of: context) + BondFindings(context: context).findings + HostFindings.scripts(of: context)
+      HostFindings.interfaces(of: context) + BondFindings(context: context).findings
+      + ScriptFindings(context: context).findings
     findings += await [HostFindings.keepalived(beside: context), HostFindings.stoppingClock(of: context)].compactMap(
       \.self)
     if let swarm { findings += SwarmFindings(facts: swarm, context: context).findings }

@@ -1,4 +1,4 @@
-// Checks this host's interfaces and scripts, and that keepalived does not have the same addresses.
+// Checks this host's interfaces, and that keepalived does not have the same addresses.
 
 import Configuration
 import Glibc
@@ -63,27 +63,5 @@ enum HostFindings {
         "after a pause or a snapshot with memory, two hosts may have the address for 3.3 s (or `vipctl drain` first)",
       advice: "use the clock source tsc, if the hypervisor keeps that stable",
       fix: ["cat \(directory)/available_clocksource"])
-  }
-
-  /// Scripts that vipd will not be able to start.
-  static func scripts(of context: DoctorContext) -> [Problem] {
-    guard context.status == nil else { return [] }
-    let tracked = Set(context.routers.flatMap { $0.trackers.map(\.tracker) })
-    return context.configuration.trackers.filter { tracked.contains($0.name) }.compactMap { tracker in
-      guard case .script(.program(let path, _)) = tracker.kind else { return nil }
-      var file = stat()
-      let isMissing = stat(path, &file) != 0
-      // Root needs any of the three bits. The unprivileged user needs the one for others.
-      let permission: mode_t = tracker.isRoot ? 0o111 : 0o001
-      guard isMissing ? errno == ENOENT : file.st_mode & permission == 0 else { return nil }
-      let user = tracker.isRoot ? "root" : "the user vipd-checks"
-      let alternative = tracker.isRoot ? "" : ", or give the tracker `root: true` if only root may read it"
-      return Problem(
-        .tracker, .error, tracker.name.rawValue,
-        seen: "\(path) is not \(isMissing ? "on this host" : "executable for \(user)")",
-        why: "the tracker counts as failed, and this node does not take over from healthy nodes",
-        advice: isMissing ? "copy the script to this host" : "let \(user) execute it\(alternative)",
-        fix: ["namei -l \(path.shellWord)"])
-    }
   }
 }

@@ -13,7 +13,9 @@ func startFailure(of program: String, _ error: SubprocessError) -> String {
   let words = systemError(code)
   switch code {
   case ENOENT, EACCES, ENOTDIR, ENOEXEC, ELOOP, ENAMETOOLONG, EISDIR, ELIBBAD:
-    return "\(program): " + (fileProblem(program) ?? "cannot be executed: \(words)")
+    let problem =
+      fileProblem(program, for: userName(geteuid())) ?? formatGuess(program) ?? "cannot be executed: \(words)"
+    return (code == ENOENT || code == EACCES ? sandboxProblem(program) : nil) ?? "\(program): \(problem)"
   case EAGAIN: return "\(program): \(words) (too many processes of \(ownUserName)?)"
   case EMFILE, ENFILE: return "\(program): \(words) (raise LimitNOFILE)"
   case ETXTBSY: return "\(program): \(words) (it is open for writing)"
@@ -22,26 +24,53 @@ func startFailure(of program: String, _ error: SubprocessError) -> String {
 }
 
 /// What is wrong with the file, or nil if that is unknown.
-private func fileProblem(_ program: String) -> String? {
-  if let problem = executionProblem(with: program) { return problem }
+///
+/// - Parameter user: the name of the one whose permissions the calling thread has.
+func fileProblem(_ program: String, for user: String) -> String? {
+  let user = user.hasPrefix("user ") ? user : "user \(user)"
+  if let problem = executionProblem(with: program, for: user) { return problem }
   guard let head = SmallFile.head(program) else { return nil }
   if head.isEmpty { return "the file is empty" }
-  if head.starts(with: [0x7F] + Array("ELF".utf8)) {
-    return "built for another kind of system (or its loader is missing)"
+  if head.starts(with: elfMagic) { return nil }
+  if head.starts(with: "\u{feff}#!".utf8) {
+    return "not a program: an invisible byte order mark is before #! (remove it)"
   }
   guard head.starts(with: Array("#!".utf8)) else {
     return "not a program: its first line is not of the form #!/bin/sh"
   }
-  let line = head.dropFirst(2).prefix { $0 != UInt8(ascii: "\n") }
-  guard let path = line.split(whereSeparator: { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }).first else {
-    return "bad interpreter: no program after #!"
-  }
-  if path.last == UInt8(ascii: "\r") {
+  guard let interpreter = interpreterLine(of: program).first else { return "bad interpreter: no program after #!" }
+  if interpreter.hasSuffix("\r") {
     return "bad interpreter: its first line ends in a carriage return (saved with Windows line endings)"
   }
-  let interpreter = String(decoding: path, as: UTF8.self)
-  return executionProblem(with: interpreter).map { "bad interpreter \(interpreter): \($0)" }
+  return executionProblem(with: interpreter, for: user).map { "bad interpreter \(interpreter): \($0)" }
 }
+
+private let elfMagic = [0x7F] + Array("ELF".utf8)
+
+/// For a file that has no known problem, but was not executed.
+private func formatGuess(_ program: String) -> String? {
+  SmallFile.head(program)?.starts(with: elfMagic) == true
+    ? "built for another kind of system (or its loader is missing)" : nil
+}
+
+/// The words after `#!`; empty if the file does not begin with that.
+func interpreterLine(of path: String) -> [String] {
+  guard let head = SmallFile.head(path), head.starts(with: Array("#!".utf8)) else { return [] }
+  return head.dropFirst(2).prefix { $0 != UInt8(ascii: "\n") }.split {
+    $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t")
+  }
+  .map { word in String(decoding: word, as: UTF8.self) }
+}
+
+/// `ProtectHome` and `PrivateTmp` of vipd-checks@.service hide these directories. Nil if the path is elsewhere, or that unit is not installed.
+func sandboxProblem(_ path: String) -> String? {
+  guard let hidden = ["/home", "/root", "/run/user", "/tmp", "/var/tmp"].first(where: { path.hasPrefix($0 + "/") }),
+    ["/usr/lib", "/lib", "/etc"].contains(where: { access("\($0)/systemd/system/vipd-checks@.service", F_OK) == 0 })
+  else { return nil }
+  return "\(path): scripts of vipd-checks cannot see \(hidden) (move it to /usr/local/bin, or name a `user`)"
+}
+
+func isDeniedToThisThread(_ path: String) -> Bool { !mayExecute(path) && errno == EACCES }
 
 /// `user vipd`, or `user 998`.
 private let ownUserName: String = {
@@ -50,8 +79,8 @@ private let ownUserName: String = {
 }()
 
 /// Why this process cannot execute the file at `path`, or nil.
-private func executionProblem(with path: String) -> String? {
-  if let problem = directoryProblem(above: path) { return problem }
+private func executionProblem(with path: String, for user: String) -> String? {
+  if let problem = directoryProblem(above: path, for: user) { return problem }
   var link = stat()
   guard lstat(path, &link) == 0 else { return systemError(errno) }
   var file = stat()
@@ -62,11 +91,11 @@ private func executionProblem(with path: String) -> String? {
   if isKind(file, S_IFDIR) { return "is a directory" }
   if !isKind(file, S_IFREG) { return "not a regular file" }
   if clinux_is_mounted_noexec(path) { return "permission denied (on a file system that is mounted noexec)" }
-  return mayExecute(path) ? nil : "permission denied (not executable by \(ownUserName))"
+  return mayExecute(path) ? nil : "permission denied (not executable by \(user))"
 }
 
 /// Examines the directories above `path`, starting at the root.
-private func directoryProblem(above path: String) -> String? {
+private func directoryProblem(above path: String, for user: String) -> String? {
   var directory = ""
   for component in path.split(separator: "/").dropLast() {
     directory += "/\(component)"
@@ -76,7 +105,7 @@ private func directoryProblem(above path: String) -> String? {
       return code == ENOENT ? "\(systemError(code)) (there is no \(directory))" : systemError(code)
     }
     if !isKind(status, S_IFDIR) { return "\(directory) is not a directory" }
-    if !mayExecute(directory) { return "permission denied (\(ownUserName) may not enter \(directory))" }
+    if !mayExecute(directory) { return "permission denied (\(user) may not enter \(directory))" }
   }
   return nil
 }

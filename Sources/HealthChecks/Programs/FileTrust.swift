@@ -1,0 +1,76 @@
+// Whether a file is safe to execute or to obey: no other user can change it, or anything on the way to it.
+
+import CLinux
+import Glibc
+import HostTools
+import TextOutput
+
+public struct FileTrust {
+  /// Trusted besides root.
+  private let account: Account?
+
+  /// As in the kernel's path_resolution(7).
+  private static let mostLinks = 40
+
+  public init() { account = nil }
+
+  init(of account: Account) { self.account = account.id == 0 ? nil : account }
+
+  /// Walks the path as the kernel does, through each symbolic link. May block.
+  ///
+  /// - Returns: Nil if the file is safe, or does not exist and no other user can create it.
+  public func problem(with path: String) -> String? {
+    var pending = Array(absolute(path).split(separator: "/").reversed())
+    var reached: [Substring] = []
+    var (links, isInSharedDirectory) = (0, false)
+    while let name = pending.popLast() {
+      if name == ".." { _ = reached.popLast() } else if name != "." { reached.append(name) }
+      let part = "/" + reached.joined(separator: "/")
+      var file = stat()
+      guard lstat(part, &file) == 0 else { return isInSharedDirectory ? "\(part): \(systemError(errno))" : nil }
+      if let problem = problem(with: file, at: part) { return problem }
+      guard file.st_mode & S_IFMT == S_IFLNK else {
+        isInSharedDirectory = isWritableByOthers(file, at: part)
+        continue
+      }
+      links += 1
+      guard links <= Self.mostLinks, let target = Self.target(of: part) else { return "\(part): \(systemError(ELOOP))" }
+      reached = target.hasPrefix("/") ? [] : reached.dropLast()
+      pending += target.split(separator: "/").reversed()
+    }
+    return nil
+  }
+
+  private func problem(with file: stat, at path: String) -> String? {
+    let cause = "\(path): other users than \(account.map { "root and \($0.name)" } ?? "root") can change it"
+    guard file.st_uid == 0 || file.st_uid == account?.id else {
+      let remedy = file.st_mode & S_IFMT == S_IFDIR ? "move the file to a directory of root" : "chown -h root \(path)"
+      return "\(cause) (\(remedy), or run it as its owner with `user: \(userName(file.st_uid))`)"
+    }
+    // In such a directory, others cannot replace what is not theirs.
+    let isSticky = file.st_mode & S_IFMT == S_IFDIR && file.st_mode & S_ISVTX != 0
+    return file.st_mode & S_IFMT != S_IFLNK && !isSticky && isWritableByOthers(file, at: path)
+      ? "\(cause) (chmod go-w \(path))" : nil
+  }
+
+  /// With an ACL, the group's bits are the most that it grants to anyone. acl(5)
+  private func isWritableByOthers(_ file: stat, at path: String) -> Bool {
+    guard file.st_mode & S_IWOTH == 0 else { return true }
+    guard file.st_mode & S_IWGRP != 0 else { return false }
+    // A group with the user's name is the user's alone. Groups such as `users` are not.
+    let isOwnGroup = account.map { groupNumber($0.name) == file.st_gid } ?? false
+    return file.st_gid != 0 && !isOwnGroup || clinux_has_access_list(path)
+  }
+
+  private func absolute(_ path: String) -> String {
+    guard !path.hasPrefix("/"), let directory = getcwd(nil, 0) else { return path }
+    defer { free(directory) }
+    return String(cString: directory) + "/" + path
+  }
+
+  private static func target(of link: String) -> String? {
+    var buffer = [CChar](repeating: 0, count: Int(PATH_MAX))
+    let count = readlink(link, &buffer, buffer.count)
+    return count > 0 ? String(decoding: buffer.prefix(count).map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self) : nil
+  }
+}

@@ -1,0 +1,71 @@
+// Validates each script that this node runs, as the daemon does, and reads it for what depends on keepalived.
+
+import Configuration
+import HealthChecks
+import HostTools
+import TextOutput
+
+struct ScriptFindings {
+  let context: DoctorContext
+
+  private struct Script: Hashable {
+    /// A tracker's name, or that of a virtual router.
+    var subject: String
+    var isTracker: Bool
+    var command: [String]
+    var user: String?
+  }
+
+  var findings: [Problem] {
+    scripts.flatMap { script in [refusal(of: script), leftover(in: script), gain(of: script)].compactMap(\.self) }
+  }
+
+  private var scripts: [Script] {
+    let name = context.node.name
+    let routers = context.routers.filter { router in router.members.contains { $0.node == name } }
+    let tracked = Set(routers.flatMap { router in router.on(name).trackers.map(\.tracker) })
+    let checks = context.configuration.trackers.compactMap { tracker -> Script? in
+      guard tracked.contains(tracker.name), case .script(let check) = tracker.kind else { return nil }
+      return Script(subject: tracker.name.rawValue, isTracker: true, command: check.command, user: tracker.user)
+    }
+    return checks
+      + routers.flatMap { router in
+        router.notify.filter { $0.runs(on: name) && !$0.command.isEmpty }.map { program in
+          Script(subject: router.name.rawValue, isTracker: false, command: program.command, user: program.user)
+        }
+      }.uniqued
+  }
+
+  private func refusal(of script: Script) -> Problem? {
+    // The root helper obeys only a cluster file that no other user can change.
+    let ofFile = script.user == nil ? nil : FileTrust().problem(with: context.file.path)
+    guard let problem = ScriptValidation(script.command, user: script.user).problem ?? ofFile else { return nil }
+    return Problem(
+      script.isTracker ? .tracker : .failedFollower, .error, script.subject, seen: problem,
+      why: script.isTracker
+        ? "the tracker counts as failed. If that is so on all nodes, none may hold the address"
+        : "this notify program does not run",
+      fix: ["namei -l \(script.command[0].shellWord)"])
+  }
+
+  private func leftover(in script: Script) -> Problem? {
+    guard let change = ScriptValidation(script.command, user: script.user).dependenceOnKeepalived() else { return nil }
+    let files = ScriptCommand(script.command).executedFiles.filter { $0.hasPrefix("/") }
+    return Problem(
+      .keepalived, .warning, script.subject, seen: "the script was written for keepalived: \(change)",
+      why: script.isTracker ? "only a check's exit status moves the address" : "vipd has replaced keepalived",
+      fix: ["grep -n -I keepalived \(files.map(\.shellWord).joined(separator: " "))"])
+  }
+
+  /// keepalived's default user, which a `vipctl convert` on another host could not know of.
+  private func gain(of script: Script) -> Problem? {
+    guard script.user == "root", script.command.contains(where: { $0.hasPrefix("/etc/keepalived/") }),
+      Account(named: "keepalived_script") != nil
+    else { return nil }
+    return Problem(
+      .keepalived, .note, script.subject, seen: "the script runs as root, but this host has the user keepalived_script",
+      why: "unless keepalived.conf names another user, keepalived ran it as that one",
+      advice: "write `user: keepalived_script` in place of `root: true`",
+      fix: ["grep -n -w -e user -e script_user \(KeepalivedFiles.standard)"])
+  }
+}

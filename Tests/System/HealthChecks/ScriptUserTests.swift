@@ -1,0 +1,116 @@
+// Scripts with real users and files: what vipd refuses, and that `doctor` and `convert` say the same before vipd runs.
+
+import ControlAPI
+import HostTools
+import Testbed
+import Testing
+import TextOutput
+
+@Suite("Scripts and their users", .runsClusters, .printsDaemonLogs)
+struct ScriptUserTests {
+  private func withNode(_ file: ClusterFile, _ body: (Cluster, TestbedNode) async throws -> Void) async throws {
+    try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      try await body(cluster, cluster["n1"])
+    }
+  }
+
+  @Test("Checks and notify programs run as their `user`, and `pgrep -f` finds no wrapper")
+  func user() async throws {
+    let file = ClusterFile(
+      addresses: ["{address: 10.0.10.39/24, label: 'eth0:vip'}"],
+      trackers: [
+        "who": "script: [/run/who], user: daemon",
+        "proxy": "script: [/usr/bin/pgrep, -f, /usr/sbin/haproxy], user: daemon",
+      ],
+      more: ["notify: {run: [/run/who, notify], user: daemon, when: active}"])
+    try await withNode(file) { cluster, node in
+      try node.install("#!/bin/sh\necho $(id -un) $(id -Gn) $HOME >/run/out/who$1", as: "who")
+      try node.perform("mkdir -m 777 /run/out", "chown daemon /run/who")
+      try cluster.start("n1")
+      try await cluster.wait(until: "both have run") {
+        try node.shell("cat /run/out/who /run/out/whonotify") == "daemon daemon /usr/sbin\ndaemon daemon /usr/sbin\n"
+      }
+      try await cluster.wait(until: "pgrep fails") { try cluster.tracker("proxy", on: "n1").detail == "exit status 1" }
+      #expect(try node.shell("ip address").contains("eth0:vip"), "the address has its label")
+    }
+  }
+
+  @Test("Hundreds of starts as another user: none hangs")
+  func manyStarts() async throws {
+    let check = "script: [/bin/sh, -c, 'echo >>/run/out/runs'], user: daemon, interval: 100ms"
+    let file = ClusterFile(trackers: ["a": check, "b": check, "c": check, "d": check, "e": check, "f": check])
+    try await withNode(file) { cluster, node in
+      try node.perform("mkdir -m 777 /run/out")
+      try cluster.start("n1")
+      try await cluster.wait(until: "300 have run") {
+        SmallFile.text(node.runDirectory + "/out/runs")?.count ?? 0 >= 300
+      }
+    }
+  }
+
+  @Test("A root script that another user can change is refused in each form, at each run, and by doctor too")
+  func refusals() async throws {
+    let trackers: KeyValuePairs = [
+      "argument": "script: [/bin/sh, /run/owned], root: true",
+      "line": "script: 'true && timeout 5 /run/owned', shell: true, root: true",
+      "acl": "script: [/run/acl], root: true", "links": "script: [/run/first], root: true",
+      "unknown": "script: [/usr/bin/setpriv, /run/owned], root: true",
+      "pattern": "script: '2>/dev/null /run/owne?', shell: true, root: true",
+      "interpreter": "script: [/run/interpreted], root: true",
+    ]
+    try await withNode(ClusterFile(trackers: trackers)) { cluster, node in
+      for name in ["owned", "acl", "target"] { try node.install("#!/bin/sh\ntrue", as: name) }
+      try node.install("#!/run/owned\n", as: "interpreted")
+      try node.perform("mkdir /run/middle", "ln -s ../target /run/middle/second", "ln -s middle/second /run/first")
+      try cluster.start("n1")
+      try await cluster.allNodesAreHealthy()
+
+      try node.perform("chown daemon /run/owned /run/middle", "setfacl -m u:daemon:rwx /run/acl")
+      try await cluster.wait(until: "all are refused") {
+        try cluster.status("n1").trackers.allSatisfy {
+          !$0.up && $0.detail.contains("other users than root can change it")
+        }
+      }
+      let details = try cluster.status("n1").trackers.map(\.detail)
+      let findings = try cluster.doctor.examine("n1", ["--listen", "0"])["tracker"]
+      #expect(findings.map(\.text) == details)
+    }
+  }
+
+  @Test("Before vipd runs, doctor and convert find the scripts that would not work")
+  func beforeTheMigration() async throws {
+    let file = ClusterFile(
+      trackers: [
+        "bare": "script: [/run/bare], root: true, nodes: [n1]", "private": "script: [/run/private]",
+        "stops": "script: [/run/stops], root: true",
+      ],
+      more: ["notify: {run: [/run/stops], user: nosuchuser}"])
+    try await withNode(file) { cluster, node in
+      try node.install("true", as: "bare")
+      try node.install("#!/bin/sh\ntrue", as: "private")
+      try node.install("#!/bin/sh\npidof nginx || systemctl stop keepalived", as: "stops")
+      try node.perform("chmod 700 /run/private")
+      try node.write(cluster.fileText, toRun: "vipd.yaml")
+      let seen = try cluster.doctor.examine("n1", ["--config", "/run/vipd.yaml", "--listen", "0"]).findings.map(\.text)
+        .joined(separator: "\n")
+      for text in [
+        "/run/bare: not a program", "/run/private: permission denied", "no such user", "no longer moves the address",
+      ] {
+        #expect(seen.contains(text), "\(seen)")
+      }
+
+      let scripts = ["bare", "stops"].map { "vrrp_script \($0) {\nscript /run/\($0)\n}\n" }.joined()
+      let instance =
+        "vrrp_instance v {\ninterface eth0\nvirtual_router_id 9\nvirtual_ipaddress {\n10.0.10.39/24\n}\ntrack_script {\nbare\nstops\n}\n}\n"
+      try node.write(scripts + instance, toRun: "keepalived.conf")
+      let arguments = [
+        "convert", "a=/run/keepalived.conf", "b=/run/keepalived.conf", "--address", "a=10.0.10.11", "--address",
+        "b=10.0.10.12",
+      ]
+      let output = try node.run(Programs.beside("vipctl"), arguments).output
+      #expect(
+        output.contains("vipd would not run it: /run/bare: not a program")
+          && output.contains("replace it with `exit 1`"), "\(output)")
+    }
+  }
+}

@@ -1,0 +1,100 @@
+// What a command executes, and what the text of a script shows.
+
+import Configuration
+import Testing
+import VRRP
+
+struct ScriptCommandTests {
+  @Test(
+    "The files that a command executes, and not those that it only reads",
+    arguments: [
+      (["/a", "/data"], "/a"),
+      (["/bin/bash", "-eo", "pipefail", "/a", "/data"], "/bin/bash /a"),
+      (["/usr/bin/env", "X=1", "python3.11", "-u", "/a", "/data"], "/usr/bin/env python3.11 /a"),
+      (["/usr/bin/timeout", "-s", "KILL", "5", "/a"], "/usr/bin/timeout /a"),
+      (["/usr/bin/flock", "-w", "1", "/run/lock/l", "-c", "/a x"], "/usr/bin/flock /a"),
+      (["/bin/sh", "-c", "X=/data /a >/log 2>&1 || . /b; grep -q 'x|y/z' /data"], "/bin/sh /a . /b grep"),
+      (["/bin/sh", "-c", "if [ \"$(/a)\" = 1 ]; then sh -c '/b | /c'; fi"], "/bin/sh if [ /a then sh /b /c fi"),
+      (["/bin/sh", "-c", "bash </a"], "/bin/sh bash /a"),
+      (["/bin/sh", "-c", "! grep -qs 1 \"$0\"", "/data"], "/bin/sh ! grep"),
+      (["/bin/perl", "-I", "/lib", "-W", "x", "/a", "/data"], "/bin/perl /lib /a"),
+      (["/bin/perl", "-le", "exit 0/1"], "/bin/perl"),
+      (["/bin/awk", "-f", "/a", "/data"], "/bin/awk /a"),
+      (["/bin/env", "PATH=/d:/e", "BASH_ENV=/a", "tool"], "/bin/env /d /e /a tool"),
+      (["/bin/sh", "-c", "2>/dev/null /a; cat /b | sh"], "/bin/sh /a cat sh /b"),
+      (["/bin/sh", "-c", "cd /d && sh a && ./b"], "/bin/sh cd sh /d/a /d/./b"),
+    ])
+  func executedFiles(_ words: [String], files: String) {
+    #expect(ScriptCommand(words).executedFiles == files.split(separator: " ").map(String.init))
+  }
+
+  @Test("An unknown program may execute each path that it gets")
+  func namedFiles() {
+    let command = ScriptCommand(["/bin/sh", "-c", "su root -c '/a' && pgrep -f /b; x --run=/c"])
+    #expect(command.namedFiles == ["/bin/sh", "/a", "/c"])
+  }
+
+  @Test(
+    "A line that stops keepalived is found",
+    arguments: [
+      "systemctl stop keepalived", "  pidof nginx || /usr/bin/systemctl stop keepalived.service",
+      "service keepalived stop",
+      "/etc/init.d/keepalived stop", "killall -9 keepalived", "pkill keepalived;", "kill $(cat /run/keepalived.pid)",
+    ])
+  func stopsKeepalived(_ line: String) {
+    #expect(ScriptText("#!/bin/sh\n\(line)\n").dependenceOnKeepalived?.contains("exit 1") == true)
+  }
+
+  @Test(arguments: [
+    "# systemctl stop keepalived", "systemctl stop nginx >>/var/log/keepalived.log",
+    "killall -0 haproxy; logger keepalived",
+    "service nginx start 2>/etc/keepalived/log", "pidof -x /etc/keepalived/other.sh",
+  ])
+  func onlyMentionsKeepalived(_ line: String) { #expect(ScriptText(line).dependenceOnKeepalived == nil) }
+
+  @Test(
+    "`check` says why a tracker cannot work",
+    arguments: [
+      ("tcp: '10.0.0.9:80'", "asks the virtual address 10.0.0.9"),
+      ("http: 'http://10.0.0.9/ping'", "asks the virtual address 10.0.0.9"),
+      ("script: [/usr/bin/curl, -f, 'https://10.0.0.9:6443/']", "asks the virtual address 10.0.0.9"),
+      ("unit: srv.mount", "/usr/bin/mountpoint"), ("unit: a.socket", "track the service behind it"),
+      ("http: {url: 'http://a/', method: HEAD, body: OK}", "HEAD has no body"),
+      ("script: [/a], root: true, user: bob", "cannot be combined"), ("tcp: 80, user: bob", "only for 'script'"),
+      ("tcp: 80, primary: true, nodes: [b]", "'a' has no check with 'primary'"),
+    ])
+  func uselessTrackers(_ tracker: String, message: String) {
+    #expect(checkOutput(trackers: "t: {\(tracker)}", "track: [t]").contains(message))
+  }
+
+  @Test("An old primary keeps no connections, and does not take the address back")
+  func primaryAndConnections() {
+    let text = checkOutput(trackers: "t: {tcp: 80, primary: true}", "track: [t], connections: keep")
+    #expect(text.contains("error: open connections would stay with the old primary"))
+    let file = ClusterFile.parse(text: checkInput(trackers: "t: {tcp: 80, primary: true}", "track: [t]"), fileName: "f")
+    #expect(file.configuration?.virtualRouters[0].preemption == .never)
+  }
+
+  @Test("After a migration, `check` says what can go")
+  func leftovers() {
+    let text = checkOutput(nodeKeys: [", priority: 110", ", priority: 100"], "interval: 1s")
+    #expect(text.contains("you can remove\n  `interval: 1s`") && text.contains("each `priority`"))
+    #expect(!checkOutput(nodeKeys: [", priority: 100", ", priority: 100"], "interval: 1s").contains("each `priority`"))
+    #expect(!checkOutput("preempt: false").contains("you can remove"))
+  }
+}
+
+/// What `vipctl check` prints for a cluster of the nodes a and b.
+func checkOutput(nodeKeys: [String] = ["", ""], trackers: String = "", _ routerKeys: String) -> String {
+  CheckReport(ClusterFile.parse(text: checkInput(nodeKeys: nodeKeys, trackers: trackers, routerKeys), fileName: "f"))
+    .text()
+}
+
+private func checkInput(nodeKeys: [String] = ["", ""], trackers: String, _ routerKeys: String) -> String {
+  """
+  cluster: c
+  nodes: [{name: a, address: 10.0.0.1\(nodeKeys[0])}, {name: b, address: 10.0.0.2\(nodeKeys[1])}]
+  trackers: {\(trackers)}
+  virtual_routers: [{name: r, vrid: 1, addresses: [10.0.0.9/24], \(routerKeys)}]
+  """
+}
