@@ -49,9 +49,10 @@ struct ClusterSummary {
     // Priorities alone may be an admin's choice.
     guard routers.contains(where: { $0.version == .v2 || $0.interval == .oneSecond }) else { return [] }
     let hasWeights = routers.flatMap(\.trackers).contains { !$0.isAutomatic && $0.weight != 0 }
-    let hasPriorities = cluster.nodes.indices.contains {
-      cluster.nodes[$0].priority != PriorityRules.implicitPriority(at: $0)
-    }
+    // With equal priorities, or in another order, the addresses would move.
+    let hasPriorities =
+      zip(cluster.nodes, cluster.nodes.dropFirst()).allSatisfy { $0.priority > $1.priority }
+      && cluster.nodes.indices.contains { cluster.nodes[$0].priority != PriorityRules.implicitPriority(at: $0) }
     let lines = [
       routers.contains { $0.version == .v2 } ? "`version: 2` and `password`" : nil,
       routers.contains { $0.transport == .multicast } ? "`transport: multicast`" : nil,
@@ -83,7 +84,9 @@ struct ClusterSummary {
       style("virtual router \(router.name)", .bold) + ": \(addresses(of: router))",
       "  VRID \(router.advertisedVRID), advertised every \(router.interval)\(rarities(of: router))",
     ]
-    if let first = ranking.first {
+    if let primary = router.trackers.first(where: \.isPrimary) {
+      lines.append("  held by the primary: the node on which \(primary.tracker) passes")
+    } else if let first = ranking.first {
       let others = ranking.dropFirst().map { ", then \($0)" }.joined()
       lines.append("  held by \(first)\(others)")
     }
@@ -96,7 +99,9 @@ struct ClusterSummary {
     if router.trackers.isEmpty {
       lines.append("  no trackers: the addresses move only if the host dies, its link fails, or vipd stops")
     }
-    for tracker in router.trackers { lines += effects(of: tracker, cases) }
+    for tracker in router.trackers {
+      lines += effects(of: tracker, router.trackers.contains(where: \.isPrimary) ? [] : cases)
+    }
     return lines.joined(separator: "\n")
   }
 
@@ -121,6 +126,7 @@ struct ClusterSummary {
 
   private func effects(of tracker: ClusterConfiguration.TrackedBy, _ cases: [FailoverCase]) -> [String] {
     let kind = cluster.tracker(named: tracker.tracker).map { ": \($0.words)" } ?? ""
+    guard !tracker.isPrimary else { return ["  tracks \(tracker.tracker)\(kind)"] }
     let weight = (tracker.weight > 0 ? "+" : "") + "\(tracker.weight)" + (tracker.isAutomatic ? ", computed" : "")
     let heading =
       "  tracks \(tracker.tracker)\(kind), weight \(weight)"

@@ -351,6 +351,13 @@ struct ClusterChecks {
       problems.error(
         "multicast with IPv4 and IPv6 addresses needs a different priority for each node", at: node["transport"])
     }
+    if let owner = members.first(where: { $0.priority == .addressOwner }),
+      router.trackers.contains(where: { cluster.tracker(named: $0.tracker)?.isPrimary == true })
+    {
+      problems.error(
+        "with priority 255, '\(owner.name)' would hold the addresses as a replica too", at: node["track"],
+        hint: "give it 254 or less")
+    }
     if ![.immediate, .standard].contains(router.preemption),
       let owner = members.first(where: { $0.priority == .addressOwner })
     {

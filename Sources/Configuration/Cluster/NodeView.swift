@@ -140,7 +140,7 @@ extension ClusterConfiguration.VirtualRouter {
 
   /// The trackers in the form that the module VRRP uses.
   var trackerWeights: [TrackerWeight] {
-    trackers.map { TrackerWeight(tracker: $0.tracker.rawValue, weight: $0.weight) }
+    trackers.map { TrackerWeight(tracker: $0.tracker.rawValue, weight: $0.weight, isPrimary: $0.isPrimary) }
   }
 }
 

@@ -17,10 +17,15 @@ extension ClusterConfiguration {
         read.members.isEmpty ? defaultMembers : PriorityRules.members(read.members.compactMap { node(named: $0.node) })
       let automatic = cluster.virtualRouters[index].automaticWeight
       cluster.virtualRouters[index].trackers = read.trackers.map { tracked in
-        let weight = tracker(named: tracked.tracker)?.weight
+        let isPrimary = tracker(named: tracked.tracker)?.isPrimary == true
+        let weight = isPrimary ? 0 : tracker(named: tracked.tracker)?.weight
         return TrackedBy(
           tracker: tracked.tracker, weight: weight ?? automatic, isAutomatic: weight == nil,
-          nodes: tracker(named: tracked.tracker)?.nodes ?? [])
+          nodes: tracker(named: tracked.tracker)?.nodes ?? [], isPrimary: isPrimary)
+      }
+      // A former primary that returns must not take the address from the present one.
+      if cluster.virtualRouters[index].trackers.contains(where: \.isPrimary) {
+        cluster.virtualRouters[index].settings.preemption = .never
       }
       cluster.virtualRouters[index].vrid = uniqueVRID(index, among: cluster.virtualRouters[..<index])
       cluster.virtualRouters[index].addresses = Self.withLinkLocalFirst(

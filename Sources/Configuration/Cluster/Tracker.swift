@@ -20,6 +20,8 @@ extension ClusterConfiguration {
     public var fall: Int
     /// The user of its script, which may be root; nil for the helper without privileges.
     public var user: String?
+    /// Whether it passes on exactly one node: the primary of a database.
+    public var isPrimary = false
     /// The nodes that have it; empty for all.
     public var nodes: [NodeName] = []
 

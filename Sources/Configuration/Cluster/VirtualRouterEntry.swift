@@ -129,8 +129,13 @@ extension ClusterConfiguration {
     public var isAutomatic: Bool
     /// Empty for all.
     public var nodes: [NodeName]
+    /// See ``Tracker/isPrimary``. Its weight is 0.
+    public var isPrimary: Bool
 
-    public init(tracker: TrackerName, weight: Int, isAutomatic: Bool = false, nodes: [NodeName] = []) {
+    public init(
+      tracker: TrackerName, weight: Int, isAutomatic: Bool = false, nodes: [NodeName] = [], isPrimary: Bool = false
+    ) {
+      self.isPrimary = isPrimary
       self.nodes = nodes
       self.tracker = tracker
       self.weight = weight

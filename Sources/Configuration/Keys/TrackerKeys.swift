@@ -42,6 +42,10 @@ extension ClusterConfiguration.Tracker {
       Key(
         "fall", \.fall, .integer(1...1000), example: "1",
         "Consecutive failures needed to mark a tracker as down. Default: 1."),
+      Key(
+        "primary", \.isPrimary, .boolean, example: "true",
+        "`true`: the check passes only on a database's primary. The addresses are on that node, and on no node while there is none. "
+          + "On the replicas, its failure is no problem."),
       Key("nodes", \.nodes, .list(of: .name()), example: "[swarm1]", "The nodes that have this tracker. Default: all."),
     ] + Key.forUser(\.user, of: "`script`"))
 
@@ -145,6 +149,11 @@ extension ClusterConfiguration.Tracker {
     tracker.name = name
     try node.requireOne(of: kinds.map(\.name), hint: "make a tracker of each, and let the virtual router track both")
     try requireShellForText(node)
+    if tracker.isPrimary, let weight = node["weight"] {
+      throw weight.error(
+        "'weight' cannot be combined with 'primary'", atKey: true,
+        hint: "remove it: a replica never holds the addresses")
+    }
     return tracker
   }
 

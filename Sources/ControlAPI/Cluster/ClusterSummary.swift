@@ -63,12 +63,14 @@ public struct AddressSummary: Codable, Sendable, Hashable {
 
   /// `web2 is next, and ready`
   public var outlook: String {
+    if next == nil, isReady { return "it follows the primary" }
     guard let next else { return "no other node can take over: \(reason ?? "none participates")" }
     return isReady ? "\(next) is next, and ready" : "\(next) is next, but not ready: \(reason ?? "it is unhealthy")"
   }
 
   /// The same for a table: `web2, ready`.
   public var nextInWords: String {
+    if next == nil, isReady { return "the next primary" }
     guard let next else { return reason.map { "none: \($0)" } ?? "none" }
     return isReady ? "\(next), ready" : "\(next), not ready: \(reason ?? "it is unhealthy")"
   }

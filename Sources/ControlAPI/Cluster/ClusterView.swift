@@ -92,6 +92,11 @@ extension ClusterView {
       virtualRouter: router, addresses: global.isEmpty ? shown.uniqued : global, holders: holders,
       since: members.first { $0.node == holders.first && $0.role.state == .active }?.since, next: nil, isReady: false)
     guard let holder = holders.first else { return summary }
+    if own.first?.primaryTracker != nil {
+      summary.isReady = members.contains { $0.node != holder && !isSilent($0.node) }
+      summary.reason = summary.isReady ? nil : absence(besides: holder, in: router)
+      return summary
+    }
     let backups = members.filter { $0.role.state == .backup && !holders.contains($0.node) && !isSilent($0.node) }
     guard let next = next(among: backups) else {
       summary.reason = status.peers.isEmpty ? "this is the only node" : absence(besides: holder, in: router)
@@ -197,8 +202,13 @@ extension ClusterView {
     if holder == status.node, let missing = missingAddress(in: summary.virtualRouter) {
       return [problem(.missingAddress, .critical, "\(holder) holds it, but \(missing)")]
     }
+    if let others = otherPrimaries(in: summary.virtualRouter) {
+      let text = "\(holder) holds it, but \(others) the primary too"
+      return [problem(.severalPrimaries, .critical, text, advice: "check the database's replication now")]
+    }
     if let cause = member(holder, in: summary.virtualRouter)?.role.problem {
-      let rest = summary.isReady ? "its weight is too small to move it" : "no other node is better"
+      let rest =
+        summary.isReady && summary.next != nil ? "its weight is too small to move it" : "no other node is better"
       return [problem(.unhealthyHolder, .critical, "\(holder) holds it, but \(cause); \(rest)")]
     }
     // A node's own problems are listed with the node.
@@ -206,6 +216,14 @@ extension ClusterView {
       member(next, in: summary.virtualRouter)?.role.problem == nil
     else { return [] }
     return [problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")]
+  }
+
+  /// `db2 is`; nil if only the holder passes the check for the primary. In a switchover, two checks may pass for a moment.
+  private func otherPrimaries(in router: String) -> String? {
+    guard status.virtualRouters.contains(where: { $0.name == router && $0.primaryTracker != nil }) else { return nil }
+    let others = nodes.compactMap { node in member(node.node, in: router) }
+      .filter { member in member.role.state == .backup && member.since > Timing.currency }.map(\.node)
+    return others.isEmpty ? nil : others.inWords + (others.count == 1 ? " is" : " are")
   }
 
   /// An address that this node should have, and why it does not.

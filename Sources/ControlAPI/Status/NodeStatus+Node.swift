@@ -37,7 +37,7 @@ extension NodeStatus {
     fingerprint = node.members.publicKey.fingerprint
     nodeNames = configuration.nodes.map(\.name.rawValue)
     // A node is healthy if it participates in all its virtual routers and has no problems of its own.
-    let failures = trackers.filter { !$0.up }.map { tracker in
+    let failures = trackers.filter(\.isFailing).map { tracker in
       Problem(.tracker, subject: tracker.name, "\(tracker.name) fails: \(tracker.detail)")
     }
     let own =
@@ -91,13 +91,17 @@ private struct StatusReport {
       announcementsSent: traffic.announcements, addressesLost: router.troubles.losses,
       conflicts: router.splitBrain.count, problem: problem(of: router), isCutOff: router.blocker?.isCutOff,
       oneWayLinks: links.map { OneWayLinkStatus($0) }, settings: isBrief ? nil : configuration.settings.lines,
-      majority: router.quorum.map { MajorityStatus($0.majority, at: now) })
+      majority: router.quorum.map { MajorityStatus($0.majority, at: now) },
+      primaryTracker: configuration.trackers.first(where: \.isPrimary)?.tracker)
   }
 
   /// Why this node is not fit to hold the addresses; nil if it is. A failed tracker matters only to the virtual routers that use it.
   private func problem(of router: Router) -> String? {
     if router.isWitness { return "it only votes" }
     if case .drained? = router.blocker { return "it is drained" }
+    if case .notPrimary(let name)? = router.blocker {
+      return "it is not the primary" + (trackers.first { $0.name == name }.map { ": \($0.detail)" } ?? "")
+    }
     let failed = router.configuration.trackers.map(\.tracker).filter { name in
       trackers.contains { $0.name == name && !$0.up }
     }

@@ -16,6 +16,8 @@ public struct TrackerStatus: Codable, Sendable, Hashable {
 
   /// Whether there is no result yet. Then `up` is only an assumption.
   public var pending: Bool?
+  /// Whether it passes only on a database's primary.
+  public var primary: Bool?
   /// How long the last check took.
   @OptionalSeconds public var duration: Duration? = nil
   /// The beginning of the last check's output.
@@ -28,7 +30,7 @@ public struct TrackerStatus: Codable, Sendable, Hashable {
   public var timeouts: Int?
 
   enum CodingKeys: String, CodingKey {
-    case name, kind, up, weight, detail, pending, output, streak, checks, timeouts
+    case name, kind, up, primary, weight, detail, pending, output, streak, checks, timeouts
     case since = "since_seconds"
     case duration = "duration_seconds"
   }
@@ -109,4 +111,9 @@ public struct UnknownSenderStatus: Codable, Sendable, Hashable {
     case lastHeard = "last_heard_seconds"
     case advertisementsReceived = "advertisements_received"
   }
+}
+
+extension TrackerStatus {
+  /// Whether it is down, and that is not a replica's normal state.
+  public var isFailing: Bool { !up && primary != true }
 }

@@ -67,11 +67,14 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var settings: [String]?
   /// Nil unless the holder needs a majority.
   public var majority: MajorityStatus?
+  /// The tracker that passes only on a database's primary; nil if the addresses follow none.
+  public var primaryTracker: String?
 
   enum CodingKeys: String, CodingKey {
     case name, family, vrid, interface, state, priority, reason, addresses, transitions, discarded, adjustments,
       conflicts, problem, settings, majority
     case isCutOff = "cut_off"
+    case primaryTracker = "primary_tracker"
     case oneWayLinks = "one_way_links"
     case since = "since_seconds"
     case effectivePriority = "effective_priority"

@@ -135,6 +135,7 @@ private struct Snapshot: Sendable {
     var status = TrackerStatus(
       name: name, kind: tracker.kind.key, up: report?.isUp ?? false, weight: weights.count == 1 ? weights.first : nil,
       since: now - running.since, detail: report?.detail ?? "not checked yet")
+    status.primary = tracker.isPrimary ? true : nil
     status.pending = report?.isUp == nil
     status.duration = report?.lastCheckDuration
     status.output = report?.output

@@ -20,8 +20,8 @@ package struct Diagnosis {
     guard !router.isWitness else { return votingProblems(of: router) }
     var problems: [Problem] = []
     switch router.site.lostLink ?? router.blocker {
-    // A drain is a problem of the whole node.
-    case nil, .drained?: break
+    // A drain is a problem of the whole node, and being a replica is none.
+    case nil, .drained?, .notPrimary?: break
     case let blocker?: problems.append(blocker.problem)
     }
     if let failure = router.site.vrrpFailure {

@@ -45,6 +45,7 @@ extension Blocker {
     case .leaseNotRenewed: "vipd's thread for addresses hangs, so no lease is renewed"
     case .addressesRemoved(let cause): "\(cause), so it holds them only if no other node can"
     case .trackerDown(let tracker): "tracker \(tracker) is down, and its weight is 0: this node does not participate"
+    case .notPrimary(let tracker): "not the primary, according to \(tracker)"
     case .unhealthy(let tracker):
       "tracker \(tracker) is down, and an unhealthy node holds no address (when_all_fail: release)"
     case .trackerUnchecked(let tracker):

@@ -129,6 +129,8 @@ extension Router {
     case .drained: return "an admin drained \(nodeName)"
     case .removed, .reconfigured: return "the cluster file of \(nodeName) changed"
     case .interfaceDown(let interface): return "\(interface) of \(nodeName) lost its link"
+    case .notPrimary(let tracker):
+      return "\(nodeName) is no longer the primary" + (conditions.trackers[tracker]?.detail.map { ": \($0)" } ?? "")
     case .trackerDown, .unhealthy: return failures ?? "a check failed on \(nodeName)"
     case let blocker?: return "\(nodeName): \(blocker.sentence)"
     }
@@ -148,7 +150,9 @@ extension Router {
     case .released: return state?.report.cause ?? "\(predecessor) released it"
     case .preemption: return state?.report.cause ?? "\(nodeName) is ready, and has the higher priority"
     case .moved: return "an admin moved it to \(nodeName)"
-    case .noAdvertisement: return "no other node held it"
+    case .noAdvertisement:
+      return configuration.trackers.contains(where: \.isPrimary)
+        ? "\(nodeName) is the primary" : "no other node held it"
     case .addressOwner: return "\(nodeName) owns it"
     case .resumption, .startup, .superseded, .unheard, .blocker, .absence, .noMajority: return nil
     }

@@ -102,6 +102,8 @@ extension Problem.Kind {
   public static let plainVRRP: Self = "plain_vrrp"
   /// A node has taken over from a silent holder, which may still return.
   public static let provisional: Self = "provisional"
+  /// The check for a database's primary passes on more than one node.
+  public static let severalPrimaries: Self = "several_primaries"
   public static let stoppedNode: Self = "stopped_node"
   /// Another node's clock differs from this host's.
   public static let clockSkew: Self = "clock_skew"

@@ -45,6 +45,7 @@ public struct EffectivePriority: Sendable, Hashable {
       if tracker.weight == 0, !isUp, blocker == nil {
         blocker = known == nil ? .trackerUnchecked(tracker.tracker) : .trackerDown(tracker.tracker)
       }
+      if tracker.isPrimary, known == false { blocker = .notPrimary(tracker.tracker) }
       if isUp, let weight = dynamicWeights[tracker.tracker] {
         if weight != 0 { adjustments.append(TrackerWeight(tracker: tracker.tracker, weight: weight)) }
       } else if tracker.weight > 0 && isUp || tracker.weight < 0 && !isUp {

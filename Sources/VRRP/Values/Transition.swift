@@ -128,6 +128,8 @@ public enum Blocker: Sendable, Hashable {
   case trackerDown(String)
   /// A tracker is down, and the file makes unhealthy nodes release the addresses even if no node is healthy.
   case unhealthy(String)
+  /// The tracker that passes only on a database's primary is down. That is a replica's normal state.
+  case notPrimary(String)
   /// A tracker of weight 0 was not checked yet.
   case trackerUnchecked(String)
   /// This node only votes.
@@ -141,7 +143,7 @@ extension Blocker {
     case .interfaceMissing, .interfaceDown, .addressNotHeld, .addressNotOn: true
     case .stopped, .drained, .reconfigured, .removed, .interfaceReplaced, .addressOnLoopback, .peersElsewhere,
       .linkLocalMissing, .groupJoinFailed, .networkMissing, .networkFailed, .addressesRefused, .addressesRemoved,
-      .trackerDown, .unhealthy, .trackerUnchecked, .witness, .leaseNotRenewed:
+      .trackerDown, .unhealthy, .trackerUnchecked, .witness, .notPrimary, .leaseNotRenewed:
       false
     }
   }
@@ -152,7 +154,7 @@ extension Blocker {
     case .stopped, .drained, .unhealthy, .trackerDown, .removed: true
     case .reconfigured, .interfaceMissing, .interfaceDown, .interfaceReplaced, .addressNotHeld, .addressNotOn,
       .addressOnLoopback, .peersElsewhere, .linkLocalMissing, .groupJoinFailed, .networkMissing, .networkFailed,
-      .addressesRefused, .addressesRemoved, .leaseNotRenewed, .trackerUnchecked, .witness:
+      .addressesRefused, .addressesRemoved, .leaseNotRenewed, .trackerUnchecked, .witness, .notPrimary:
       false
     }
   }
@@ -164,6 +166,7 @@ extension Blocker {
     case .drained(isForced: true), .stopped, .reconfigured, .removed, .interfaceMissing, .interfaceDown,
       .interfaceReplaced, .addressNotHeld, .addressNotOn, .addressOnLoopback, .peersElsewhere, .linkLocalMissing,
       .groupJoinFailed, .networkMissing, .addressesRefused, .trackerDown, .unhealthy, .trackerUnchecked, .witness,
+      .notPrimary,
       .leaseNotRenewed:
       false
     }

@@ -127,8 +127,11 @@ public struct TrackerWeight: Sendable, Hashable {
   /// Negative: added while the tracker is down, which lowers the priority. Positive: added while it is up. Zero: this node does
   /// not participate while it is down.
   public var weight: Int
+  /// Whether it is expected to pass on one node only. Its weight is 0.
+  public var isPrimary: Bool
 
-  public init(tracker: String, weight: Int) {
+  public init(tracker: String, weight: Int, isPrimary: Bool = false) {
+    self.isPrimary = isPrimary
     self.tracker = tracker
     self.weight = weight
   }

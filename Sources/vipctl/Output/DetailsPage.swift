@@ -123,7 +123,7 @@ struct DetailsPage {
       table.addRow(
         .init(tracker.name, .bold), .init(tracker.kind), state(of: tracker), .init(tracker.since.inWords),
         .init(tracker.weight.map { $0 == 0 ? "release" : signed($0) } ?? "several"), .init(tracker.detail))
-      let tone: Tone = tracker.up ? .dim : .warning
+      let tone: Tone = tracker.isFailing ? .warning : .dim
       if let output = tracker.furtherOutput { table.addNote("output: \(String(output.prefix(300)))", tone) }
       if let checks = tracker.checks, let timeouts = tracker.timeouts, timeouts > 0 {
         table.addNote("\(timeouts) of \(checks) checks timed out", tone)
@@ -134,6 +134,7 @@ struct DetailsPage {
 
   private func state(of tracker: TrackerStatus) -> TextTable.Cell {
     if tracker.pending == true { return .init("pending", .dim) }
+    if tracker.primary == true { return .init(tracker.up ? "primary" : "replica") }
     return tracker.up ? .init("up", .good) : .init("DOWN", .bad)
   }
 

@@ -50,7 +50,7 @@ struct ProbeResult: Sendable, Hashable {
       data.append("\(label(name + "_priority"))=\(router.effectivePriority);;;0;255")
       data.append("\(label(name + "_transitions"))=\(router.transitions)c")
     }
-    data.append("trackers_down=\(status.trackers.count { !$0.up });;;0;\(status.trackers.count)")
+    data.append("trackers_down=\(status.trackers.count(where: \.isFailing));;;0;\(status.trackers.count)")
     return data
   }
 

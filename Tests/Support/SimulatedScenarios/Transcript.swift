@@ -179,6 +179,7 @@ package struct Transcript: Sendable {
     case .trackerDown(let tracker): "\(tracker) is down"
     case .unhealthy(let tracker): "\(tracker) is down, and unfit nodes hold nothing"
     case .witness: "only votes"
+    case .notPrimary: "is not the primary"
     case .trackerUnchecked(let tracker): "\(tracker) was not checked yet"
     }
   }

@@ -1,7 +1,5 @@
 // The recipe of Routed.md: two nodes in different subnets, each with FRR, and an FRR router between them and the client.
 
-import HostTools
-import Repository
 import Testbed
 import Testing
 
@@ -16,11 +14,8 @@ struct RoutedTests {
       .init("router", (1...3).map { .init("eth\($0 - 1)", network: "rack\($0)", addresses: ["10.0.\($0).1/24"]) })
     ], client: .init("client", [.init(network: "rack3", addresses: ["10.0.3.100/24"])]))
 
-  /// The first block of the page that contains a text.
   private static func block(with text: String) throws -> String {
-    let page = try #require(SmallFile.text("\(Repository.root)/Packaging/Documentation/Routed.md"))
-    let block = try #require(page.split(separator: "```").first { $0.contains(text) })
-    return String(block.drop { $0 != "\n" }.dropFirst())
+    try DocumentationPage.block(of: "Routed.md", with: text)
   }
 
   private func startFRR(on node: TestbedNode, _ configuration: String) throws {

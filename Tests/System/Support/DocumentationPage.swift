@@ -122,3 +122,13 @@ extension DocumentationPage.Command {
     return true
   }
 }
+
+extension DocumentationPage {
+  /// The first code block of a page that contains a text.
+  static func block(of page: String, with text: String) throws -> String {
+    let whole = try #require(try all().first { $0.name == page }).text
+    let block = try #require(
+      whole.split(separator: "```").enumerated().first { $0.offset % 2 == 1 && $0.element.contains(text) })
+    return String(block.element.drop { $0 != "\n" }.dropFirst())
+  }
+}

@@ -70,6 +70,14 @@ struct ClusterShapeTests {
     #expect(!findings.contains("stop keepalived"))
   }
 
+  @Test(arguments: [
+    ("/usr/bin/curl -f http://127.0.0.1:8008/primary", true), ("/etc/is_master.sh", true),
+    ("/usr/bin/curl -f http://master/", false),
+  ])
+  func suggestsPrimary(_ script: String, isSuggested: Bool) throws {
+    #expect(try convert(tracking(script)).findings.contains("primary: true") == isSuggested)
+  }
+
   @Test func labels() throws {
     let (cluster, _) = try convert(instance("eth0", "10.0.1.9/24 dev eth0 label eth0:vip"))
     #expect(cluster.virtualRouters[0].addresses.map(\.label) == ["eth0:vip"])

@@ -43,6 +43,7 @@ struct DaemonFindings: Sendable {
       let (why, commands): (String, [String]) =
         switch problem.kind {
         case .noHolder: ("clients get no answer", ["vipctl status --details"])
+        case .severalPrimaries: ("both may accept writes", ["vipctl status --details"])
         case .severalHolders: ("clients may reach either one", ["vipctl status --details"])
         case .missingAddress, .unhealthyHolder: ("clients may get no answer", ["vipctl status --details"])
         case .cutOff: ("the others cannot reach this node", ["ip -brief link"])
@@ -199,7 +200,7 @@ struct DaemonFindings: Sendable {
   /// Trackers that were never up since vipd started: the mistake is in the file or in the host's setup.
   private var trackers: [Problem] {
     status.trackers.compactMap { tracker in
-      guard !tracker.up, tracker.pending != true, (tracker.checks ?? 2) > 1,
+      guard tracker.isFailing, tracker.pending != true, (tracker.checks ?? 2) > 1,
         tracker.since > status.uptime - .seconds(5), status.uptime > .seconds(2),
         let configured = context.configuration.trackers.first(where: { $0.name.rawValue == tracker.name })
       else { return nil }
