@@ -63,7 +63,6 @@ exit 0
 %dir /etc/vipd
 /usr/sbin/vipd
 /usr/bin/vipctl
-/usr/lib/vipd
 /usr/lib/systemd/system/vipd*
 /usr/lib/sysusers.d/vipd.conf
 /usr/lib/sysctl.d/60-vipd.conf

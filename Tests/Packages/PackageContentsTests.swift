@@ -9,7 +9,7 @@ import Testing
 struct PackageContentsTests {
   /// The files that every host gets.
   private static let files = [
-    "/usr/sbin/vipd", "/usr/bin/vipctl", "/usr/lib/vipd/hetzner-floating-ip", "/usr/lib/sysusers.d/vipd.conf",
+    "/usr/sbin/vipd", "/usr/bin/vipctl", "/usr/lib/sysusers.d/vipd.conf",
     "/usr/lib/sysctl.d/60-vipd.conf", "/usr/share/doc/vipd/examples/swarm.yaml",
     "/usr/share/doc/vipd/examples/playbook.yml",
     "/usr/share/vipd/monitoring/vipd.rules.yml", "/usr/share/vipd/monitoring/grafana-dashboard.json",

@@ -249,14 +249,28 @@ struct ClusterChecks {
   private mutating func checkReferences(of router: ClusterConfiguration.VirtualRouter, _ node: YAMLNode) {
     checkNames(router.members.map(\.node), in: node["nodes"], known: cluster.nodes.map(\.name), "node")
     checkNames(router.trackers.map(\.tracker), in: node["track"], known: cluster.trackers.map(\.name), "tracker")
-    let programs = node["notify"].map { $0["run"] == nil ? $0.elements : [$0] } ?? []
+    let programs = node["notify"].map { $0["run"] == nil && $0["http"] == nil ? $0.elements : [$0] } ?? []
     for (program, place) in zip(router.notify, programs) {
       checkNames(program.nodes, in: place["nodes"], known: cluster.nodes.map(\.name), "node")
+      guard let request = program.request else { continue }
+      let holders = router.members.isEmpty ? cluster.defaultMembers : router.members
+      checkValues(of: request, place["http"], on: holders.map(\.node).filter(program.runs))
     }
     if router.members.count == 1, cluster.nodes.count > 1 {
       problems.warn(
         "virtual router '\(router.name)' has only one node, so no other node can take over",
         at: node["nodes"]?.keyPosition, hint: "list a second node")
+    }
+  }
+
+  private mutating func checkValues(of request: ClusterConfiguration.Request, _ node: YAMLNode?, on senders: [NodeName])
+  {
+    for (name, values) in request.values.sorted(by: { $0.key < $1.key }) {
+      guard let lacking = senders.first(where: { values[$0] == nil }) else { continue }
+      problems.error("'\(name)' has no value for node '\(lacking)'", at: node?["values"]?[name])
+    }
+    if request.secret != nil, !request.url.isSecure, IPAddress(request.url.service.host)?.isLoopback != true {
+      problems.warn("the secret is sent in clear text", at: node?["url"], hint: "use https://")
     }
   }
 
@@ -351,19 +365,34 @@ struct ClusterChecks {
       problems.error(
         "multicast with IPv4 and IPv6 addresses needs a different priority for each node", at: node["transport"])
     }
-    if let owner = members.first(where: { $0.priority == .addressOwner }),
-      router.trackers.contains(where: { cluster.tracker(named: $0.tracker)?.isPrimary == true })
-    {
-      problems.error(
-        "with priority 255, '\(owner.name)' would hold the addresses as a replica too", at: node["track"],
-        hint: "give it 254 or less")
-    }
+    checkPrimary(of: router, members: members, node)
     if ![.immediate, .standard].contains(router.preemption),
       let owner = members.first(where: { $0.priority == .addressOwner })
     {
       problems.warn(
         "'preempt' does not apply to '\(owner.name)': a node with priority 255 always takes over", at: node["preempt"],
         hint: "give it 254 or less (RFC 9568 §6.1, Preempt_Mode)")
+    }
+  }
+
+  private mutating func checkPrimary(
+    of router: ClusterConfiguration.VirtualRouter, members: [ClusterConfiguration.Node], _ node: YAMLNode
+  ) {
+    let checks = router.trackers.compactMap { cluster.tracker(named: $0.tracker) }.filter(\.isPrimary)
+    guard !checks.isEmpty else { return }
+    if let owner = members.first(where: { $0.priority == .addressOwner }) {
+      problems.error(
+        "with priority 255, '\(owner.name)' would hold the addresses as a replica too", at: node["track"],
+        hint: "give it 254 or less")
+    }
+    for member in members where !checks.contains(where: { $0.nodes.isEmpty || $0.nodes.contains(member.name) }) {
+      problems.error(
+        "'\(member.name)' has no check with 'primary', so it could hold the addresses without a database",
+        at: node["track"], hint: "remove 'nodes' from the tracker")
+    }
+    if router.keepsConnections {
+      problems.error(
+        "open connections would stay with the old primary", at: node["connections"], hint: "remove 'connections'")
     }
   }
 

@@ -70,10 +70,11 @@ extension ClusterConfiguration {
     }
   }
 
-  /// A program that follows the addresses.
+  /// A program or an HTTP request that follows the addresses.
   public struct Program: Sendable, Hashable {
-    /// An absolute path and the arguments.
+    /// An absolute path and the arguments; empty for a request.
     public var command: [String]
+    public var request: Request?
     /// The roles for which it runs.
     public var roles = Role.allCases
     /// May be root; nil for the helper without privileges.

@@ -39,6 +39,8 @@ public struct ClusterFileReference: Sendable {
       Section(VirtualAddress.keys),
       Section(Route.keys),
       Section(ClusterConfiguration.Program.keys),
+      Section(ClusterConfiguration.Request.keys),
+      Section(ClusterConfiguration.Request.Secret.keys),
       Section(Preemption.keys),
       Section(ClusterConfiguration.Password.keys),
       Section(SigningEntry.keys),

@@ -7,17 +7,37 @@ extension ClusterConfiguration.Program {
     path: "virtual_routers.notify", title: "A program, in full", defaults: Self([]),
     keys: [
       Key(
-        "run", \.command, .command, isRequired: true,
+        "run", \.command, .command,
         example: "[/etc/keepalived/notify.sh, INSTANCE, VI_1, $STATE, $PRIORITY]",
         "The program's absolute path and its arguments. As in keepalived, the argument `$STATE` becomes MASTER, BACKUP, FAULT, or "
           + "STOP, and `$PRIORITY` this node's priority."),
       Key(
-        "when", \.roles, .oneOrMore(.words(["active": .active, "backup": .backup, "fault": .fault, "stop": .stop])),
-        example: "[active]",
-        "The roles for which it runs: `active`, `backup`, `fault` (the node cannot participate), `stop` (vipd ends). Default: all."
-      ),
+        "http", \.request,
+        .optional(
+          Format(read: ClusterConfiguration.Request.keys.read, write: ClusterConfiguration.Request.keys.inline)),
+        example: "{url: https://ntfy.sh/my-cluster}",
+        "Instead of a program: an HTTP request. It is repeated like one, and honors `Retry-After`."),
+      Key(
+        "when", example: "[active]",
+        "The roles for which it runs: `active`, `backup`, `fault` (the node cannot participate), `stop` (vipd ends). Default: all for a "
+          + "program, and `active` for a request."
+      ) { node, program in
+        program.roles = try rolesFormat.read(node)
+      } write: { program, defaults in
+        program.roles == defaults.roles && program.request == nil ? nil : rolesFormat.write(program.roles)
+      },
       Key("nodes", \.nodes, .list(of: .name()), example: "[swarm1]", "The nodes on which it runs. Default: all."),
-    ] + Key.forUser(\.user, of: "the program"))
+    ] + Key.forUser(\.user, of: "the program")
+  ) { node, program in
+    try node.requireOne(of: ["run", "http"], hint: "make a list with an entry for each")
+    guard program.request != nil else { return }
+    if let key = node["root"] ?? node["user"] { throw key.error("'\(key.key)' is only for 'run'", atKey: true) }
+    // Otherwise each Backup would ask the cloud for the address.
+    if node["when"] == nil { program.roles = [.active] }
+  }
+
+  private static let rolesFormat = Format<[ClusterConfiguration.Role]>.oneOrMore(
+    .words(["active": .active, "backup": .backup, "fault": .fault, "stop": .stop]))
 }
 
 extension Key {

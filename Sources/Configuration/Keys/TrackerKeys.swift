@@ -186,7 +186,7 @@ extension ClusterConfiguration.TrackerKind {
 
 extension YAMLNode {
   /// Requires a mapping to have exactly one of these keys.
-  fileprivate func requireOne(of names: [String], hint: String? = nil) throws {
+  func requireOne(of names: [String], hint: String? = nil) throws {
     let found = names.compactMap { self[$0] }.sorted { $0.keyPosition < $1.keyPosition }
     if found.isEmpty { throw error("missing key: one of \(names.map { "'\($0)'" }.joined(separator: ", "))") }
     if found.count > 1 {

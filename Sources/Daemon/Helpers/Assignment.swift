@@ -44,19 +44,32 @@ struct Assignment: Sendable {
     return next
   }
 
-  /// - Returns: The error; nil if it has succeeded.
-  func perform(_ step: Step) async -> String? {
+  /// - Returns: Nil if it has succeeded.
+  func perform(_ step: Step) async -> StepFailure? {
     switch step {
     case .program(let program):
-      let failure = await TrackerHost().run(hook(for: program), timeout: router.timeout)
-      return failure.map { cause in "notify \(program.command[0]): \(cause)" }
-    case .start(let unit): return await systemctl("start", unit).map { "\(unit) does not start: \($0)" }
+      guard let request = program.request else {
+        let failure = await TrackerHost().run(hook(for: program), timeout: router.timeout)
+        return failure.map { cause in StepFailure("notify \(program.command[0]): \(cause)") }
+      }
+      return await Webhook(request, on: NodeName(order.node), values: placeholders).send(within: router.timeout)
+    case .start(let unit): return await systemctl("start", unit).map { StepFailure("\(unit) does not start: \($0)") }
     case .stop(let unit):
       guard let failure = await systemctl("stop", unit) else { return nil }
       // The next holder waits no longer.
       if router.needsMajority, !Task.isCancelled { _ = await run(#"systemctl kill --signal KILL -- "$1""#, unit) }
-      return "\(unit) does not stop: \(failure)"
+      return StepFailure("\(unit) does not stop: \(failure)")
     }
+  }
+
+  private var placeholders: [String: String] {
+    let addresses = router.addresses.map(\.address.address).filter { !$0.isLinkLocal }.map(\.description)
+    return [
+      "address": addresses.first ?? "", "addresses": addresses.joined(separator: " "), "cluster": cluster,
+      "from": order.from.rawValue,
+      "node": order.node, "peer": order.peer ?? "", "reason": order.reason, "role": order.role.rawValue,
+      "virtual_router": router.name.rawValue,
+    ]
   }
 
   /// A message about the first unit that has failed or ended after its start; nil if none has.

@@ -3,6 +3,8 @@
 // If the node gets or loses the addresses, a running program is ended, because it works for the opposite. Otherwise it may finish. Roles in
 // between are skipped.
 
+import Configuration
+import HealthChecks
 import Synchronization
 
 final class Follower: Sendable {
@@ -18,8 +20,10 @@ final class Follower: Sendable {
     /// Whether the assignment that is being worked on is out of date.
     var isOvertaken = false
     /// What runs now. `isHolding` is nil for a pause.
-    var running: (task: Task<String?, Never>, isHolding: Bool?)?
+    var running: (task: Task<StepFailure?, Never>, isHolding: Bool?)?
     var hasWorker = false
+    /// Requests whose server has asked for a pause. It outlasts a change of the role.
+    var deferred: [ClusterConfiguration.Request: (until: ContinuousClock.Instant, cause: String)] = [:]
   }
 
   /// Whether a program runs, or is about to.
@@ -60,9 +64,9 @@ final class Follower: Sendable {
     guard isCurrent else { return }
     assignment.report(.followed)
     while !assignment.startedUnits.isEmpty, await wait(Self.watchInterval) {
-      let failure = await run(assignment.order.isHolding) { await assignment.failedUnit() }
+      let failure = await run(assignment.order.isHolding) { await assignment.failedUnit().map(StepFailure.init) }
       guard isCurrent else { return }
-      assignment.report(failure.map { .failed($0) } ?? .followed)
+      assignment.report(failure.map { .failed($0.cause) } ?? .followed)
       if failure == nil {
         pause = Self.pauses.lowerBound
       } else if await backOff(&pause) {
@@ -74,27 +78,47 @@ final class Follower: Sendable {
   /// Returns when each step has succeeded once, or at a newer role.
   private func complete(_ steps: [Assignment.Step], of assignment: Assignment, _ pause: inout Duration) async {
     var open = steps
+    var causes: [StepFailure]
     repeat {
       var failed: [Assignment.Step] = []
-      var causes: [String] = []
+      causes = []
       for step in open {
         // A database must not start without its disk, or before its fencing.
         if step.isStart, !failed.isEmpty {
           failed.append(step)
-        } else if let cause = await run(assignment.order.isHolding, { await assignment.perform(step) }) {
+        } else if let cause = await run(assignment.order.isHolding, { await self.perform(step, of: assignment) }) {
           failed.append(step)
           causes.append(cause)
         }
       }
       guard isCurrent, !failed.isEmpty else { return }
-      assignment.report(.failed(causes.prefix(4).joined(separator: "; ")))
+      assignment.report(.failed(causes.prefix(4).map(\.cause).joined(separator: "; ")))
       open = failed
-    } while await backOff(&pause)
+    } while await backOff(&pause, atLeast: causes.map(\.retryAfter).min() ?? .zero)
   }
 
-  private func backOff(_ pause: inout Duration) async -> Bool {
+  /// A request that comes before the time in `Retry-After` is not sent, and fails as it did then.
+  private func perform(_ step: Assignment.Step, of assignment: Assignment) async -> StepFailure? {
+    guard case .program(let program) = step, let request = program.request else {
+      return await assignment.perform(step)
+    }
+    let deferred = state.withLock { state in
+      state.deferred = state.deferred.filter { _, entry in entry.until > .now }
+      return state.deferred[request]
+    }
+    if let deferred {
+      var failure = StepFailure(deferred.cause)
+      failure.retryAfter = deferred.until - .now
+      return failure
+    }
+    guard let failure = await assignment.perform(step) else { return nil }
+    state.withLock { $0.deferred[request] = (.now + failure.retryAfter, failure.cause) }
+    return failure
+  }
+
+  private func backOff(_ pause: inout Duration, atLeast least: Duration = .zero) async -> Bool {
     defer { pause = min(pause * 2, Self.pauses.upperBound) }
-    return await wait(pause)
+    return await wait(max(pause, least))
   }
 
   /// - Returns: False, and immediately, at a newer role.
@@ -107,7 +131,7 @@ final class Follower: Sendable {
   }
 
   /// Does nothing if there is a newer role.
-  private func run(_ isHolding: Bool?, _ body: @escaping @Sendable () async -> String?) async -> String? {
+  private func run(_ isHolding: Bool?, _ body: @escaping @Sendable () async -> StepFailure?) async -> StepFailure? {
     let task = state.withLock { state in
       if !state.isOvertaken { state.running = (Task { await body() }, isHolding) }
       return state.running?.task

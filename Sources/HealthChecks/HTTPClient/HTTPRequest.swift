@@ -15,7 +15,9 @@ public struct HTTPRequest: Sendable {
   /// The Host header.
   public var host: String
   public var headers: [String: String] = [:]
-  /// The rest of a longer body is not kept.
+  /// What is sent.
+  public var content: [UInt8] = []
+  /// The rest of a longer response body is not kept.
   public var bodyLimit: Int
   /// To be found anywhere in the body. See ``HTTPResponse/containsText``.
   public var text = ""
@@ -35,6 +37,8 @@ public struct HTTPResponse: Sendable {
   public var body: [UInt8] = []
   /// Whether the request's text was found, also beyond the limit of the body.
   public var containsText = false
+  /// The header of this name. RFC 9110 §10.2.3
+  public var retryAfter: String?
 }
 
 /// A response whose body is read as it arrives. The connection is closed when the stream is released.
@@ -112,8 +116,10 @@ private struct PendingRequest: Sendable {
     var headers: HTTPHeaders = [
       "Host": request.host, "User-Agent": "vipd", "Accept": "*/*", "Connection": isKept ? "keep-alive" : "close",
     ]
-    if request.method == "POST" { headers.add(name: "Content-Length", value: "0") }
     for (name, value) in request.headers { headers.replaceOrAdd(name: name, value: value) }
+    if !request.content.isEmpty || ["POST", "PUT", "PATCH"].contains(request.method) {
+      headers.replaceOrAdd(name: "Content-Length", value: "\(request.content.count)")
+    }
     return HTTPRequestHead(
       version: .http1_1, method: .init(rawValue: request.method), uri: request.target, headers: headers)
   }
@@ -146,6 +152,9 @@ private final class ResponseReader: ChannelDuplexHandler {
 
   private func send(_ context: ChannelHandlerContext, _ promise: EventLoopPromise<Void>?) {
     context.write(wrapOutboundOut(.head(pending.head)), promise: nil)
+    if !pending.request.content.isEmpty {
+      context.write(wrapOutboundOut(.body(.byteBuffer(ByteBuffer(bytes: pending.request.content)))), promise: nil)
+    }
     context.write(wrapOutboundOut(.end(nil)), promise: promise)
   }
 
@@ -153,6 +162,7 @@ private final class ResponseReader: ChannelDuplexHandler {
     switch unwrapInboundIn(data) {
     case .head(let head):
       response = HTTPResponse(status: Int(head.status.code), containsText: pending.request.text.isEmpty)
+      response.retryAfter = head.headers.first(name: "Retry-After")
       overlap = []
       if pending.stream != nil { pending.response.succeed(response) }
     case .body(let bytes):

@@ -1,73 +1,11 @@
 // What follows the address, with real daemons: programs that fail, are slow, or are overtaken; routes; and helpers that die or hang.
 
 import ControlAPI
-import Repository
 import Testbed
 import Testing
 
 @Suite("What follows the address", .runsClusters, .printsDaemonLogs)
 struct FollowerTests {
-  /// Hetzner's API for one floating IP. It finishes a request that it has begun, also if the client has gone.
-  private static let cloud = #"""
-    #!/bin/sh
-    server=$(head -c "$CONTENT_LENGTH" | tr -cd 0-9)
-    if [ -e /run/broken ] || [ "$HTTP_AUTHORIZATION $REQUEST_METHOD $PATH_INFO" != "Bearer s3cret POST /floating_ips/4711/actions/assign" ]; then
-      printf 'HTTP/1.0 503 Unavailable\r\n\r\n{"error": {"code": "unavailable"}}\n'; exit
-    fi
-    touch "/run/asked-$server"
-    while [ -e "/run/slow-$server" ]; do sleep 0.05; done
-    printf '%s ' "$server" >>/run/assigned
-    printf 'HTTP/1.0 201 Created\r\n\r\n{"action": {"status": "running"}}\n'
-    """#
-
-  @Test("Hetzner's floating IP ends at the holder, although a call fails, and a slow one finishes after a move")
-  func cloud() async throws {
-    let file = ClusterFile(more: ["notify: {run: [/run/assign, '4711'], when: active}", "timeout: 20s"])
-    try await Cluster.with(file, on: .lan(nodes: 2), services: false, daemons: false) { cluster in
-      let api = cluster.testbed.client
-      try api.install(Self.cloud, as: "www/cgi-bin/v1")
-      try api.install("#!/bin/sh\nprintf 'HTTP/1.0 200 OK\\r\\n\\r\\n%s' \"${REMOTE_ADDR##*.}\"", as: "www/cgi-bin/id")
-      try api.perform("touch /run/broken /run/slow-31")
-      try api.spawn("busybox", ["httpd", "-f", "-p", "0.0.0.0:80", "-h", "/run/www"])
-      let url = "http://\(try #require(api.addresses.first { $0.address.hasPrefix("10.") }).address)/cgi-bin"
-      let script = try api.shell("cat \(Repository.root)/Packaging/files/hetzner-floating-ip")
-        .replacing("https://api.hetzner.cloud/v1", with: "\(url)/v1")
-        .replacing("http://169.254.169.254/hetzner/v1/metadata/instance-id", with: "\(url)/id").replacing(
-          "/etc/vipd", with: "/run")
-      for node in cluster.testbed.nodes {
-        try node.install(script, as: "assign")
-        try node.write("s3cret\n", toRun: "hetzner-token")
-        try cluster.start(node.name)
-        try await cluster.holder(is: "n1")
-      }
-
-      let cause = #"notify /run/assign: exit status 22: “{"error": {"code": "unavailable"}}”"#
-      try await cluster.wait(until: "the other node knows of the failure") {
-        try cluster.status("n2").summary?.problems.contains {
-          $0.kind == .failedFollower && $0.severity == .critical
-            && $0.description.hasPrefix("n1: ingress: failing since 2")
-            && $0.description.hasSuffix(cause)
-        } == true
-      }
-      let health = try cluster["n1"].ask("/healthz")
-      #expect(health.status == 503 && health.text.contains(cause))
-      let metrics = try cluster["n1"].ask("/metrics").text
-      #expect(
-        metrics.contains(/vipd_followers_failing_seconds\{.*exit status 22/)
-          && metrics.contains(#"kind="failed_follower""#))
-
-      try api.perform("rm /run/broken")
-      try await cluster.wait(until: "n1 asks again") { try api.shell("ls /run").contains("asked-31") }
-      try #require(try cluster["n1"].ask("/v1/drain", method: "POST").status == 200)
-      try await cluster.wait(until: "n2 has the floating IP") { try api.shell("cat /run/assigned").hasPrefix("32") }
-      try await cluster.wait(until: "n1's program has ended") { try cluster["n1"].shell("pgrep -x curl").isEmpty }
-      try api.perform("rm /run/slow-31")
-      try await cluster.wait(until: "n2 has corrected n1's late call") {
-        try api.shell("cat /run/assigned").contains("31 32")
-      }
-    }
-  }
-
   @Test(
     "keepalived's script runs as root: the newest role wins, the last one may take its time, and it stops without vipd")
   func roles() async throws {

@@ -9,7 +9,7 @@ import Testing
 struct RoutedTests {
   private static let address = "192.0.2.39"
 
-  private static let layout = TestbedLayout(
+  static let layout = TestbedLayout(
     nodes: (1...2).map { .init("web\($0)", [.init(network: "rack\($0)", addresses: ["10.0.\($0).11/24"])]) } + [
       .init("router", (1...3).map { .init("eth\($0 - 1)", network: "rack\($0)", addresses: ["10.0.\($0).1/24"]) })
     ], client: .init("client", [.init(network: "rack3", addresses: ["10.0.3.100/24"])]))

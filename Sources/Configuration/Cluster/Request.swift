@@ -1,0 +1,39 @@
+// An HTTP request that follows the addresses: a call to a cloud's API, or a message.
+
+extension ClusterConfiguration {
+  public struct Request: Sendable, Hashable {
+    /// The server, and the path with its placeholders. The host has none, so nothing that vipd says can send the secret elsewhere.
+    public var url: HTTPCheck
+    public var method = "POST"
+    public var headers: [String: String] = [:]
+    public var body: String?
+    public var secret: Secret?
+    /// For each placeholder of the admin, its value on each node.
+    public var values: [String: [NodeName: String]] = [:]
+    /// Those that count as success. Never empty.
+    public var statuses = [200...299]
+
+    public enum Secret: Sendable, Hashable {
+      case file(String)
+      /// From systemd's `LoadCredential=`.
+      case credential(String)
+    }
+
+    /// The placeholders that vipd fills in, besides `secret`.
+    public static let placeholders = [
+      "address", "addresses", "cluster", "from", "node", "peer", "reason", "role", "virtual_router",
+    ]
+
+    /// Replaces each `${name}`.
+    public static func fill(_ template: String, with value: (String) -> String) -> String {
+      template.replacing(/\$\{(\w+)\}/) { match in value(String(match.1)) }
+    }
+
+    /// The names of those that it uses.
+    var usedPlaceholders: [String] {
+      ([url.target, body ?? ""] + headers.values.sorted()).flatMap { text in
+        text.matches(of: /\$\{(\w+)\}/).map { String($0.1) }
+      }
+    }
+  }
+}

@@ -1,0 +1,104 @@
+// The keys of an HTTP request that follows the addresses.
+
+extension ClusterConfiguration.Request {
+  static let keys = Mapping(
+    path: "virtual_routers.notify.http", title: "A request that follows the addresses",
+    defaults: Self(url: .init(.init(host: "", port: 80))),
+    keys: [
+      Key(
+        "url", \.url, urlFormat, isRequired: true, example: "https://ntfy.sh/my-cluster",
+        "The URL. Its path, the headers, and the body may have placeholders: \(placeholders.map { "`${\($0)}`" }.joined(separator: ", ")), "
+          + "`${secret}`, and the names in `values`."),
+      Key(
+        "method", \.method, ClusterConfiguration.HTTPCheck.methodFormat, example: "PUT",
+        "The HTTP method. Default: `POST`."),
+      Key(
+        "headers", \.headers, headersFormat, example: "{Title: failover}", "The names of headers, each with its value."),
+      Key(
+        "body", \.body, .optional(.anyText), example: #"'{"text": "${node} holds ${address}"}'"#,
+        "The body. If it begins with `{` or `[`, it is sent as JSON, and placeholders are escaped for that."),
+      Key(
+        "secret", \.secret, .optional(Format(read: Secret.keys.read, write: Secret.keys.inline)),
+        example: "{file: /etc/vipd/token}",
+        "Where the value of `${secret}` is. It is read for each request, and never shown."),
+      Key(
+        "values", \.values, .dictionary(of: .dictionary(of: .anyText, by: { NodeName($0) }), by: { $0 }),
+        example: "{server: {web1: 101, web2: 102}}",
+        "Your own placeholders, each with a value for each node."),
+      Key(
+        "status", \.statuses, .oneOrMore(ClusterConfiguration.HTTPCheck.statusFormat), example: "[200-299, 409]",
+        "The status codes that count as success. Default: `200-299`."),
+    ]
+  ) { node, request in
+    if let taken = request.values.keys.first(where: (placeholders + ["secret"]).contains) {
+      throw (node["values"]?[taken] ?? node).error(
+        "vipd fills in '\(taken)' itself", atKey: true, hint: "choose another name")
+    }
+    let known = placeholders + request.values.keys.sorted() + (request.secret == nil ? [] : ["secret"])
+    guard let unknown = request.usedPlaceholders.first(where: { !known.contains($0) }) else { return }
+    throw node.error(
+      "unknown placeholder '${\(unknown)}'",
+      hint: unknown == "secret"
+        ? "add 'secret: {file: PATH}'" : "there are \(known.joined(separator: ", ")); add your own to 'values'")
+  }
+
+  private static let urlFormat = Format<ClusterConfiguration.HTTPCheck> { node in
+    let url = try ClusterConfiguration.HTTPCheck.urlFormat.read(node)
+    if url.service.host.contains("$") { throw node.error("the URL's host cannot have a placeholder") }
+    return url
+  } write: {
+    ClusterConfiguration.HTTPCheck.urlFormat.write($0)
+  }
+
+  /// RFC 9110 §5.1, §5.5
+  private static let headersFormat = Format<[String: String]>.dictionary(
+    of: .string("one line of text") { text in !text.utf8.contains { $0 < 0x20 } },
+    by: { name in
+      name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) } && !name.isEmpty ? name : nil
+    })
+}
+
+extension ClusterConfiguration.Request.Secret {
+  static let keys = Mapping(
+    path: "virtual_routers.notify.http.secret", title: "The secret of a request", defaults: Self.file(""),
+    keys: [
+      Key("file", example: "/etc/vipd/token", "A file that the user vipd-checks can read.") { node, secret in
+        secret = .file(try Format.absolutePath.read(node))
+      } write: { secret, _ in
+        if case .file(let path) = secret { path.yaml } else { nil }
+      },
+      Key(
+        "credential", example: "token", "The name that `LoadCredential=` gives to the secret in vipd-checks@.service."
+      ) { node, secret in
+        secret = .credential(try Format.credentialName.read(node))
+      } write: { secret, _ in
+        if case .credential(let name) = secret { name.yaml } else { nil }
+      },
+    ]
+  ) { node, _ in
+    try node.requireOne(of: ["file", "credential"])
+  }
+}
+
+extension Format {
+  /// A mapping whose keys the admin chooses.
+  ///
+  /// - Parameter parse: nil for a key that is not valid.
+  fileprivate static func dictionary<Name: Sendable, Element>(
+    of format: Format<Element>, by parse: @escaping @Sendable (String) -> Name?
+  ) -> Format where Value == [Name: Element] {
+    Format { node in
+      guard case .mapping(let entries) = node.content else { throw node.mismatch("a mapping (key: value)") }
+      let pairs = try entries.readAll { entry in
+        guard let name = parse(entry.key) else {
+          throw entry.error("\(entry.key.quoted) is not a valid name", atKey: true)
+        }
+        return (name, try format.read(entry))
+      }
+      return Dictionary(pairs) { _, last in last }
+    } write: { all in
+      "{" + all.map { name, element in "\("\(name)".yaml): \(format.write(element))" }.sorted().joined(separator: ", ")
+        + "}"
+    }
+  }
+}
