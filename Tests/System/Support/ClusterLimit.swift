@@ -41,9 +41,12 @@ extension Trait where Self == ClusterLimit {
 
 private actor Slots {
   static let shared = Slots()
+  private static let mostLong = 4
 
   private var free = 16
-  private var freeForLong = 4
+  private var freeForLong = mostLong
+  /// When the long tests have ended, so have the emulator and the simulations, and processor time is left.
+  private var afterLong: Int? = 6
   private var waiting: [(isLong: Bool, test: CheckedContinuation<Void, Never>)] = []
 
   func acquire(isLong: Bool) async {
@@ -56,6 +59,7 @@ private actor Slots {
   func release(isLong: Bool) {
     free += cost(isLong: isLong)
     if isLong { freeForLong += 1 }
+    if isLong, freeForLong == Self.mostLong, !waiting.contains(where: \.isLong) { free += afterLong.take() ?? 0 }
     startNext()
   }
 
