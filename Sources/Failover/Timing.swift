@@ -85,6 +85,10 @@ package enum Timing {
   static let leaseProbe = Duration.milliseconds(10)
   /// A kernel that has answered for the addresses may lose several answers within this time.
   static let leastProbeSilence = Duration.milliseconds(120)
+  /// An address is free if no host has answered for it for this time.
+  static let freeAddressProof = Duration.milliseconds(500)
+  /// The same after another host has had it. That host may sleep, or be slow.
+  static let vacancyProof = Duration.seconds(10)
 
   /// The lease of an address. If possible, it has ended before the peer with the highest priority takes over. At intervals below a second
   /// that is not possible, and the peers wait: see `HolderProbe`.

@@ -29,7 +29,13 @@ struct Vipd: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "With addresses: the time between two advertisements (default: 300ms). A longer one tolerates longer pauses of a host.",
+      "Instead of a file: the addresses that the services of a Docker Swarm can get with the label vipd.address, such as "
+        + "192.168.20.50-192.168.20.99/24. Can be repeated.", valueName: "range"))
+  var labels: [String] = []
+
+  @Option(
+    help: ArgumentHelp(
+      "With addresses or --labels: the time between two advertisements (default: 300ms). A longer one tolerates longer pauses of a host.",
       valueName: "time"))
   var interval: String?
 
@@ -52,7 +58,9 @@ struct Vipd: ParsableCommand {
   @Option(help: .private)
   var helper: HelperKind?
 
-  private var swarmCommand: SwarmCommand? { SwarmCommand(words, interval: interval, keepsConnections: keepConnections) }
+  private var swarmCommand: SwarmCommand? {
+    SwarmCommand(words, ranges: labels, interval: interval, keepsConnections: keepConnections)
+  }
 
   /// The cluster file, or what the arguments say instead.
   var source: ClusterSource {
@@ -60,7 +68,10 @@ struct Vipd: ParsableCommand {
   }
 
   func validate() throws {
-    if words.isEmpty, interval != nil || keepConnections {
+    if keepConnections, swarmCommand?.hasAddresses == false {
+      throw ValidationError("--keep-connections is not for --labels (give a service the label vipd.connections=keep)")
+    }
+    if words.isEmpty, labels.isEmpty, interval != nil || keepConnections {
       throw ValidationError(
         "--interval and --keep-connections need addresses as arguments"
           + " (in a cluster file, give the virtual router `interval: 1s` or `connections: keep`)")
@@ -68,7 +79,9 @@ struct Vipd: ParsableCommand {
     if let swarmCommand {
       // Now, and not after vipd has waited for Docker.
       let diagnostics = ClusterFile.parse(text: swarmCommand.fileText, fileName: "").diagnostics
-      if let error = diagnostics.first(where: { $0.severity == .error }) { throw ValidationError(error.message) }
+      if let error = diagnostics.first(where: { $0.severity == .error }) {
+        throw ValidationError(error.message + (labels.isEmpty ? "" : error.hint.map { " (\($0))" } ?? ""))
+      }
     }
     guard !words.isEmpty, swarmCommand == nil else { return }
     throw ValidationError(

@@ -41,7 +41,15 @@ struct ClusterSummary {
   let cluster: ClusterConfiguration
   let style: TextStyle
 
-  var paragraphs: [String] { [nodes] + cluster.virtualRouters.map { virtualRouter($0) } + leftovers }
+  var paragraphs: [String] { [nodes] + cluster.virtualRouters.map { virtualRouter($0) } + labels + leftovers }
+
+  private var labels: [String] {
+    guard let ranges = cluster.labels?.ranges.map(\.description) else { return [] }
+    return [
+      style("labels", .bold) + ": \(ranges.joined(separator: ", "))\n"
+        + "  a service gets these addresses with the label \(LabeledService.addressLabel)"
+    ]
+  }
 
   /// Settings that `vipctl convert` writes only so that vipd and keepalived can share an election.
   private var leftovers: [String] {

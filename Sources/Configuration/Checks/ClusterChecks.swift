@@ -22,6 +22,7 @@ struct ClusterChecks {
     checkVirtualAddresses()
     checkUnique(cluster.virtualRouters.map(\.name), "virtual router", at: nodes("virtual_routers").map { $0["name"] })
     checkVRIDs()
+    checkLabels()
     checkUnique(
       cluster.virtualRouters.flatMap(\.units), "unit",
       at: nodes("virtual_routers").flatMap { $0["units"]?.elements ?? [] },

@@ -12,8 +12,12 @@ public struct ClusterConfiguration: Sendable, Hashable {
   public var nodes: [Node]
   /// In the file's order. Names are unique.
   public var trackers: [Tracker]
-  /// At least one, in the file's order. Names, VRIDs and addresses are unique.
+  /// In the file's order. At least one, unless there are ``labels``. Names, VRIDs and addresses are unique.
   public var virtualRouters: [VirtualRouter]
+  /// Whether the virtual routers prefer different nodes. Their members have the result.
+  public var spreads = false
+  /// Nil unless the services of a Docker Swarm may ask for addresses. ``LabelTable`` adds their virtual routers.
+  public var labels: Labels?
   public var signing: SigningEntry?
   public var control = Control()
 

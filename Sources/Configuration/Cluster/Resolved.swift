@@ -11,10 +11,9 @@ extension ClusterConfiguration {
       let addresses = nodes[index].addresses
       cluster.nodes[index].addresses = IPFamily.allCases.flatMap { family in addresses.filter { $0.family == family } }
     }
-    for index in virtualRouters.indices {
+    for (index, members) in resolvedMembers.enumerated() {
       let read = virtualRouters[index]
-      cluster.virtualRouters[index].members =
-        read.members.isEmpty ? defaultMembers : PriorityRules.members(read.members.compactMap { node(named: $0.node) })
+      cluster.virtualRouters[index].members = members
       let automatic = cluster.virtualRouters[index].automaticWeight
       cluster.virtualRouters[index].trackers = read.trackers.map { tracked in
         let isPrimary = tracker(named: tracked.tracker)?.isPrimary == true
@@ -34,6 +33,17 @@ extension ClusterConfiguration {
     return cluster
   }
 
+  /// For each virtual router.
+  private var resolvedMembers: [[Member]] {
+    var orders = spread(0..<virtualRouters.count { $0.members.isEmpty }, over: nodes.filter { !$0.isWitness })[...]
+    return virtualRouters.map { router in
+      guard router.members.isEmpty else {
+        return PriorityRules.members(router.members.compactMap { node(named: $0.node) })
+      }
+      return spreads ? PriorityRules.members(orders.removeFirst()) : defaultMembers
+    }
+  }
+
   /// The members of a virtual router without its own list of `nodes`.
   var defaultMembers: [Member] { nodes.filter { !$0.isWitness }.map { Member(node: $0.name, priority: $0.priority) } }
 
@@ -47,7 +57,7 @@ extension ClusterConfiguration {
   }
 
   /// The first address of an IPv6 list is link-local (RFC 9568 §5.2.9): the file's own, or one derived from the VRID.
-  private static func withLinkLocalFirst(_ addresses: [VirtualAddress], vrid: VRID) -> [VirtualAddress] {
+  static func withLinkLocalFirst(_ addresses: [VirtualAddress], vrid: VRID) -> [VirtualAddress] {
     let ipv6 = addresses.filter { $0.address.family == .ipv6 }
     guard !ipv6.isEmpty else { return addresses }
     let ipv4 = addresses.filter { $0.address.family == .ipv4 }

@@ -11,9 +11,11 @@ extension ClusterConfiguration {
       lines.append("  \(tracker.name.rawValue.yaml):")
       lines += Tracker.keys.lines(for: tracker).map { "    \($0)" }
     }
-    lines.append("virtual_routers:")
+    if spreads { lines.append("spread: true") }
+    if let labels { lines.append("labels: \(Labels.keys.inline(labels))") }
+    if !virtualRouters.isEmpty { lines.append("virtual_routers:") }
     for var router in virtualRouters {
-      if router.members == defaultMembers { router.members = [] }
+      if router.members == defaultMembers, !spreads { router.members = [] }
       lines += VirtualRouter.keys.lines(for: router).enumerated().map { ($0 == 0 ? "  - " : "    ") + $1 }
     }
     if let signing { lines += ["signing:"] + SigningEntry.keys.lines(for: signing).map { "  \($0)" } }

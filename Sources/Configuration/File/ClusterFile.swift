@@ -60,7 +60,8 @@ public enum ClusterFile {
       // The list must be the same on all nodes too.
       if followsSwarm, managers != nil {
         for node in root["nodes"]?.elements ?? [] {
-          content += "\(node["name"]?.text ?? "") \(node["address"]?.text ?? "")\n".utf8
+          let addresses = node["address"]?.elements.compactMap(\.text) ?? []
+          content += "\(node["name"]?.text ?? "") \(addresses.joined(separator: ","))\n".utf8
         }
       }
       configuration = try self.configuration(from: root, localOnly: localOnly, problems: &problems)

@@ -9,7 +9,7 @@ public struct SwarmManager: Codable, Sendable, Hashable {
   /// Its ID in the Swarm. Host names are not unique: a host that has left and joined again is listed twice.
   public var id: String
   public var hostName: String
-  /// The address that it advertises, or its label `vipd.address`.
+  /// The address that it advertises, or its label `vipd.address`, which may have several with commas between them.
   public var address: String
   /// Its label `vipd.order`. Managers with one come first.
   public var order: Int?
@@ -52,7 +52,9 @@ extension YAMLNode {
         values.map { value in
           guard value.key == "nodes" else { return value }
           let nodes = Self.nodes(of: managers).map { name, address in
-            value.replacing(.mapping([value.scalar(name, key: "name"), value.scalar(address, key: "address")]))
+            let each = address.split { $0 == "," || $0 == " " }.map { value.scalar(String($0), key: "address") }
+            let addresses = value.scalar(address, key: "address").replacing(.sequence(each))
+            return value.replacing(.mapping([value.scalar(name, key: "name"), addresses]))
           }
           return value.replacing(.sequence(nodes))
         }))
@@ -84,15 +86,21 @@ extension YAMLNode {
   var exampleManagers: [SwarmManager] {
     let virtual = (self["virtual_routers"]?.elements ?? []).flatMap { $0["addresses"]?.elements ?? [] }
       .compactMap { ($0["address"] ?? $0).text }.compactMap { InterfaceAddress($0) }
-    let first = virtual.first { !$0.address.isLinkLocal } ?? valid(InterfaceAddress("192.0.2.0/24"))
+    let ranges = (self["labels"]?["range"] ?? self["labels"])?.elements.compactMap {
+      $0.text.flatMap(AddressRange.init)
+    }
+    let labeled = ranges?.flatMap(\.addresses) ?? []
+    let first = (virtual + labeled).first { !$0.address.isLinkLocal } ?? valid(InterfaceAddress("192.0.2.0/24"))
     let start = first.address.bytes.dropLast()
     let hosts = (UInt8(1)...254).compactMap { IPAddress(bytes: start + [$0]) }
-      .filter { host in !virtual.contains { $0.address == host } }
+      .filter { host in !(virtual + labeled).contains { $0.address == host } }
     let near = hosts.filter { first.network(contains: $0) }
     let named = Set(elements.flatMap(\.mentionedNodes))
     let names = (named.sorted() + (1...3).map { "manager\($0)" }.filter { !named.contains($0) }).prefix(
       max(3, named.count))
-    return zip(names, near.count < names.count ? hosts : near).map {
+    // A range for labels may fill the whole network.
+    let elsewhere = (1...names.count).compactMap { IPAddress("192.0.2.\($0)") }
+    return zip(names, [near, hosts].first { $0.count >= names.count } ?? elsewhere).map {
       SwarmManager(id: $0, hostName: $0, address: "\($1)", joined: $0)
     }
   }

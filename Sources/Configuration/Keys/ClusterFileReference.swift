@@ -43,6 +43,7 @@ public struct ClusterFileReference: Sendable {
       Section(ClusterConfiguration.Request.Secret.keys),
       Section(Preemption.keys),
       Section(ClusterConfiguration.Password.keys),
+      Section(ClusterConfiguration.Labels.keys),
       Section(SigningEntry.keys),
       Section(ClusterConfiguration.Control.keys),
     ]

@@ -37,13 +37,21 @@ extension ClusterConfiguration {
         cluster.trackers = try Tracker.readAll(node)
       },
       Key(
-        "virtual_routers", isRequired: true,
+        "virtual_routers", isRequired: true, alternative: "labels",
         example: "[{name: ingress, vrid: 12, addresses: [10.0.10.39/24], track: [docker]}]",
-        "The list of virtual routers: each has a VRID, and addresses that always move together."
+        "The list of virtual routers: each has a VRID, and addresses that always move together. A file with `labels` may have none."
       ) { node, cluster in
         cluster.virtualRouters = try node.readElements(VirtualRouter.keys.read)
         guard !cluster.virtualRouters.isEmpty else { throw node.error("'virtual_routers' is empty") }
       },
+      Key(
+        "spread", \.spreads, .boolean, example: "true",
+        "`true`: the virtual routers take the nodes in turn, so that each node holds some. Those with their own list of `nodes` "
+          + "keep it. Default: all prefer the first node."),
+      Key(
+        "labels", \.labels, .optional(.mapping(Labels.keys)), example: "192.168.20.50-192.168.20.99/24",
+        "The addresses that a service of the Docker Swarm can get with the label `vipd.address`. A range, a list, or a mapping."
+      ),
       Key(
         "signing", example: "{keys: {1: {file: /etc/vipd/key}}}",
         "Signs advertisements like keepalived's `auth_hmac`, and everything else that the nodes send to each other."

@@ -7,6 +7,8 @@ struct Key<Target>: Sendable {
   let name: String
   /// A file without a required key is invalid.
   let isRequired: Bool
+  /// Another key, with which a required one may be missing.
+  let alternative: String?
   /// A value that an admin could write.
   let example: String
   /// For the documentation. Text in back-quotes is what an admin types.
@@ -16,12 +18,13 @@ struct Key<Target>: Sendable {
   let write: @Sendable (Target, Target) -> String?
 
   init(
-    _ name: String, isRequired: Bool = false, example: String, _ meaning: String,
+    _ name: String, isRequired: Bool = false, alternative: String? = nil, example: String, _ meaning: String,
     read: @escaping @Sendable (YAMLNode, inout Target) throws -> Void,
     write: @escaping @Sendable (Target, Target) -> String? = { _, _ in nil }
   ) {
     self.name = name
     self.isRequired = isRequired
+    self.alternative = alternative
     self.example = example
     self.meaning = meaning
     self.read = read
@@ -68,7 +71,7 @@ struct Mapping<Target: Sendable>: Sendable {
       let example = "for example: \(key.name): \(key.example)"
       if let value = node[key.name] {
         problems.collect(hint: example) { try key.read(value, &target) }
-      } else if key.isRequired, !misspelled.contains(key.name) {
+      } else if key.isRequired, !misspelled.contains(key.name), key.alternative.flatMap({ node[$0] }) == nil {
         problems.error("missing key '\(key.name)'", at: node.position, hint: example)
       }
     }

@@ -116,7 +116,7 @@ extension ClusterConfiguration.VirtualRouter {
   private static let memberFormat = Format<NodeName>.name()
     .map({ ClusterConfiguration.Member(node: $0, priority: .addressOwner) }, back: { $0.node })
 
-  private static let intervalFormat = Format<AdvertisementInterval> { node in
+  static let intervalFormat = Format<AdvertisementInterval> { node in
     let centiseconds = try Format.duration(.milliseconds(10) ... .milliseconds(40_950)).read(node) / .milliseconds(10)
     guard let whole = Int(exactly: centiseconds), let interval = AdvertisementInterval(centiseconds: whole) else {
       throw node.mismatch("a multiple of 10ms")

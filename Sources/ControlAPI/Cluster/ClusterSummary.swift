@@ -50,16 +50,18 @@ public struct AddressSummary: Codable, Sendable, Hashable {
   public var isReady: Bool
   /// Why the next node is not ready, or why there is none.
   public var reason: String?
+  /// The service whose label has asked for the address.
+  public var service: String?
 
   enum CodingKeys: String, CodingKey {
-    case addresses, holders, next, reason
+    case addresses, holders, next, reason, service
     case virtualRouter = "virtual_router"
     case since = "since_seconds"
     case isReady = "ready"
   }
 
-  /// `10.0.10.39`, or the virtual router's name if its addresses are not known.
-  public var title: String { addresses.first ?? virtualRouter }
+  /// `10.0.10.39` or `10.0.10.53 (dns)`, or the virtual router's name if its addresses are not known.
+  public var title: String { addresses.first.map { $0 + (service.map { " (\($0))" } ?? "") } ?? virtualRouter }
 
   /// `web2 is next, and ready`
   public var outlook: String {

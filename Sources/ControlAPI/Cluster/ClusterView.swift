@@ -63,7 +63,8 @@ package struct ClusterView {
   package var summary: ClusterSummary {
     let addresses = routers.map(summary)
     let nodeProblems = isCutOff ? [cutOffProblem] + problems(of: status.node) : nodes.flatMap { problems(of: $0.node) }
-    return ClusterSummary(problems: addresses.flatMap(problems) + nodeProblems, addresses: addresses)
+    return ClusterSummary(
+      problems: addresses.flatMap(problems) + (status.labels?.problems ?? []) + nodeProblems, addresses: addresses)
   }
 }
 
@@ -91,6 +92,7 @@ extension ClusterView {
     var summary = AddressSummary(
       virtualRouter: router, addresses: global.isEmpty ? shown.uniqued : global, holders: holders,
       since: members.first { $0.node == holders.first && $0.role.state == .active }?.since, next: nil, isReady: false)
+    summary.service = own.first?.service
     guard let holder = holders.first else { return summary }
     if own.first?.primaryTracker != nil {
       summary.isReady = members.contains { $0.node != holder && !isSilent($0.node) }
@@ -146,10 +148,21 @@ extension ClusterView {
     let others = nodes.map(\.node).filter { $0 != holder }
     let silent = others.filter(isSilent)
     if silent.count == others.count { return "\(silent.inWords) \(silent.count == 1 ? "does" : "do") not answer" }
+    if silent.isEmpty, let causes = sharedCauses(of: others, in: router) { return causes }
     let reasons = others.compactMap { node in
       isSilent(node) ? "\(node) does not answer" : member(node, in: router)?.role.problem.map { "\(node): \($0)" }
     }
     return reasons.isEmpty ? "no other node participates" : reasons.joined(separator: "; ")
+  }
+
+  /// For the address of a service, which most nodes cannot hold for the same reason: `n2 and n3: no healthy container`.
+  private func sharedCauses(of nodes: [String], in router: String) -> String? {
+    guard status.virtualRouters.contains(where: { $0.name == router && $0.service != nil }) else { return nil }
+    let causes = nodes.compactMap { node in member(node, in: router)?.role.problem.map { (node: node, text: $0) } }
+    let lines = causes.map(\.text).uniqued.map { text in
+      "\(causes.filter { $0.text == text }.map(\.node).inWords): \(text)"
+    }
+    return lines.isEmpty ? nil : lines.joined(separator: "; ")
   }
 
   /// What a node and the holder report differently. Shortly after a change, one of the reports may be older than the change.
@@ -234,6 +247,7 @@ extension ClusterView {
 
   /// Why no node holds the addresses.
   private func desertion(in router: String) -> String {
+    if let causes = sharedCauses(of: nodes.map(\.node), in: router) { return " (\(causes))" }
     let causes = nodes.compactMap { node in member(node.node, in: router)?.role.problem.map { "\(node.node): \($0)" } }
     return causes.isEmpty ? " now" : " (\(causes.joined(separator: "; ")))"
   }

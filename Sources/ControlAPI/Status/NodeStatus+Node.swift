@@ -92,13 +92,15 @@ private struct StatusReport {
       conflicts: router.splitBrain.count, problem: problem(of: router), isCutOff: router.blocker?.isCutOff,
       oneWayLinks: links.map { OneWayLinkStatus($0) }, settings: isBrief ? nil : configuration.settings.lines,
       majority: router.quorum.map { MajorityStatus($0.majority, at: now) },
-      primaryTracker: configuration.trackers.first(where: \.isPrimary)?.tracker)
+      primaryTracker: configuration.trackers.first(where: \.isPrimary)?.tracker, service: configuration.service)
   }
 
   /// Why this node is not fit to hold the addresses; nil if it is. A failed tracker matters only to the virtual routers that use it.
   private func problem(of router: Router) -> String? {
     if router.isWitness { return "it only votes" }
     if case .drained? = router.blocker { return "it is drained" }
+    if router.lacksContainer { return "no healthy container" }
+    if router.isOccupied { return "refused, because another host answers for it" }
     if case .notPrimary(let name)? = router.blocker {
       return "it is not the primary" + (trackers.first { $0.name == name }.map { ": \($0.detail)" } ?? "")
     }

@@ -51,10 +51,12 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var drain: DrainStatus?
   /// Whether the host's clock was set.
   public var clock: ClockStatus?
+  /// Nil unless services may ask for addresses with labels.
+  public var labels: LabelStatus?
 
   enum CodingKeys: String, CodingKey {
     case cluster, node, version, trackers, peers, addresses, nodes, summary, health, configuration, pid, strays, drain
-    case clock, followers, signing, fingerprint, connections, silences
+    case clock, followers, signing, fingerprint, connections, silences, labels
     case nodeNames = "node_names"
     case uptime = "uptime_seconds"
     case virtualRouters = "virtual_routers"
@@ -62,6 +64,15 @@ public struct NodeStatus: Codable, Sendable, Hashable {
     case addressConflicts = "address_conflicts"
     case unknownSenders = "unknown_senders"
   }
+}
+
+/// What the labels of services may ask for, and what was refused.
+public struct LabelStatus: Codable, Sendable, Hashable {
+  /// `192.168.20.50-192.168.20.99/24`
+  public var ranges: [String]
+  public var problems: [Problem]
+
+  package init(ranges: [String], problems: [Problem]) { (self.ranges, self.problems) = (ranges, problems) }
 }
 
 /// Whether a node can hold its addresses.

@@ -69,10 +69,12 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var majority: MajorityStatus?
   /// The tracker that passes only on a database's primary; nil if the addresses follow none.
   public var primaryTracker: String?
+  /// The service whose label has made it; nil for one of the cluster file.
+  public var service: String?
 
   enum CodingKeys: String, CodingKey {
     case name, family, vrid, interface, state, priority, reason, addresses, transitions, discarded, adjustments,
-      conflicts, problem, settings, majority
+      conflicts, problem, settings, majority, service
     case isCutOff = "cut_off"
     case primaryTracker = "primary_tracker"
     case oneWayLinks = "one_way_links"

@@ -25,13 +25,12 @@ package final class ClusterSource: Sendable {
     fixed = text
   }
 
-  /// The virtual addresses of a vipd that has arguments instead of a file; nil for a file.
+  /// The virtual addresses of a vipd that has arguments instead of a file, and the first one of each range; nil for a file.
   var arguments: [InterfaceAddress]? {
+    guard let fixed else { return nil }
     // Without the Swarm's managers, the text is read with made-up ones.
-    fixed.map { text in
-      (try? ClusterFile.parse(text: text, fileName: name).get())?.virtualRouters.flatMap(\.addresses).map(\.address)
-        ?? []
-    }
+    guard let file = ClusterFile.parse(text: fixed, fileName: name).configuration else { return [] }
+    return file.virtualRouters.flatMap(\.addresses).map(\.address) + (file.labels?.ranges.map { $0.addresses[0] } ?? [])
   }
 
   func outcome() throws(ControlFailure) -> ClusterFile.Outcome {

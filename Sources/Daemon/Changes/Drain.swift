@@ -2,6 +2,7 @@
 // only if no other node can; with --force it holds none. A drain survives a restart of vipd. It ends after the given time, whatever
 // happens to the host and its clock, or with `vipctl resume`, or, if it has no time, with the host's next boot.
 
+import Configuration
 import ControlAPI
 import Dispatch
 import Failover
@@ -91,7 +92,7 @@ extension NodeDriver {
     }
     let handover = held.isEmpty ? "it held no address" : "\(names(held)) handed over"
     let end = request.duration.map { "for \($0.inWords)" } ?? "until `vipctl resume`"
-    let takesNone = request.isForced || node.routers.allSatisfy(\.isWitness)
+    let takesNone = request.isForced || configuration.labels == nil && node.routers.allSatisfy(\.isWitness)
     let rest = takesNone ? "it takes no address" : "it takes an address only if no other node can"
     return "\(setup.node) is drained \(end): \(handover), and \(rest)\(leftoverWarning)\(await saveWarning)"
   }
@@ -106,8 +107,12 @@ extension NodeDriver {
   private func obstacleToWaiting() async -> String? {
     // With a majority, it waits until the other nodes have one.
     let withoutKey = node.configurations.filter { !$0.keepsConnections && $0.majority == nil }
-    let concerned =
-      withoutKey.count == node.configurations.count ? withoutKey : withoutKey.filter { node.routers.isActive($0.vrid) }
+    let concerned = withoutKey.filter { router in
+      node.routers.isActive(router.vrid) || withoutKey.count == node.configurations.count && router.service == nil
+    }
+    if let service = concerned.lazy.compactMap(\.service).first {
+      return "--wait needs the label \(LabeledService.connectionsLabel)=keep for the service \(service)"
+    }
     guard concerned.isEmpty else {
       let key =
         setup.source.path == nil

@@ -41,7 +41,7 @@ extension NodeDriver {
     }
     let moving = known.filter { router in
       wanted.isEmpty
-        ? successor == name.rawValue || router.families.contains { $0.peers.contains { $0.node == successor } }
+        ? mayHold(successor, router)
         : wanted.contains(where: router.isCalled)
     }
     guard !moving.isEmpty else { throw ControlFailure("\(successor): it shares no address with \(name)") }
@@ -50,6 +50,11 @@ extension NodeDriver {
       throw ControlFailure("\(router.name): \(obstacle)")
     }
     return moving
+  }
+
+  private func mayHold(_ successor: String, _ router: VirtualRouterConfiguration) -> Bool {
+    let isMember = successor == name.rawValue || router.families.contains { $0.peers.contains { $0.node == successor } }
+    return isMember && !checks.lacksContainer(successor, in: router.vrid)
   }
 
   /// A holder without vipd is replaced after Active_Down_Interval. And the units must stop.
@@ -71,6 +76,6 @@ extension NodeDriver {
 
 extension VirtualRouterConfiguration {
   fileprivate func isCalled(_ word: String) -> Bool {
-    name == word || addresses.contains { $0.address.address == IPAddress(word) }
+    name == word || settings.service == word || addresses.contains { $0.address.address == IPAddress(word) }
   }
 }

@@ -61,12 +61,12 @@ extension NodeDriver {
     }
     do throws(ControlFailure) {
       let loaded = try await readFile().get()
-      try examine(loaded.cluster)
+      try examine(labelTable(for: loaded.cluster).cluster)
       await checkTrackers(of: loaded.cluster)
       await stopAllUnits(except: loaded.cluster.virtualRouters(for: setup.node).map(\.vrid))
       guard !isStopping else { throw stopping }
       // Again, because the host may have changed in the meantime.
-      try examine(loaded.cluster)
+      try examine(labelTable(for: loaded.cluster).cluster)
       let message = put(loaded)
       await worker.finish()
       return .success(message)
@@ -109,7 +109,8 @@ extension NodeDriver {
   private func put(_ loaded: LoadedConfiguration) -> String {
     let old = configuration
     let before = node.configurations
-    configuration = loaded.cluster
+    adopt(labelTable(for: loaded.cluster))
+    watchLabels()
     digest = loaded.digest
     loadedAt = .now()
     lastRejection = nil
@@ -117,7 +118,8 @@ extension NodeDriver {
     adoptTrackers()
     let reports = trackers.running.compactMapValues(\.lastReport)
     let results = reports.compactMapValues { report in report.isUp.map { TrackerResult(report, isUp: $0) } }
-    handle(.file(loaded.cluster.virtualRouters(for: setup.node), trackers: results))
+    let containers = labels.results(for: configuration)
+    handle(.file(configuration.virtualRouters(for: setup.node), trackers: results.merging(containers) { $1 }))
     updateFollowers(because: "the cluster file has changed")
     rearm()
 

@@ -139,6 +139,9 @@ enum PrometheusMetrics {
     page.add("virtual_address_installed", "Whether this host's kernel holds the virtual address.", addresses) {
       $1.installed
     }
+    let services = addresses.each({ router, _ in [router.service].compactMap(\.self) }) { ["service": $0] }
+    page.add(
+      "service_address_info", "Always 1; the labels name the Swarm service that has asked for an address.", services)
     page.add("virtual_router_transitions_total", "Changes of state.", all) { $0.transitions }
     page.add(
       "virtual_router_advertisements_sent_total", "Advertisements sent. One that goes to several peers counts once.",

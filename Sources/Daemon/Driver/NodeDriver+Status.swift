@@ -49,7 +49,7 @@ extension NodeDriver: ControlSource {
   private func snapshot(isBrief: Bool, at now: Instant) -> Snapshot {
     Snapshot(
       setup: setup, configuration: configuration, node: node.snapshot(), trackers: trackers.running,
-      followers: followers,
+      followers: followers, labels: labels,
       startedAt: startedAt, loadedAt: loadedAt, digest: digest, rejected: lastRejection, absence: absence,
       timerDelay: timerDelay, clock: clockSteps.status(at: now), unexamined: host.unsampledRejections,
       droppedEnvelopes: host.droppedEnvelopes, portFailure: portFailure, isBrief: isBrief,
@@ -65,6 +65,7 @@ private struct Snapshot: Sendable {
   var node: Node
   var trackers: [String: TrackerTask]
   var followers: [String: Followers]
+  var labels: LabelState
   var startedAt: Instant
   var loadedAt: Instant
   var digest: String
@@ -91,6 +92,9 @@ private struct Snapshot: Sendable {
     status.strays?.unexamined = Int(clamping: unexamined)
     status.strays?.unsigned = node.members.rejected + droppedEnvelopes
     status.clock = clock
+    status.labels = configuration.labels.map {
+      LabelStatus(ranges: $0.ranges.map(\.description), problems: labels.problems)
+    }
     status.connections = setup.connections?.status
     status.health.problems += portProblems + keepalivedProblems + meshProblems + (status.connections?.problems ?? [])
     return status

@@ -47,7 +47,7 @@ actor NodeDriver {
   /// Makes all decisions.
   var node: Node
 
-  // The current file.
+  // The current file, with the virtual routers of labels.
   var configuration: ClusterConfiguration
   var digest: String
   var loadedAt: Instant
@@ -58,6 +58,7 @@ actor NodeDriver {
   /// State that survives a restart.
   var saved: SavedState
   var trackers = TrackerTasks()
+  var labels = LabelState()
   private(set) var helpers: [HelperKind: HelperLink] = [:]
   /// By the virtual router's name.
   var followers: [String: Followers] = [:]
@@ -93,7 +94,6 @@ actor NodeDriver {
     self.loop = loop
     self.host = host
     worker = try AddressWorker(host: host, connections: setup.connections, logger: setup.logger)
-    configuration = setup.configuration.cluster
     digest = setup.configuration.digest
     history = setup.history
     let now = Instant.now()
@@ -103,8 +103,11 @@ actor NodeDriver {
     let memory = saved.members ?? MemberMemory(privateKey: .random())
     // `saveNode` writes it before any member can pin the new key.
     if saved.members == nil { (saved.members, saved.node) = (memory, nil) }
+    let table = LabelTable(
+      setup.configuration.cluster, saved.labels, on: saved.labels == nil ? [] : try host.interfaces())
+    (configuration, labels.refusals) = (table.cluster, table.problems)
     node = Node(
-      name: setup.node.rawValue, configurations: setup.configuration.cluster.virtualRouters(for: setup.node),
+      name: setup.node.rawValue, configurations: table.cluster.virtualRouters(for: setup.node),
       memory: memory, seed: .random(in: 0 ... .max))
   }
 
@@ -145,6 +148,7 @@ extension NodeDriver {
     readClock()
     saveNode()
     startTrackers()
+    watchLabels()
     recallDrain(at: .now())
     handle(.start(interfaces))
     updateFollowers(because: "vipd has started without the addresses") { $0.needsMajority }

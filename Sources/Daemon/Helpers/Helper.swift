@@ -122,7 +122,9 @@ extension Helper {
         followers[id]?.follower.follow(abandoned.contains(id) ? assignment.abandoned : assignment)
       case .swarm where kind == .docker: tasks[id] = Task { await SwarmMembership.watch { report(.swarm($0)) } }
       case .mesh where kind == .docker: tasks[id] = Task { await RoutingMesh.watch { report(.mesh($0)) } }
-      case .swarm, .mesh: throw ControlFailure("it does not ask Docker")
+      case .labels(let names) where kind == .docker:
+        tasks[id] = Task { await LabelWatch(names: names) { report(.labels($0)) }.run() }
+      case .swarm, .mesh, .labels: throw ControlFailure("it does not ask Docker")
       }
     } catch {
       refused[id] = message

@@ -40,6 +40,10 @@ enum Job: Codable, Sendable {
   case swarm
   /// Report the services in the routing mesh every few seconds.
   case mesh
+  /// Report the services with labels, and this host's containers, whenever they change.
+  ///
+  /// - Parameter names: the services that had a label when the Swarm last answered.
+  case labels(names: [String])
 
   enum Result: Codable, Sendable {
     case tracker(TrackerReport)
@@ -48,6 +52,7 @@ enum Job: Codable, Sendable {
     case swarm(SwarmMembership)
     /// Nil if the Swarm does not answer now.
     case mesh([MeshService]?)
+    case labels(LabelReport)
     /// It is tried again.
     case failed(String)
   }
@@ -60,6 +65,7 @@ enum Job: Codable, Sendable {
     case (.follow(var order), _):
       order.isDone = if case .followed = result { true } else { false }
       return .follow(order)
+    case (.labels(let names), .labels(let report)): return .labels(names: report.services?.map(\.name) ?? names)
     default: return self
     }
   }

@@ -219,7 +219,7 @@ extension TrackerReport {
     case .failed(let cause):
       self.init(pending: tracker)
       (isUp, detail) = (false, cause)
-    case .followed, .swarm, .mesh: return nil
+    case .followed, .swarm, .mesh, .labels: return nil
     }
   }
 }

@@ -22,6 +22,7 @@ struct SavedState: Codable, Sendable, Hashable {
   var members: MemberMemory?
   /// The services in Swarm's routing mesh that trackers check. A Swarm without a leader cannot tell the next vipd.
   var meshServices: [MeshService]?
+  var labels: SavedLabels?
 }
 
 extension SavedState {
@@ -39,7 +40,7 @@ extension SavedState {
     var state = SavedState()
     var losses: [String] = []
 
-    private enum Key: CodingKey { case node, boot, drain, members, meshServices }
+    private enum Key: CodingKey { case node, boot, drain, members, meshServices, labels }
     private enum MemberKey: CodingKey { case privateKey, publicKeys, others, isComplete, chosen, wasStopped, voters }
 
     init(from decoder: any Decoder) throws {
@@ -48,6 +49,7 @@ extension SavedState {
       state.boot = read(.boot, in: file, "the boot ID")
       state.drain = read(.drain, in: file, "a drain, which has now ended")
       state.meshServices = read(.meshServices, in: file, "the services in Swarm's routing mesh")
+      state.labels = read(.labels, in: file, "the services' labels, until the Swarm answers")
       guard file.contains(.members) else { return }
       guard let members = try? file.nestedContainer(keyedBy: MemberKey.self, forKey: .members) else {
         losses.append("this node's key, and all that it knew about the members")

@@ -16,6 +16,12 @@ package struct CommandChecks {
   package func rejection(of configurations: [VirtualRouterConfiguration]) -> String? {
     for configuration in configurations {
       if let (address, old) = addressOfAnotherRouter(in: configuration, file: configurations) {
+        if let service = configuration.service,
+          node.configurations.contains(where: { $0.name == old && $0.service != nil })
+        {
+          return "\(address) of the service \(service) would lose its VRID to another address"
+            + " (choose another VRID or range, or remove the service's label first)"
+        }
         return "\(address) would change from \(old) to \(configuration.name), and two nodes could hold it meanwhile"
           + " (first remove it from the file and reload all nodes, then add it to \(configuration.name) and reload them again; a restart is no safer)"
       }
@@ -90,11 +96,12 @@ package struct CommandChecks {
     guard let router = node.routers[vrid] else { return "there is no such virtual router" }
     let name = router.nodeName
     if router.isWitness { return "\(name) only votes (run this on a node that can hold the addresses)" }
-    if router.role == .initialize { return "\(name) does not participate" }
+    if router.role == .initialize, !router.lacksContainer { return "\(name) does not participate" }
     let priorities = router.configuration.families.flatMap(\.peers).compactMap(\.healthyPriority)
     if max(priorities.max() ?? .least, router.configuration.priority) >= .chosen {
       return "a node with priority 254 or 255 would take it back (use lower ones in the cluster file)"
     }
+    if lacksContainer(successor, in: vrid) { return "\(successor) has no healthy container of the service" }
     if successor == name { return router.participation.isFit ? nil : "\(name) is not healthy" }
     guard let member = node.members.first(where: { $0.node == successor }), mayHold(member, in: router) else {
       return "\(successor) is not one of the nodes that can hold it"
@@ -103,6 +110,12 @@ package struct CommandChecks {
       return "\(successor) does not answer, or runs another VRRP implementation"
     }
     return weakness(of: state)
+  }
+
+  /// Whether a label has made this virtual router, and a node says that it does not participate.
+  package func lacksContainer(_ name: String, in vrid: VRID) -> Bool {
+    guard let router = node.routers[vrid], router.configuration.service != nil else { return false }
+    return name == router.nodeName ? router.lacksContainer : router.members[name]?.report.fitness.priority == 0
   }
 
   /// Whether a node holds the addresses, as far as this node knows.

@@ -22,6 +22,7 @@ package struct Diagnosis {
     switch router.site.lostLink ?? router.blocker {
     // A drain is a problem of the whole node, and being a replica is none.
     case nil, .drained?, .notPrimary?: break
+    case _ where router.lacksContainer: break
     case let blocker?: problems.append(blocker.problem)
     }
     if let failure = router.site.vrrpFailure {

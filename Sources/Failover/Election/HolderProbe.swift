@@ -6,6 +6,7 @@
 // - If the host answers, but no longer for the addresses, the lease has ended, and the Backup does not wait for its timer.
 //
 // Any host can answer for an address. So an answer counts only if the holder's own address is answered for too, and only during one lease.
+// Addresses that must be free are the exception: while no holder is known, each answer counts.
 
 import NetworkTypes
 import VRRP
@@ -17,6 +18,7 @@ struct HolderProbe: Sendable {
   private let leaseEnd: ClosedRange<Instant>
   /// Whether the end of the lease is worth watching: the holder is known, and its addresses have one.
   private let watchesLease: Bool
+  let mustBeFree: Bool
 
   private(set) var nextQuestion: Instant
   private var lastQuestion: Instant?
@@ -27,12 +29,16 @@ struct HolderProbe: Sendable {
   /// How often in a row the kernel has answered only for its own address.
   private var misses = 0
   private var vacancy: Instant?
+  /// Whether a host has answered for longer than a lease lasts.
+  private(set) var isOccupied = false
 
   /// One or two answers may be lost.
   private static let neededMisses = 4
 
   /// - Parameter isLeased: whether the holder is known, and the kernel removes its addresses.
-  init(since: Instant, interval: AdvertisementInterval, version: VRRPVersion, isLeased: Bool) {
+  init(since: Instant, interval: AdvertisementInterval, version: VRRPVersion, isLeased: Bool, mustBeFree: Bool = false)
+  {
+    self.mustBeFree = mustBeFree
     let end = Timing.leaseEnd(version, at: interval)
     (self.since, self.interval, watchesLease) = (since, interval, isLeased)
     leaseEnd = since + end.lowerBound...since + end.upperBound
@@ -66,7 +72,8 @@ struct HolderProbe: Sendable {
 
   private var patienceEnd: Instant? {
     let afterAnswer = lastAnswer.map { $0 + max(interval.duration / 2, Timing.leastProbeSilence) } ?? since
-    return unansweredSince.map { max($0 + interval.duration / 2, afterAnswer) }
+    let proof = isOccupied ? Timing.vacancyProof : mustBeFree ? Timing.freeAddressProof : .zero
+    return unansweredSince.map { max($0 + max(interval.duration / 2, proof), afterAnswer) }
   }
 
   /// Call this at ``nextQuestion``, and then ask the kernels.
@@ -86,7 +93,7 @@ struct HolderProbe: Sendable {
     lastQuestion = now
     let asksMembers = nextHello <= now
     if asksMembers {
-      nextHello = now + interval.duration / 4
+      nextHello = now + (isOccupied ? Timing.helloInterval : interval.duration / 4)
       unansweredSince = unansweredSince ?? now
     }
     nextQuestion = nextHello
@@ -95,15 +102,18 @@ struct HolderProbe: Sendable {
     if watchesLease, isHostAlive, now < leaseEnd.upperBound {
       nextQuestion = min(nextHello, max(now + pause, leaseEnd.lowerBound))
     }
-    return asksMembers
+    return asksMembers && !isOccupied
   }
 
   /// For how long an answer for the holder's own address shows that its host is alive: two questions.
   var hostMemory: Duration { max(interval.duration * 3 / 5, Timing.leaseProbe * 2) }
 
   /// The holder's kernel has answered for the addresses.
-  mutating func noteAnswer(at now: Instant) {
-    guard now < leaseEnd.upperBound else { return }
+  ///
+  /// - Parameter isAssumed: whether this node only cannot see answers now.
+  mutating func noteAnswer(isAssumed: Bool = false, at now: Instant) {
+    guard now < leaseEnd.upperBound || mustBeFree && (!isAssumed || isOccupied) else { return }
+    isOccupied = now >= leaseEnd.upperBound
     (lastAnswer, unansweredSince, vacancy) = (now, nil, nil)
   }
 }

@@ -53,3 +53,21 @@ extension Blocker {
     }
   }
 }
+
+extension Router {
+  /// Whether this node does not participate only because the service of a label has no healthy container here. That is normal.
+  package var lacksContainer: Bool { blocker.map(configuration.lacksContainer) ?? false }
+}
+
+extension VirtualRouterConfiguration {
+  fileprivate func lacksContainer(_ blocker: Blocker) -> Bool {
+    switch blocker {
+    case .trackerDown, .trackerUnchecked: settings.service != nil
+    default: false
+    }
+  }
+
+  func sentence(for blocker: Blocker) -> String {
+    lacksContainer(blocker) ? "no healthy container of \(settings.service ?? name) is known here" : blocker.sentence
+  }
+}

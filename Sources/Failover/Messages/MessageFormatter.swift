@@ -41,7 +41,7 @@ public struct MessageFormatter {
     case .unheard(let other):
       "\(name(of: other.address)) stays Active with priority \(other.priority.fieldValue), because it does not receive this"
         + " node or does not have it in its file; leaving the addresses to it until it does"
-    case .blocker(let blocker): blocker.sentence
+    case .blocker(let blocker): configuration.sentence(for: blocker)
     case .absence(let absence):
       "vipd stood still for \(absence.inWords), so another node may have taken over"
     case .noMajority: "no majority of the nodes has renewed the lease (when_cut_off: release)"
@@ -68,7 +68,7 @@ public struct MessageFormatter {
 
   private func protocolStanding(of router: Router) -> String {
     switch router.role {
-    case .initialize: return (router.blocker ?? .stopped).sentence
+    case .initialize: return configuration.sentence(for: router.blocker ?? .stopped)
     case .backup: return router.blocker?.sentence ?? backupStanding(router)
     case .active:
       let problem = router.blocker.map { "; " + $0.sentence } ?? failedTrackers(router.participation.health)
@@ -93,6 +93,7 @@ public struct MessageFormatter {
     if router.election.candidacy != nil, let majority = router.quorum?.majority {
       return "waits for a majority: \(majority.obstacle(at: now))"
     }
+    if router.isOccupied { return "another host answers for the address" }
     guard let active = router.election.holder else {
       let rest = max(.zero, (router.election.router.deadline ?? now) - now)
       return "no advertisement yet; becomes Active in \(rest.inWords) unless one arrives"

@@ -7,8 +7,16 @@ extension VirtualRouterConfiguration {
   /// The index of the virtual router that this one continues after a change of the file: the one with the same VRID or, if its
   /// VRID was changed, the one with the same name.
   func predecessor(in old: [VirtualRouterConfiguration], file: [VirtualRouterConfiguration]) -> Int? {
-    old.firstIndex { $0.vrid == vrid }
-      ?? old.firstIndex { old in old.name == name && !file.contains { $0.vrid == old.vrid } }
+    old.firstIndex { $0.vrid == vrid && mayInherit(from: $0) }
+      ?? old.firstIndex { old in
+        (old.name == name || settings.service != nil && old.service != nil) && !file.contains { $0.vrid == old.vrid }
+          && mayInherit(from: old)
+      }
+  }
+
+  /// A holder would install a new address without asking whether it is free.
+  private func mayInherit(from old: VirtualRouterConfiguration) -> Bool {
+    addresses.last == old.addresses.last || ![self, old].contains(where: \.settings.takesOnlyFreeAddresses)
   }
 }
 

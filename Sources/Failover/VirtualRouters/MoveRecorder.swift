@@ -127,10 +127,13 @@ extension Router {
     case nil: return failures
     case .stopped: return "vipd on \(nodeName) was stopped"
     case .drained: return "an admin drained \(nodeName)"
+    case .removed where configuration.service != nil: return "its service or its label was removed"
     case .removed, .reconfigured: return "the cluster file of \(nodeName) changed"
     case .interfaceDown(let interface): return "\(interface) of \(nodeName) lost its link"
     case .notPrimary(let tracker):
       return "\(nodeName) is no longer the primary" + (conditions.trackers[tracker]?.detail.map { ": \($0)" } ?? "")
+    case .trackerDown(let tracker) where lacksContainer:
+      return "the container on \(nodeName) " + (conditions.trackers[tracker]?.detail ?? "has failed")
     case .trackerDown, .unhealthy: return failures ?? "a check failed on \(nodeName)"
     case let blocker?: return "\(nodeName): \(blocker.sentence)"
     }

@@ -531,6 +531,9 @@ extension Router {
 // MARK: - A silent holder
 
 extension Router {
+  /// Whether this node would take over if another host did not have the addresses.
+  package var isOccupied: Bool { probe?.isOccupied == true }
+
   /// Whether ``ask(hostAnswer:pause:_:at:)`` is due.
   func mustAsk(at now: Instant) -> Bool {
     guard let silence = election.silence else { return false }
@@ -554,7 +557,8 @@ extension Router {
     var next =
       probe
       ?? HolderProbe(
-        since: silence.since, interval: silence.interval, version: configuration.version, isLeased: isLeased)
+        since: silence.since, interval: silence.interval, version: configuration.version, isLeased: isLeased,
+        mustBeFree: configuration.takesOnlyFreeAddresses && election.holder == nil)
     let own = (election.conditions.fitness.priority, election.router.parameters.primaryAddress)
     let rank = members.states.count { $0.isStandby(at: now) && ($0.report.fitness.priority, $0.address) > own }
     if next.ask(hostAnswer: hostAnswer, pause: pause, rank: rank, at: now) { outbox.request([.hellos, .questions]) }
@@ -569,7 +573,7 @@ extension Router {
     let mayServe = suspects.contains {
       isCertain || $0.interfaceIndex == nil || $0.answered.map { now - $0 <= memory } ?? false
     }
-    if mayServe { probe?.noteAnswer(at: now) }
+    if mayServe || probe?.mustBeFree == true { probe?.noteAnswer(isAssumed: isCertain, at: now) }
     updateDeadline(at: now)
   }
 

@@ -5,16 +5,21 @@ import NetworkTypes
 
 struct EngineEvents: Sendable {
   private let engine: Engine
-  private let service: String?
+  private let filters: String
   private(set) var watch: ChangeWatch?
   private var nextAttempt = Instant.now()
 
-  init(of engine: Engine, service: String?) { (self.engine, self.service) = (engine, service) }
+  /// - Parameter filters: see ``Engine/filters(_:)``.
+  init(of engine: Engine, filters: String) { (self.engine, self.filters) = (engine, filters) }
 
-  /// `{"event":["kill","start","die"],"label":["com.docker.swarm.service.name=proxy"]}`
-  static func filters(for service: String) -> String {
-    "%7b%22event%22%3a%5b%22kill%22%2c%22start%22%2c%22die%22%5d%2c"
-      + "%22label%22%3a%5b%22com.docker.swarm.service.name%3d\(service)%22%5d%7d"
+  /// Only the end of the stream. No service has this name.
+  static let none = filters(for: "-")
+
+  /// The start and the end of a service's containers, or of all.
+  static func filters(for service: String?, besides more: [String] = []) -> String {
+    var filters = ["event": ["kill", "start", "die"] + more]
+    filters["label"] = service.map { ["\(Engine.serviceLabel)=\($0)"] }
+    return Engine.filters(filters)
   }
 
   /// Call this after each check. A healthy result can be older than the end of dockerd, so ``DockerSocketGuard`` decides.
@@ -25,8 +30,7 @@ struct EngineEvents: Sendable {
     }
     guard isHealthy else { return nextAttempt = .now() }
     guard watch == nil, nextAttempt <= .now(), engine.socketGuard.claimEventStream() else { return }
-    // No service has the name "-".
-    let request = "GET /events?filters=\(Self.filters(for: service ?? "-")) HTTP/1.0\r\nHost: docker\r\n\r\n"
+    let request = "GET /events?filters=\(filters) HTTP/1.0\r\nHost: docker\r\n\r\n"
     watch = .response(to: request, at: engine.socket)
   }
 }

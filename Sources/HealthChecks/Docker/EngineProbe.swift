@@ -22,7 +22,7 @@ struct DockerProbe: Probe {
   init(_ check: ClusterConfiguration.DockerCheck, mesh: MeshService? = nil, timeout: Duration) {
     let engine = Engine(socket: check.socket)
     self.engine = engine
-    events = EngineEvents(of: engine, service: check.service)
+    events = EngineEvents(of: engine, filters: check.service.map { EngineEvents.filters(for: $0) } ?? EngineEvents.none)
     // A stopped dockerd queues every request, and 4095 of them fill the queue.
     question = OpenQuestion(timeout: timeout) { [container] in
       Run { await Self.check(engine, service: check.service, isInMesh: mesh != nil, container) }
@@ -67,7 +67,7 @@ struct DockerProbe: Probe {
       // A proxy for Docker's socket may not allow this question.
       let ends = (try? await engine.endingContainers(of: service)) ?? [:]
       let healthy = running.filter(\.isHealthy)
-      if let good = healthy.first(where: { ends[$0.id] == nil && !process.hasEnded($0.id) }) {
+      if let good = healthy.first(where: { ends[$0.id] ?? .notYet == .notYet && !process.hasEnded($0.id) }) {
         return CheckResult(.success, "\(service) runs here: \(good.status)")
       }
       if running.contains(where: { ends[$0.id] == .stopping }) {
@@ -85,6 +85,8 @@ struct DockerProbe: Probe {
 package struct Engine: Sendable {
   /// The timeout of a tracker's request. After that, the request is lost, and the next check sends a new one.
   static let longestRequest = Duration.seconds(300)
+  /// The label in which a container has the name of its service.
+  static let serviceLabel = "com.docker.swarm.service.name"
 
   let socket: String
   let socketGuard: DockerSocketGuard
@@ -127,10 +129,26 @@ package struct Engine: Sendable {
     return response.body
   }
 
+  /// Faster than ``ask(_:timeout:)`` for long lists.
+  func decode<Answer: Decodable>(_ type: Answer.Type, from target: String) async throws(ConnectionFailure) -> Answer {
+    let body = try await get(target)
+    guard let answer = try? JSON.decode(type, from: body) else {
+      throw ConnectionFailure(reason: "unexpected response from Docker")
+    }
+    return answer
+  }
+
+  /// The value of `filters=` in a URL.
+  static func filters(_ filters: [String: [String]]) -> String {
+    let fields = filters.sorted { $0.key < $1.key }.map { key, values in
+      "\"\(key)\":[\"\(values.joined(separator: "\",\""))\"]"
+    }
+    return "{\(fields.joined(separator: ","))}".percentEncoded()
+  }
+
   func containers(of service: String) async throws(ConnectionFailure) -> [DockerContainer] {
     // Select by label, which needs no quorum. Include stopped containers, to report why none runs.
-    // {"label":["com.docker.swarm.service.name=proxy"]}
-    let filters = "%7b%22label%22%3a%5b%22com.docker.swarm.service.name%3d\(service)%22%5d%7d"
+    let filters = Self.filters(["label": ["\(Self.serviceLabel)=\(service)"]])
     return try await ask("/containers/json?all=true&filters=\(filters)").list.map {
       DockerContainer(id: $0["Id"].text, isRunning: $0["State"].text == "running", status: $0["Status"].text)
     }
@@ -142,10 +160,14 @@ package struct Engine: Sendable {
     case stopping
     /// It was killed, or has ended by itself.
     case died
+    /// It was started, and has not been told to stop since.
+    case notYet
   }
 
   /// By their IDs. Only Docker's events show a stop. They also show the end of a container sooner than its list does.
-  func endingContainers(of service: String) async throws(ConnectionFailure) -> [String: End] {
+  ///
+  /// - Parameter service: nil for all containers.
+  func endingContainers(of service: String?) async throws(ConnectionFailure) -> [String: End] {
     var now = timespec()
     clock_gettime(CLOCK_REALTIME, &now)
     let until = "\(now.tv_sec).\(String(1_000_000_000 + now.tv_nsec).dropFirst())"
@@ -158,7 +180,7 @@ package struct Engine: Sendable {
     for event in events {
       let (id, action) = (event["Actor"]["ID"].text, event["Action"].text)
       if action == "start" {
-        signals[id] = nil
+        signals[id] = []
       } else if let signal = action == "die" ? SIGKILL : CInt(event["Actor"]["Attributes"]["signal"].text) {
         signals[id, default: []].insert(signal)
       }
@@ -169,6 +191,8 @@ package struct Engine: Sendable {
         ends[id] = .stopping
       } else if received.contains(SIGKILL) {
         ends[id] = .died
+      } else if received.isEmpty {
+        ends[id] = .notYet
       }
     }
     return ends
@@ -184,7 +208,7 @@ package struct Engine: Sendable {
   }
 
   /// After this time in seconds, a container that still runs has ignored the signal.
-  private static let longestGrace = 60
+  static let longestGrace = 60
 
   // MARK: Messages
 
@@ -220,7 +244,7 @@ struct DockerContainer {
   var status: String
 
   /// False if its health check fails, or has no result yet.
-  var isHealthy: Bool { !status.contains("(unhealthy)") && !status.contains("(health: starting)") }
+  var isHealthy: Bool { !["(unhealthy)", "(health: starting)", "(Paused)"].contains { status.contains($0) } }
 }
 
 extension ProcessStatus {

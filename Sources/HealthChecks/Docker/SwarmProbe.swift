@@ -20,7 +20,7 @@ struct SwarmProbe: Probe {
   init(_ check: ClusterConfiguration.SwarmCheck, timeout: Duration, wasHealthy: Bool) {
     let engine = Engine(socket: check.socket)
     self.engine = engine
-    events = EngineEvents(of: engine, service: nil)
+    events = EngineEvents(of: engine, filters: EngineEvents.none)
     health = SwarmHealth(gracePeriod: check.gracePeriod, wasHealthy: wasHealthy)
     // dockerd continues to process a request after its client has disconnected.
     question = OpenQuestion(timeout: timeout) { [progress] in Run { await SwarmSnapshot.look(at: engine, progress) } }

@@ -119,7 +119,7 @@ public struct Webhook: Sendable {
 
 extension String {
   /// RFC 3986 §2.3
-  fileprivate func percentEncoded(except allowed: String = "") -> String {
+  func percentEncoded(except allowed: String = "") -> String {
     utf8.map { byte in
       let character = Character(Unicode.Scalar(byte))
       let isPlain =

@@ -104,6 +104,8 @@ extension Problem.Kind {
   public static let provisional: Self = "provisional"
   /// The check for a database's primary passes on more than one node.
   public static let severalPrimaries: Self = "several_primaries"
+  /// A label that asks for an address is refused, or has no effect.
+  public static let label: Self = "label"
   public static let stoppedNode: Self = "stopped_node"
   /// Another node's clock differs from this host's.
   public static let clockSkew: Self = "clock_skew"

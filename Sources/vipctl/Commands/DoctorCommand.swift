@@ -186,13 +186,12 @@ extension Problem {
 }
 
 extension NodeStatus {
-  /// The nodes in the file's order, which `peers` has too. This node's place shows in its priority.
+  /// The nodes in the file's order.
   fileprivate var swarmManagers: [SwarmManager] {
-    var all = peers.map { ($0.node, $0.address) }
-    let rank = (250 - (virtualRouters.first?.priority ?? 250)) / 10
-    if let own = addresses?.first { all.insert((node, own), at: min(max(rank, 0), all.count)) }
-    return all.enumerated().map { index, node in
-      SwarmManager(id: node.0, hostName: node.0, address: node.1, order: index, joined: "")
+    let known = peers.map { ($0.node, $0.address) } + (addresses ?? []).map { (node, $0) }
+    return (nodeNames ?? []).enumerated().compactMap { index, name in
+      let own = known.filter { $0.0 == name }.map(\.1).joined(separator: ",")
+      return own.isEmpty ? nil : SwarmManager(id: name, hostName: name, address: own, order: index, joined: "")
     }
   }
 }

@@ -12,7 +12,8 @@ struct OverviewPage {
 
   /// Ends with a newline.
   var text: String {
-    [heading, addresses, waiting, votes, oldConnections, latestNews].filter { !$0.isEmpty }.joined(separator: "\n")
+    [heading, addresses, unusedLabels, waiting, votes, oldConnections, latestNews].filter { !$0.isEmpty }.joined(
+      separator: "\n")
   }
 
   private var heading: String {
@@ -36,6 +37,13 @@ struct OverviewPage {
       router.state == .backup && router.activeRouter.map { $0.priority < router.effectivePriority } == true
     }
     return routers.map { "\($0.name): \($0.reason)" }.uniqued.map { style.paragraph($0, width: width) }.joined()
+  }
+
+  private var unusedLabels: String {
+    guard let ranges = status.labels?.ranges, status.virtualRouters.allSatisfy({ $0.service == nil }) else { return "" }
+    let text =
+      "no service has an address; give one the label vipd.address, with one of \(ranges.joined(separator: ", "))"
+    return style.paragraph(text, width: width)
   }
 
   private var votes: String {
@@ -67,6 +75,7 @@ struct OverviewPage {
 
   /// A line for each address, so that a search for it finds everything.
   private var addresses: String {
+    guard status.labels == nil || !status.virtualRouters.isEmpty else { return "" }
     var table = TextTable("ADDRESS", "NAME", "ON", "SINCE", "NEXT")
     for summary in status.clusterSummary.addresses {
       let isCutOff = status.clusterSummary.isCutOff
@@ -76,7 +85,8 @@ struct OverviewPage {
       let holder = TextTable.Cell(holders, summary.holders.count == 1 ? .bold : .bad)
       for address in summary.addresses.isEmpty ? ["–"] : summary.addresses {
         table.addRow(
-          .init(address), .init(summary.virtualRouter), holder, .init(summary.since?.ageInWords ?? "–"),
+          .init(address), .init(summary.service ?? summary.virtualRouter), holder,
+          .init(summary.since?.ageInWords ?? "–"),
           .init(next, summary.isReady ? .plain : .warning))
       }
     }
@@ -94,7 +104,7 @@ extension NodeStatus {
 
   /// The address that moved; the virtual router's name if this node does not know it.
   func title(of move: AddressMove) -> String {
-    clusterSummary.addresses.first { $0.virtualRouter == move.virtualRouter }?.title ?? move.virtualRouter
+    clusterSummary.addresses.first { $0.virtualRouter == move.virtualRouter }?.addresses.first ?? move.virtualRouter
   }
 
   /// For each virtual router that this node holds: which node is next, and whether it is ready.

@@ -178,6 +178,79 @@ struct SwarmServiceTests {
     }
   }
 
+  @Test(
+    "A label gives a service its address, through deploy, update, scale, a new place, and removal, and without a quorum"
+  )
+  func labels() async throws {
+    let testbed = try Testbed(.lan())
+    defer { testbed.close() }
+    let swarm = SwarmHosts(testbed)
+    func expect(_ holder: String?, of address: String = "10.0.10.54") async throws {
+      try await eventually(within: DockerEngine.patience, "\(holder ?? "no node") holds \(address)") {
+        testbed.holders(of: address).map(\.name) == [holder].compactMap(\.self)
+      }
+    }
+    func expect(status text: String) async throws {
+      try await eventually(within: DockerEngine.patience, "the status says '\(text)'") {
+        (try? swarm.status("n1"))?.summary?.problems.contains { $0.text.contains(text) } == true
+      }
+    }
+    do {
+      for node in ["n1", "n2", "n3"] { try await swarm.join(node) }
+      // The example's vipd. There are no images for its other services.
+      try swarm.run(
+        "sed s/192.168.20/10.0.10/g \(SwarmHosts.root)/Packaging/examples/traefik.yaml"
+          + " | docker stack deploy --resolve-image never --compose-file - web", on: "n1")
+      try await expect(status: "10.0.10.80 (web_traefik): no node holds it (n1, n2 and n3: no healthy container)")
+      try swarm.run("docker service rm web_traefik web_whoami", on: "n1")
+      let create =
+        "docker service create --detach --no-healthcheck --entrypoint /busybox --stop-grace-period 2s --restart-delay 1s"
+        + " --mount type=bind,src=$(which busybox),dst=/busybox --replicas-max-per-node 1"
+      try swarm.run(
+        "\(create) --name who --container-label vipd.address=10.0.10.54 --replicas 2 --constraint node.hostname!=n3"
+          + " --publish mode=host,target=7,published=7 vipd nc -ll -p 7 -e /busybox netstat -tn", on: "n1")
+      try await expect("n1")
+      let seen = try testbed.client.shell("sleep 1 | busybox nc 10.0.10.54 7")
+      #expect(
+        seen.contains("\(testbed.client.layout.interfaces[0].addresses[0].prefix { $0 != "/" }):"),
+        "the client's own address")
+
+      try swarm.run("docker pause $(docker ps --quiet --filter name=who)", on: "n1")
+      try await expect("n2")
+      try swarm.run("docker unpause $(docker ps --quiet --filter name=who)", on: "n1")
+
+      try swarm.run(
+        "\(create) --name thief --label vipd.address=10.0.10.54,10.0.10.55 --constraint node.hostname==n3 vipd sleep 999",
+        on: "n1")
+      try await expect(status: "service thief: 10.0.10.54 is refused: service who has it")
+      try await expect("n3", of: "10.0.10.55")
+      try swarm.run(
+        "docker service update --detach --constraint-rm node.hostname==n3 --constraint-add node.hostname==n2 thief",
+        on: "n1")
+      try await expect("n2", of: "10.0.10.55")
+      try swarm.run("docker service scale --detach thief=0", on: "n1")
+      try await expect(nil, of: "10.0.10.55")
+
+      try swarm.run(
+        "docker node demote n3 && \(create) --name far --label vipd.address=10.0.10.56 --constraint node.role==worker vipd sleep 999",
+        on: "n1")
+      try await expect(status: "service far: its containers on workers get no address: n3")
+      try swarm.run("docker service rm far thief", on: "n1")
+
+      // n1's dockerd dies, and with it the quorum. Its container is still there, and then n2's is the only one.
+      try await expect("n1")
+      swarm.engines["n1"]?.process.kill()
+      try await eventually(within: DockerEngine.patience, "the Swarm has no leader") {
+        (try? swarm.run("timeout 10 docker node ls", on: "n2")) == nil
+      }
+      #expect(testbed.holders(of: "10.0.10.54").map(\.name) == ["n1"])
+      try testbed.killHost(testbed["n1"])
+      try await expect("n2")
+    } catch {
+      Issue.record(error, "\(swarm.logs)")
+    }
+  }
+
   /// A connection to a port with `mode=host` outlives a drain, with the capabilities that the service has.
   private func keepsConnection(_ swarm: SwarmHosts) async throws {
     try swarm.run(

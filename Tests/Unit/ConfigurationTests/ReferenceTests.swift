@@ -10,7 +10,7 @@ struct ReferenceTests {
 
   @Test("Every key has a description, and an example that starts with the key")
   func keys() {
-    #expect(reference.sections.count == 18)
+    #expect(reference.sections.count == 19)
     for section in reference.sections {
       for key in section.keys {
         #expect(key.meaning.hasSuffix("."), "\(section.path).\(key.name)")
@@ -31,7 +31,7 @@ struct ReferenceTests {
   func search() {
     #expect(reference.key(at: "virtual_routers.lease")?.example == "lease: off")
     #expect(reference.key(at: "lease") == nil && reference.paths(of: "lease") == ["virtual_routers.lease"])
-    #expect(reference.paths(of: "interval") == ["trackers.interval", "virtual_routers.interval"])
+    #expect(reference.paths(of: "interval") == ["trackers.interval", "virtual_routers.interval", "labels.interval"])
     #expect(reference.nearest(to: "trackers.http.bodi") == "trackers.http.body")
     #expect(reference.nearest(to: "leese") == "virtual_routers.lease")
     #expect(reference.key(at: "") == nil && reference.nearest(to: "zzzzzzzzzzzzzzz") == nil)

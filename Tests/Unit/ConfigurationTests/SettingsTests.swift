@@ -18,7 +18,9 @@ import VRRP
   }
 
   @Test func noneIsForgotten() {
-    #expect(Mirror(reflecting: VirtualRouterSettings()).children.count == Self.lines.count)
+    let ofLabels = ["takesOnlyFreeAddresses", "service"]
+    let ofFile = Mirror(reflecting: VirtualRouterSettings()).children.filter { !ofLabels.contains($0.label ?? "") }
+    #expect(ofFile.count == Self.lines.count)
     #expect(VirtualRouterSettings().lines == [])
   }
 }

@@ -131,7 +131,7 @@ struct EngineTrackerTests {
     await #expect(throws: ConnectionFailure.endedEarly) {
       try await request.ask(within: .seconds(60), over: connection)
     }
-    var events = EngineEvents(of: engine, service: nil)
+    var events = EngineEvents(of: engine, filters: EngineEvents.none)
     events.renew(isHealthy: true)
     #expect(events.watch == nil)
     #expect(server.requests.map(\.target) == ["/_ping"])
@@ -222,7 +222,7 @@ struct EngineTrackerTests {
     #expect(report.isUp == example.isUp)
     #expect(report.detail == example.detail)
     let listing =
-      "/containers/json?all=true&filters=%7b%22label%22%3a%5b%22com.docker.swarm.service.name%3dproxy%22%5d%7d"
+      "/containers/json?all=true&filters=%7B%22label%22%3A%5B%22com.docker.swarm.service.name%3Dproxy%22%5D%7D"
     #expect(server.requests.contains { $0.target == listing })
     try await server.close()
   }

@@ -54,6 +54,7 @@ struct DaemonFindings: Sendable {
               ? "if another node fails too, there may be no majority" : "it cannot take over if the holder fails",
             [serviceCommand]
           )
+        case .label: ("a service may lack an address that it has asked for", ["docker service ls"])
         case .drainedNode: ("it takes over only if no other node can", ["vipctl history"])
         case .unmanagedAddress where !isElsewhere:
           ("clients may reach this host while another node is the holder", ["ip -brief address"])

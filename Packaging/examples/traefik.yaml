@@ -1,0 +1,61 @@
+# Traefik on each manager of a Docker Swarm, with a floating address in front of it. Set the range and the address, and then:
+#
+#   docker stack deploy --compose-file traefik.yaml web
+
+version: "3.8"
+services:
+  vipd:
+    image: vipd
+    command: ["--labels", "192.168.20.50-192.168.20.99/24"]    # addresses of your network that no host uses
+    networks: [hostnet]
+    cap_add: [NET_ADMIN]
+    volumes: ["/var/run/docker.sock:/var/run/docker.sock", "vipd:/var/lib/vipd"]
+    deploy:
+      mode: global
+      placement: {constraints: [node.role == manager]}
+      restart_policy: {delay: 1s}
+
+  traefik:
+    image: traefik:v3.7
+    command:
+      - --providers.swarm.exposedbydefault=false
+      - --providers.swarm.network=proxy
+      - --providers.swarm.refreshseconds=2
+      - --entrypoints.web.address=:80
+      # After SIGTERM, it accepts requests for 5 s. In that time, the address moves.
+      - --entrypoints.web.transport.lifecycle.requestacceptgracetimeout=5s
+      # If the backend's host has gone, Traefik tries another one.
+      - --serverstransport.forwardingtimeouts.dialtimeout=500ms
+      - --ping
+    healthcheck:
+      # Traefik answers this before it has its routes, so the first check comes late.
+      test: [CMD, traefik, healthcheck, --ping]
+      interval: 5s
+    stop_grace_period: 20s
+    ports: [{target: 80, published: 80, mode: host}]           # clients keep their own addresses
+    networks: [proxy]
+    volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro"]
+    deploy:
+      mode: global
+      placement: {constraints: [node.role == manager]}
+      labels:
+        vipd.address: 192.168.20.80                            # with three addresses, each manager holds one
+        vipd.connections: keep                                 # open connections outlive a planned move
+
+  whoami:
+    image: traefik/whoami
+    networks: [proxy]
+    deploy:
+      mode: global
+      labels:
+        traefik.enable: "true"
+        traefik.http.routers.whoami.rule: PathPrefix(`/`)
+        traefik.http.routers.whoami.middlewares: retry
+        traefik.http.middlewares.retry.retry.attempts: "3"
+        traefik.http.services.whoami.loadbalancer.server.port: "80"
+
+networks:
+  hostnet: {external: true, name: host}
+  proxy: {name: proxy}
+volumes:
+  vipd:

@@ -1,0 +1,49 @@
+// The key `labels`: which addresses the services of a Docker Swarm may ask for.
+
+import NetworkTypes
+import VRRP
+
+extension ClusterConfiguration {
+  public struct Labels: Sendable, Hashable {
+    /// At least one. They do not overlap.
+    public var ranges: [AddressRange]
+    /// Of all virtual routers that labels make; nil for the default.
+    var interval: AdvertisementInterval?
+
+    var addresses: [InterfaceAddress] { ranges.flatMap(\.addresses) }
+  }
+}
+
+extension ClusterConfiguration.Labels {
+  static let keys = Mapping(
+    path: "labels", title: "Labels", defaults: Self(ranges: []),
+    keys: [
+      Key(
+        "range", \.ranges, .oneOrMore(rangeFormat), isRequired: true, example: "192.168.20.50-192.168.20.99/24",
+        "The first and the last address that labels may use, and the prefix length of their network. Or a list of such ranges."
+      ),
+      Key(
+        "interval", \.interval, .optional(ClusterConfiguration.VirtualRouter.intervalFormat), example: "1s",
+        "The advertisement interval of these addresses. Default: `300ms`."),
+    ])
+
+  private static let rangeFormat = Format<AddressRange>.text("a range of addresses for hosts") { _ in
+    "write FIRST-LAST/LENGTH, such as 192.168.20.50-192.168.20.99/24: ascending, the same but for the last byte, and without the network's own and broadcast address"
+  } parse: {
+    AddressRange($0)
+  }
+}
+
+extension ClusterChecks {
+  mutating func checkLabels() {
+    let addresses = cluster.labels?.addresses.map(\.address) ?? []
+    let room = PriorityRules.mostVirtualRouters - cluster.virtualRouters.count
+    if Set(addresses).count < addresses.count {
+      problems.error("the ranges overlap", at: root["labels"])
+    } else if addresses.count > room {
+      problems.error(
+        "\(addresses.count) addresses for labels, and \(room) are allowed", at: root["labels"],
+        hint: "each needs its own VRID; make the ranges smaller")
+    }
+  }
+}

@@ -1,0 +1,136 @@
+// The key `labels` in the package's file, with a stub of Docker on each node. SwarmServiceTests has the same with a real Swarm.
+
+import ControlAPI
+import Testbed
+import Testing
+import TextOutput
+
+@Suite("Addresses from labels", .runsClusters, .printsDaemonLogs)
+struct AddressLabelTests {
+  private static let all = ["n1", "n2", "n3"]
+
+  private func withLabels(_ body: (Cluster) async throws -> Void) async throws {
+    let file = """
+      cluster: swarm
+      nodes:
+        - {name: n1, address: [10.0.10.31, "fd10::31"]}
+        - {name: n2, address: [10.0.10.32, "fd10::32"]}
+        - {name: n3, address: [10.0.10.33, "fd10::33"]}
+      labels: [10.0.10.50-10.0.10.59/24, "fd10::50-fd10::5f/64"]
+
+      """
+    try await Cluster.with(text: file, on: .lan(), services: false, daemons: false) { cluster in
+      for (number, node) in zip(31..., cluster.testbed.nodes) {
+        try node.perform("ip address replace fd10::\(number)/64 dev eth0 nodad")
+      }
+      try await body(cluster)
+    }
+  }
+
+  /// - Parameter services: each with its label, and the nodes that have a container of it.
+  private func state(_ services: [(name: String, label: String, nodes: [String])], on node: String) -> EngineState {
+    let list = services.enumerated().map { index, service in
+      #"{"ID":"\#(index)","CreatedAt":"\#(index)","Spec":{"Name":"\#(service.name)","Labels":{"vipd.address":"\#(service.label)"}}}"#
+    }
+    let containers = services.filter { $0.nodes.contains(node) }.map { service in
+      #"{"Id":"\#(service.name)-0123456789","Status":"Up 3 minutes","Labels":{"com.docker.swarm.service.name":"\#(service.name)"}}"#
+    }
+    var state = EngineState()
+    state.answers["/services"] = "200 [\(list.joined(separator: ","))]"
+    state.answers["/containers/json"] = "200 [\(containers.joined(separator: ","))]"
+    state.answers["/nodes"] = "200 []"
+    return state
+  }
+
+  @discardableResult
+  private func start(_ services: [(name: String, label: String, nodes: [String])], in cluster: Cluster) async throws
+    -> [String: NodeProcess]
+  {
+    var engines: [String: NodeProcess] = [:]
+    for name in Self.all {
+      engines[name] = try await cluster[name].startEngine(state(services, on: name))
+      try cluster.start(name)
+    }
+    return engines
+  }
+
+  private func expect(_ holders: [String: String?], in cluster: Cluster) async throws {
+    try await cluster.wait(until: "the holders are \(holders)") {
+      holders.allSatisfy { address, node in
+        cluster.testbed.holders(of: address).map(\.name) == [node].compactMap(\.self)
+      }
+    }
+  }
+
+  @Test(
+    "Addresses of both families spread over the nodes with a container, carry the service's name, and obey `move` and `drain`"
+  )
+  func spreading() async throws {
+    try await withLabels { cluster in
+      try await start(
+        [("web", "10.0.10.51,10.0.10.52,10.0.10.53,fd10::51", Self.all), ("dns", "10.0.10.54", ["n2", "n3"])],
+        in: cluster)
+      try await expect(
+        ["10.0.10.51": "n1", "10.0.10.52": "n2", "10.0.10.53": "n3", "fd10::51": "n1", "10.0.10.54": "n2"], in: cluster)
+      try await cluster.wait(until: "n1 sees no problem") { try cluster.status("n1").summary?.level == .ok }
+      #expect(try cluster["n1"].run(Programs.beside("vipctl"), ["status"]).output.contains(/10\.0\.10\.54 +dns +n2/))
+      #expect(
+        try cluster["n1"].ask("/metrics").text.contains(
+          /vipd_service_address_info\{.*address="10.0.10.52\/24".*service="web"/))
+      #expect(try cluster.doctor.examine("n1", ["--listen", "0"])["cluster_file"].isEmpty)
+
+      // n1 has no container of it.
+      try cluster.command("move", "n3", "dns", on: "n1")
+      try await expect(["10.0.10.54": "n3"], in: cluster)
+      try cluster.command("drain", on: "n3")
+      try await expect(["10.0.10.51": "n1", "10.0.10.52": "n2", "10.0.10.53": "n2", "10.0.10.54": "n2"], in: cluster)
+    }
+  }
+
+  @Test(
+    "An address that another host answers for is not taken, also when a label changes to it, until that host has gone")
+  func occupied() async throws {
+    try await withLabels { cluster in
+      try cluster.testbed.client.perform(
+        "ip address add 10.0.10.55/24 dev eth0", "ip address add fd10::55/64 dev eth0 nodad")
+      let watch = try HolderWatch(cluster.testbed)
+      try await start([("dns", "10.0.10.54", Self.all), ("web", "10.0.10.51", Self.all)], in: cluster)
+      try await expect(["10.0.10.54": "n1", "10.0.10.51": "n1"], in: cluster)
+      let changed = [("dns", "10.0.10.54", Self.all), ("web", "10.0.10.55 fd10::55 10.0.10.60", Self.all)]
+      for name in Self.all { try cluster[name].setEngine(state(changed, on: name)) }
+      try await cluster.wait(until: "the status has the reasons") {
+        try cluster.status("n2").summary?.problems.map(\.text) == ["10.0.10.55", "fd10::55"].map {
+          "\($0) (web): no node holds it (n1, n2 and n3: refused, because another host answers for it)"
+        } + ["service web: 10.0.10.60 is refused: it is outside the range for labels"]
+      }
+      #expect(watch.holdings(of: "10.0.10.55").isEmpty && watch.holdings(of: "fd10::55").isEmpty)
+      try await expect(["10.0.10.54": "n1", "10.0.10.51": nil], in: cluster)
+
+      try cluster.testbed.client.perform("ip address del 10.0.10.55/24 dev eth0")
+      try await expect(["10.0.10.55": "n2"], in: cluster)
+    }
+  }
+
+  @Test("Without Docker, an address stays, also through a restart of vipd, and moves when its container ends")
+  func withoutDocker() async throws {
+    try await withLabels { cluster in
+      let container = try await cluster["n1"].startProcess(inControlGroup: "dns-0123456789")
+      let engines = try await start([("dns", "10.0.10.54", ["n1", "n2"])], in: cluster)
+      try await expect(["10.0.10.54": "n1"], in: cluster)
+      try await cluster.wait(until: "n2 is ready") {
+        try cluster.status("n1").summary?.addresses.first?.isReady == true
+      }
+      for engine in engines.values { engine.kill() }
+      container.kill()
+      try await expect(["10.0.10.54": "n2"], in: cluster)
+
+      let watch = try HolderWatch(cluster.testbed)
+      try await cluster.restart("n2")
+      try await cluster.wait(until: "n2 holds it, and says why it knows nothing new") {
+        let summary = try cluster.status("n2").summary
+        return summary?.addresses.first?.holders == ["n2"] && summary?.problems.contains { $0.kind == .label } == true
+      }
+      #expect(watch.holdings(of: "10.0.10.54").map(\.to) == [nil])
+    }
+  }
+}
