@@ -95,10 +95,12 @@ struct ProvisionalTests {
     try await Cluster.with(Self.file("provisional_for: 60s", route, Self.notify), on: .lan(nodes: 2)) { cluster in
       try await cluster.holder(is: "n1")
       try await cluster.wait(until: "n2 knows n1") { try cluster.status("n2").nodes?.allSatisfy(\.isCurrent) == true }
+      // n2 may have been the first holder.
+      try await cluster.wait(until: "n2's program has run") { try cluster.roles(on: "n2").last == "backup" }
       try await cluster.expectMove { try cluster.testbed.killHost(cluster["n1"]) }
       #expect(try cluster.router(on: "n2").reason.contains(/provisional for .*, in case n1 returns/))
       #expect(
-        try cluster["n2"].shell("ip route").contains("10.99.0.0/24") && !cluster.roles(on: "n2").contains("active"))
+        try cluster["n2"].shell("ip route").contains("10.99.0.0/24") && cluster.roles(on: "n2").last == "backup")
       #expect(try !cluster["n2"].shell("nft list ruleset").contains("ct state"))
 
       func answer(to target: String) throws -> String {
