@@ -338,14 +338,16 @@ struct DoctorTests {
     let file = ClusterFile(trackers: ["web": "script: [/run/check, --port, \"80\"], interval: 200ms, weight: -100"])
     try await Cluster.with(file, services: false, daemons: false) { cluster in
       for node in cluster.testbed.nodes {
-        try node.write("#!/bin/sh\nexit 0\n", toRun: "check")
+        try node.write("#!/bin/sh\ntest -e /run/good\n", toRun: "check")
         try node.write(cluster.fileText, toRun: "vipd.yaml")
-        if isRunning { try cluster.start(node.name) }
+        guard isRunning else { continue }
+        try node.perform("chmod 755 /run/check")
+        try cluster.start(node.name)
       }
       try await cluster.doctor.cure(
         "tracker", on: "n1", saying: isRunning ? "since vipd started" : "not executable",
         arguments: isRunning ? [] : ["--config", "/run/vipd.yaml"]
-      ) { try cluster["n1"].perform("chmod 755 /run/check") }
+      ) { try cluster["n1"].perform("chmod 755 /run/check", "touch /run/good") }
     }
   }
 

@@ -48,7 +48,9 @@ public struct Doctor: Sendable {
     }
     guard let status = context.status else { return findings.worstFirst }
     let daemon = DaemonFindings(context: context, status: status, memory: memory)
-    findings += daemon.findings
+    // The advice for a failed tracker is to run its script by hand, which is wrong for one that vipd refuses.
+    let refused = findings.filter { $0.kind == .tracker }.map(\.subject)
+    findings += daemon.findings.filter { $0.kind != .tracker || !refused.contains($0.subject) }
     findings += await LinkFindings(context: context, status: status, observations: observations).findings()
     return (findings + daemon.reported(besides: findings)).worstFirst
   }
