@@ -111,6 +111,26 @@ struct AddressLabelTests {
     }
   }
 
+  @Test("A label changes on one node after another, during a drain and reloads")
+  func overlappingChanges() async throws {
+    try await withLabels { cluster in
+      try await start([("dns", "10.0.10.54", Self.all)], in: cluster)
+      try await expect(["10.0.10.54": "n1"], in: cluster)
+      try await cluster.wait(until: "a standby is ready") {
+        try cluster.status("n1").summary?.addresses.first?.isReady == true
+      }
+      try cluster.command("drain", on: "n1")
+      for name in Self.all {
+        try cluster[name].setEngine(state([("dns", "10.0.10.57", Self.all)], on: name))
+        try cluster.command("reload", on: name)
+      }
+      try await expect(["10.0.10.54": nil, "10.0.10.57": "n3"], in: cluster)
+      try await cluster.wait(until: "the drain is the only problem") {
+        try cluster.status("n2").summary?.problems.map(\.kind) == [.drainedNode]
+      }
+    }
+  }
+
   @Test("Without Docker, an address stays, also through a restart of vipd, and moves when its container ends")
   func withoutDocker() async throws {
     try await withLabels { cluster in
