@@ -51,7 +51,9 @@ services:
         traefik.enable: "true"
         traefik.http.routers.whoami.rule: PathPrefix(`/`)
         traefik.http.routers.whoami.middlewares: retry
-        traefik.http.middlewares.retry.retry.attempts: "3"
+        # If a backend has just gone, Traefik repeats the request with another one. It never repeats a POST that was sent.
+        traefik.http.middlewares.retry.retry.attempts: "8"
+        traefik.http.middlewares.retry.retry.status: "502,504"
         traefik.http.services.whoami.loadbalancer.server.port: "80"
 
 networks:
