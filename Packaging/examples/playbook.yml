@@ -1,7 +1,7 @@
 # Installs or upgrades vipd, and distributes the cluster file vipd.yaml, on one node after another. The first failure stops the play, so
 # the other nodes keep what works. Put the package and vipd.yaml beside this file:
 #
-#   ansible-playbook --inventory swarm1,swarm2,swarm3 --extra-vars package=vipd_0.1.0_amd64.deb playbook.yml
+#   ansible-playbook --inventory swarm1,swarm2,swarm3 --extra-vars package=vipd_0.2.0_amd64.deb playbook.yml
 - name: Set up vipd
   hosts: all
   become: true

@@ -39,7 +39,7 @@ services:
       mode: global
       placement: {constraints: [node.role == manager]}
       labels:
-        vipd.address: 192.168.20.80                            # with three addresses, each manager holds one
+        vipd.address: 192.168.20.60                            # with three addresses, each manager holds one
         vipd.connections: keep                                 # open connections outlive a planned move
 
   whoami:

@@ -5,33 +5,33 @@ tests:
   - name: two nodes report the same problem, which is one alert; a short one is none
     interval: 5s
     input_series:
-      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="no_holder",severity="critical",node="",virtual_router="v",address="10.0.0.9"}', values: _x10 1x50}
-      - {series: 'vipd_problem{job="vipd",instance="b",cluster="c",kind="no_holder",severity="critical",node="",virtual_router="v",address="10.0.0.9"}', values: _x11 1x50}
-      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="tracker",severity="warning",node="b",virtual_router="",address=""}', values: 1x10 stale}
+      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="no_holder",severity="critical",node="",virtual_router="v",address="10.0.0.9",summary="10.0.0.9 is not served: no node holds it"}', values: _x10 1x50}
+      - {series: 'vipd_problem{job="vipd",instance="b",cluster="c",kind="no_holder",severity="critical",node="",virtual_router="v",address="10.0.0.9",summary="10.0.0.9 is not served: no node holds it"}', values: _x11 1x50}
+      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="tracker",severity="warning",node="b",virtual_router="",address="",summary="the health check proxy fails on b"}', values: 1x10 stale}
     alert_rule_test:
       - {eval_time: 55s, alertname: VipdCritical, exp_alerts: []}
       - {eval_time: 4m, alertname: VipdWarning, exp_alerts: []}
       - eval_time: 90s
         alertname: VipdCritical
         exp_alerts:
-          - exp_labels: {severity: critical, cluster: c, kind: no_holder, virtual_router: v, address: 10.0.0.9}
+          - exp_labels: {severity: critical, cluster: c, kind: no_holder, virtual_router: v, address: 10.0.0.9, summary: "10.0.0.9 is not served: no node holds it"}
             exp_annotations:
-              summary: "c: no_holder 10.0.0.9"
+              summary: "c: 10.0.0.9 is not served: no node holds it"
               action: "`vipctl status` on any node says what is wrong, and names the next step."
 
   - name: a failed check is a warning after two minutes; a drain only after a day
     interval: 1m
     input_series:
-      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="tracker",severity="warning",node="b",virtual_router="",address=""}', values: 1x5}
+      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="tracker",severity="warning",node="b",virtual_router="",address="",summary="the health check proxy fails on b"}', values: 1x5}
       - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="drained_node",severity="warning",node="a",virtual_router="",address=""}', values: 1x1500}
       - {series: 'up{job="vipd",instance="b"}', values: 0x5}
     alert_rule_test:
       - eval_time: 4m
         alertname: VipdWarning
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: c, kind: tracker, node: b}
+          - exp_labels: {severity: warning, cluster: c, kind: tracker, node: b, summary: the health check proxy fails on b}
             exp_annotations:
-              summary: "c: tracker b"
+              summary: "c: the health check proxy fails on b"
               action: "`vipctl status` on any node says what is wrong, and names the next step."
       - eval_time: 4m
         alertname: VipdDown
@@ -48,3 +48,18 @@ tests:
             exp_annotations:
               summary: "c: a has been drained for a day"
               action: "`vipctl resume` on that node, if it was forgotten."
+
+  - name: an address that moves away and back is no alert, but three times in an hour is one
+    interval: 1m
+    input_series:
+      - {series: 'vipd_address_recent_moves{job="vipd",instance="a",cluster="c",virtual_router="v",address="10.0.0.9"}', values: 2 4 6}
+      - {series: 'vipd_address_recent_moves{job="vipd",instance="b",cluster="c",virtual_router="v",address="10.0.0.9"}', values: 2 4 6}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: VipdFlapping, exp_alerts: []}
+      - eval_time: 2m
+        alertname: VipdFlapping
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, virtual_router: v, address: 10.0.0.9}
+            exp_annotations:
+              summary: "c: 10.0.0.9 has moved 6 times in the last hour"
+              action: "`vipctl history` on any node shows the cause of each move."

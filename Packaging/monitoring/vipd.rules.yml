@@ -6,7 +6,7 @@ groups:
   - name: vipd
     rules:
       - record: vipd:problem
-        expr: max by (cluster, kind, severity, node, virtual_router, address) (vipd_problem)
+        expr: max by (cluster, kind, severity, node, virtual_router, address, summary) (vipd_problem)
 
       # Clients of an address are not served, or may not be.
       - alert: VipdCritical
@@ -14,7 +14,7 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.cluster }}: {{ $labels.kind }} {{ $labels.address }}{{ $labels.node }}"
+          summary: "{{ $labels.cluster }}: {{ $labels.summary }}"
           action: "`vipctl status` on any node says what is wrong, and names the next step."
       # Clients are served, but the next failure may hurt.
       - alert: VipdWarning
@@ -22,8 +22,15 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.cluster }}: {{ $labels.kind }} {{ $labels.address }}{{ $labels.node }}"
+          summary: "{{ $labels.cluster }}: {{ $labels.summary }}"
           action: "`vipctl status` on any node says what is wrong, and names the next step."
+      # Each failure or maintenance moves an address twice: away, and back.
+      - alert: VipdFlapping
+        expr: max by (cluster, virtual_router, address) (vipd_address_recent_moves) >= 6
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }}: {{ $labels.address }} has moved {{ $value }} times in the last hour"
+          action: "`vipctl history` on any node shows the cause of each move."
       # The details of a `failed_follower`, for which one of the alerts above fires too.
       - alert: VipdFollowerFails
         expr: vipd_followers_failing_seconds > 10

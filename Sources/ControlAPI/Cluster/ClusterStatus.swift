@@ -32,9 +32,14 @@ public struct NodeReport: Codable, Sendable, Hashable {
     public var problem: String?
     /// When it entered its state, by its clock, in seconds since 1970.
     public var began: Int?
+    /// That of `problem`; harmless if there is none.
+    public var impact: Impact
+    /// Whether `vipctl move` keeps the addresses on the node.
+    public var isChosen: Bool
 
     enum CodingKeys: String, CodingKey {
-      case name, state, problem, began
+      case name, state, problem, began, impact
+      case isChosen = "chosen"
       case effectivePriority = "effective_priority"
       case activeNode = "active_node"
     }
@@ -91,7 +96,8 @@ extension NodeReport {
       Role(
         name: router.name, state: router.state, effectivePriority: router.effectivePriority,
         activeNode: router.activeRouter?.node, problem: router.problem,
-        began: Int((Duration.wallClock - router.since) / .seconds(1)))
+        began: Int((Duration.wallClock - router.since) / .seconds(1)),
+        impact: router.problem == nil ? .harmless : router.impact ?? .outage, isChosen: router.isChosen == true)
     }
     trackers = status.trackers.map { TrackerResult(name: $0.name, isUp: $0.up, detail: $0.up ? nil : $0.detail) }
     shorten()
@@ -106,10 +112,12 @@ extension NodeReport {
     digest = digest.map(short)
     health.problems = health.problems.prefix(Self.mostDetails).map { problem in
       // Without commands: what another node says must not end up in an admin's shell.
-      Problem(
+      var shortened = Problem(
         Problem.Kind(rawValue: short(problem.kind.rawValue)), virtualRouter: problem.virtualRouter.map(short),
         address: problem.address.map(short), subject: problem.subject.map(short), short(problem.text),
         advice: problem.fix.advice.map(short))
+      shortened.peer = problem.peer.map(short)
+      return shortened
     }
     for index in virtualRouters.indices { virtualRouters[index].problem = virtualRouters[index].problem.map(short) }
     trackers = trackers.prefix(Self.mostDetails).map {

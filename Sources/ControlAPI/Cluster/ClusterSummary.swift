@@ -7,6 +7,8 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   /// How the cluster is for its clients.
   public enum Level: String, Codable, Sendable, Hashable, CaseIterable {
     case ok
+    /// This vipd has just started, and does not know yet.
+    case starting
     /// Clients are served, but the next failure may hurt.
     case warning
     /// Clients of at least one address are not served, or may not be.
@@ -15,8 +17,8 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
 
   /// That of the worst problem.
   public var level: Level
-  /// `every address is held`, or how many are not; nil if this node cannot know it.
-  public var service: String?
+  /// Whether clients are served, in words: `clients of 10.0.10.39 are not served`.
+  public var service: String
   /// The worst first.
   public var problems: [Problem]
   /// One for each virtual router, in the cluster file's order.
@@ -24,20 +26,61 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
 
   package init(problems: [Problem], addresses: [AddressSummary]) {
     self.problems = problems.worstFirst
-    level = problems.isEmpty ? .ok : problems.contains { $0.severity == .critical } ? .critical : .warning
     self.addresses = addresses
-    let lost = addresses.count { $0.holders.isEmpty }
-    if !isCutOff, !addresses.isEmpty {
-      service = lost == 0 ? "every address is held" : "\(lost) of \(addresses.count) addresses not held"
+    service = Self.service(of: addresses)
+    if problems.contains(where: { $0.severity == .critical }) {
+      level = .critical
+    } else if addresses.contains(where: { $0.clients == .starting }) {
+      level = .starting
+    } else {
+      level = problems.isEmpty ? .ok : .warning
     }
   }
 
   /// Whether this node has no network, and cannot know where the addresses are.
   public var isCutOff: Bool { problems.contains { $0.kind == .cutOff } }
+
+  private static func service(of addresses: [AddressSummary]) -> String {
+    guard !addresses.isEmpty else { return "there is no virtual address" }
+    let worstFirst: [AddressSummary.Clients] = [.notServed, .inDoubt, .unknown, .starting]
+    let worst = worstFirst.first { state in addresses.contains { $0.clients == state } } ?? .served
+    let affected = addresses.filter { $0.clients == worst }
+    let some = affected.count == 1 ? affected[0].title : "\(affected.count) of \(addresses.count) addresses"
+    let clients = affected.count == addresses.count ? "clients" : "clients of \(some)"
+    switch worst {
+    case .served: return "clients are served"
+    case .notServed: return "\(clients) are not served"
+    case .inDoubt: return "\(clients) may not be served"
+    case .unknown: return "unknown whether \(clients) are served"
+    case .starting: return "not known yet whether \(clients) are served"
+    }
+  }
+
+  /// - Parameter now: time since 1970.
+  package mutating func countMoves(in history: [AddressMove], at now: Duration) {
+    let begin = (now - .seconds(3600)).timestamp()
+    let recent = Dictionary(grouping: history.filter { $0.isMove && $0.time >= begin }, by: \.virtualRouter)
+    for index in addresses.indices {
+      addresses[index].movesLastHour = recent[addresses[index].virtualRouter]?.count ?? 0
+    }
+  }
 }
 
 /// Where the addresses of one virtual router are, and which node takes over next.
 public struct AddressSummary: Codable, Sendable, Hashable {
+  /// What clients of the addresses get, as far as the health checks show it.
+  public enum Clients: String, Codable, Sendable, Hashable {
+    /// One node holds the addresses, and no check says that its service has failed.
+    case served
+    case notServed = "not_served"
+    /// Two nodes hold them, or a program that brings clients to the holder fails.
+    case inDoubt = "in_doubt"
+    /// This node is cut off.
+    case unknown
+    /// The first election or the first health check is not over.
+    case starting
+  }
+
   public var virtualRouter: String
   /// Without prefix lengths, and without link-local addresses if there are others.
   public var addresses: [String]
@@ -52,9 +95,15 @@ public struct AddressSummary: Codable, Sendable, Hashable {
   public var reason: String?
   /// The service whose label has asked for the address.
   public var service: String?
+  public var clients = Clients.served
+  /// Whether `vipctl move` keeps them on the holder.
+  public var isPinned = false
+  public var movesLastHour = 0
 
   enum CodingKeys: String, CodingKey {
-    case addresses, holders, next, reason, service
+    case addresses, holders, next, reason, service, clients
+    case isPinned = "pinned"
+    case movesLastHour = "moves_last_hour"
     case virtualRouter = "virtual_router"
     case since = "since_seconds"
     case isReady = "ready"

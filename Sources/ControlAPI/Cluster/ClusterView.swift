@@ -61,10 +61,11 @@ package struct ClusterView {
   }
 
   package var summary: ClusterSummary {
-    let addresses = routers.map(summary)
-    let nodeProblems = isCutOff ? [cutOffProblem] + problems(of: status.node) : nodes.flatMap { problems(of: $0.node) }
-    return ClusterSummary(
-      problems: addresses.flatMap(problems) + (status.labels?.problems ?? []) + nodeProblems, addresses: addresses)
+    var addresses = routers.map(summary)
+    let nodeProblems = isCutOff ? cutOffProblems : nodes.flatMap { problems(of: $0.node) }
+    let all = addresses.flatMap(problems) + (status.labels?.problems ?? []) + nodeProblems
+    for index in addresses.indices { addresses[index].clients = clients(of: addresses[index], with: all) }
+    return ClusterSummary(problems: all.oneForEachCause, addresses: addresses)
   }
 }
 
@@ -94,6 +95,7 @@ extension ClusterView {
       since: members.first { $0.node == holders.first && $0.role.state == .active }?.since, next: nil, isReady: false)
     summary.service = own.first?.service
     guard let holder = holders.first else { return summary }
+    summary.isPinned = member(holder, in: router)?.role.isChosen ?? false
     if own.first?.primaryTracker != nil {
       summary.isReady = members.contains { $0.node != holder && !isSilent($0.node) }
       summary.reason = summary.isReady ? nil : absence(besides: holder, in: router)
@@ -179,6 +181,21 @@ extension ClusterView {
 // MARK: - What is wrong
 
 extension ClusterView {
+  private func clients(of summary: AddressSummary, with problems: [Problem]) -> AddressSummary.Clients {
+    let critical = problems.filter { $0.severity == .critical && $0.virtualRouter == summary.virtualRouter }.map(\.kind)
+    let outages: Set<Problem.Kind> = [.noHolder, .missingAddress, .unhealthyHolder]
+    if !outages.isDisjoint(with: critical) { return .notServed }
+    if !critical.isEmpty { return .inDoubt }
+    guard let holder = summary.holders.first else { return isCutOff ? .unknown : .starting }
+    return member(holder, in: summary.virtualRouter)?.role.impact == .unknown ? .starting : .served
+  }
+
+  /// Whether this node has just started, and has not waited long enough for a holder yet.
+  private func isElecting(_ router: String) -> Bool {
+    let interval = status.virtualRouters.first { $0.name == router }?.interval ?? .zero
+    return status.uptime < max(.seconds(2), interval * 4 + .milliseconds(500))
+  }
+
   private func problems(of summary: AddressSummary) -> [Problem] {
     func problem(_ kind: Problem.Kind, _ severity: Problem.Severity, _ text: String, advice: String? = nil) -> Problem {
       Problem(
@@ -186,10 +203,7 @@ extension ClusterView {
         "\(summary.title): \(text)", advice: advice)
     }
     guard let holder = summary.holders.first else {
-      if isCutOff { return [] }
-      if status.uptime < .seconds(2) {
-        return [problem(.noHolder, .warning, "vipd on \(status.node) has just started, and knows no holder yet")]
-      }
+      if isCutOff || isElecting(summary.virtualRouter) { return [] }
       if let majority = status.virtualRouters.first(where: { $0.name == summary.virtualRouter })?.majority,
         let obstacle = majority.obstacle,
         nodes.contains(where: { member($0.node, in: summary.virtualRouter)?.role.state == .backup || isSilent($0.node) }
@@ -219,7 +233,7 @@ extension ClusterView {
       let text = "\(holder) holds it, but \(others) the primary too"
       return [problem(.severalPrimaries, .critical, text, advice: "check the database's replication now")]
     }
-    if let cause = member(holder, in: summary.virtualRouter)?.role.problem {
+    if let role = member(holder, in: summary.virtualRouter)?.role, role.impact == .outage, let cause = role.problem {
       let rest =
         summary.isReady && summary.next != nil ? "its weight is too small to move it" : "no other node is better"
       return [problem(.unhealthyHolder, .critical, "\(holder) holds it, but \(cause); \(rest)")]
@@ -228,7 +242,9 @@ extension ClusterView {
     guard let next = summary.next, !summary.isReady, let reason = summary.reason,
       member(next, in: summary.virtualRouter)?.role.problem == nil
     else { return [] }
-    return [problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")]
+    var unready = problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")
+    unready.subject = next
+    return [unready]
   }
 
   /// `db2 is`; nil if only the holder passes the check for the primary. In a switchover, two checks may pass for a moment.
@@ -328,10 +344,17 @@ extension ClusterView {
       && nodes.allSatisfy { $0.node == status.node || isSilent($0.node) || $0.lastReport ?? .zero > status.unchanged }
   }
 
-  private var cutOffProblem: Problem {
-    Problem(
+  /// This node's own problems. If its host lacks the node's address, that is the cause, and often the file is wrong.
+  private var cutOffProblems: [Problem] {
+    let own = problems(of: status.node)
+    var cutOff = Problem(
       .cutOff, severity: .critical, node: status.node, "it is cut off from the other nodes, which may serve",
       advice: status.peers.first.map { peer in "ask \(peer.node), \(peer.address)" })
+    if let address = own.first(where: { $0.kind == .nodeAddress })?.address {
+      cutOff.text = "the cluster file gives this node the address \(address), which the host does not have"
+      cutOff.fix.advice = "compare `nodes` in the file with `ip -brief address`, and then run `vipctl reload`"
+    }
+    return [cutOff] + own.filter { $0.kind != .nodeAddress }
   }
 }
 
@@ -339,12 +362,5 @@ extension NodeStatus {
   /// For how long this node's roles and cluster file have been the same.
   fileprivate var unchanged: Duration {
     (virtualRouters.map(\.since) + [configuration?.loaded].compactMap(\.self)).min() ?? uptime
-  }
-}
-
-extension [String] {
-  /// `web1, web2 and web3`
-  fileprivate var inWords: String {
-    count > 1 ? dropLast().joined(separator: ", ") + " and " + self[count - 1] : first ?? ""
   }
 }

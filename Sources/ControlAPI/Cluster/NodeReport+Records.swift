@@ -43,6 +43,7 @@ extension NodeReport.Role {
       fields.number(UInt32(clamping: began ?? 0))
       fields.text(activeNode)
       fields.text(problem)
+      fields.flags(impact == .outage, impact == .unknown, isChosen)
     }
   }
 
@@ -54,6 +55,9 @@ extension NodeReport.Role {
     began = seconds == 0 ? nil : Int(seconds)
     activeNode = try fields.optionalText()
     problem = try fields.optionalText()
+    let flags = try? fields.flags()
+    impact = flags?[0] ?? (problem != nil) ? .outage : flags?[1] == true ? .unknown : .harmless
+    isChosen = flags?[2] ?? false
   }
 }
 
@@ -77,7 +81,7 @@ extension NodeReport.TrackerResult {
 extension Problem {
   fileprivate var record: Record {
     Record(.problem) { fields in
-      for field in [kind.rawValue, virtualRouter, address, subject, text, fix.advice] { fields.text(field) }
+      for field in [kind.rawValue, virtualRouter, address, subject, text, fix.advice, peer] { fields.text(field) }
     }
   }
 
@@ -85,6 +89,7 @@ extension Problem {
     try self.init(
       Kind(rawValue: fields.text()), virtualRouter: fields.optionalText(), address: fields.optionalText(),
       subject: fields.optionalText(), fields.text(), advice: fields.optionalText())
+    peer = try? fields.optionalText()
   }
 }
 
@@ -110,6 +115,7 @@ extension AddressMove {
     Record(.move) { fields in
       for field in [time, virtualRouter, from, to, cause] { fields.text(field) }
       fields.milliseconds(silence?.wrappedValue ?? .zero)
+      fields.flags(served != nil, served == true)
     }
   }
 
@@ -119,5 +125,6 @@ extension AddressMove {
       cause: fields.text())
     let duration = (try? fields.milliseconds()) ?? .zero
     silence = duration > .zero ? Seconds(wrappedValue: duration) : nil
+    if let flags = try? fields.flags(), flags[0] { served = flags[1] }
   }
 }

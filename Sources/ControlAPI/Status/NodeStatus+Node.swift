@@ -43,7 +43,9 @@ extension NodeStatus {
     let own =
       [absence, report.drain].compactMap(\.self) + report.diagnosis.problems + failures
       + followers.compactMap(\.problem)
-    health = NodeHealth(isHealthy: own.isEmpty, problems: own + report.diagnosis.foreignProblems)
+    health = NodeHealth(
+      isHealthy: own.isEmpty && !trackers.contains { $0.pending == true },
+      problems: own + report.diagnosis.foreignProblems)
   }
 }
 
@@ -74,6 +76,7 @@ private struct StatusReport {
     let traffic = router.advertiser[family.family]
     let speaking = router.blocker?.isLastResort ?? true ? router.site.placement?.speaking[family.family]?.name : nil
     let links = router.oneWayLinks(among: node.members, at: now)
+    let problem = problem(of: router)
     return VirtualRouterStatus(
       name: configuration.name, family: family.family, vrid: Int(configuration.advertisedVRID.rawValue),
       interface: speaking ?? family.interface, state: router.role,
@@ -89,26 +92,28 @@ private struct StatusReport {
       },
       interval: configuration.interval.duration, protocolVersion: Int(configuration.version.rawValue),
       announcementsSent: traffic.announcements, addressesLost: router.troubles.losses,
-      conflicts: router.splitBrain.count, problem: problem(of: router), isCutOff: router.blocker?.isCutOff,
+      conflicts: router.splitBrain.count, problem: problem?.text, impact: problem?.impact,
+      isChosen: router.participation.isChosen ? true : nil, isCutOff: router.blocker?.isCutOff,
       oneWayLinks: links.map { OneWayLinkStatus($0) }, settings: isBrief ? nil : configuration.settings.lines,
       majority: router.quorum.map { MajorityStatus($0.majority, at: now) },
       primaryTracker: configuration.trackers.first(where: \.isPrimary)?.tracker, service: configuration.service)
   }
 
   /// Why this node is not fit to hold the addresses; nil if it is. A failed tracker matters only to the virtual routers that use it.
-  private func problem(of router: Router) -> String? {
-    if router.isWitness { return "it only votes" }
-    if case .drained? = router.blocker { return "it is drained" }
-    if router.lacksContainer { return "no healthy container" }
-    if router.isOccupied { return "refused, because another host answers for it" }
+  private func problem(of router: Router) -> (text: String, impact: Impact)? {
+    if router.isWitness { return ("it only votes", .outage) }
+    let tracked = router.configuration.trackers.map(\.tracker)
+    let failed = trackers.filter { tracker in tracked.contains(tracker.name) && !tracker.up }
+    if case .drained? = router.blocker, failed.isEmpty || !router.isActive { return ("it is drained", .harmless) }
+    if router.lacksContainer { return ("no healthy container", .outage) }
+    if router.isOccupied { return ("refused, because another host answers for it", .outage) }
     if case .notPrimary(let name)? = router.blocker {
-      return "it is not the primary" + (trackers.first { $0.name == name }.map { ": \($0.detail)" } ?? "")
+      return ("it is not the primary" + (trackers.first { $0.name == name }.map { ": \($0.detail)" } ?? ""), .outage)
     }
-    let failed = router.configuration.trackers.map(\.tracker).filter { name in
-      trackers.contains { $0.name == name && !$0.up }
-    }
-    if !router.participation.isFit, !failed.isEmpty { return failed.map { "\($0) fails" }.joined(separator: ", ") }
-    return router.blocker?.sentence
+    guard !router.participation.isFit, !failed.isEmpty else { return router.blocker.map { ($0.sentence, .outage) } }
+    let impacts = failed.map(\.impact)
+    let worst = [Impact.outage, .unknown].first(where: impacts.contains) ?? .harmless
+    return (failed.map(\.failure).joined(separator: ", "), worst)
   }
 
   /// All reasons, including those whose counter is still zero.
@@ -199,5 +204,16 @@ extension PeerStatus.Member {
     guard let heard = member.heard, !member.status.records.isEmpty else { return nil }
     self.init(
       records: member.status.records, digest: member.status.digest, age: now - heard, clockOffset: member.clockOffset)
+  }
+}
+
+extension TrackerStatus {
+  /// What it means for clients that it is down. Containers continue to serve while their Swarm has no quorum.
+  fileprivate var impact: Impact { lacksQuorum == true ? .harmless : pending == true ? .unknown : .outage }
+
+  /// Why it is down, in a few words.
+  fileprivate var failure: String {
+    if pending == true { return "\(name) is not checked yet" }
+    return elsewhere == true ? "\(name) runs on other nodes" : "\(name) fails"
   }
 }

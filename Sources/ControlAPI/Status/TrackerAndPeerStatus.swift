@@ -18,6 +18,10 @@ public struct TrackerStatus: Codable, Sendable, Hashable {
   public var pending: Bool?
   /// Whether it passes only on a database's primary.
   public var primary: Bool?
+  /// Set if it is down only because the Swarm runs its service on other nodes.
+  public var elsewhere: Bool?
+  /// Set if it is down only because the Swarm has no quorum.
+  public var lacksQuorum: Bool?
   /// How long the last check took.
   @OptionalSeconds public var duration: Duration? = nil
   /// The beginning of the last check's output.
@@ -30,8 +34,9 @@ public struct TrackerStatus: Codable, Sendable, Hashable {
   public var timeouts: Int?
 
   enum CodingKeys: String, CodingKey {
-    case name, kind, up, primary, weight, detail, pending, output, streak, checks, timeouts
+    case name, kind, up, primary, elsewhere, weight, detail, pending, output, streak, checks, timeouts
     case since = "since_seconds"
+    case lacksQuorum = "lacks_quorum"
     case duration = "duration_seconds"
   }
 }
@@ -114,6 +119,6 @@ public struct UnknownSenderStatus: Codable, Sendable, Hashable {
 }
 
 extension TrackerStatus {
-  /// Whether it is down, and that is not a replica's normal state.
-  public var isFailing: Bool { !up && primary != true }
+  /// Whether it is down, and an admin should do something about that.
+  public var isFailing: Bool { !up && pending != true && primary != true && elsewhere != true }
 }

@@ -20,6 +20,16 @@ public struct OneWayLinkStatus: Codable, Sendable, Hashable {
   }
 }
 
+/// What a node's problem means for clients while that node holds the addresses.
+public enum Impact: String, Codable, Sendable, Hashable {
+  /// Its service does not answer.
+  case outage
+  /// It serves them: it is only drained, or its Swarm has no quorum.
+  case harmless
+  /// A health check has no result yet.
+  case unknown
+}
+
 public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var name: String
   public var family: IPFamily
@@ -59,6 +69,10 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var conflicts = 0
   /// Why this node is not fit to hold the addresses; nil if it is.
   public var problem: String?
+  /// That of `problem`.
+  public var impact: Impact?
+  /// Set while `vipctl move` keeps the addresses on this node.
+  public var isChosen: Bool?
   /// Whether this host has no network for it.
   public var isCutOff: Bool?
   /// One-way links that this node has detected.
@@ -74,7 +88,8 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
 
   enum CodingKeys: String, CodingKey {
     case name, family, vrid, interface, state, priority, reason, addresses, transitions, discarded, adjustments,
-      conflicts, problem, settings, majority, service
+      conflicts, problem, impact, settings, majority, service
+    case isChosen = "chosen"
     case isCutOff = "cut_off"
     case primaryTracker = "primary_tracker"
     case oneWayLinks = "one_way_links"

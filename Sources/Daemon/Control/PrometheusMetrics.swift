@@ -67,19 +67,31 @@ enum PrometheusMetrics {
 
   private static func cluster(_ status: NodeStatus, _ page: inout MetricsPage) {
     let addresses = status.summary?.addresses ?? []
-    // Several problems may differ only in their texts, which are not in the labels.
+    // The texts are not in the labels: each change of a text would start a new series, and with it the alert's timer.
     let distinct = (status.summary?.problems ?? []).map { full in
-      Problem(
+      let title = addresses.first { $0.virtualRouter == full.virtualRouter }?.title
+      return Problem(
         full.kind, severity: full.severity, node: full.node, virtualRouter: full.virtualRouter, address: full.address,
-        "")
+        full.headline(
+          address: [.addressConflict, .unmanagedAddress].contains(full.kind) ? full.address : title ?? full.address))
     }
     let problems = Series(distinct.uniqued) { problem in
       [
         "cluster": status.cluster, "kind": problem.kind.rawValue, "severity": problem.severity.rawValue,
         "node": problem.node ?? "", "virtual_router": problem.virtualRouter ?? "", "address": problem.address ?? "",
+        "summary": problem.text,
       ]
     }
     page.add("problem", "Always 1; the labels say what is wrong in the cluster, and where.", problems)
+    let named = Series(addresses) { address in
+      ["cluster": status.cluster, "virtual_router": address.virtualRouter, "address": address.addresses.first ?? ""]
+    }
+    page.add(
+      "address_served", "Whether one node holds the address, and its health checks pass; absent if unknown.", named
+    ) {
+      address in [.unknown, .starting].contains(address.clients) ? nil : address.clients == .served
+    }
+    page.add("address_recent_moves", "Moves of the address in the last hour.", named, value: \.movesLastHour)
     let standbys = Series(addresses.filter { !$0.holders.isEmpty }) {
       ["virtual_router": $0.virtualRouter, "next": $0.next ?? ""]
     }

@@ -140,6 +140,8 @@ private struct Snapshot: Sendable {
       name: name, kind: tracker.kind.key, up: report?.isUp ?? false, weight: weights.count == 1 ? weights.first : nil,
       since: now - running.since, detail: report?.detail ?? "not checked yet")
     status.primary = tracker.isPrimary ? true : nil
+    status.elsewhere = report?.excuse == .elsewhere ? true : nil
+    status.lacksQuorum = report?.excuse == .noQuorum ? true : nil
     status.pending = report?.isUp == nil
     status.duration = report?.lastCheckDuration
     status.output = report?.output

@@ -98,6 +98,7 @@ actor ClusterWatch {
       let status = complete(await source.briefStatus())
       isAsking = false
       guard timer != nil else { return }
+      noteService(in: status)
       source.tellMembers(NodeReport(status, transitions: history.transitions, moves: history.moves))
       noteAbsences(in: status)
       if let summary = status.summary { note(summary) }
@@ -166,7 +167,12 @@ actor ClusterWatch {
   /// The transitions of this node and of the others.
   nonisolated var record: TransitionRecord {
     assumeIsolated {
-      TransitionRecord(transitions: $0.history.transitions, others: $0.transitions, moves: $0.history.moves)
+      watch in
+      let entries = watch.history.moves
+      var record = TransitionRecord(
+        transitions: watch.history.transitions, others: watch.transitions, moves: entries.filter { $0.served == nil })
+      record.outages = entries.filter { $0.served != nil }
+      return record
     }
   }
 
@@ -185,9 +191,20 @@ actor ClusterWatch {
     let view = ClusterView(status, reports: reports)
     var complete = status
     complete.nodes = view.nodes
+    let entries = history.moves
     complete.summary = view.summary
-    complete.silences = Silences.all(in: history.moves, at: .wallClock)
+    complete.summary?.countMoves(in: entries, at: .wallClock)
+    complete.silences = Silences.all(in: entries, at: .wallClock)
     return complete
+  }
+
+  /// Writes into the history when this node holds an address but cannot serve it, and when that ends.
+  private func noteService(in status: NodeStatus) {
+    let (known, now) = (history.moves, Duration.wallClock)
+    let entries = NodeReport(status).virtualRouters.compactMap { role in
+      AddressMove(serviceOf: role, on: status.node, history: known, at: now)
+    }
+    history.add(entries)
   }
 
   /// Logs when another node stops answering, and when it answers again. Without that, a dead Backup would leave no trace.

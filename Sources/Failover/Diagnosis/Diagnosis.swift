@@ -20,9 +20,8 @@ package struct Diagnosis {
     guard !router.isWitness else { return votingProblems(of: router) }
     var problems: [Problem] = []
     switch router.site.lostLink ?? router.blocker {
-    // A drain is a problem of the whole node, and being a replica is none.
-    case nil, .drained?, .notPrimary?: break
-    case _ where router.lacksContainer: break
+    // A drain and a failed check are problems of the whole node. Being a replica is none, and neither is a start.
+    case nil, .drained?, .trackerDown?, .unhealthy?, .notPrimary?, .trackerUnchecked?: break
     case let blocker?: problems.append(blocker.problem)
     }
     if let failure = router.site.vrrpFailure {

@@ -6,7 +6,13 @@ import VRRP
 extension Blocker {
   package var sentence: String { problem.sentence }
 
-  var problem: Problem { Problem(.blocked, situation, advice: advice) }
+  var problem: Problem {
+    switch self {
+    case .addressNotHeld(let address), .addressNotOn(_, let address):
+      Problem(.nodeAddress, address: "\(address)", situation)
+    default: Problem(.blocked, situation, advice: advice)
+    }
+  }
 
   private var advice: String? {
     switch self {

@@ -232,7 +232,8 @@ extension MessageFormatter {
   func text(forEndOf episode: SplitBrain.Episode, isActive: Bool) -> String {
     let other = name(of: episode.other)
     let change = isActive ? "\(other) is no longer Active too" : "this node is no longer Active beside \(other)"
-    return "\(configuration.name): \(change); the split brain lasted \((episode.last - episode.began).inWords)"
+    let length = episode.last > episode.began ? (episode.last - episode.began).inWords : "only a moment"
+    return "\(configuration.name): \(change); the split brain lasted \(length)"
   }
 
   func problem(_ link: OneWayLink) -> Problem {
@@ -240,7 +241,10 @@ extension MessageFormatter {
     let advice: String
     switch link.cause {
     case .unknown:
-      advice = "`vipctl doctor` on \(link.to)"
+      var problem = Problem(
+        .oneWay, virtualRouter: configuration.name, subject: link.to, text, advice: "`vipctl doctor` on \(link.to)")
+      problem.peer = link.from
+      return problem
     case .file(let node):
       text += ": the cluster file of \(node) does not name \(node == link.from ? link.to : link.from)"
       advice = "`vipctl reload` on \(node), if its file is new"

@@ -15,6 +15,8 @@ struct DockerProbe: Probe {
   private var question: OpenQuestion<CheckResult>
   private var events: EngineEvents
   private let container = ContainerProcess()
+  /// Nil if the check has no service.
+  private var placement: ServicePlacement?
   /// The last result in which Docker has responded.
   private var last: CheckResult?
 
@@ -22,6 +24,7 @@ struct DockerProbe: Probe {
   init(_ check: ClusterConfiguration.DockerCheck, mesh: MeshService? = nil, timeout: Duration) {
     let engine = Engine(socket: check.socket)
     self.engine = engine
+    placement = check.service.map { service in ServicePlacement(of: service, engine) }
     events = EngineEvents(of: engine, filters: check.service.map { EngineEvents.filters(for: $0) } ?? EngineEvents.none)
     // A stopped dockerd queues every request, and 4095 of them fill the queue.
     question = OpenQuestion(timeout: timeout) { [container] in
@@ -34,6 +37,12 @@ struct DockerProbe: Probe {
     // The Swarm also stops a container because it has failed.
     if result.isStopping, last?.verdict != .success, last?.isStopping != true {
       result = CheckResult(.failure, result.detail)
+    }
+    // A container that has just ended is reported first: the Swarm's answer must not delay a failover.
+    if result.lacksContainer, last?.verdict != .success {
+      result = await placement?.explain(result) ?? result
+    } else {
+      placement?.forget()
     }
     if result.verdict != .timeout { last = result }
     events.renew(isHealthy: result.verdict == .success)
@@ -49,7 +58,10 @@ struct DockerProbe: Probe {
     withExtendedLifetime(process) {}
   }
 
-  mutating func stop() async { question.cancel() }
+  mutating func stop() async {
+    question.cancel()
+    placement?.cancel()
+  }
 
   private static func check(_ engine: Engine, service: String?, isInMesh: Bool, _ process: ContainerProcess) async
     -> CheckResult
@@ -61,8 +73,10 @@ struct DockerProbe: Probe {
       let containers = try await engine.containers(of: service)
       let running = containers.filter(\.isRunning)
       guard let first = running.first else {
-        guard let last = containers.first else { return CheckResult(.failure, "\(service) has no container here") }
-        return CheckResult(.failure, "\(service) is not running here: \(last.status)")
+        let detail = containers.first.map { last in "\(service) is not running here: \(last.status)" }
+        var result = CheckResult(.failure, detail ?? "\(service) has no container here")
+        result.lacksContainer = true
+        return result
       }
       // A proxy for Docker's socket may not allow this question.
       let ends = (try? await engine.endingContainers(of: service)) ?? [:]
@@ -123,8 +137,8 @@ package struct Engine: Sendable {
     }
     guard response.status == 200 else {
       let message = (try? JSON.decode(JSONTree.self, from: response.body))?["message"].text ?? ""
-      throw ConnectionFailure(
-        reason: "Docker responded with status \(response.status): \(message.isEmpty ? "no message" : message)")
+      let cause = message.isEmpty ? "no message" : Self.plainWords(for: message)
+      throw ConnectionFailure(reason: "Docker responded with status \(response.status): \(cause)")
     }
     return response.body
   }
@@ -211,6 +225,13 @@ package struct Engine: Sendable {
   static let longestGrace = 60
 
   // MARK: Messages
+
+  /// Docker passes on the errors of its managers' gRPC calls: `rpc error: code = Unknown desc = The swarm does not have a leader. It's…`
+  static func plainWords(for message: String) -> String {
+    if message.contains("does not have a leader") { return "the Swarm has no leader: too few managers are online" }
+    if message.contains("code = DeadlineExceeded") { return "the Swarm's managers do not respond" }
+    return message.replacing(#/rpc error: code = \w+ desc = /#, with: "")
+  }
 
   private func words(for failure: ConnectionFailure) -> String {
     switch failure.code {

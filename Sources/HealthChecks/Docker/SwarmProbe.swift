@@ -83,7 +83,9 @@ struct SwarmHealth: Sendable {
       let verdict: CheckResult.Verdict = snapshot.meaning == .unknown ? .timeout : .failure
       guard wasHealthy, since.duration(to: now) < gracePeriod else {
         wasHealthy = false
-        return CheckResult(verdict, snapshot.words)
+        var result = CheckResult(verdict, snapshot.words)
+        result.excuse = .noQuorum
+        return result
       }
       return CheckResult(.success, "unknown for \(since.duration(to: now).inWords): \(snapshot.words)")
     }
@@ -141,7 +143,7 @@ extension SwarmSnapshot {
 
   /// Why this node is not a working manager; nil if `Swarm` in the response to /info shows no reason.
   init?(blocking swarm: JSONTree) {
-    let error = swarm["Error"].text
+    let error = Engine.plainWords(for: swarm["Error"].text)
     switch (swarm["LocalNodeState"].text, swarm["ControlAvailable"].isTrue) {
     case ("active", true) where error.isEmpty: return nil
     case ("active", true): self.init(meaning: .doubtful, words: error)

@@ -14,6 +14,8 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   public var detail: String
   /// Whether the service is being stopped on purpose, and may still finish its open connections.
   public var isStopping = false
+  /// Why a failed check is less bad than it looks; nil if it is not.
+  public var excuse: Excuse?
   /// The number in a file, which is added to the priority while the tracker is up; nil for other trackers.
   public var dynamicWeight: Int?
   /// The end of a script's output, without control characters and cut like the detail, but longer; nil if there was none.
@@ -29,6 +31,14 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   public var timeouts = 0
   /// That of the last check that was counted.
   private var verdict: CheckResult.Verdict?
+
+  /// It changes what an admin reads, and never the election.
+  public enum Excuse: String, Codable, Sendable, Hashable {
+    /// The Swarm runs the service on other nodes.
+    case elsewhere
+    /// The Swarm's managers do not answer. Containers continue to serve then.
+    case noQuorum
+  }
 
   /// The report before the first check.
   public init(pending tracker: ClusterConfiguration.Tracker) {
@@ -50,6 +60,10 @@ struct CheckResult: Sendable, Hashable {
   let output: String?
   /// See ``TrackerReport/isStopping``.
   let isStopping: Bool
+  /// See ``TrackerReport/excuse``.
+  var excuse: TrackerReport.Excuse?
+  /// Whether Docker has answered, and runs no container of the service here.
+  var lacksContainer = false
 
   init(_ verdict: Verdict, _ detail: String, dynamicWeight: Int? = nil, output: String? = nil, isStopping: Bool = false)
   {
@@ -76,6 +90,7 @@ extension TrackerReport {
     detail = result.detail
     output = result.output
     isStopping = result.isStopping
+    excuse = result.excuse
     // A failed check has none. The last one applies as long as the tracker is up.
     if result.verdict == .success { dynamicWeight = result.dynamicWeight }
     return self != last

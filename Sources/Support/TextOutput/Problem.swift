@@ -15,6 +15,8 @@ public struct Problem: Codable, Sendable, Hashable, CustomStringConvertible {
   public var address: String?
   /// What else it concerns: a tracker, an interface, a file, or a setting.
   public var subject: String?
+  /// If it is about something that `subject`, a node, does not receive: the sender.
+  public var peer: String?
   /// One sentence, without the node and the fix: `proxy fails: connection refused`.
   public var text: String
   /// Why it matters, if the text does not say so.
@@ -42,7 +44,7 @@ public struct Problem: Codable, Sendable, Hashable, CustomStringConvertible {
   public var description: String { (node.map { name in "\(name): " } ?? "") + sentence }
 
   enum CodingKeys: String, CodingKey {
-    case kind, severity, node, address, subject, text, consequence, fix
+    case kind, severity, node, address, subject, peer, text, consequence, fix
     case virtualRouter = "virtual_router"
   }
 
@@ -81,6 +83,25 @@ extension [Problem] {
   /// The most severe ones first, and otherwise in the same order.
   public var worstFirst: [Problem] {
     Problem.Severity.allCases.reversed().flatMap { severity in filter { $0.severity == severity } }
+  }
+
+  /// For people: a problem that several nodes have in the same words appears once, and its `node` names them all.
+  public var merged: [Problem] {
+    func withoutNode(_ problem: Problem) -> Problem {
+      var common = problem
+      (common.node, common.fix.host) = (nil, nil)
+      return common
+    }
+    let groups = Dictionary(grouping: self, by: withoutNode)
+    return map(withoutNode).uniqued.map { common in
+      let alike = groups[common] ?? []
+      let (nodes, hosts) = (alike.compactMap(\.node).uniqued, alike.compactMap(\.fix.host).uniqued)
+      var problem = common
+      problem.node = nodes.isEmpty ? nil : nodes.inWords
+      // If this host has the problem too, its commands help here.
+      problem.fix.host = hosts.count == alike.count ? hosts.inWords : nil
+      return problem
+    }
   }
 }
 
@@ -122,6 +143,8 @@ extension Problem.Kind {
   public static let blocked: Self = "blocked"
   /// A packet filter of this host drops VRRP.
   public static let firewall: Self = "firewall"
+  /// The host does not have the address that the cluster file gives its node.
+  public static let nodeAddress: Self = "node_address"
   /// The kernel does not send advertisements, for another reason.
   public static let notSent: Self = "not_sent"
   /// The host has a virtual address that vipd did not add.

@@ -7,3 +7,10 @@ extension Sequence where Element: Hashable {
     return filter { seen.insert($0).inserted }
   }
 }
+
+extension [String] {
+  /// `web1, web2 and web3`
+  public var inWords: String {
+    count > 1 ? dropLast().joined(separator: ", ") + " and " + self[count - 1] : first ?? ""
+  }
+}

@@ -25,7 +25,7 @@ struct ControlClient: Sendable {
 
   /// The last move within an hour.
   func lastMove() async -> AddressMove? {
-    guard let move = try? await history().moves?.last(where: { $0.silence == nil }),
+    guard let move = try? await history().moves?.last(where: \.isMove),
       let time = Duration(timestamp: move.time)
     else { return nil }
     return Duration.wallClock - time < .seconds(3600) ? move : nil

@@ -56,7 +56,7 @@ struct DoctorCommand: AsyncParsableCommand {
     let found = silence + (try await examine(path, status))
     // vipd's image sets this path.
     let isInImage = Terminal.variable("CREDENTIALS_DIRECTORY") == "/run/secrets"
-    let findings = isInImage ? found.map(\.inContainer) : found
+    let findings = isInImage ? found.map { finding in finding.inContainer(file: path) } : found
     let page = DoctorPage(
       findings: findings, file: path, hasDaemon: status != nil, width: Terminal.columns, style: color.style)
     Terminal.write(json ? try JSON.document(findings) : page.text)
@@ -176,11 +176,18 @@ struct DoctorCommand: AsyncParsableCommand {
 }
 
 extension Problem {
-  /// The image has only vipctl: other commands are for the host.
-  fileprivate var inContainer: Problem {
-    guard fix.host == nil, fix.commands.contains(where: { !$0.hasPrefix("vipctl ") }) else { return self }
+  /// The admin pastes commands into the host's shell, where neither vipctl nor the cluster file exists.
+  ///
+  /// - Parameter file: a path in the container, or the arguments that stand for a file.
+  fileprivate func inContainer(file: String) -> Problem {
+    let entrance = "docker exec $(docker ps -qf label=org.opencontainers.image.title=vipd)"
     var finding = self
-    finding.fix.host = "the host"
+    finding.fix.commands = fix.commands.compactMap { command in
+      let usesFile = command.contains(file.shellWord)
+      if usesFile, SwarmCommand(description: file) != nil { return nil }
+      let plain = command.trimmingPrefix("sudo ")
+      return usesFile || plain.hasPrefix("vipctl ") ? "\(entrance) \(plain)" : command
+    }
     return finding
   }
 }

@@ -14,7 +14,7 @@ struct HistoryCommand: AsyncParsableCommand {
       since it started. The latest is printed last.
       """)
 
-  @Option(name: [.customShort("n"), .long], help: "Show only this number of lines, the latest ones.")
+  @Option(name: [.customShort("n"), .long], help: "Show only this number of entries, the latest ones.")
   var limit: Int?
 
   @Flag(help: "Show every transition of every node, with the details of the elections.")
@@ -39,7 +39,7 @@ struct HistoryCommand: AsyncParsableCommand {
         Terminal.write(try EventLine(event).output(asJSON: json, color.style))
       }
     } else {
-      let moves = record.moves ?? []
+      let moves = ((record.moves ?? []) + (record.outages ?? [])).sorted { $0.time < $1.time }
       let page = MovesPage(moves: moves.suffix(limit ?? moves.count), status: status, now: .wallClock)
       Terminal.write(json ? try page.json : page.text(width: Terminal.columns, color.style))
     }
@@ -47,7 +47,7 @@ struct HistoryCommand: AsyncParsableCommand {
       if let problem = node.clockProblem { Terminal.report(printable(problem.description)) }
     }
     if record.transitions.isEmpty, record.moves?.isEmpty != false {
-      Terminal.report("there has been no transition yet")
+      Terminal.report("no address has moved yet")
     }
   }
 }

@@ -7,7 +7,7 @@ import HostTools
 struct StatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status",
-    abstract: "Show what is wrong in the cluster, and where each address is.",
+    abstract: "Show whether clients are served, what is wrong, and where each address is.",
     discussion: """
       Shows what this node knows. With --details, also why: the elections, the trackers, and what the other nodes send. A Backup \
       sends no advertisements, so "never" heard is normal for a peer that has not been Active since this vipd started.
@@ -27,12 +27,22 @@ struct StatusCommand: AsyncParsableCommand {
       // Print the response unchanged, so that nothing is lost that a newer vipd adds.
       Terminal.write(String(decoding: try await daemon.client.statusJSON(), as: UTF8.self))
     } else {
-      let status = try await daemon.client.status()
+      let status = try await settledStatus()
       let lastMove = await daemon.client.lastMove()
       Terminal.write(OverviewPage(status: status, lastMove: lastMove, width: Terminal.columns, style: color.style).text)
       if details {
         Terminal.write("\n" + DetailsPage(status: status, width: Terminal.columns, style: color.style).text)
       }
+    }
+  }
+
+  /// People ask right after they have started vipd. Its first checks and its first election take about a second.
+  private func settledStatus() async throws -> NodeStatus {
+    let deadline = ContinuousClock.now + .seconds(5)
+    while true {
+      let status = try await daemon.client.status()
+      guard status.clusterSummary.level == .starting, ContinuousClock.now < deadline else { return status }
+      try await Task.sleep(for: .milliseconds(100))
     }
   }
 }

@@ -11,12 +11,12 @@ struct DoctorPage {
   let style: TextStyle
 
   /// Ends with a newline.
-  var text: String { (findings.map(page) + [summary]).joined(separator: "\n") }
+  var text: String { (findings.merged.map(page) + [summary]).joined(separator: "\n") }
 
   private var summary: String {
     let suffix = hasDaemon ? "" : "; vipd did not respond, so its status and the firewall were not checked"
     let counts = Problem.Severity.allCases.reversed().compactMap { severity -> String? in
-      let count = findings.count { $0.severity == severity }
+      let count = findings.merged.count { $0.severity == severity }
       guard count > 0 else { return nil }
       return counted(count, severity == .critical ? "critical problem" : severity.rawValue)
     }
@@ -31,14 +31,15 @@ struct DoctorPage {
       case .warning: "!"
       case .note: "·"
       }
-    let subject = finding.node ?? finding.subject ?? finding.virtualRouter ?? finding.kind.rawValue
+    let subject = finding.node ?? finding.subject ?? finding.address ?? finding.virtualRouter ?? "the cluster"
     let title = style("\(symbol) \(finding.severity.rawValue): \(printable(subject))", finding.severity.tone)
     // Commands are not wrapped, so that they can be copied.
     let commands = finding.fix.commands.map { style(printable($0), .bold) }
     let advice = finding.fix.advice.map { printable($0).wrapped(to: width - 8) } ?? []
+    let host = commands.isEmpty ? [] : [finding.fix.host].compactMap(\.self).map { name in printable("# on \(name):") }
     return title + "\n" + lines("seen", printable(finding.text).wrapped(to: width - 8))
       + lines("why", printable(finding.consequence ?? "").wrapped(to: width - 8))
-      + lines("fix", advice) + lines(finding.fix.host.map { "on \($0)" } ?? (advice.isEmpty ? "fix" : "see"), commands)
+      + lines("fix", advice) + lines("run", host + commands)
   }
 
   /// Lines below each other, with a label before the first one.

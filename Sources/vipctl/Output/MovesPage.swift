@@ -1,4 +1,4 @@
-// The output of `vipctl history`: a line for each time that an address moved, or that its holder was silent. Pure.
+// The output of `vipctl history`: an entry for each time that an address moved, or that its holder was silent or did not serve. Pure.
 
 import ControlAPI
 import TextOutput
@@ -10,18 +10,30 @@ struct MovesPage {
 
   var json: String { get throws { try moves.map { try JSON.line($0) + "\n" }.joined() } }
 
+  /// From this width on, the cause has room in the same line.
+  private static let wideTerminal = 120
+
   /// Ends with a newline, if there is a move.
   func text(width: Int, _ style: TextStyle) -> String {
-    var table = TextTable("TIME (UTC)", "AGO", "ADDRESS", "FROM", "TO", "WHY")
+    let isWide = width >= Self.wideTerminal
+    var table =
+      isWide
+      ? TextTable("TIME (UTC)", "AGO", "ADDRESS", "MOVE", "WHY") : TextTable("TIME (UTC)", "AGO", "ADDRESS", "MOVE")
     for move in moves {
-      let time = Duration(timestamp: move.time)
-      table.addRow(
-        .init(String(move.time.prefix(19)).replacing("T", with: " "), .dim),
-        .init(time.map { max(now - $0, .zero).ageInWords } ?? "–"),
-        .init(status.title(of: move)), .init(move.from ?? "no node"),
-        move.silence == nil ? .init(move.to ?? "no node", move.to == nil ? .bad : .bold) : .init("(no move)", .dim),
-        .init(move.cause))
+      let cause = TextTable.Cell(move.cause, move.served == false ? .bad : .plain)
+      table.addRow(cells(of: move) + (isWide ? [cause] : []))
+      if !isWide { table.addNote(move.cause, move.served == false ? .bad : .plain) }
     }
     return table.rendered(width: width, style: style)
+  }
+
+  private func cells(of move: AddressMove) -> [TextTable.Cell] {
+    let age = Duration(timestamp: move.time).map { time in max(now - time, .zero).ageInWords }
+    let (from, to) = (move.from ?? "no node", move.to ?? "no node")
+    return [
+      .init(String(move.time.prefix(19)).replacing("T", with: " "), .dim), .init(age ?? "–"),
+      .init(status.title(of: move)),
+      move.isMove ? .init("\(from) → \(to)", move.to == nil ? .bad : .bold) : .init("stays on \(to)", .dim),
+    ]
   }
 }

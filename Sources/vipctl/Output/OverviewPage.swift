@@ -12,18 +12,18 @@ struct OverviewPage {
 
   /// Ends with a newline.
   var text: String {
-    [heading, addresses, unusedLabels, waiting, votes, oldConnections, latestNews].filter { !$0.isEmpty }.joined(
+    [heading, addresses, unusedLabels, pins, waiting, votes, oldConnections, latestNews].filter { !$0.isEmpty }.joined(
       separator: "\n")
   }
 
   private var heading: String {
     let summary = status.clusterSummary
-    let service = summary.level == .ok ? "" : summary.service.map { ", \($0)" } ?? ""
-    let verdict = "\(status.cluster): \(summary.level.rawValue.uppercased())\(service)"
+    let verdict = "\(status.cluster): \(summary.level.rawValue.uppercased()), \(summary.service)"
     let viewer = printable("  (as \(status.node) sees it)")
     let gap = verdict.displayWidth + viewer.displayWidth > width ? "\n" : ""
-    var text = style(printable(verdict), summary.level.tone) + gap + style(viewer, .dim) + "\n"
-    for problem in summary.problems {
+    let lines = printable(verdict).wrapped(to: width).map { line in style(line, summary.level.tone) }
+    var text = lines.joined(separator: "\n") + gap + style(viewer, .dim) + "\n"
+    for problem in summary.problems.merged {
       for (index, line) in printable(problem.description).wrapped(to: width - 4).enumerated() {
         text += (index == 0 ? "  " : "    ") + style(line, problem.severity.tone) + "\n"
       }
@@ -37,6 +37,13 @@ struct OverviewPage {
       router.state == .backup && router.activeRouter.map { $0.priority < router.effectivePriority } == true
     }
     return routers.map { "\($0.name): \($0.reason)" }.uniqued.map { style.paragraph($0, width: width) }.joined()
+  }
+
+  private var pins: String {
+    status.clusterSummary.addresses.filter(\.isPinned).map { address in
+      let holder = address.holders.inWords
+      return style.paragraph("an admin keeps \(address.title) on \(holder), until `vipctl resume` there", width: width)
+    }.joined()
   }
 
   private var unusedLabels: String {
@@ -78,10 +85,10 @@ struct OverviewPage {
     guard status.labels == nil || !status.virtualRouters.isEmpty else { return "" }
     var table = TextTable("ADDRESS", "NAME", "ON", "SINCE", "NEXT")
     for summary in status.clusterSummary.addresses {
-      let isCutOff = status.clusterSummary.isCutOff
+      let isUnknown = summary.holders.isEmpty && summary.clients != .notServed
       let holders =
-        summary.holders.isEmpty ? isCutOff ? "unknown" : "no node" : summary.holders.joined(separator: " and ")
-      let next = isCutOff ? "unknown" : summary.nextInWords
+        summary.holders.isEmpty ? isUnknown ? "unknown" : "no node" : summary.holders.joined(separator: " and ")
+      let next = isUnknown ? "unknown" : summary.nextInWords
       let holder = TextTable.Cell(holders, summary.holders.count == 1 ? .bold : .bad)
       for address in summary.addresses.isEmpty ? ["–"] : summary.addresses {
         table.addRow(
@@ -117,6 +124,7 @@ extension ClusterSummary.Level {
   var tone: Tone {
     switch self {
     case .ok: .good
+    case .starting: .plain
     case .warning: .warning
     case .critical: .bad
     }

@@ -9,12 +9,12 @@ struct ProbeResult: Sendable, Hashable {
     case ok = 0
     case warning = 1
     case critical = 2
-    /// There is no status.
+    /// There is no status, or vipd has just started.
     case unknown = 3
   }
 
   let level: Level
-  /// `VIPD OK - swarm-prod: 10.0.10.39 on swarm1 | active=1;;;0;1 …`
+  /// `VIPD OK - swarm-prod: clients are served; 10.0.10.39 on swarm1 | active=1;;;0;1 …`
   let line: String
 
   init(_ status: NodeStatus) {
@@ -22,11 +22,12 @@ struct ProbeResult: Sendable, Hashable {
     level =
       switch summary.level {
       case .ok: .ok
+      case .starting: .unknown
       case .warning: .warning
       case .critical: .critical
       }
     let places = summary.addresses.map { "\($0.title) on \($0.holders.first ?? "no node")" }
-    let text = summary.problems.isEmpty ? places : summary.problems.map(\.description)
+    let text = [summary.service] + (summary.problems.isEmpty ? places : summary.problems.merged.map(\.description))
     line = Self.line(level, "\(status.cluster): \(text.joined(separator: "; "))", Self.performanceData(status))
   }
 

@@ -26,6 +26,16 @@ struct LivePageTests {
     }
   }
 
+  /// Waits until the card of a node shows all these texts.
+  private func see(_ texts: String..., on node: String, in browser: Browser) async throws {
+    var seen = ""
+    try await eventually("the card of \(node) shows \(texts), not only:\n\(seen)") {
+      seen = try browser.run("return document.getElementById('node-\(node)')?.innerText ?? ''")
+      return texts.allSatisfy(seen.contains)
+    }
+    #expect(try !browser.text().contains("`"))
+  }
+
   /// For the documentation: `VIPD_SCREENSHOTS=Packaging/Documentation/pictures Tests/run LivePageTests`.
   private let screenshots = ProcessInfo.processInfo.environment["VIPD_SCREENSHOTS"]
 
@@ -48,26 +58,29 @@ struct LivePageTests {
       try await cluster.holder(is: "swarm1")
       let browser = try await Browser(on: cluster["swarm3"])
       try browser.open("http://127.0.0.1:9112/")
-      try await see(
-        "swarm-prod\nas swarm3 sees it", "✓ OK", "192.168.20.39\non swarm1", "✓ next: swarm2, ready", " → swarm1\n",
-        in: browser)
+      try await see("as swarm3 sees it", "✓ OK, clients are served", " → swarm1\n", in: browser)
+      try await see("192.168.20.39\nholder for", "✓ proxy", on: "swarm1", in: browser)
+      try await see("192.168.20.39\nnext, ready", on: "swarm2", in: browser)
 
       try await dwell()
       try cluster.testbed.killHost(cluster["swarm1"])
       try await see(
-        "192.168.20.39\non swarm2", "✓ next: swarm3, ready",
-        "192.168.20.39: swarm1 → swarm2\nswarm1 stopped answering", "swarm1\n! no answer",
-        "! WARNING, every address is held\nswarm1: it stopped answering", in: browser)
+        "! WARNING, clients are served\nswarm1 needs attention",
+        "192.168.20.39: swarm1 → swarm2\nswarm1 stopped answering", in: browser)
+      try await see("! no answer", "it stopped answering", on: "swarm1", in: browser)
+      try await see("192.168.20.39\nholder for", on: "swarm2", in: browser)
+      try await see("192.168.20.39\nnext, ready", on: "swarm3", in: browser)
 
       try await dwell()
       try cluster.testbed.bootHost(cluster["swarm1"])
       try await cluster["swarm1"].startHTTPService()
       try cluster.start("swarm1")
       try await see(
-        "192.168.20.39\non swarm1", "✓ OK",
+        "✓ OK",
         "192.168.20.39: swarm2 → swarm1\nswarm1 is ready, and has the higher priority",
         in: browser)
       try await dwell()
+      try browser.resize(width: 960, height: 440)
       try record("live-page", browser)
       try browser.imitatePhone()
       #expect(try browser.run("return String(document.documentElement.scrollWidth)") == "390", "nothing is cut off")
@@ -85,15 +98,37 @@ struct LivePageTests {
       for number in 1...8 { try await cluster.holder(of: "service\(number)", is: "n1") }
       let browser = try await Browser(on: cluster["n6"])
       try browser.open("http://127.0.0.1:9112/")
-      try await see("✓ OK", "10.0.10.48\non n1", in: browser)
+      try await see("10.0.10.48\nholder", on: "n1", in: browser)
       try cluster.testbed.killHost(cluster["n1"])
-      try await see("10.0.10.48\non n2", "! WARNING, every address is held", " addresses: n1 → n2", in: browser)
+      try await see("10.0.10.48\nholder", on: "n2", in: browser)
+      try await see("! WARNING, clients are served", " addresses: n1 → n2", in: browser)
       try browser.resize(width: 1440, height: 900)
       let laptop = try #require(Int(try browser.run("return String(document.documentElement.scrollHeight)")))
       #expect(laptop <= 900)
       try browser.imitatePhone()
       let phone = try #require(Int(try browser.run("return String(document.documentElement.scrollHeight)")))
       #expect(phone <= 3 * 844)
+    }
+  }
+
+  /// The last proxy dies, and starts again. The address does not move, and the timeline must still show the outage.
+  private func outage(of proxy: NodeProcess, _ cluster: Cluster, _ browser: Browser) async throws {
+    let redBars = "return String(document.querySelectorAll('rect.unserved').length)"
+    #expect(try browser.run(redBars) == "0")
+    try await dwell()
+    proxy.kill()
+    try await see(
+      "✗ CRITICAL, clients are not served", "stayed on n1\nclients are not served: proxy fails", in: browser)
+    try await see("✗ holder, not served", on: "n1", in: browser)
+    try await dwell()
+    try browser.resize(width: 960, height: 520)
+    try record("live-page-outage", browser)
+    try await cluster["n1"].startHTTPService()
+    try await see("! WARNING, clients are served", "stayed on n1\nclients are served again", in: browser)
+    #expect(try browser.run(redBars) == "1")
+    try await cluster.wait(until: "n3 knows of the outage") {
+      try cluster["n3"].run(Programs.beside("vipctl"), ["history"]).output.contains(
+        "clients are not served: proxy fails")
     }
   }
 
@@ -107,15 +142,19 @@ struct LivePageTests {
       try await cluster.holder(is: "n1")
       let browser = try await Browser(on: cluster["n1"])
       try browser.open("http://127.0.0.1:9112/")
-      try await see("✓ next: n2, ready", in: browser)
+      try await see("next, ready", on: "n2", in: browser)
       proxies[1].kill()
       proxies[2].kill()
-      try await see(
-        "! next: n2, not ready: proxy fails", "n2: proxy fails: ", "n2\n! has a problem", "n1\n✓ healthy", in: browser)
+      try await see("! a check fails", "next, not ready: proxy fails", "✗ proxy: ", on: "n2", in: browser)
+      try await see("✓ healthy", on: "n1", in: browser)
+      try await outage(of: proxies[0], cluster, browser)
 
       // Tab, then the arrow down.
       try browser.press("\\uE004", "\\uE015")
       #expect(try browser.run("return document.activeElement.selectedOptions[0].text") == "10 minutes")
+
+      #expect(try cluster["n3"].run(Programs.beside("vipctl"), ["drain"]).status.isSuccess)
+      try await see("drained by an admin (vipctl resume there)", on: "n3", in: browser)
 
       try await cluster.stop("n1")
       try await see("✗ NO ANSWER from this node", "Open the page of another node:\nn2, 10.0.10.32", in: browser)

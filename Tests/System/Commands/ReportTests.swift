@@ -31,7 +31,7 @@ struct ReportTests {
         in: cluster)
       let page = try cluster["n3"].run(Programs.beside("vipctl"), ["status"]).output
       #expect(
-        page.contains(": WARNING, every address is held  (as n3 sees it)")
+        page.contains(": WARNING, clients are served  (as n3 sees it)")
           && page.contains("n2, not ready: proxy fails\n"), "\(page)")
       #expect(page.contains("  n2: proxy fails: ") && page.contains("  n3: proxy fails: "), "\(page)")
       #expect(

@@ -1,8 +1,10 @@
 // What an admin reads first when woken at night: the same words in `vipctl status`, `vipctl probe`, `vipctl doctor`, and on the live page.
 
+import ControlAPI
 import FoundationEssentials
 import Testbed
 import Testing
+import TextOutput
 
 @Suite("The verdict", .runsClusters, .printsDaemonLogs)
 struct VerdictTests {
@@ -43,7 +45,8 @@ struct VerdictTests {
     #expect(probe.status == .exited(code), "\(situation): \(probe.output)")
     if let browser {
       try await eventually("\(situation): the page says \(texts[0])") {
-        try browser.text().words.contains(texts[0].words)
+        // The page has a node's name as the title of its card, and sets commands in another font.
+        try browser.text().words.contains(texts[0].replacing(/^web\d: |`/, with: "").words)
       }
     }
     guard let screens else { return }
@@ -71,7 +74,7 @@ struct VerdictTests {
         "host-dead", on: "web2", ["web1: it stopped answering", "shop: WARNING", "10.0.10.39 ingress web2"],
         not: ["same time"], probe: 1, cluster, browser)
       try await cluster.wait(until: "web3 knows the move") {
-        try vipctl("history", on: "web3", cluster).output.words.contains("web1 web2 web1 stopped answering")
+        try vipctl("history", on: "web3", cluster).output.words.contains("web1 → web2 web1 stopped answering")
       }
 
       try cluster.testbed.bootHost(cluster["web1"])
@@ -85,7 +88,7 @@ struct VerdictTests {
         "drained", on: "web3", ["web1: drained by an admin (`vipctl resume` there)", "10.0.10.39 ingress web2"],
         probe: 1, cluster, browser)
       try await cluster.wait(until: "web3 knows the move") {
-        try vipctl("history", on: "web3", cluster).output.words.contains("web1 web2 an admin drained web1")
+        try vipctl("history", on: "web3", cluster).output.words.contains("web1 → web2 an admin drained web1")
       }
 
       for node in ["web1", "web2"] { #expect(try vipctl("drain", "--force", on: node, cluster).status.isSuccess) }
@@ -93,7 +96,10 @@ struct VerdictTests {
       #expect(!last.status.isSuccess && last.output.words.contains("no node holds it now"), "\(last)")
       try await read(
         "all-drained", on: "web2",
-        ["10.0.10.39: no node holds it: every node is drained (`vipctl resume` on one of them)", "shop: CRITICAL"],
+        [
+          "10.0.10.39: no node holds it: every node is drained (`vipctl resume` on one of them)",
+          "shop: CRITICAL, clients are not served",
+        ],
         probe: 2, cluster, browser)
       let doctor = try vipctl("doctor", "--listen", "0", on: "web2", cluster).output.words
       #expect(doctor.contains("every node is drained"), "\(doctor)")
@@ -106,7 +112,7 @@ struct VerdictTests {
       try await read(
         "proxy-dead", on: "web3",
         [
-          "web2: proxy fails: ", "shop: WARNING", "mail web1 * web2, ready",
+          "shop: WARNING, clients are served", "web2: proxy fails: ", "mail web1 * web2, ready",
           "ingress web1 * web3, ready",
         ],
         probe: 1, cluster, browser)
@@ -120,6 +126,64 @@ struct VerdictTests {
       try await read(
         "unplugged", on: "web2", ["web2: it is cut off from the other nodes, which may serve (ask web1, 10.0.10.31)"],
         not: ["no node holds it"], probe: 2, cluster, browser)
+    }
+  }
+
+  @Test("The first status after the start is no alarm, although the first check is not over")
+  func start() async throws {
+    let file = ClusterFile(trackers: [
+      "proxy": "script: 'while [ ! -e /run/go ]; do sleep 0.1; done', shell: true, timeout: 60s"
+    ])
+    try await Cluster.with(file, on: .lan(nodes: 1), daemons: false) { cluster in
+      try cluster.start("n1")
+      try await cluster.wait(until: "vipd answers") { (try? cluster.status("n1")) != nil }
+      let probe = try vipctl("probe", on: "n1", cluster)
+      #expect(probe.output.contains("UNKNOWN - system-test: not known yet whether clients are served"), "\(probe)")
+      #expect(try cluster.status("n1").summary?.problems == [])
+      try cluster["n1"].write("", toRun: "go")
+      try await read("started", on: "n1", ["OK, clients are served"], probe: 0, cluster)
+    }
+  }
+
+  @Test("A firewall rule that two standbys lack is one line, one finding, and one alert, on every node")
+  func firewall() async throws {
+    try await Cluster.with(text: Self.file, on: Self.layout) { cluster in
+      try await cluster.holder(of: "ingress", is: "web1")
+      let rules = "table inet t { chain c { type filter hook input priority 0; meta l4proto 112 drop; }; }"
+      for node in ["web2", "web3"] { try cluster[node].require("nft", ["-f", "-"], input: rules) }
+      for node in ["web1", "web2", "web3"] {
+        try await cluster.wait(
+          until: "\(node) reports one problem, not \((try? cluster.status(node).summary?.problems) ?? [])"
+        ) {
+          try cluster.status(node).summary?.problems.map(\.text) == [
+            "web2 and web3 do not receive the advertisements of web1"
+          ]
+        }
+        let alerts = try cluster[node].ask("/metrics").text.split(separator: "\n").filter {
+          $0.hasPrefix("vipd_problem")
+        }
+        #expect(alerts.count == 1 && alerts[0].contains("advertisements do not reach web2 and web3"), "\(alerts)")
+      }
+      func findings(on node: String) throws -> [String] {
+        let all = try cluster.doctor.examine(node).findings.filter {
+          $0.severity != .note && $0.kind != .promoteSecondaries
+        }
+        return all.map { finding in "\(finding.kind.rawValue), on \(finding.fix.host ?? "this host")" }
+      }
+      #expect(try findings(on: "web1") == ["one_way, on web2 and web3"])
+      #expect(try findings(on: "web2") == ["firewall, on this host"])
+    }
+  }
+
+  @Test("A file with the example's addresses is named as the cause")
+  func uneditedFile() async throws {
+    try await Cluster.with(text: Self.file, on: Self.layout, daemons: false) { cluster in
+      try cluster["web1"].write(Self.file.replacing("10.0.10.", with: "192.168.20."), toRun: "example.yaml")
+      try cluster["web1"].spawn(Programs.beside("vipd"), ["--config", "/run/example.yaml", "--node", "web1"])
+      try await read(
+        "unedited", on: "web1",
+        ["web1: the cluster file gives this node the address 192.168.20.31, which the host does not have"],
+        not: ["cut off", "no interface holds"], probe: 2, cluster)
     }
   }
 }

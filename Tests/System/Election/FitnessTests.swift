@@ -82,7 +82,7 @@ struct FitnessTests {
       // This manager stays cut off from the others.
       try cluster["n1"].setEngine(.withoutQuorum)
       try await cluster.holder(is: "n2")
-      #expect(try detail(cluster).contains("does not have a leader"))
+      #expect(try detail(cluster).contains("the Swarm has no leader"))
       try cluster["n1"].setEngine(EngineState())
       try await cluster.holder(is: "n1")
     }

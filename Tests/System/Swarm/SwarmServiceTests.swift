@@ -31,7 +31,9 @@ struct SwarmServiceTests {
       try swarm.run(Self.command, on: "n1")
       try await swarm.holds("n1", nodes: ["n1", "n2", "n3"])
       let page = try swarm.run("docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl status", on: "n2")
-      #expect(page.contains("swarm: OK  (as n2 sees it)") && page.contains("10.0.10.39  ingress  n1 "), "\(page)")
+      #expect(
+        page.contains("swarm: OK, clients are served  (as n2 sees it)") && page.contains("10.0.10.39  ingress  n1 "),
+        "\(page)")
       let history = try swarm.run(
         "docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl history --json", on: "n2")
       #expect(history.ranges(of: "\"cause\"").count <= 2, "one holder, and one move at most: \(history)")
@@ -66,6 +68,9 @@ struct SwarmServiceTests {
         try swarm.run("docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl status || true", on: "n1")
           .contains("n4: no message of vipd has arrived")
       }
+      let advice = try swarm.run(doctor + " || true", on: "n1")
+      #expect(advice.contains("# on n4:\n        docker node ps --no-trunc"), "\(advice)")
+      #expect(try swarm.run("docker node ps --no-trunc", on: "n4").contains("vipd."))
       try swarm.loadImage(on: "n4")
       try await swarm.holds("n1", nodes: ["n1", "n2", "n3", "n4"])
       // The old holder serves until the next one takes over.
@@ -100,8 +105,14 @@ struct SwarmServiceTests {
     let file = """
       cluster: swarm-prod
       nodes: swarm
-      trackers: {engine: {process: dockerd, weight: 1}, swarm: {swarm: on, weight: -100}}
-      virtual_routers: [{name: ingress, vrid: 12, addresses: [10.0.10.39/24], track: [engine, swarm]}]
+      trackers:
+        engine: {process: dockerd, weight: 1}
+        swarm: {swarm: on, weight: -100}
+        single: {docker: {service: app_single}}
+        short: {docker: {service: single}}
+      virtual_routers:
+        - {name: ingress, vrid: 12, addresses: [10.0.10.39/24], track: [engine, swarm]}
+        - {name: other, vrid: 13, addresses: [10.0.10.40/24], track: [single, short]}
 
       """
     do {
@@ -113,6 +124,7 @@ struct SwarmServiceTests {
       try await swarm.holds("n1", nodes: ["n1", "n2"])
       let log = try swarm.run("docker logs $(docker ps --quiet --filter name=vipd_vipd) 2>&1", on: "n1")
       #expect(log.contains("tracker engine: sees only the processes of vipd's container"), "\(log)")
+      try await explainsMissingContainers(swarm)
       // All managers lose power, and return. Docker starts vipd when the Swarm has a leader again.
       for node in ["n1", "n2"] { try swarm.cutPower(of: node) }
       for node in ["n1", "n2"] { try await swarm.restart(node) }
@@ -124,6 +136,29 @@ struct SwarmServiceTests {
     } catch {
       Issue.record(error, "\(swarm.logs)")
     }
+  }
+
+  /// One tracker has a service that runs only on n1, and the other one lacks the name of the stack.
+  private func explainsMissingContainers(_ swarm: SwarmHosts) async throws {
+    try swarm.run(
+      "docker service create --detach --name app_single --constraint node.hostname==n1 --no-healthcheck --stop-grace-period 0s"
+        + " --container-label org.opencontainers.image.title=app --entrypoint /bin/sleep vipd 9999", on: "n1")
+    var page = ""
+    try await eventually(
+      within: DockerEngine.patience, "the status suggests the name, and has no other warning: \(page)"
+    ) {
+      page = try swarm.run("\(Self.vipctl()) status", on: "n2").split(whereSeparator: \.isWhitespace).joined(
+        separator: " ")
+      return page.contains("n1 and n2: short fails: the Swarm has no service single; did you mean app_single?")
+        && page.contains("n2, not ready: single runs on other nodes") && !page.contains("single fails")
+    }
+    try swarm.run("docker service rm app_single", on: "n1")
+  }
+
+  /// What the documentation's alias stands for.
+  private static func vipctl() throws -> String {
+    let alias = try DocumentationPage.block(of: "SwarmService.md", with: "alias vipctl=")
+    return String(try #require(alias.firstMatch(of: /'(.*)'/)).output.1)
   }
 
   @Test("Planned events of the Swarm cost a client nothing, and none leaves an address behind")
@@ -201,7 +236,7 @@ struct SwarmServiceTests {
       try swarm.run(
         "sed s/192.168.20/10.0.10/g \(SwarmHosts.root)/Packaging/examples/traefik.yaml"
           + " | docker stack deploy --resolve-image never --compose-file - web", on: "n1")
-      try await expect(status: "10.0.10.80 (web_traefik): no node holds it (n1, n2 and n3: no healthy container)")
+      try await expect(status: "10.0.10.60 (web_traefik): no node holds it (n1, n2 and n3: no healthy container)")
       try swarm.run("docker service rm web_traefik web_whoami", on: "n1")
       let create =
         "docker service create --detach --no-healthcheck --entrypoint /busybox --stop-grace-period 2s --restart-delay 1s"

@@ -49,7 +49,7 @@ struct SwarmTests {
       try swarm["n2"].setAvailability("active", of: cluster["n1"])
       try await swarm.settled(cluster)
 
-      try await swarm.fault(cluster, says: ["swarm": "no quorum|does not have a leader"]) {
+      try await swarm.fault(cluster, says: ["swarm": "no quorum|has no leader"]) {
         try cluster.testbed.partition(cluster["n1"], interface: "eth1")
       }
       try cluster.testbed.heal(cluster["n1"], interface: "eth1")
@@ -114,6 +114,8 @@ struct SwarmTests {
     #expect(client.stop().responders == ["n1"])
     let reason = try cluster.router(on: "n1").reason
     #expect(reason.contains("; unhealthy (") && reason.contains("swarm"), "\(reason)")
+    let page = try cluster["n1"].run(Programs.beside("vipctl"), ["status"]).output
+    #expect(page.contains(": WARNING, clients are served") && !page.contains("rpc error"), "\(page)")
   }
 }
 

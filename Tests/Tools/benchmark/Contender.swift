@@ -25,16 +25,16 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       case process
       /// A script sends a request every second.
       case script
-      /// vipd has the trackers of the README's example, which ask Docker. keepalived has the script.
+      /// vipd has the trackers of the Swarm example, which ask Docker. keepalived has the script.
       case docker
     }
 
     /// The priorities of n1, n2, and n3: vipd's defaults.
     static let priorities = [250, 240, 230]
 
-    /// The README's example.
+    /// The Swarm example's trackers, and otherwise the defaults.
     static func example(interval: Int = Contender.vipd.defaultInterval) -> Setup {
-      Setup(interval: interval, check: .docker, keepsConnections: true)
+      Setup(interval: interval, check: .docker)
     }
 
     /// The Skew_Time of n2, in milliseconds. RFC 9568 §6.1

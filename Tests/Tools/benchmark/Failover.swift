@@ -30,7 +30,7 @@ enum Fault: String, Sendable, CaseIterable, Codable, ExpressibleByArgument {
     }
   }
 
-  /// The README's example, unless the fault needs another check.
+  /// The Swarm example, unless the fault needs another check.
   func setup(interval: Int) -> Contender.Setup {
     var setup = Contender.Setup.example(interval: interval)
     if self == .tracker { setup.check = .process }

@@ -40,6 +40,7 @@ struct ClusterViewTests {
     status.virtualRouters[0].effectivePriority = priority
     status.virtualRouters[0].activeRouter = holder.map { ActiveRouter(node: $0, address: "", priority: 200) }
     status.virtualRouters[0].problem = isDrained ? "it is drained" : problem
+    status.virtualRouters[0].impact = isDrained ? .harmless : nil
     status.configuration?.digest = digest
     let problems = [problem.map { Problem(.tracker, $0) }, isDrained ? drain : nil].compactMap(\.self)
     status.health = NodeHealth(isHealthy: problems.isEmpty, problems: problems)
@@ -246,6 +247,47 @@ struct ClusterViewTests {
     #expect(summary.problems.map(\.description) == situation.problems)
     #expect(summary.level == situation.level)
     #expect(summary.addresses.map(\.holders) == [situation.holders])
+  }
+
+  @Test(
+    "The holder's problem decides whether clients are served",
+    arguments: [
+      (Impact.outage, "critical, clients are not served"), (.harmless, "warning, clients are served"),
+      (.unknown, "starting, not known yet whether clients are served"),
+    ])
+  func service(_ impact: Impact, _ expected: String) throws {
+    var holder = Self.report(priority: 250, state: .active, holder: "swarm2", problem: "a check is down")
+    holder.report.virtualRouters[0].impact = impact
+    holder.report = try #require(NodeReport(holder.report.records))
+    let reports = ["swarm2": holder, "swarm3": Self.report(priority: 100, holder: "swarm2")]
+    let summary = ClusterView(Self.status(state: .backup, holder: "swarm2"), reports: reports).summary
+    #expect("\(summary.level.rawValue), \(summary.service)" == expected)
+  }
+
+  @Test("The first line names the address whose clients are not served")
+  func oneOfTwo() {
+    var status = Self.status()
+    status.virtualRouters.append(status.virtualRouters[0])
+    (status.virtualRouters[1].name, status.virtualRouters[1].problem) = ("mail", "postfix fails")
+    status.virtualRouters[1].addresses[0].address = "10.0.10.40/24"
+    #expect(ClusterView(status, reports: [:]).summary.service == "clients of 10.0.10.40 are not served")
+  }
+
+  @Test("The holder records each begin and end of an outage once, also behind an entry from a clock that is ahead")
+  func outages() throws {
+    let now = Duration.seconds(1_800_000_000)
+    let future = (now + .seconds(60)).timestamp()
+    var history = [AddressMove(time: future, virtualRouter: "ingress", from: "swarm2", to: "swarm1", cause: "")]
+    var role = NodeReport(Self.status()).virtualRouters[0]
+    for impact in [Impact.harmless, .outage, .outage, .unknown, .harmless, .harmless] {
+      role.impact = impact
+      history += [AddressMove(serviceOf: role, on: "swarm1", history: history, at: now)].compactMap(\.self)
+    }
+    #expect(history.map(\.served) == [nil, false, true])
+    #expect(history.map(\.time) == history.map(\.time).uniqued.sorted())
+    var summary = ClusterView(Self.status(), reports: [:]).summary
+    summary.countMoves(in: history, at: now + .seconds(120))
+    #expect(summary.addresses.map(\.movesLastHour) == [1])
   }
 
   @Test("A problem keeps its kind on its way from another node, whatever its text says, and brings no commands")

@@ -279,8 +279,8 @@ struct EngineTrackerTests {
         info: info(), nodes: .answer(200, "[\(node("b", leads: true))]"), meaning: .unhealthy,
         words: "this node is not in the Swarm's list of nodes"),
       Sight(
-        info: info(error: "The swarm does not have a leader."), meaning: .doubtful,
-        words: "The swarm does not have a leader."),
+        info: info(error: "rpc error: code = Unknown desc = The swarm does not have a leader."), meaning: .doubtful,
+        words: "the Swarm has no leader: too few managers are online"),
       Sight(
         info: info(), nodes: .answer(500, #"{"message":"rpc error: no leader"}"#), meaning: .doubtful,
         words: "Docker responded with status 500: rpc error: no leader"),

@@ -8,6 +8,22 @@ import TextOutput
 @testable import vipctl
 
 @Suite struct StatusPageTests {
+  @Test("At 80 columns, a move takes two lines, and nothing is cut off")
+  func history() {
+    let move = AddressMove(
+      time: "2026-12-26T03:00:12.000Z", virtualRouter: "ingress", from: "swarm1", to: "swarm2",
+      cause: "proxy failed on swarm1: web_traefik is not running here: Exited (137)")
+    let now = (Duration(timestamp: move.time) ?? .zero) + .seconds(385)
+    let page = MovesPage(moves: [move], status: .fine, now: now).text(width: 80, TextStyle(isColored: false))
+    #expect(
+      page == """
+        TIME (UTC)           AGO         ADDRESS     MOVE
+        2026-12-26 03:00:12  6 min 25 s  10.0.10.39  swarm1 → swarm2
+          proxy failed on swarm1: web_traefik is not running here: Exited (137)
+
+        """)
+  }
+
   private static func page(_ status: NodeStatus, width: Int = 80, isColored: Bool = false) -> String {
     let style = TextStyle(isColored: isColored)
     return OverviewPage(status: status, width: width, style: style).text + "\n"
@@ -17,7 +33,7 @@ import TextOutput
   @Test func allIsWell() {
     #expect(
       Self.page(.fine) == """
-        swarm-prod: OK  (as swarm1 sees it)
+        swarm-prod: OK, clients are served  (as swarm1 sees it)
 
         ADDRESS      NAME     ON      SINCE       NEXT
         10.0.10.39   ingress  swarm1  4 min 11 s  none: swarm2 and swarm3 do not answer
@@ -45,7 +61,7 @@ import TextOutput
   @Test func failedOver() {
     #expect(
       Self.page(.failedOver) == """
-        swarm-prod: WARNING, every address is held  (as swarm1 sees it)
+        swarm-prod: WARNING, clients are served  (as swarm1 sees it)
           swarm1: docker fails: no process of the name dockerd
 
         ADDRESS      NAME     ON      SINCE  NEXT
@@ -86,7 +102,7 @@ import TextOutput
   @Test func interfaceMissing() {
     #expect(
       Self.page(.interfaceMissing) == """
-        swarm-prod: CRITICAL, every address is held  (as swarm1 sees it)
+        swarm-prod: CRITICAL, clients are not served  (as swarm1 sees it)
           10.0.10.39: swarm1 holds it, but fd10::39/64 is not on the host: cannot be
             added: operation not permitted (needs CAP_NET_ADMIN)
           swarm1: ingress (ipv4) does not participate: no interface holds 10.0.10.31:
@@ -133,11 +149,11 @@ import TextOutput
   @Test func nothingHeard() {
     #expect(
       Self.page(.nothingHeard) == """
-        swarm-prod: WARNING, 1 of 1 addresses not held  (as swarm1 sees it)
-          10.0.10.39: vipd on swarm1 has just started, and knows no holder yet
+        swarm-prod: STARTING, not known yet whether clients are served
+          (as swarm1 sees it)
 
         ADDRESS     NAME     ON       SINCE  NEXT
-        10.0.10.39  ingress  no node  –      none
+        10.0.10.39  ingress  unknown  –      unknown
 
         swarm1: vipd 0.1.0, up 1.2 s
 
@@ -269,7 +285,7 @@ import TextOutput
     var refused = NodeStatus.fine
     refused.configuration?.rejected = "vipd.yaml:1:1: empty"
     let cases: [(NodeStatus, Int32)] = [
-      (.fine, 0), (warned, 1), (refused, 1), (.failedOver, 1), (.interfaceMissing, 2), (.nothingHeard, 1),
+      (.fine, 0), (warned, 1), (refused, 1), (.failedOver, 1), (.interfaceMissing, 2), (.nothingHeard, 3),
     ]
     for (status, code) in cases { #expect(ProbeResult(status).level.rawValue == code) }
   }
@@ -277,7 +293,7 @@ import TextOutput
   @Test func isOneLineWithPerformanceData() {
     #expect(
       ProbeResult(.fine).line == """
-        VIPD OK - swarm-prod: 10.0.10.39 on swarm1 | 'ingress_ipv4_active'=1;;;0;1 'ingress_ipv4_priority'=200;;;0;255 \
+        VIPD OK - swarm-prod: clients are served; 10.0.10.39 on swarm1 | 'ingress_ipv4_active'=1;;;0;1 'ingress_ipv4_priority'=200;;;0;255 \
         'ingress_ipv4_transitions'=1c trackers_down=0;;;0;2
         """)
     var status = NodeStatus.fine

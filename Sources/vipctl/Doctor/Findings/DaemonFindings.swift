@@ -27,54 +27,84 @@ struct DaemonFindings: Sendable {
   ///
   /// - Parameter known: findings that may say the same in more detail.
   func reported(besides known: [Problem]) -> [Problem] {
-    (status.summary?.problems ?? []).compactMap { problem in
-      // A vipd that has just started knows no holder yet.
-      let isStart = problem.kind == .noHolder && problem.severity == .warning
-      let isElsewhere = problem.node != nil && problem.node != status.node
-      let isKnown = known.contains { finding in
-        if isElsewhere {
-          return [.silentNode, .stoppedNode].contains(problem.kind) && finding.kind == .peerSilent
-            && finding.subject == problem.node
-        }
-        if problem.kind == .peerMismatch { return Self.mismatches.contains(finding.kind) }
-        return finding.kind == problem.kind && (problem.subject == nil || problem.subject == finding.subject)
-      }
-      guard !isStart, !isKnown else { return nil }
-      let (why, commands): (String, [String]) =
-        switch problem.kind {
-        case .noHolder: ("clients get no answer", ["vipctl status --details"])
-        case .severalPrimaries: ("both may accept writes", ["vipctl status --details"])
-        case .severalHolders: ("clients may reach either one", ["vipctl status --details"])
-        case .missingAddress, .unhealthyHolder: ("clients may get no answer", ["vipctl status --details"])
-        case .cutOff: ("the others cannot reach this node", ["ip -brief link"])
-        case .unreadyStandby: ("if the holder fails now, clients may get no answer", ["vipctl status --details"])
-        case .silentNode, .stoppedNode:
-          (
-            context.routers.contains(where: \.needsMajority)
-              ? "if another node fails too, there may be no majority" : "it cannot take over if the holder fails",
-            [serviceCommand]
-          )
-        case .label: ("a service may lack an address that it has asked for", ["docker service ls"])
-        case .drainedNode: ("it takes over only if no other node can", ["vipctl history"])
-        case .unmanagedAddress where !isElsewhere:
-          ("clients may reach this host while another node is the holder", ["ip -brief address"])
-        default:
-          (
-            "it may not be able to take over, or to hold its addresses",
-            [isElsewhere ? "vipctl doctor" : "vipctl status --details"]
-          )
-        }
-      var finding = problem
-      finding.consequence = why
-      finding.fix.commands = commands
-      finding.fix.host = isElsewhere ? problem.node : nil
-      return finding
+    let problems = status.summary?.problems ?? []
+    let ownKinds = problems.filter { problem in !isElsewhere(problem) }.map(\.kind) + known.map(\.kind)
+    return problems.filter { problem in
+      // The doctor on the other node would only send the admin back here.
+      let isOtherSide = isElsewhere(problem) && Self.mutual.contains(problem.kind) && ownKinds.contains(problem.kind)
+      return !isOtherSide && !known.contains { finding in explains(finding, problem) }
+    }.map(finding)
+  }
+
+  /// Problems between two nodes, which both report.
+  private static let mutual: [Problem.Kind] = [.splitBrain, .oneWay, .addressConflict, .peerMismatch, .memberKey]
+
+  private func isElsewhere(_ problem: Problem) -> Bool { problem.node != nil && problem.node != status.node }
+
+  /// Whether a finding of the doctor says what a problem of the status says.
+  private func explains(_ finding: Problem, _ problem: Problem) -> Bool {
+    switch problem.kind {
+    case .silentNode, .stoppedNode, .plainVRRP: finding.kind == .peerSilent && finding.subject == problem.node
+    case .peerMismatch: Self.mismatches.contains(finding.kind)
+    case .oneWay where problem.node == nil: [.oneWay, .firewall].contains(finding.kind)
+    case .severalHolders: finding.kind == .splitBrain
+    case _ where isElsewhere(problem): false
+    case .firewall, .notReloaded, .missingAddress: finding.kind == problem.kind
+    default: finding.kind == problem.kind && (problem.subject == nil || problem.subject == finding.subject)
     }
   }
 
-  /// Shows why a peer's vipd does not run. An admin may have stopped it on purpose.
+  private func finding(for problem: Problem) -> Problem {
+    var finding = problem
+    finding.consequence = consequence(of: problem)
+    finding.fix.commands = commands(for: problem)
+    finding.fix.host = isElsewhere(problem) ? problem.node : nil
+    if problem.kind == .severalHolders {
+      finding.fix.advice = "allow IP protocol 112 and UDP port 9112 between the nodes"
+    }
+    return finding
+  }
+
+  private func consequence(of problem: Problem) -> String {
+    switch problem.kind {
+    case .noHolder: "clients get no answer"
+    case .severalPrimaries: "both may accept writes"
+    case .severalHolders, .splitBrain: "clients may reach either one"
+    case .missingAddress, .unhealthyHolder: "clients may get no answer"
+    case .cutOff: "the others cannot reach this node"
+    case .unreadyStandby: "if the holder fails now, clients may get no answer"
+    case .silentNode, .stoppedNode, .plainVRRP:
+      context.routers.contains(where: \.needsMajority)
+        ? "if another node fails too, there may be no majority" : "it may not take over if the holder fails"
+    case .label: "a service may lack an address that it has asked for"
+    case .drainedNode: "it takes over only if no other node can"
+    case .tracker: "a node with a failed health check takes over only if no healthy node can"
+    case .unmanagedAddress: "clients may reach that host while another node is the holder"
+    default: "it may not be able to take over, or to hold its addresses"
+    }
+  }
+
+  /// Commands that show more than the problem's own text, on the node that has it.
+  private func commands(for problem: Problem) -> [String] {
+    switch problem.kind {
+    case .tracker:
+      context.configuration.trackers.first { $0.name.rawValue == problem.subject }.map(commands(toExamine:)) ?? []
+    case .silentNode, .stoppedNode, .plainVRRP: [serviceCommand]
+    case .label: ["docker service ls"]
+    case .drainedNode: ["vipctl history"]
+    case .severalHolders, .splitBrain: [Problem.showAdvertisements]
+    case .cutOff, .nodeAddress: ["ip -brief address"]
+    // The nodes' own problems have the causes.
+    case .noHolder, .unhealthyHolder, .severalPrimaries, .unreadyStandby: []
+    case _ where isElsewhere(problem): ["vipctl doctor"]
+    case .unmanagedAddress: ["ip -brief address"]
+    default: []
+    }
+  }
+
+  /// Shows whether a peer's vipd runs. An admin may have stopped it on purpose.
   private var serviceCommand: String {
-    SmallFile.text("/proc/1/comm") == "vipd\n" ? "docker service ps vipd" : "systemctl status vipd"
+    SmallFile.text("/proc/1/comm") == "vipd\n" ? "docker node ps --no-trunc" : "systemctl status vipd"
   }
 
   private var file: Problem? {
@@ -149,7 +179,7 @@ struct DaemonFindings: Sendable {
         seen: "\(host) on \(conflict.interface) also claims it, last seen \(conflict.lastHeard.inWords) ago",
         why: "two hosts have the same address, and \(isVirtual ? "clients" : "other nodes") may reach either one",
         advice: "remove the address from that host, or choose another one",
-        fix: [conflict.node == nil ? "ip -brief address show to \(conflict.address)" : "vipctl doctor"], on: host)
+        fix: ["ip -brief address show to \(conflict.address)"], on: host)
     }
   }
 
@@ -201,7 +231,7 @@ struct DaemonFindings: Sendable {
   /// Trackers that were never up since vipd started: the mistake is in the file or in the host's setup.
   private var trackers: [Problem] {
     status.trackers.compactMap { tracker in
-      guard tracker.isFailing, tracker.pending != true, (tracker.checks ?? 2) > 1,
+      guard tracker.isFailing, (tracker.checks ?? 2) > 1,
         tracker.since > status.uptime - .seconds(5), status.uptime > .seconds(2),
         let configured = context.configuration.trackers.first(where: { $0.name.rawValue == tracker.name })
       else { return nil }
@@ -209,8 +239,8 @@ struct DaemonFindings: Sendable {
       return Problem(
         .tracker, .error, tracker.name,
         seen: "it has failed since vipd started (\(status.uptime.inWords)\(checks)): \(tracker.detail)",
-        why:
-          "the tracker cannot detect a failure, and this node does not take over from healthy nodes",
+        why: "this node does not take over from healthy nodes",
+        advice: "start the service that it checks, or correct the tracker in the cluster file",
         fix: commands(toExamine: configured))
     }
   }

@@ -13,10 +13,12 @@ struct LinkFindings: Sendable {
   let observations: [Observation]?
 
   func findings() async -> [Problem] {
-    var findings = links.filter { !isDroppedHere($0) }.map(finding)
+    // What this host does not send, no other node can receive.
+    let isMute = status.health.problems.contains { $0.kind == .firewall }
+    var findings = together(links.filter { link in !isDroppedHere(link) && !(isMute && link.from == status.node) })
     let senders = links.filter(isDroppedHere).map(\.from)
     if !senders.isEmpty {
-      let seen = "advertisements of \(senders.joined(separator: " and ")) reach this host, but its kernel drops them"
+      let seen = "advertisements of \(senders.inWords) reach this host, but its kernel drops them"
       findings.append(await firewall(.input, seen: seen))
     }
     if let problem = status.health.problems.first(where: { $0.kind == .firewall }) {
@@ -57,7 +59,9 @@ struct LinkFindings: Sendable {
     let hint = " (the commands last until the next boot: add them to the host's configuration)"
     return Problem(
       .firewall, .error, hook == .input ? "incoming VRRP" : "outgoing VRRP", seen: seen,
-      why: Self.risk + (tools.contains(where: \.isTemporary) ? hint : ""), advice: isStrict ? routeAdvice : nil,
+      why: Self.risk + (tools.contains(where: \.isTemporary) ? hint : ""),
+      advice: isStrict
+        ? routeAdvice : "let the firewall of every node accept IP protocol 112; these commands are for this one",
       fix: commands.isEmpty ? ["nft list ruleset"] : commands)
   }
 
@@ -77,6 +81,21 @@ struct LinkFindings: Sendable {
 
   // MARK: Losses elsewhere
 
+  /// Other nodes that miss this node's advertisements probably lack the same firewall rule, so they are one finding.
+  private func together(_ links: [OneWayLinkStatus]) -> [Problem] {
+    let (lost, others) = (links.filter(isLostElsewhere), links.filter { link in !isLostElsewhere(link) })
+    guard lost.count > 1 else { return links.map(finding) }
+    let receivers = lost.map(\.to).inWords
+    let common = Problem(
+      .oneWay, .error, "\(status.node) → \(receivers)",
+      seen: "\(receivers) do not receive the advertisements of \(status.node)", why: Self.risk,
+      advice: "the doctor there shows whether their firewalls drop them, and prints the rule", fix: ["vipctl doctor"],
+      on: receivers)
+    return [common] + others.map(finding)
+  }
+
+  private func isLostElsewhere(_ link: OneWayLinkStatus) -> Bool { link.from == status.node && link.cause == nil }
+
   private func finding(_ link: OneWayLinkStatus) -> Problem {
     var finding = Problem(
       .oneWay, .error, "\(link.from) → \(link.to)",
@@ -95,8 +114,10 @@ struct LinkFindings: Sendable {
       finding.text += ": their cluster files have different VRIDs"
       finding.fix.advice = "use the same cluster file on all nodes, and run `vipctl reload`"
       finding.fix.commands = ["grep -n vrid \(context.file.path.shellWord)"]
-    case nil:
-      finding.consequence = "the doctor on \(link.to) sees where they are lost, if it listens as root; \(Self.risk)"
+    case nil where link.to == status.node:
+      finding.fix.advice = "as root, and without `--listen 0`, the doctor sees where they are lost"
+      finding.fix.commands = ["sudo vipctl doctor"]
+    case nil: finding.fix.advice = "the doctor there shows whether its firewall drops them, and prints the rule"
     }
     if finding.fix.host == status.node { finding.fix.host = nil }
     return finding

@@ -71,7 +71,8 @@ struct WireFindings: Sendable {
             .splitBrain, .error, router.name.rawValue,
             seen: "\(name(one.source)) and \(name(other.source)) advertise at the same time: both hold the address",
             why: "clients may reach either one; the two do not receive, or discard, each other's advertisements",
-            fix: ["vipctl doctor"], on: name(one.source))
+            advice: "allow IP protocol 112 between them, and give them the same cluster file",
+            fix: [Problem.showAdvertisements])
         }
       }
     }

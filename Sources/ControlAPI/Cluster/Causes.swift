@@ -1,0 +1,37 @@
+// One fault is often seen by several nodes, each from its own side. An admin should read it once, and get one alert for it.
+
+import TextOutput
+
+extension [Problem] {
+  /// The problems without those that only follow from another one.
+  var oneForEachCause: [Problem] {
+    filter { problem in problem.peer == nil && !isConsequence(problem) } + lostAdvertisements
+  }
+
+  private func isConsequence(_ problem: Problem) -> Bool {
+    switch problem.kind {
+    case .unreadyStandby: contains { $0.peer != nil && $0.subject == problem.subject }
+    case .splitBrain: contains { $0.kind == .severalHolders && $0.virtualRouter == problem.virtualRouter }
+    case .addressConflict: contains { $0.kind == .severalHolders && $0.address == problem.address }
+    default: false
+    }
+  }
+
+  /// One problem for all advertisements that are lost. Those that a node cannot send are that node's problem.
+  private var lostAdvertisements: [Problem] {
+    let mute = filter { [.firewall, .notSent].contains($0.kind) }.map(\.node)
+    let losses = filter { $0.peer != nil && !mute.contains($0.peer) }
+    guard !losses.isEmpty else { return [] }
+    let receivers = losses.compactMap(\.subject).uniqued.sorted()
+    let senders = losses.compactMap(\.peer).uniqued.sorted()
+    let verb = receivers.count == 1 ? "does" : "do"
+    // If several nodes hold addresses, a node may be on both sides.
+    let what =
+      senders.contains(where: receivers.contains) ? "all advertisements" : "the advertisements of \(senders.inWords)"
+    return [
+      Problem(
+        .oneWay, subject: receivers.inWords, "\(receivers.inWords) \(verb) not receive \(what)",
+        advice: "`vipctl doctor` on \(receivers[0]) shows whether its firewall drops them")
+    ]
+  }
+}

@@ -1,0 +1,47 @@
+// The summary of an alert: a sentence that stays the same for as long as the problem lasts.
+
+import TextOutput
+
+extension Problem {
+  /// - Parameter address: the virtual address that it concerns, with the name of its service if it has one.
+  func headline(address: String?) -> String {
+    let (node, address) = (node ?? "a node", address ?? "an address")
+    return switch kind {
+    case .noHolder: "\(address) is not served: no node holds it"
+    case .missingAddress: "\(address) is not served: its holder cannot add it"
+    case .unhealthyHolder: "\(address) is not served: its health check fails, and no node can do better"
+    case .severalHolders, .splitBrain: "two nodes hold \(address)"
+    case .severalPrimaries: "two nodes are the primary of the database at \(address)"
+    case .cutOff: "\(node) has lost its network"
+    case .unreadyStandby: "the successor for \(address) is not ready"
+    case .silentNode: "\(node) does not answer"
+    case .stoppedNode: "vipd is stopped on \(node)"
+    case .plainVRRP: "no message of vipd arrives from \(node)"
+    case .provisional: "\(node) holds \(address) provisionally"
+    case .label: "a service's label vipd.address is refused"
+    case .clockSkew: "the clock of \(node) differs from another node's"
+    case .drainedNode: "\(node) is drained"
+    case .tracker: "the health check \(subject.map { name in name + " " } ?? "")fails on \(node)"
+    case .failedFollower: "a script or a unit for \(address) fails on \(node)"
+    case .blocked: "\(node) cannot hold \(address)"
+    case .nodeAddress: "\(node) lacks the address that the cluster file gives it"
+    case .firewall: "the firewall of \(node) drops its advertisements"
+    case .notSent: "\(node) cannot send advertisements"
+    case .oneWay: "advertisements do not reach \(subject ?? node)"
+    case .unmanagedAddress: "another program has added \(address) on \(node)"
+    case .addressConflict: "another host claims \(address)"
+    case .keepalived: "keepalived runs beside vipd on \(node)"
+    case .route: "\(node) cannot add a route of \(address)"
+    case .majority: "the vote on \(address) is incomplete"
+    case .connections: "\(node) cannot keep open connections"
+    case .connectionTracking: "the connection tracking table of \(node) is nearly full"
+    case .clusterFile: "the cluster file does not fit the host of \(node)"
+    case .notReloaded: "\(node) has rejected its new cluster file"
+    case .swarm: "the service \(subject.map { name in name + " " } ?? "")runs on no node"
+    case .peerMismatch: "\(node) receives advertisements that do not fit its cluster file"
+    case .memberKey: "\(node) does not trust another node's key"
+    case .portInUse: "another program has vipd's UDP port on \(node)"
+    default: "\(node) reports a problem of the kind \(kind.rawValue)"
+    }
+  }
+}
