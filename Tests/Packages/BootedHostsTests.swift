@@ -58,7 +58,7 @@ struct BootedHostsTests {
 
   @Test("The commands on the installation page work in the order of the page")
   func documentedCommands() async throws {
-    let page = "\(Repository.root)/Packaging/Documentation/Installing.md"
+    let page = "\(Repository.root)/Packaging/Documentation/guides/Installation.md"
     let blocks = try String(contentsOfFile: page, encoding: .utf8).split(separator: "```sh\n").dropFirst()
     let lines = blocks.flatMap {
       $0.prefix(upTo: $0.firstRange(of: "```")?.lowerBound ?? $0.endIndex).split(separator: "\n")

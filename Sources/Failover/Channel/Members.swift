@@ -1,5 +1,5 @@
 // The one type that knows the members: who they are, which keys speak for them, and how envelopes reach them. It seals all that this
-// node sends to them, and decides what to believe of what arrives. Security.md has the threat model.
+// node sends to them, and decides what to believe of what arrives. ThreatModel.md has the threat model.
 //
 // Keys work as in SSH:
 // 1. An envelope counts if it opens with the member's pinned key, or with a key of the cluster file. Its network does not matter.

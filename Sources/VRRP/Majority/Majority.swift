@@ -1,5 +1,5 @@
 // One node's part in the vote on a virtual router with `when_cut_off: release`. VRRP decides which node wants the addresses. This
-// decides whether it may have them. The rules have the numbers of Majority.md.
+// decides whether it may have them. The rules have the numbers of Voting.md.
 //
 // A value without a clock or I/O, like `VirtualRouter`.
 

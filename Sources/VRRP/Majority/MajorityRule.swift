@@ -1,4 +1,4 @@
-// The settings of `when_cut_off: release`, and the times on which its safety depends. Majority.md has the argument.
+// The settings of `when_cut_off: release`, and the times on which its safety depends. Voting.md has the argument.
 
 import NetworkTypes
 

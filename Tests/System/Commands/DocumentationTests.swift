@@ -26,7 +26,7 @@ struct DocumentationTests {
 
   @Test("Each alert has a section on the operations page, and each section has an alert")
   func alerts() throws {
-    let page = try #require(try DocumentationPage.all().first { $0.name == "Operations.md" })
+    let page = try #require(try DocumentationPage.all().first { $0.name == "Monitoring.md" })
     let chapters = Set(page.text.matches(of: /## (Vipd\w+)\n/).map { String($0.output.1) })
     let rules = "\(Repository.root)/Packaging/monitoring/vipd.rules.yml"
     let alerts = try String(contentsOfFile: rules, encoding: .utf8).matches(of: /- alert: (\w+)\n/)

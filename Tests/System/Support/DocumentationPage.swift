@@ -38,9 +38,11 @@ struct DocumentationPage: Sendable, CustomTestStringConvertible {
   static let directory = Repository.root + "/Packaging/Documentation"
 
   static func all() throws -> [DocumentationPage] {
-    let names = try FileManager.default.contentsOfDirectory(atPath: directory).filter { $0.hasSuffix(".md") }.sorted()
-    return try names.map { name in
-      DocumentationPage(name: name, text: try String(contentsOfFile: "\(directory)/\(name)", encoding: .utf8))
+    let paths = try FileManager.default.subpathsOfDirectory(atPath: directory).filter { $0.hasSuffix(".md") }.sorted()
+    return try paths.map { path in
+      let name = String(path.drop { $0 != "/" }.dropFirst())
+      let text = try String(contentsOfFile: "\(directory)/\(path)", encoding: .utf8)
+      return DocumentationPage(name: name.isEmpty ? path : name, text: text)
     }
   }
 

@@ -27,7 +27,7 @@ import VRRP
   }
 
   /// The README, the tutorial, and the package have the same example, which `Packaging/rehearse` rehearses.
-  @Test(arguments: ["README.md", "Packaging/Documentation/Tutorial.md"]) func isTheSame(page: String) throws {
+  @Test(arguments: ["README.md", "Packaging/Documentation/tutorials/Swarm.md"]) func isTheSame(page: String) throws {
     let text = try String(contentsOfFile: "\(Repository.root)/\(page)", encoding: .utf8)
     let lines = text.split(separator: "\n").map { $0.hasPrefix("> ") ? $0.dropFirst(2) : $0 }
     let example = lines.drop { !$0.hasPrefix("cluster: ") }.prefix { $0 != "```" && $0 != "END" }

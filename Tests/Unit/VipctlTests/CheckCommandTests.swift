@@ -52,7 +52,7 @@ import TextOutput
   /// as one.
   @Test func findsTheFilesGoodThatPagesShow() async throws {
     let documentation = "\(Repository.root)/Packaging/Documentation"
-    let pages = try FileManager.default.contentsOfDirectory(atPath: documentation).filter { $0.hasSuffix(".md") }
+    let pages = try FileManager.default.subpathsOfDirectory(atPath: documentation).filter { $0.hasSuffix(".md") }
       .map { "\(documentation)/\($0)" }
     var count = 0
     for page in pages + ["\(Repository.root)/README.md"] {

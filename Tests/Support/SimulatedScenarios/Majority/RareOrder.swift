@@ -1,4 +1,4 @@
-// Orders of events that random runs hardly ever draw. Each gives two holders if one rule of Majority.md is removed.
+// Orders of events that random runs hardly ever draw. Each gives two holders if one rule of Voting.md is removed.
 
 import VRRP
 

@@ -12,7 +12,7 @@ import Testing
 
 @Suite struct GeneratedPageTests {
   @Test func clusterFile() async throws {
-    try await expectCurrent("ClusterFile.md", output(of: "vipctl", "explain", "--document", "markdown"))
+    try await expectCurrent("reference/ClusterFile.md", output(of: "vipctl", "explain", "--document", "markdown"))
   }
 
   @Test func commands() async throws {
@@ -24,7 +24,7 @@ import Testing
       let name = try #require(command.configuration.commandName)
       try await add("vipctl \(name)", output(of: "vipctl", "help", name))
     }
-    try expectCurrent("Commands.md", page)
+    try expectCurrent("reference/Commands.md", page)
   }
 
   @Test func metrics() throws {
@@ -43,7 +43,7 @@ import Testing
       let labels = sample.matches(of: /[{,](\w+)="/).map { label in "`\(label.output.1)`" }
       page += "| `\(name)` | \(type) | \(labels.joined(separator: ", ")) | \(meaning) |\n"
     }
-    try expectCurrent("Metrics.md", page)
+    try expectCurrent("reference/Metrics.md", page)
 
     let source = "\(Repository.root)/Sources/Daemon/Control/PrometheusMetrics.swift"
     for call in try String(contentsOfFile: source, encoding: .utf8).matches(of: /page\.\w+\(\s*"(\w+)"/) {

@@ -9,7 +9,7 @@ import Testing
 
   /// Paths from the root of the repository.
   private static func files(in directory: String) throws -> [String] {
-    try FileManager.default.contentsOfDirectory(atPath: "\(Repository.root)/\(directory)").sorted()
+    try FileManager.default.subpathsOfDirectory(atPath: "\(Repository.root)/\(directory)").sorted()
       .map { name in "\(directory)/\(name)" }
   }
 
@@ -23,7 +23,7 @@ import Testing
 
   /// What the page links to, except other sites.
   private func targets(of page: String) throws -> [Substring] {
-    try text(of: page).matches(of: /\]\(([^)\s]+)\)/).map(\.output.1).filter { !$0.hasPrefix("https://") }
+    try text(of: page).matches(of: /(?:\]\(|src=")([^)"\s]+)/).map(\.output.1).filter { !$0.hasPrefix("https://") }
   }
 
   @Test("Each link leads to a file", arguments: try pages())
@@ -36,13 +36,13 @@ import Testing
 
   @Test("The index lists each page, and each picture is on a page")
   func nothingIsLost() throws {
-    let listed = try targets(of: "\(Self.documentation)/README.md") + ["README.md", "pictures"]
-    for file in try Self.files(in: Self.documentation) {
+    let listed = try targets(of: "\(Self.documentation)/README.md") + ["README.md"]
+    for file in try Self.files(in: Self.documentation) where file.hasSuffix(".md") {
       #expect(listed.contains { name in file.hasSuffix("/\(name)") }, "\(file)")
     }
     let shown = try Self.pages().flatMap(targets)
     for picture in try Self.files(in: "\(Self.documentation)/pictures") {
-      #expect(shown.contains { target in picture.hasSuffix(target) }, "\(picture)")
+      #expect(shown.contains { target in picture.hasSuffix(target.trimmingPrefix("../")) }, "\(picture)")
     }
   }
 }
