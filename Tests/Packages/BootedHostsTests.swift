@@ -63,8 +63,8 @@ struct BootedHostsTests {
     let lines = blocks.flatMap {
       $0.prefix(upTo: $0.firstRange(of: "```")?.lowerBound ?? $0.endIndex).split(separator: "\n")
     }
-    // The lines that build the packages are skipped.
-    let commands = lines.filter { !$0.hasPrefix("Packaging/") }
+    // ReleaseTests and PlaybookTests run these two.
+    let commands = lines.filter { !$0.hasPrefix("docker build") && !$0.hasPrefix("ansible-playbook") }
     #expect(commands.count >= 4)
     try await Testbed.with { testbed in
       let host = try await BootedHost.boot(on: testbed["n1"])

@@ -79,8 +79,9 @@ struct LivePageTests {
         "✓ OK",
         "192.168.20.39: swarm2 → swarm1\nswarm1 is ready, and has the higher priority",
         in: browser)
+      try await see("192.168.20.39\nholder for", on: "swarm1", in: browser)
       try await dwell()
-      try browser.resize(width: 960, height: 440)
+      try browser.resize(width: 960, height: 462)
       try record("live-page", browser)
       try browser.imitatePhone()
       #expect(try browser.run("return String(document.documentElement.scrollWidth)") == "390", "nothing is cut off")

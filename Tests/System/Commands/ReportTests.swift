@@ -33,7 +33,7 @@ struct ReportTests {
       #expect(
         page.contains(": WARNING, clients are served  (as n3 sees it)")
           && page.contains("n2, not ready: proxy fails\n"), "\(page)")
-      #expect(page.contains("  n2: proxy fails: ") && page.contains("  n3: proxy fails: "), "\(page)")
+      #expect(page.contains("  n2 and n3: proxy fails: "), "\(page)")
       #expect(
         try cluster["n1"].ask("/metrics").text.contains(#"vipd_standby_ready{virtual_router="ingress",next="n2"} 0"#))
       #expect(try cluster.router(on: "n1").transitions == 2, "reports move nothing")

@@ -112,7 +112,7 @@ struct VerdictTests {
       try await read(
         "proxy-dead", on: "web3",
         [
-          "shop: WARNING, clients are served", "web2: proxy fails: ", "mail web1 * web2, ready",
+          "WARNING, clients are served", "web2: proxy fails: ", "mail web1 * web2, ready",
           "ingress web1 * web3, ready",
         ],
         probe: 1, cluster, browser)

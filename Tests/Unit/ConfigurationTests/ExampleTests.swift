@@ -26,11 +26,12 @@ import VRRP
     }
   }
 
-  /// The README, the tutorial, and the package have the same example, which `Packaging/rehearse` rehearses.
-  @Test(arguments: ["README.md", "Packaging/Documentation/tutorials/Swarm.md"]) func isTheSame(page: String) throws {
+  /// The installation guide and the package have the same example, which `Packaging/rehearse` rehearses.
+  @Test func isTheSame() throws {
+    let page = "Packaging/Documentation/guides/Installation.md"
     let text = try String(contentsOfFile: "\(Repository.root)/\(page)", encoding: .utf8)
-    let lines = text.split(separator: "\n").map { $0.hasPrefix("> ") ? $0.dropFirst(2) : $0 }
-    let example = lines.drop { !$0.hasPrefix("cluster: ") }.prefix { $0 != "```" && $0 != "END" }
+    let lines = text.split(separator: "\n")
+    let example = lines.drop { !$0.hasPrefix("cluster: ") }.prefix { $0 != "```" }
     let cluster = try ClusterFile.parse(text: example.joined(separator: "\n") + "\n", fileName: page).get()
     #expect(try cluster == load(example: "swarm").get())
   }

@@ -1,0 +1,254 @@
+// A reader of the documentation: has the hosts that a page expects, and types its commands.
+//
+// The hosts belong to a test bed, so some commands are stubs: `systemctl` starts the real daemons, `apt-get` installs nothing, and `scp`
+// copies through a shared directory. The tests in Tests/Packages use the real ones.
+
+import FoundationEssentials
+import Repository
+import Testbed
+import Testing
+
+struct PageReader {
+  /// What runs on the hosts before the reader begins.
+  enum Environment: String {
+    case vipd, keepalived, nginx, swarm
+
+    var layout: TestbedLayout {
+      let (prefix, count, base) =
+        switch self {
+        case .vipd, .swarm: ("swarm", 3, 30)
+        case .keepalived: ("lb", 3, 30)
+        case .nginx: ("web", 2, 10)
+        }
+      let nodes = (1...count).map { number in
+        TestbedLayout.Node("\(prefix)\(number)", [.init(addresses: ["192.168.20.\(base + number)/24"])])
+      }
+      return TestbedLayout(
+        nodes: nodes, client: TestbedLayout.Node("laptop", [.init(addresses: ["192.168.20.250/24"])]))
+    }
+  }
+
+  private let testbed: Testbed
+  private let environment: Environment
+  /// Where vipd and vipctl are.
+  private let directory: String
+
+  init(_ testbed: Testbed, _ environment: Environment) throws {
+    self.testbed = testbed
+    self.environment = environment
+    directory = try Programs.beside("vipctl").split(separator: "/").dropLast().map { "/\($0)" }.joined()
+  }
+
+  private var doctor: DoctorTestbed { DoctorTestbed(testbed: testbed) }
+
+  // MARK: Commands
+
+  func type(_ command: DocumentationPage.Command, of page: DocumentationPage) async throws {
+    for host in command.host == "each" ? testbed.nodes.map(\.name) : [command.host] {
+      let place = "\(page.name):\(command.line): \(host): \(command.text)"
+      var last: CommandResult?
+      func isAnswered() throws -> Bool {
+        let result = try run(command.text, on: host)
+        last = result
+        // The doctor's exit status depends on what it finds.
+        return command.isAnswered(by: result.output) && (result.status.isSuccess || command.text == "vipctl doctor")
+      }
+      if command.isRepeatable {
+        try await eventually(within: .seconds(90), "\(place) prints what the page says, not:\n\(last?.output ?? "")") {
+          try isAnswered()
+        }
+      } else if try !isAnswered() {
+        throw TestbedError(place, cause: "prints \(last.map { "\($0.output)\n(\($0.status))" } ?? "nothing")")
+      }
+      if command.text.hasPrefix("scp ") || command.text.contains("; do scp ") { try deliverCopies(from: host) }
+    }
+  }
+
+  /// Each command has its own shell, so the aliases are saved in between.
+  private func run(_ line: String, on host: String) throws -> CommandResult {
+    let script = """
+      mkdir -p /run/work; cd /run/work; PATH=/run/bin:\(directory):$PATH
+      shopt -s expand_aliases; trap 'alias >/run/aliases' EXIT; [ ! -e /run/aliases ] || . /run/aliases
+      \(line)
+      """
+    return try testbed[host].run("bash", ["-c", script])
+  }
+
+  @discardableResult
+  private func require(_ line: String, on host: String) throws -> String {
+    let result = try run(line, on: host)
+    try #require(result.status.isSuccess, "\(host): \(line): \(result.output)")
+    return result.output
+  }
+
+  /// The stub for `scp` only notes what to copy.
+  private func deliverCopies(from host: String) throws {
+    for line in try require("cat /run/copies; rm /run/copies", on: host).split(separator: "\n") {
+      let ends = line.split(separator: " ").map { end in
+        let parts = end.split(separator: ":").map(String.init)
+        return parts.count == 2 ? (host: parts[0], path: parts[1]) : (host: host, path: parts[0])
+      }
+      let archive = try require(
+        "rm -rf /run/copy; cp -r \(ends[0].path) /run/copy; tar -C /run -c copy | base64 -w 0", on: ends[0].host)
+      try require(
+        "rm -rf /run/copy; echo \(archive) | base64 -d | tar -C /run -x; cp -r /run/copy \(ends[1].path)",
+        on: ends[1].host)
+    }
+  }
+
+  // MARK: Environments
+
+  func prepare() async throws {
+    for node in testbed.nodes {
+      try doctor.makeConfigurationPrivate(on: node.name)
+      try doctor.standIn("systemctl", on: node.name, Self.serviceManager)
+      try doctor.standIn("apt-get", on: node.name, Self.packageManager)
+      try doctor.standIn("scp", on: node.name, #"[ "$1" != -r ] || shift; echo "$1 $2" >>/run/copies"#)
+      try doctor.standIn("hostname", on: node.name, "echo \(node.name)")
+      // As on a host with systemd.
+      try node.require("sysctl", ["-w", "net.ipv4.conf.all.promote_secondaries=1"])
+    }
+    switch environment {
+    case .vipd: try await prepareDaemons()
+    case .keepalived: try await prepareKeepalived()
+    case .nginx: try prepareNginx()
+    case .swarm: try await prepareSwarm()
+    }
+  }
+
+  /// What the package's scripts do.
+  private static let packageManager = """
+    case $1 in
+      install) mkdir -p /etc/vipd; sysctl -qp \(Repository.root)/Packaging/files/sysctl.conf ;;
+      purge) systemctl stop vipd 2>/dev/null; rm -r /etc/vipd ;;
+    esac
+    """
+
+  /// A stub for systemctl that starts and stops the daemons on the pages.
+  private static let serviceManager = """
+    verb=$1 unit=$2
+    case "$1 $2" in "enable --now") verb=start unit=$3 ;; "disable --now") verb=stop unit=$3 ;; esac
+    set -- $verb $unit
+    case $2 in
+      vipd) daemon="vipd --config /etc/vipd/vipd.yaml --control /run/vipd/vipd.sock" ready="test -S /run/vipd/vipd.sock" ;;
+      keepalived) daemon="keepalived -n -l -D -f /etc/keepalived/keepalived.conf -p /run/keepalived.pid -r /run/keepalived_vrrp.pid" ready=true ;;
+      nginx) daemon="nginx -e stderr -c /run/nginx.conf" ready="curl --silent 127.0.0.1" ;;
+      *) exit 1 ;;
+    esac
+    lives() { [ -e /proc/$1 ] && ! grep -qs '^State:.Z' /proc/$1/status; }
+    case $1 in
+      start)
+        mkdir -p /run/vipd
+        setsid $daemon >>/run/$2.log 2>&1 </dev/null &
+        echo $! >/run/$2.main
+        for try in $(seq 250); do $ready >/dev/null 2>&1 && exit 0; sleep 0.1; done
+        cat /run/$2.log
+        exit 1 ;;
+      stop)
+        kill $(cat /run/$2.main)
+        while lives $(cat /run/$2.main); do sleep 0.05; done ;;
+    esac
+    """
+
+  /// A healthy cluster with vipd on each node.
+  private func prepareDaemons() async throws {
+    let file = """
+      cluster: swarm-prod
+      nodes:
+        - {name: swarm1, address: 192.168.20.31}
+        - {name: swarm2, address: 192.168.20.32}
+        - {name: swarm3, address: 192.168.20.33}
+      virtual_routers:
+        - {name: ingress, vrid: 12, addresses: [192.168.20.39/24]}
+
+      """
+    for node in testbed.nodes {
+      try require("apt-get install vipd", on: node.name)
+      try node.require("sh", ["-c", "mkdir -p /etc/vipd && cat >/etc/vipd/vipd.yaml"], input: file)
+      try require("systemctl start vipd", on: node.name)
+    }
+    try await eventually(within: .seconds(30), "swarm1 holds the address") {
+      testbed.holders(of: "192.168.20.39").map(\.name) == ["swarm1"]
+    }
+  }
+
+  private func prepareKeepalived() async throws {
+    for (index, node) in testbed.nodes.enumerated() {
+      let text = """
+        vrrp_script chk_proxy {
+          script "/usr/bin/pgrep haproxy"
+          interval 2
+          weight -10
+        }
+
+        vrrp_instance VI_1 {
+          state \(index == 0 ? "MASTER" : "BACKUP")
+          interface eth0
+          virtual_router_id 51
+          priority \(150 - 10 * index)
+          advert_int 1
+          authentication {
+            auth_type PASS
+            auth_pass s3cret99
+          }
+          track_script {
+            chk_proxy
+          }
+          virtual_ipaddress {
+            192.168.20.39/24
+          }
+        }
+
+        """
+      try node.require("sh", ["-c", "mkdir -p /etc/keepalived && cat >/etc/keepalived/keepalived.conf"], input: text)
+      // A process that the check accepts as the proxy.
+      try node.require("sh", ["-c", "mkdir -p /run/bin && cp \"$(command -v sleep)\" /run/bin/haproxy"])
+      try node.spawn("/run/bin/haproxy", ["100000"])
+      try require("systemctl start keepalived", on: node.name)
+    }
+    try await eventually(within: .seconds(30), "keepalived on lb1 holds the address") {
+      testbed.holders(of: "192.168.20.39").map(\.name) == ["lb1"]
+    }
+  }
+
+  private func prepareNginx() throws {
+    let file = """
+      daemon off; pid /run/nginx.pid; events {}
+      http { access_log off; server { listen 80; root /var/www/html; } }
+
+      """
+    for node in testbed.nodes {
+      try node.write(file, toRun: "nginx.conf")
+      try require(
+        "mount -t tmpfs tmpfs /var/www; mkdir /var/www/html; touch /var/www/html/index.html; systemctl start nginx",
+        on: node.name)
+    }
+  }
+
+  /// Debian has no Traefik, so this stands in for it and for whoami: it answers as whoami does, and serves for a while after SIGTERM.
+  private static let webServer = """
+    #!/bin/busybox sh
+    [ "$1" != healthcheck ] || exit 0
+    echo "Hostname: $(/bin/busybox hostname)" >/www/index.html
+    trap '/bin/busybox sleep 1; exit 0' TERM
+    /bin/busybox httpd -f -p 80 -h /www &
+    wait
+
+    """
+
+  /// Three managers with the images, and the stack's file on the first one.
+  private func prepareSwarm() async throws {
+    let swarm = SwarmHosts(testbed)
+    for node in testbed.nodes {
+      try await swarm.join(node.name, servesHTTP: false)
+      try node.write(Self.webServer, toRun: "image/bin/traefik")
+      let images = """
+        set -e; cd /run/image; mkdir www; cp "$(command -v busybox)" bin/; chmod 755 bin/traefik
+        tar c . | docker import --change 'ENTRYPOINT ["/bin/traefik"]' --change 'ENV PATH=/bin' - traefik:v3.7
+        docker tag traefik:v3.7 traefik/whoami
+        """
+      try require(images, on: node.name)
+    }
+    try require("cp \(Repository.root)/Packaging/examples/traefik.yaml .", on: "swarm1")
+  }
+}
