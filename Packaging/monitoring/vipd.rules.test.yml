@@ -63,3 +63,12 @@ tests:
             exp_annotations:
               summary: "c: 10.0.0.9 has moved 6 times in the last hour"
               action: "`vipctl history` on any node shows the cause of each move."
+
+  - name: a check that fails on every node is one alert
+    interval: 1m
+    input_series:
+      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="unhealthy_holder",severity="critical"}', values: 1x5}
+      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="tracker",severity="warning",node="a"}', values: 1x5}
+      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="tracker",severity="warning",node="b"}', values: 1x5}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: VipdWarning, exp_alerts: []}

@@ -18,7 +18,10 @@ groups:
           action: "`vipctl status` on any node says what is wrong, and names the next step."
       # Clients are served, but the next failure may hurt.
       - alert: VipdWarning
-        expr: vipd:problem{severity="warning", kind!="drained_node"} == 1
+        # If a check fails on every node, VipdCritical says so once.
+        expr: >
+          vipd:problem{severity="warning", kind!~"drained_node|tracker"} == 1
+          or (vipd:problem{kind="tracker"} == 1 unless on (cluster) vipd:problem{kind="unhealthy_holder"})
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -127,7 +127,7 @@ public struct LabelTable: Sendable {
       let ranges = (file.labels?.ranges ?? []).map(\.description).joined(separator: ", ")
       return ("it is outside the range for labels", "use one of \(ranges)")
     }
-    if hostAddresses.contains(address) { return ("this host has it as its own", nil) }
+    if hostAddresses.contains(address) { return ("it is an address of this host", nil) }
     guard nodes(with: address.family).isEmpty else { return nil }
     return ("vipd knows no \(address.family.label) address of any node", Self.familyAdvice)
   }

@@ -19,7 +19,7 @@ public struct AddressMove: Codable, Sendable, Hashable {
   public var served: Bool?
 
   /// Whether the addresses have changed their holder.
-  public var isMove: Bool { silence == nil && served == nil }
+  public var isMove: Bool { from != to }
 
   enum CodingKeys: String, CodingKey {
     case time, from, to, cause, served
@@ -52,6 +52,8 @@ extension AddressMove {
     let last = history.last { entry in entry.virtualRouter == role.name && entry.silence == nil }
     // A move ends an outage. If the new holder's service fails too, the new holder says so.
     guard isServed != (last?.served ?? true) else { return nil }
+    // The successor has already recorded that it takes over.
+    if let last, last.isMove, last.from == node, last.to != nil { return nil }
     // The last entry may be from a node whose clock is ahead.
     let earliest = last.flatMap { entry in Duration(timestamp: entry.time) }.map { time in time + .milliseconds(1) }
     let cause = isServed ? "clients are served again" : "clients are not served: \(role.problem ?? "unknown")"

@@ -13,6 +13,8 @@ extension [Problem] {
     case .unreadyStandby: contains { $0.peer != nil && $0.subject == problem.subject }
     case .splitBrain: contains { $0.kind == .severalHolders && $0.virtualRouter == problem.virtualRouter }
     case .addressConflict: contains { $0.kind == .severalHolders && $0.address == problem.address }
+    case .missingAddress where problem.node != nil:
+      contains { $0.kind == .missingAddress && $0.node == nil && $0.virtualRouter == problem.virtualRouter }
     default: false
     }
   }

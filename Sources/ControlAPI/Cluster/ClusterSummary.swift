@@ -38,7 +38,9 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   }
 
   /// Whether this node has no network, and cannot know where the addresses are.
-  public var isCutOff: Bool { problems.contains { $0.kind == .cutOff } }
+  public var isCutOff: Bool {
+    problems.contains { $0.severity == .critical && [.cutOff, .nodeAddress].contains($0.kind) }
+  }
 
   private static func service(of addresses: [AddressSummary]) -> String {
     guard !addresses.isEmpty else { return "there is no virtual address" }
@@ -73,9 +75,9 @@ public struct AddressSummary: Codable, Sendable, Hashable {
     /// One node holds the addresses, and no check says that its service has failed.
     case served
     case notServed = "not_served"
-    /// Two nodes hold them, or a program that brings clients to the holder fails.
+    /// Two hosts have them, or a program that brings clients to the holder fails.
     case inDoubt = "in_doubt"
-    /// This node is cut off.
+    /// This node is cut off, or the holder runs no vipd.
     case unknown
     /// The first election or the first health check is not over.
     case starting

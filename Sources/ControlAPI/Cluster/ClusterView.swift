@@ -187,6 +187,9 @@ extension ClusterView {
     if !outages.isDisjoint(with: critical) { return .notServed }
     if !critical.isEmpty { return .inDoubt }
     guard let holder = summary.holders.first else { return isCutOff ? .unknown : .starting }
+    if problems.contains(where: { problem in problem.divertsClients(of: summary, from: holder) }) { return .inDoubt }
+    let isPlain = problems.contains { problem in problem.kind == .plainVRRP && problem.node == holder }
+    if isPlain || !nodes.contains(where: { $0.node == holder }) { return .unknown }
     return member(holder, in: summary.virtualRouter)?.role.impact == .unknown ? .starting : .served
   }
 
@@ -223,7 +226,7 @@ extension ClusterView {
       return [
         problem(
           .severalHolders, .critical, "\(summary.holders.inWords) hold it at the same time",
-          advice: "`vipctl doctor` on both")
+          advice: "allow IP protocol 112 and UDP port \(EnvelopeCarrier.udpPort) between them")
       ]
     }
     if holder == status.node, let missing = missingAddress(in: summary.virtualRouter) {
@@ -276,8 +279,8 @@ extension ClusterView {
     var problems = known.report.health.problems.map { reported in
       var problem = reported
       problem.node = name
-      // The holder's programs and units are a part of the service.
-      if problem.kind == .failedFollower, problem.virtualRouter.map(held.contains) == true {
+      // The holder's addresses, programs, and units are a part of the service.
+      if [.failedFollower, .missingAddress].contains(problem.kind), problem.virtualRouter.map(held.contains) == true {
         problem.severity = .critical
       }
       return problem
@@ -351,10 +354,25 @@ extension ClusterView {
       .cutOff, severity: .critical, node: status.node, "it is cut off from the other nodes, which may serve",
       advice: status.peers.first.map { peer in "ask \(peer.node), \(peer.address)" })
     if let address = own.first(where: { $0.kind == .nodeAddress })?.address {
+      (cutOff.kind, cutOff.address) = (.nodeAddress, address)
       cutOff.text = "the cluster file gives this node the address \(address), which the host does not have"
       cutOff.fix.advice = "compare `nodes` in the file with `ip -brief address`, and then run `vipctl reload`"
     }
     return [cutOff] + own.filter { $0.kind != .nodeAddress }
+  }
+}
+
+extension Problem {
+  /// Whether clients may not reach the holder: another host has the address too, or the holder receives nothing.
+  ///
+  /// Such a problem stays a warning, because any host on the network can cause it with a few packets.
+  fileprivate func divertsClients(of summary: AddressSummary, from holder: String) -> Bool {
+    switch kind {
+    case .splitBrain: virtualRouter == summary.virtualRouter
+    case .addressConflict: address.map(summary.addresses.contains) ?? false
+    case .oneWay: node == holder && virtualRouter == nil
+    default: false
+    }
   }
 }
 

@@ -43,9 +43,8 @@ extension NodeStatus {
     let own =
       [absence, report.drain].compactMap(\.self) + report.diagnosis.problems + failures
       + followers.compactMap(\.problem)
-    health = NodeHealth(
-      isHealthy: own.isEmpty && !trackers.contains { $0.pending == true },
-      problems: own + report.diagnosis.foreignProblems)
+    let checksPass = trackers.allSatisfy { tracker in tracker.up || tracker.primary == true && tracker.pending != true }
+    health = NodeHealth(isHealthy: own.isEmpty && checksPass, problems: own + report.diagnosis.foreignProblems)
   }
 }
 
@@ -110,7 +109,11 @@ private struct StatusReport {
     if case .notPrimary(let name)? = router.blocker {
       return ("it is not the primary" + (trackers.first { $0.name == name }.map { ": \($0.detail)" } ?? ""), .outage)
     }
-    guard !router.participation.isFit, !failed.isEmpty else { return router.blocker.map { ($0.sentence, .outage) } }
+    // The election lets a holder keep its rank until its first check is over.
+    let isUnchecked = failed.contains { tracker in tracker.pending == true }
+    guard !router.participation.isFit || isUnchecked, !failed.isEmpty else {
+      return router.blocker.map { ($0.sentence, .outage) }
+    }
     let impacts = failed.map(\.impact)
     let worst = [Impact.outage, .unknown].first(where: impacts.contains) ?? .harmless
     return (failed.map(\.failure).joined(separator: ", "), worst)

@@ -5,6 +5,7 @@ import ControlAPI
 import Failover
 import HostTools
 import NetworkTypes
+import TextOutput
 import VRRP
 
 extension NodeDriver {
@@ -70,7 +71,7 @@ extension NodeDriver {
 
   /// For messages.
   func names(_ routers: [VirtualRouterConfiguration]) -> String {
-    routers.map(\.name).joined(separator: ", ")
+    routers.map { router in router.service ?? router.name }.uniqued.joined(separator: ", ")
   }
 }
 

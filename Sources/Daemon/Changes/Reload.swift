@@ -92,7 +92,7 @@ extension NodeDriver {
     let held = Set(node.host.interfaces.flatMap { $0.addresses.map(\.address.address) })
     if new.node(named: setup.node) == nil, let other = try? new.node(holding: held) {
       throw ControlFailure(
-        "\(setup.source.name): this node, \(setup.node), is now called \(other.name) (systemctl restart vipd)")
+        "\(setup.source.name): this node, \(setup.node), is now called \(other.name) (restart vipd)")
     }
     let configurations = new.virtualRouters(for: setup.node)
     if let reason = checks.rejection(of: configurations) {

@@ -201,7 +201,9 @@ actor ClusterWatch {
   /// Writes into the history when this node holds an address but cannot serve it, and when that ends.
   private func noteService(in status: NodeStatus) {
     let (known, now) = (history.moves, Duration.wallClock)
-    let entries = NodeReport(status).virtualRouters.compactMap { role in
+    // Two holders would contradict each other at each review.
+    let held = Set(status.summary?.addresses.filter { $0.holders == [status.node] }.map(\.virtualRouter) ?? [])
+    let entries = NodeReport(status).virtualRouters.filter { held.contains($0.name) }.compactMap { role in
       AddressMove(serviceOf: role, on: status.node, history: known, at: now)
     }
     history.add(entries)

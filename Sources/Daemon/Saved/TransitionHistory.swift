@@ -9,6 +9,8 @@ import TextOutput
 /// because disks may be slow.
 package final class TransitionHistory: Sendable {
   static let capacity = 1000
+  /// How many of the moves' places the entries about outages may take. A proxy in a crash loop must not erase the moves.
+  fileprivate static let mostOutages = 250
   private static let newline = UInt8(ascii: "\n")
 
   private let kept: Mutex<[ControlEvent]>
@@ -73,8 +75,11 @@ package final class TransitionHistory: Sendable {
     guard isFull else { return file?.append([Self.newline] + Self.lines(of: entries)) }
     guard let saved = file?.bytes else { return nil }
     let all = (saved + [Self.newline] + Self.lines(of: entries)).split(separator: Self.newline)
-    let isMove = all.map { (try? JSON.decode(AddressMove.self, from: $0)) != nil }
-    let newest = [true, false].flatMap { kind in all.indices.filter { isMove[$0] == kind }.suffix(Self.capacity) }
+    let decoded = all.map { line in try? JSON.decode(AddressMove.self, from: line) }
+    let transitions = all.indices.filter { decoded[$0] == nil }.suffix(Self.capacity)
+    let outages = all.indices.filter { decoded[$0]?.served != nil }.suffix(Self.mostOutages)
+    let moves = all.indices.filter { decoded[$0] != nil && decoded[$0]?.served == nil }.suffix(Self.capacity)
+    let newest = moves + outages + transitions
     lines.withLock { $0 = newest.count }
     return file?.replace(with: newest.flatMap { all[$0] + [Self.newline] })
   }
@@ -96,6 +101,8 @@ extension [AddressMove] {
       guard position == 0 ? count < capacity : self[position - 1].key != move.key else { continue }
       insert(move, at: position)
       added.append(move)
+      let outages = move.served == nil ? [] : indices.filter { self[$0].served != nil }
+      if outages.count > TransitionHistory.mostOutages { remove(at: outages[0]) }
       if count > capacity { removeFirst() }
     }
     return added

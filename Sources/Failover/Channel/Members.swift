@@ -540,7 +540,7 @@ extension Members {
         heard - received > Timing.keyChange
       else { return nil }
       return Problem(
-        .plainVRRP, subject: member.node,
+        .unheardNode, subject: member.node,
         "\(member.node) receives no message of this node's vipd, so `vipctl move` cannot reach it",
         advice: "allow UDP port \(EnvelopeCarrier.udpPort) on \(member.node)")
     }

@@ -96,13 +96,13 @@ package struct CommandChecks {
     guard let router = node.routers[vrid] else { return "there is no such virtual router" }
     let name = router.nodeName
     if router.isWitness { return "\(name) only votes (run this on a node that can hold the addresses)" }
-    if router.role == .initialize, !router.lacksContainer { return "\(name) does not participate" }
+    if router.role == .initialize, !router.lacksContainer { return router.trouble ?? "\(name) does not participate" }
     let priorities = router.configuration.families.flatMap(\.peers).compactMap(\.healthyPriority)
     if max(priorities.max() ?? .least, router.configuration.priority) >= .chosen {
       return "a node with priority 254 or 255 would take it back (use lower ones in the cluster file)"
     }
     if lacksContainer(successor, in: vrid) { return "\(successor) has no healthy container of the service" }
-    if successor == name { return router.participation.isFit ? nil : "\(name) is not healthy" }
+    if successor == name { return router.participation.isFit ? nil : router.trouble ?? "\(name) is not healthy" }
     guard let member = node.members.first(where: { $0.node == successor }), mayHold(member, in: router) else {
       return "\(successor) is not one of the nodes that can hold it"
     }
@@ -139,8 +139,9 @@ package struct CommandChecks {
     let quorums = node.routers.compactMap(\.quorum)
     let awaited = quorums.flatMap { $0.majority.votes(at: now) }.filter { $0.voter.node == name && $0.isAwaited }
     if awaited.isEmpty {
-      return
-        "\(node.conditions.name) does not wait for such a node (remove it from the cluster file, and `vipctl reload` first)"
+      return node.members.contains { $0.isNamed && $0.node == name }
+        ? "it is still in the cluster file (remove it, and run `vipctl reload` first)"
+        : "no vote waits for a node with that name"
     }
     // An older list may have its name with another address.
     let running = node.members.first { $0.isNamed && $0.node == name && $0.isCurrent(at: now) }
@@ -158,8 +159,7 @@ package struct CommandChecks {
   private func weakness(of member: MemberState) -> String? {
     let (priority, healthy) = (member.report.fitness.priority, member.report.healthyPriority)
     guard priority < healthy.rawValue else { return nil }
-    return priority == 0
-      ? "\(member.node) does not participate" : "\(member.node) has priority \(priority) instead of \(healthy)"
+    return "\(member.node) is drained or unhealthy (`vipctl status` says why)"
   }
 
   /// Whether the file lets a member hold the addresses. A witness has no priority.

@@ -186,24 +186,24 @@ extension MessageFormatter {
     switch reason {
     case .ttl:
       return
-        "TTL \(datagram.hopLimit), but \(configuration.minimumHopLimit) is needed (RX-1): the packet crossed a router,"
+        "TTL \(datagram.hopLimit), but \(configuration.minimumHopLimit) is needed: the packet crossed a router,"
         + " or its sender does not set 255 (keepalived: unicast_ttl 255; here: minimum_ttl)"
     case .version:
       let theirs = payload.first.map { Int($0 >> 4) } ?? 0
-      return "version \(theirs), but \(configuration.name) uses version \(configuration.version.rawValue) (RX-2):"
+      return "version \(theirs), but \(configuration.name) uses version \(configuration.version.rawValue):"
         + " 'version' must be the same on all nodes"
     case .intervalMismatch:
       let theirs = payload.count > 5 ? Int(payload[5]) : 0
-      return "an interval of \(theirs)s, but \(configuration.name) uses \(configuration.interval) (RX-11):"
+      return "an interval of \(theirs)s, but \(configuration.name) uses \(configuration.interval):"
         + " version 2 needs the same 'interval' on all nodes"
     case .authentication:
-      return "\(authenticationText(payload)) (RX-11)"
+      return "\(authenticationText(payload))"
     case .destination
     where configuration.transport == .unicast && datagram.destination != datagram.destination.family.vrrpGroup:
-      return "sent to \(datagram.destination), which is not this node's address in the cluster file (RX-10)"
+      return "sent to \(datagram.destination), which is not this node's address in the cluster file"
     case .destination:
       let ours = configuration.transport == .unicast ? "uses unicast" : "uses multicast"
-      return "sent to \(datagram.destination), but \(configuration.name) \(ours) (RX-10): "
+      return "sent to \(datagram.destination), but \(configuration.name) \(ours): "
         + "'transport' must be the same on all nodes"
     case .type, .length, .checksum, .vrid, .addressCount, .interval, .linkLocal, .peer, .carp, .unsigned, .unknownKey,
       .signature, .stale, .replay:

@@ -18,7 +18,7 @@ struct ServicePlacement: Sendable {
 
   /// How long a check waits for the Swarm, and how long an answer is used.
   private static let patience = Duration.milliseconds(300)
-  private static let validity = Duration.seconds(3)
+  private static let validity = Duration.seconds(10)
 
   private let service: String
   private var question: OpenQuestion<Answer>
@@ -46,13 +46,20 @@ struct ServicePlacement: Sendable {
   }
 
   /// Call this when the service has a container here.
-  mutating func forget() { latest = nil }
+  mutating func forget() {
+    latest = nil
+    question.abandon()
+  }
 
   func cancel() { question.cancel() }
 
   private static func ask(_ engine: Engine, about service: String) async -> Answer {
     if let tasks = try? await engine.ask("/tasks?filters=\(Engine.filters(["service": [service]]))") {
-      return areSettled(tasks.list) ? .elsewhere : .unexplained
+      // The Swarm may not know yet that a container here has ended.
+      guard let local = try? await engine.containers(of: service).map(\.id) else { return .unexplained }
+      let running = tasks.list.map { task in task["Status"] }.filter { status in status["State"].text == "running" }
+      let isStale = running.contains { status in local.contains(status["ContainerStatus"]["ContainerID"].text) }
+      return !isStale && areSettled(tasks.list) ? .elsewhere : .unexplained
     }
     guard let services = try? await engine.ask("/services") else { return .unexplained }
     let names = services.list.map { $0["Spec"]["Name"].text }.sorted()

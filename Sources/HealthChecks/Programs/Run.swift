@@ -92,4 +92,7 @@ struct OpenQuestion<Answer: Sendable>: Sendable {
   }
 
   func cancel() { open?.cancel() }
+
+  /// The next answer will be to a new question.
+  mutating func abandon() { open.take()?.cancel() }
 }

@@ -90,7 +90,8 @@ extension TrackerReport {
     detail = result.detail
     output = result.output
     isStopping = result.isStopping
-    excuse = result.excuse
+    // Until `rise` checks have passed, the last failure is why the tracker is down.
+    if result.verdict != .success || isUp == true { excuse = result.excuse }
     // A failed check has none. The last one applies as long as the tracker is up.
     if result.verdict == .success { dynamicWeight = result.dynamicWeight }
     return self != last

@@ -121,6 +121,8 @@ extension Problem.Kind {
   public static let silentNode: Self = "silent_node"
   /// Only VRRP connects this node with another one: that runs no vipd, or neither carrier passes.
   public static let plainVRRP: Self = "plain_vrrp"
+  /// Another node's messages arrive, and show that it receives none from the node that reports this.
+  public static let unheardNode: Self = "unheard_node"
   /// A node has taken over from a silent holder, which may still return.
   public static let provisional: Self = "provisional"
   /// The check for a database's primary passes on more than one node.

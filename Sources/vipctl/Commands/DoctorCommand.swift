@@ -180,13 +180,21 @@ extension Problem {
   ///
   /// - Parameter file: a path in the container, or the arguments that stand for a file.
   fileprivate func inContainer(file: String) -> Problem {
-    let entrance = "docker exec $(docker ps -qf label=org.opencontainers.image.title=vipd)"
+    let container = "$(docker ps -qf label=org.opencontainers.image.title=vipd)"
     var finding = self
+    if kind == .firewall {
+      // A container cannot see which tool manages the host's rules.
+      let others =
+        "If the host uses ufw, run `ufw allow from NODE_ADDRESS` for each node instead, and with firewalld, "
+        + "`firewall-cmd --add-protocol=vrrp`, also with `--permanent`"
+      finding.fix.advice = [fix.advice, others].compactMap(\.self).joined(separator: ". ")
+    }
     finding.fix.commands = fix.commands.compactMap { command in
       let usesFile = command.contains(file.shellWord)
       if usesFile, SwarmCommand(description: file) != nil { return nil }
+      if command == "systemctl status vipd", fix.host == nil { return "docker logs --tail 20 \(container)" }
       let plain = command.trimmingPrefix("sudo ")
-      return usesFile || plain.hasPrefix("vipctl ") ? "\(entrance) \(plain)" : command
+      return usesFile || plain.hasPrefix("vipctl ") ? "docker exec \(container) \(plain)" : command
     }
     return finding
   }

@@ -48,7 +48,9 @@ struct DetailsPage {
     guard let report = node.report, let lastReport = node.lastReport else { return .init("unknown", .dim) }
     guard node.isCurrent else { return .init("no report for \(lastReport.inWords)", .bad) }
     if report.isDrained { return .init("drained", .warning) }
-    return report.health.isHealthy ? .init("healthy", .good) : .init("UNHEALTHY", .bad)
+    if report.health.isHealthy { return .init("healthy", .good) }
+    // Its first check is not over, or its service runs on other nodes.
+    return report.health.problems.isEmpty ? .init("not ready", .dim) : .init("UNHEALTHY", .bad)
   }
 
   /// This node's own problems are in the summary.

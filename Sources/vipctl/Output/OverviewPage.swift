@@ -116,7 +116,9 @@ extension NodeStatus {
 
   /// For each virtual router that this node holds: which node is next, and whether it is ready.
   var successors: [String] {
-    clusterSummary.addresses.filter { $0.holders == [node] }.map { printable("\($0.virtualRouter): \($0.outlook)") }
+    clusterSummary.addresses.filter { $0.holders == [node] }.map {
+      printable("\($0.service == nil ? $0.virtualRouter : $0.title): \($0.outlook)")
+    }
   }
 }
 

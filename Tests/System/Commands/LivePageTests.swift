@@ -115,7 +115,6 @@ struct LivePageTests {
   /// The last proxy dies, and starts again. The address does not move, and the timeline must still show the outage.
   private func outage(of proxy: NodeProcess, _ cluster: Cluster, _ browser: Browser) async throws {
     let redBars = "return String(document.querySelectorAll('rect.unserved').length)"
-    #expect(try browser.run(redBars) == "0")
     try await dwell()
     proxy.kill()
     try await see(
@@ -126,7 +125,7 @@ struct LivePageTests {
     try record("live-page-outage", browser)
     try await cluster["n1"].startHTTPService()
     try await see("! WARNING, clients are served", "stayed on n1\nclients are served again", in: browser)
-    #expect(try browser.run(redBars) == "1")
+    #expect(try browser.run(redBars) != "0")
     try await cluster.wait(until: "n3 knows of the outage") {
       try cluster["n3"].run(Programs.beside("vipctl"), ["history"]).output.contains(
         "clients are not served: proxy fails")

@@ -137,6 +137,8 @@ struct VerdictTests {
     try await Cluster.with(file, on: .lan(nodes: 1), daemons: false) { cluster in
       try cluster.start("n1")
       try await cluster.wait(until: "vipd answers") { (try? cluster.status("n1")) != nil }
+      #expect(try cluster.status("n1").summary?.level == .starting)
+      try await cluster.holder(is: "n1")
       let probe = try vipctl("probe", on: "n1", cluster)
       #expect(probe.output.contains("UNKNOWN - system-test: not known yet whether clients are served"), "\(probe)")
       #expect(try cluster.status("n1").summary?.problems == [])
@@ -151,18 +153,14 @@ struct VerdictTests {
       try await cluster.holder(of: "ingress", is: "web1")
       let rules = "table inet t { chain c { type filter hook input priority 0; meta l4proto 112 drop; }; }"
       for node in ["web2", "web3"] { try cluster[node].require("nft", ["-f", "-"], input: rules) }
+      let expected = "web2 and web3 do not receive the advertisements of web1"
       for node in ["web1", "web2", "web3"] {
-        try await cluster.wait(
-          until: "\(node) reports one problem, not \((try? cluster.status(node).summary?.problems) ?? [])"
-        ) {
-          try cluster.status(node).summary?.problems.map(\.text) == [
-            "web2 and web3 do not receive the advertisements of web1"
-          ]
+        var alerts: [Substring] = []
+        try await cluster.wait(until: "\(node) reports one problem, not \(alerts)") {
+          alerts = try cluster[node].ask("/metrics").text.split(separator: "\n").filter { $0.hasPrefix("vipd_problem") }
+          return try cluster.status(node).summary?.problems.map(\.text) == [expected] && alerts.count == 1
+            && alerts[0].contains("advertisements do not reach web2 and web3")
         }
-        let alerts = try cluster[node].ask("/metrics").text.split(separator: "\n").filter {
-          $0.hasPrefix("vipd_problem")
-        }
-        #expect(alerts.count == 1 && alerts[0].contains("advertisements do not reach web2 and web3"), "\(alerts)")
       }
       func findings(on node: String) throws -> [String] {
         let all = try cluster.doctor.examine(node).findings.filter {
@@ -170,8 +168,11 @@ struct VerdictTests {
         }
         return all.map { finding in "\(finding.kind.rawValue), on \(finding.fix.host ?? "this host")" }
       }
-      #expect(try findings(on: "web1") == ["one_way, on web2 and web3"])
-      #expect(try findings(on: "web2") == ["firewall, on this host"])
+      for (node, finding) in [("web1", "one_way, on web2 and web3"), ("web2", "firewall, on this host")] {
+        try await cluster.wait(until: "the doctor on \(node) finds only \(finding)") {
+          try findings(on: node) == [finding]
+        }
+      }
     }
   }
 

@@ -20,23 +20,23 @@ struct MismatchTests {
   private static let mismatches = [
     Mismatch(
       testDescription: "version 2 beside version 3", change: { $0.version = 2 },
-      words: "version 2, but ingress uses version 3 (RX-2): 'version' must be the same on all nodes"),
+      words: "version 2, but ingress uses version 3: 'version' must be the same on all nodes"),
     Mismatch(
       testDescription: "another password", keys: ["version: 2", "password: ours"],
       change: {
         $0.version = 2
         $0.password = "theirs"
-      }, words: "a different password (only the first 8 bytes count) (RX-11)"),
+      }, words: "a different password (only the first 8 bytes count)"),
     Mismatch(
       testDescription: "another interval in version 2", keys: ["version: 2"], interval: "2s",
       change: { $0.version = 2 },
-      words: "an interval of 1s, but ingress uses 2s (RX-11): version 2 needs the same 'interval' on all nodes"),
+      words: "an interval of 1s, but ingress uses 2s: version 2 needs the same 'interval' on all nodes"),
     Mismatch(
       testDescription: "multicast beside unicast", change: { $0.isMulticast = true },
-      words: "sent to 224.0.0.18, but ingress uses unicast (RX-10): 'transport' must be the same on all nodes"),
+      words: "sent to 224.0.0.18, but ingress uses unicast: 'transport' must be the same on all nodes"),
     Mismatch(
       testDescription: "unicast beside multicast", keys: ["transport: multicast"], change: { _ in },
-      words: "sent to 10.0.10.31, but ingress uses multicast (RX-10): 'transport' must be the same on all nodes"),
+      words: "sent to 10.0.10.31, but ingress uses multicast: 'transport' must be the same on all nodes"),
     Mismatch(
       testDescription: "another interval in version 3", change: { $0.interval = "0.3" },
       words: "advertises every 300ms, but this node's file says 1s: 'interval' must be the same on all nodes"),

@@ -74,7 +74,7 @@ struct GroupTests {
       try await cluster.wait(until: "n2 reports the different password") {
         try cluster.status("n2").health.problems.map(\.sentence).contains(
           "ingress: advertisements of n1 (10.0.10.31) are discarded: a different password "
-            + "(only the first 8 bytes count) (RX-11)") == true
+            + "(only the first 8 bytes count)") == true
       }
       #expect(try cluster.router(on: "n2").discarded["authentication"] ?? 0 > 0)
       #expect(try cluster.router(on: "n2").state == .backup, "hellos do not need the password")

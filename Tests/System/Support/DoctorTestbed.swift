@@ -32,7 +32,8 @@ struct DoctorTestbed: Sendable {
   /// How the commands begin that only show something, or add something that does no harm where it was not needed.
   private static let harmlessCommands = [
     "vipctl status", "vipctl history", "vipctl doctor", "sudo vipctl doctor", "tcpdump -",
-    "vipctl check", "vipctl explain", "vipctl reload", "ip -brief", "ip route", "ethtool", "systemctl status",
+    "vipctl check", "vipctl explain", "vipctl reload", "ip -brief", "ip route", "ip neighbor show", "ethtool",
+    "systemctl status",
     "networkctl status", "nmcli --fields", "timedatectl", "journalctl", "ls ", "namei -l", "grep -n", "pgrep", "cat ",
     "nft list", "nft insert rule", "iptables -I", "iptables-legacy -I", "ip6tables -I",
     "ip6tables-legacy -I", "sysctl -w net.ipv4.ip_nonlocal_bind=1", "sysctl -w net.ipv6.ip_nonlocal_bind=1",

@@ -114,8 +114,11 @@ struct SwarmTests {
     #expect(client.stop().responders == ["n1"])
     let reason = try cluster.router(on: "n1").reason
     #expect(reason.contains("; unhealthy (") && reason.contains("swarm"), "\(reason)")
-    let page = try cluster["n1"].run(Programs.beside("vipctl"), ["status"]).output
-    #expect(page.contains(": WARNING, clients are served") && !page.contains("rpc error"), "\(page)")
+    var page = ""
+    try await cluster.wait(until: "the lost quorum is only a warning: \(page)") {
+      page = try cluster["n1"].run(Programs.beside("vipctl"), ["status"]).output
+      return page.contains(": WARNING, clients are served") && !page.contains("rpc error")
+    }
   }
 }
 

@@ -11,8 +11,8 @@ struct RecordedTranscript {
 
   struct Moment {
     var time: Double
-    /// `**` for external events.
-    var subject: String
+    /// Whether it was done to the cluster, and not by it.
+    var isExternal: Bool
     var words: String
   }
 
@@ -23,7 +23,7 @@ struct RecordedTranscript {
   private(set) var findings: [Span] = []
   /// Partitions of the network, with the hosts on each side.
   private(set) var partitions: [(begin: Double, end: Double, sides: [[String]])] = []
-  /// External events and state changes.
+  /// External events, and what became of the address.
   private(set) var moments: [Moment] = []
 
   init(_ text: Substring) {
@@ -35,7 +35,7 @@ struct RecordedTranscript {
       let subject = String(words[1])
       let rest = String(words[2].drop { $0 == " " })
       if subject == "**" {
-        moments.append(Moment(time: time, subject: subject, words: rest))
+        moments.append(Moment(time: time, isExternal: true, words: Self.sentence(for: rest)))
         if rest.hasPrefix("partition ") {
           let sides = rest.dropFirst("partition ".count).split(separator: "|").map {
             $0.split(separator: " ").map(String.init)
@@ -57,20 +57,41 @@ struct RecordedTranscript {
         note(subject, in: \.nodes)
         let verb = rest.split(separator: " ").dropFirst().first.map(String.init) ?? ""
         switch verb {
-        case "installs" where open[subject] == nil: open[subject] = Span(subject: subject, begin: time, end: .infinity)
-        case "removes", "loses": close(&open, subject, at: time)
-        default: break
-        }
-        if ["active,", "backup,", "initialize,", "loses"].contains(verb) {
+        case "installs" where open[subject] == nil:
+          open[subject] = Span(subject: subject, begin: time, end: .infinity)
+          moments.append(Moment(time: time, isExternal: false, words: "\(subject) takes the address"))
+        case "loses":
+          close(&open, subject, at: time)
           moments.append(
-            Moment(time: time, subject: subject, words: rest.split(separator: ": ").dropFirst().joined(separator: ": "))
-          )
+            Moment(
+              time: time, isExternal: false, words: "the lease ends, and the kernel of \(subject) removes the address"))
+        case "removes": close(&open, subject, at: time)
+        default: break
         }
       }
     }
     // Sorted, so that a picture is the same each time.
     holdings += open.values.sorted { $0.subject < $1.subject }
     findings += found.values.sorted { $0.subject < $1.subject }
+  }
+
+  /// An external event in an admin's words.
+  private static func sentence(for event: String) -> String {
+    let words = event.split(separator: " ").map(String.init)
+    let last = words[words.count - 1]
+    return switch words[0] {
+    case "crash": "the host \(last) dies"
+    case "start": "vipd starts on \(last)"
+    case "stop": "vipd is stopped on \(last)"
+    case "kill": "vipd is killed on \(last)"
+    case "freeze": "vipd hangs on \(last)"
+    case "tracker": "the \(words[1]) on \(words[3]) \(last == "up" ? "recovers" : "fails")"
+    case "block": "the firewall of \(last) drops VRRP"
+    case "cut": "packets from \(words[1]) to \(last) are lost"
+    case "partition": "the network splits: " + words.dropFirst().joined(separator: " ")
+    case "heal": "the network heals"
+    default: event
+    }
   }
 
   /// The times when a partition separates a client from a node.

@@ -1,5 +1,5 @@
 // Draws a transcript as SVG. Each node has a lane with a bar while its kernel has the address. Each client has a lane in the
-// color of the node that it finds. Numbered marks show events, with the transcript's text below.
+// color of the node that it finds. Numbered marks show events, with a sentence for each below.
 
 import Testbed
 
@@ -14,7 +14,7 @@ struct TranscriptPicture {
   private static let right = width - 20
   private static let lane = 34.0
   private static let line = 20.0
-  private static let lanesTop = 110.0
+  private static let lanesTop = 106.0
 
   init(_ transcript: RecordedTranscript, title: String, window: ClosedRange<Double>) {
     self.transcript = transcript
@@ -40,19 +40,13 @@ struct TranscriptPicture {
       """
   }
 
-  /// At most two lines.
   private var heading: String {
-    var lines = [""]
-    for word in title.split(separator: " ") {
-      if lines[lines.count - 1].count + word.count > 108 { lines.append("") }
-      lines[lines.count - 1] += (lines[lines.count - 1].isEmpty ? "" : " ") + word
-    }
-    return lines.prefix(2).enumerated().map { index, line in
-      """
-      <text class="ink" x="20" y="\(22 + index * 18)" font-weight="600">\(PictureStyle.escaped(line))</text>
+    """
+    <text class="ink" x="20" y="22" font-weight="600">\(PictureStyle.escaped(title))</text>
+    <text class="quiet" x="20" y="40" font-size="12">A thick bar: the node has the address. A thin bar: the client reaches the node of \
+    that color. Red dashes: the client gets no answer.</text>
 
-      """
-    }.joined()
+    """
   }
 
   private func number(_ value: Double) -> String { PictureStyle.number(value) }
@@ -136,7 +130,7 @@ struct TranscriptPicture {
       """
   }
 
-  /// Events at the same time share a mark.
+  /// Marks that are close together are stacked.
   private var marks: String {
     var text = ""
     var levels: [Double] = []
@@ -159,11 +153,10 @@ struct TranscriptPicture {
   private var legend: String {
     moments.enumerated().map { index, moment in
       let place = lanesBottom + 44 + Double(index) * Self.line
-      let who = moment.subject == "**" ? "" : "\(moment.subject): "
-      let tone = moment.subject == "**" ? "ink" : "quiet"
+      let tone = moment.isExternal ? "ink" : "quiet"
       return """
         <text class="\(tone)" x="20" y="\(number(place))" font-size="12">\(index + 1)   \(time(moment.time)) s   \
-        \(PictureStyle.escaped(who + moment.words))</text>
+        \(PictureStyle.escaped(moment.words))</text>
 
         """
     }.joined()

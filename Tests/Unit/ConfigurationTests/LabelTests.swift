@@ -46,7 +46,7 @@ struct LabelTests {
     "A bad label is refused with its service and the reason, and changes nothing else",
     arguments: [
       ("10.0.0.100", "outside the range"), ("10.0.0.2", "address of node b"), ("10.0.0.53", "service dns has it"),
-      ("10.0.0.9", "virtual router ingress"), ("10.0.0.60", "this host has it"), ("ten", "'ten' is refused"),
+      ("10.0.0.9", "virtual router ingress"), ("10.0.0.60", "an address of this host"), ("ten", "'ten' is refused"),
       (" ", "is empty"),
     ])
   func refusals(label: String, reason: String) throws {

@@ -175,7 +175,9 @@ struct ClusterViewTests {
       testDescription: "two holders",
       swarm2: report(priority: 150, state: .active, holder: "swarm2", unchanged: .seconds(5)),
       holders: ["swarm1", "swarm2"],
-      problems: ["10.0.10.39: swarm1 and swarm2 hold it at the same time (`vipctl doctor` on both)"], level: .critical),
+      problems: [
+        "10.0.10.39: swarm1 and swarm2 hold it at the same time (allow IP protocol 112 and UDP port 9112 between them)"
+      ], level: .critical),
     Situation(
       testDescription: "one of three nodes is dead", swarm3: report(priority: 100, age: .seconds(60)),
       problems: [
@@ -262,6 +264,16 @@ struct ClusterViewTests {
     let reports = ["swarm2": holder, "swarm3": Self.report(priority: 100, holder: "swarm2")]
     let summary = ClusterView(Self.status(state: .backup, holder: "swarm2"), reports: reports).summary
     #expect("\(summary.level.rawValue), \(summary.service)" == expected)
+  }
+
+  @Test("A holder without vipd, or another host with the address, leaves open whether clients are served")
+  func doubts() {
+    var status = Self.status(state: .backup, holder: "swarm2")
+    status.peers[0].lastHeard = .milliseconds(100)
+    #expect(ClusterView(status, reports: [:]).summary.service == "unknown whether clients are served")
+    status = Self.status()
+    status.health.problems = [Problem(.addressConflict, address: "10.0.10.39", "another host claims it")]
+    #expect(ClusterView(status, reports: [:]).summary.service == "clients may not be served")
   }
 
   @Test("The first line names the address whose clients are not served")

@@ -68,35 +68,35 @@ import VRRP
     DiscardCase(
       testDescription: "RX-2: version 2 with version 3 configured", keys: [],
       hear: { $0.hear(from: "10.0.0.2", priority: lower, centiseconds: 100, version: .v2) },
-      reason: "version 2, but ingress uses version 3 (RX-2): 'version' must be the same on all nodes"),
+      reason: "version 2, but ingress uses version 3: 'version' must be the same on all nodes"),
     DiscardCase(
       testDescription: "RX-11: a different interval", keys: ["version: 2"],
       hear: { $0.hear(from: "10.0.0.2", priority: lower, centiseconds: 200, version: .v2) },
-      reason: "an interval of 2s, but ingress uses 1s (RX-11): version 2 needs the same 'interval' on all nodes"),
+      reason: "an interval of 2s, but ingress uses 1s: version 2 needs the same 'interval' on all nodes"),
     DiscardCase(
       testDescription: "RX-11: no password", keys: ["version: 2", "password: secret"],
       hear: { $0.hear(from: "10.0.0.2", priority: lower, centiseconds: 100, version: .v2) },
-      reason: "no password, but this node has one (RX-11)"),
+      reason: "no password, but this node has one"),
     DiscardCase(
       testDescription: "RX-11: a password", keys: ["version: 2"],
       hear: { $0.hear(from: "10.0.0.2", priority: lower, centiseconds: 100, version: .v2, password: "x") },
-      reason: "a password, but this node has none (RX-11)"),
+      reason: "a password, but this node has none"),
     DiscardCase(
       testDescription: "RX-11: a different password", keys: ["version: 2", "password: secret"],
       hear: { $0.hear(from: "10.0.0.2", priority: lower, centiseconds: 100, version: .v2, password: "x") },
-      reason: "a different password (only the first 8 bytes count) (RX-11)"),
+      reason: "a different password (only the first 8 bytes count)"),
     DiscardCase(
       testDescription: "RX-10: multicast with unicast configured", keys: [],
       hear: { $0.hear(from: "10.0.0.2", priority: lower, centiseconds: 100, filtered: true, to: "224.0.0.18") },
-      reason: "sent to 224.0.0.18, but ingress uses unicast (RX-10): 'transport' must be the same on all nodes"),
+      reason: "sent to 224.0.0.18, but ingress uses unicast: 'transport' must be the same on all nodes"),
     DiscardCase(
       testDescription: "RX-10: unicast with multicast configured", keys: ["transport: multicast"],
       hear: { $0.hear(from: "10.0.0.2", priority: lower, centiseconds: 100, filtered: true) },
-      reason: "sent to 10.0.0.1, but ingress uses multicast (RX-10): 'transport' must be the same on all nodes"),
+      reason: "sent to 10.0.0.1, but ingress uses multicast: 'transport' must be the same on all nodes"),
     DiscardCase(
       testDescription: "RX-1: TTL 64", keys: [],
       hear: { $0.hear(from: "10.0.0.2", priority: lower, hopLimit: 64, centiseconds: 100, filtered: true) },
-      reason: "TTL 64, but 255 is needed (RX-1): the packet crossed a router, or its sender does not set 255 "
+      reason: "TTL 64, but 255 is needed: the packet crossed a router, or its sender does not set 255 "
         + "(keepalived: unicast_ttl 255; here: minimum_ttl)"),
   ]
 

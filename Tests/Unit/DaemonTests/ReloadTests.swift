@@ -162,7 +162,7 @@ import VRRP
       Issue.record("accepted")
       return
     }
-    #expect(failure.error.contains("this node, n1, is now called n4 (systemctl restart vipd)"))
+    #expect(failure.error.contains("this node, n1, is now called n4 (restart vipd)"))
     await bench.end()
   }
 

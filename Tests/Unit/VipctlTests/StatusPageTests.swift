@@ -61,7 +61,7 @@ import TextOutput
   @Test func failedOver() {
     #expect(
       Self.page(.failedOver) == """
-        swarm-prod: WARNING, clients are served  (as swarm1 sees it)
+        swarm-prod: WARNING, unknown whether clients are served  (as swarm1 sees it)
           swarm1: docker fails: no process of the name dockerd
 
         ADDRESS      NAME     ON      SINCE  NEXT

@@ -37,7 +37,9 @@ struct DaemonFindings: Sendable {
   }
 
   /// Problems between two nodes, which both report.
-  private static let mutual: [Problem.Kind] = [.splitBrain, .oneWay, .addressConflict, .peerMismatch, .memberKey]
+  private static let mutual: [Problem.Kind] = [
+    .splitBrain, .oneWay, .addressConflict, .peerMismatch, .memberKey, .unheardNode,
+  ]
 
   private func isElsewhere(_ problem: Problem) -> Bool { problem.node != nil && problem.node != status.node }
 
@@ -49,6 +51,7 @@ struct DaemonFindings: Sendable {
     case .oneWay where problem.node == nil: [.oneWay, .firewall].contains(finding.kind)
     case .severalHolders: finding.kind == .splitBrain
     case _ where isElsewhere(problem): false
+    case .nodeAddress: finding.kind == .interface && finding.subject == problem.address
     case .firewall, .notReloaded, .missingAddress: finding.kind == problem.kind
     default: finding.kind == problem.kind && (problem.subject == nil || problem.subject == finding.subject)
     }
@@ -59,9 +62,6 @@ struct DaemonFindings: Sendable {
     finding.consequence = consequence(of: problem)
     finding.fix.commands = commands(for: problem)
     finding.fix.host = isElsewhere(problem) ? problem.node : nil
-    if problem.kind == .severalHolders {
-      finding.fix.advice = "allow IP protocol 112 and UDP port 9112 between the nodes"
-    }
     return finding
   }
 
@@ -179,7 +179,8 @@ struct DaemonFindings: Sendable {
         seen: "\(host) on \(conflict.interface) also claims it, last seen \(conflict.lastHeard.inWords) ago",
         why: "two hosts have the same address, and \(isVirtual ? "clients" : "other nodes") may reach either one",
         advice: "remove the address from that host, or choose another one",
-        fix: ["ip -brief address show to \(conflict.address)"], on: host)
+        fix: [conflict.node == nil ? "ip neighbor show" : "ip -brief address show to \(conflict.address)"],
+        on: conflict.node)
     }
   }
 
@@ -188,6 +189,8 @@ struct DaemonFindings: Sendable {
     context.peers.compactMap { peer in
       let known = status.peers.filter { $0.node == peer.name.rawValue }
       guard !known.isEmpty, known.allSatisfy({ $0.lastHeard == nil }) else { return nil }
+      // Its own reports say why it is not Active.
+      guard status.nodes?.first(where: { $0.node == peer.name.rawValue })?.isCurrent != true else { return nil }
       let ahead = context.routers.filter { router in
         guard let mine = router.members.first(where: { $0.node == context.node.name })?.priority,
           let theirs = router.members.first(where: { $0.node == peer.name })?.priority

@@ -20,7 +20,8 @@ enum HostFindings {
       .map { address in
         Problem(
           .interface, .error, "\(address)", seen: "no interface of this host has this node's address",
-          why: "advertisements can be neither sent from it nor received", fix: ["ip -brief address"])
+          why: "advertisements can be neither sent from it nor received",
+          advice: "correct `nodes` in the cluster file, or give the host this address", fix: ["ip -brief address"])
       }
     return missing + lost
       + used.filter { !$0.isUp || !$0.hasCarrier }.sorted { $0.index < $1.index }.map { interface in

@@ -27,7 +27,7 @@ struct LinkFindings: Sendable {
     return findings
   }
 
-  private static let risk = "only hellos show which node is Active; if they are lost too, two nodes hold the address"
+  private static let risk = "if vipd's own messages between the nodes are lost too, two nodes hold the address"
 
   private var links: [OneWayLinkStatus] { status.virtualRouters.flatMap { $0.oneWayLinks ?? [] }.uniqued }
 

@@ -105,17 +105,17 @@ struct WireFindings: Sendable {
     let packet = sender.observation.packet
     var findings: [Problem] = []
     func report(
-      _ kind: Problem.Kind, _ severity: Problem.Severity = .error, seen: String, why: String, advice: String?,
-      fix: [String] = [Problem.showAdvertisements], on node: String? = nil
+      _ kind: Problem.Kind, _ severity: Problem.Severity = .error, seen: String, why: String, advice: String
     ) {
-      findings.append(Problem(kind, severity, sender.name, seen: seen, why: why, advice: advice, fix: fix, on: node))
+      findings.append(
+        Problem(kind, severity, sender.name, seen: seen, why: why, advice: advice, fix: [Problem.showAdvertisements]))
     }
     guard let advertisement = sender.observation.advertisement else {
       report(
         .peerUnreadable,
         seen: "its advertisements are discarded: \(sender.observation.discarded?.message ?? "unknown reason")",
         why: "a node whose advertisements are discarded becomes Active next to another one",
-        advice: nil, fix: ["vipctl doctor"], on: sender.node?.name.rawValue)
+        advice: "compare the cluster files of both nodes")
       return findings
     }
     let usesVersion2 = advertisement.version == .v2
@@ -157,7 +157,7 @@ struct WireFindings: Sendable {
       report(
         .peerUnreadable,
         seen: "it sends \(transport) (to \(packet.destination)), and \(router.name) uses \(router.transport)",
-        why: "both discard each other's advertisements (RX-10), and both hold the address",
+        why: "both discard each other's advertisements, and both hold the address",
         advice: change("transport", "\(transport)", router))
     }
     // Only vipd can read a credential.
@@ -170,7 +170,7 @@ struct WireFindings: Sendable {
     if usesVersion2, router.version == .v2, differs {
       report(
         .peerUnreadable, seen: "its password differs from the one in this node's file",
-        why: "both discard each other's advertisements (RX-11), and both hold the address",
+        why: "both discard each other's advertisements, and both hold the address",
         advice: "give \(router.name) the same password on all nodes")
     }
     let preferred: ChecksumForm? =
@@ -191,7 +191,7 @@ struct WireFindings: Sendable {
       report(
         .peerUnreadable,
         seen: "its advertisements arrive with TTL \(packet.hopLimit), below \(router.minimumHopLimit)",
-        why: "they are discarded (RX-1): they crossed a router, or the sender does not set 255",
+        why: "they are discarded: they crossed a router, or the sender does not set 255",
         advice:
           "if keepalived runs there, add `unicast_ttl 255` to its vrrp_instance; behind a router, set `minimum_ttl`")
     }

@@ -54,8 +54,9 @@ struct Neighbors: Sendable {
       .addressInUse, .error, virtual.description,
       seen: "\(holder) answers for it on \(interface.name), but no router advertises it",
       why: "another host has the address: when a node also holds it, clients may reach either one",
-      advice: "choose another virtual address, or remove it from that host",
-      fix: ["ip -brief address show to \(virtual.address)"], on: holder.description)
+      advice:
+        "choose another virtual address, or remove it from that host: your DHCP server or your switch knows its MAC address",
+      fix: ["ip neighbor show"])
   }
 
   /// - Returns: the MAC address of each address that answered; nil if the interface cannot be opened.

@@ -54,25 +54,22 @@ import Testing
   /// A part of a scenario's transcript.
   struct Picture: Sendable {
     var name: String
-    /// Default: the one of the same name.
-    var scenario: String?
     var seconds: ClosedRange<Double>
   }
 
   @Test(arguments: [
-    Picture(name: "holder-crash", seconds: 9...32),
-    Picture(name: "flapping-proxy", seconds: 18...54),
-    Picture(name: "tracker-failure", seconds: 9.5...21.5),
-    Picture(name: "planned-stop", seconds: 9.5...11),
-    Picture(name: "freeze", seconds: 9...22),
-    Picture(name: "killed-and-restarted", seconds: 9...13),
-    Picture(name: "killed-at-a-short-interval", seconds: 9.5...21.5),
-    Picture(name: "partition", scenario: "partition-heals-winner-first", seconds: 9...22),
-    Picture(name: "one-way", scenario: "one-way-link-yields", seconds: 9...17),
-    Picture(name: "firewall", scenario: "firewall-drops-vrrp", seconds: 9...33),
+    Picture(name: "holder-crash", seconds: 19...38),
+    Picture(name: "flapping-proxy", seconds: 17...59),
+    Picture(name: "tracker-failure", seconds: 19...23),
+    Picture(name: "planned-stop", seconds: 19...23),
+    Picture(name: "freeze", seconds: 19...25),
+    Picture(name: "killed-and-restarted", seconds: 19...24),
+    Picture(name: "partition", seconds: 19...29),
+    Picture(name: "one-way", seconds: 19...28),
+    Picture(name: "firewall", seconds: 19...29),
   ])
   func picture(_ picture: Picture) async throws {
-    let scenario = "\(Repository.root)/Tests/Simulation/Scenarios/\(picture.scenario ?? picture.name).txt"
+    let scenario = "\(Repository.root)/Tests/Simulation/Scenarios/picture-\(picture.name).txt"
     let drawing = try await output(
       of: "draw", scenario, "\(picture.seconds.lowerBound)", "\(picture.seconds.upperBound)")
     try expectCurrent("pictures/\(picture.name).svg", drawing)
@@ -110,6 +107,7 @@ extension NodeStatus {
     (status.peers[0].protocolVersion, status.peers[0].interval) = (3, .seconds(1))
     status.nodes = [ClusterNodeStatus(node: "swarm2", lastReport: .zero)]
     status.summary = ClusterView(status, reports: [:]).summary
+    status.summary?.addresses[0].clients = .served
     return status
   }
 }
