@@ -22,7 +22,11 @@ extension [Problem] {
   /// One problem for all advertisements that are lost. Those that a node cannot send are that node's problem.
   private var lostAdvertisements: [Problem] {
     let mute = filter { [.firewall, .notSent].contains($0.kind) }.map(\.node)
-    let losses = filter { $0.peer != nil && !mute.contains($0.peer) }
+    // A node that knows that the cluster files differ has the better explanation.
+    let explained = filter { $0.kind == .oneWay && $0.peer == nil }.compactMap(\.virtualRouter)
+    let losses = filter { loss in
+      loss.peer != nil && !mute.contains(loss.peer) && !explained.contains { $0 == loss.virtualRouter }
+    }
     guard !losses.isEmpty else { return [] }
     let receivers = losses.compactMap(\.subject).uniqued.sorted()
     let senders = losses.compactMap(\.peer).uniqued.sorted()

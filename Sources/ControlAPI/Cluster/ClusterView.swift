@@ -336,7 +336,8 @@ extension ClusterView {
         .plainVRRP, node: node, "it advertises, but no message of vipd arrives from it, so its health is unknown",
         advice: "if it runs vipd, \(firewall)")
       : Problem(
-        .plainVRRP, node: node, "no message of vipd has arrived from it, so it is unknown whether it would take over",
+        .plainVRRP, node: node,
+        "no message of vipd has arrived from there, so it is unknown whether it would take over",
         advice: "start vipd there; if it runs, \(firewall)")
   }
 
@@ -370,6 +371,7 @@ extension Problem {
     switch kind {
     case .splitBrain: virtualRouter == summary.virtualRouter
     case .addressConflict: address.map(summary.addresses.contains) ?? false
+    case .unmanagedAddress: node != holder && address.map(summary.addresses.contains) == true
     case .oneWay: node == holder && virtualRouter == nil
     default: false
     }

@@ -164,7 +164,7 @@ extension HelperLink {
     guard outage > Self.longestOutage + 1 else { return }
     for entry in state.withLock({ $0.jobs.values }) where !entry.isAnswered {
       entry.report(
-        .failed("the process \(kind.name) does not run (`journalctl -u '\(kind.name)*'`, or vipd's log, says why)"))
+        .failed("the process \(kind.name) does not answer (vipd's log says why)"))
     }
   }
 

@@ -23,11 +23,11 @@ package struct AddressClaim: Sendable, Hashable {
     let (text, advice): (String, String)
     if let virtualRouter, let node {
       text =
-        "\(virtualRouter): \(address), which this node holds, is also claimed by the host of \(node), so clients may reach that one"
-      advice = "run `vipctl doctor` on \(node)"
+        "\(virtualRouter): \(address) was also claimed by the host of \(node) a moment ago, so clients may reach that host"
+      advice = "if \(node) has the address although it is not the holder, remove it there"
     } else if let virtualRouter {
       text =
-        "\(virtualRouter): \(address), which this node holds, is also claimed by \(hardwareAddress) on \(interface), "
+        "\(virtualRouter): \(address) is also claimed by \(hardwareAddress) on \(interface), "
         + "which is not a node of this cluster"
       advice = "remove the address there, or choose another one"
     } else {

@@ -159,7 +159,7 @@ package struct CommandChecks {
   private func weakness(of member: MemberState) -> String? {
     let (priority, healthy) = (member.report.fitness.priority, member.report.healthyPriority)
     guard priority < healthy.rawValue else { return nil }
-    return "\(member.node) is drained or unhealthy (`vipctl status` says why)"
+    return "\(member.node) is drained or unhealthy"
   }
 
   /// Whether the file lets a member hold the addresses. A witness has no priority.

@@ -10,6 +10,8 @@ struct ServicePlacement: Sendable {
   private enum Answer {
     /// All of its tasks run, on other nodes.
     case elsewhere
+    /// It is scaled to zero, or no node meets its constraints.
+    case nowhere
     /// The Swarm has no service with this name.
     case missing(similar: String?)
     /// A task has failed, or Docker does not say.
@@ -38,6 +40,7 @@ struct ServicePlacement: Sendable {
       var explained = CheckResult(.failure, "the Swarm runs \(service) on other nodes")
       explained.excuse = .elsewhere
       return explained
+    case .nowhere: return CheckResult(.failure, "\(service) has no replica on any node")
     case .missing(let similar):
       let hint = similar.map { name in "; did you mean \(name)?" } ?? ""
       return CheckResult(.failure, "the Swarm has no service \(service)\(hint)")
@@ -55,6 +58,7 @@ struct ServicePlacement: Sendable {
 
   private static func ask(_ engine: Engine, about service: String) async -> Answer {
     if let tasks = try? await engine.ask("/tasks?filters=\(Engine.filters(["service": [service]]))") {
+      guard !tasks.list.isEmpty else { return .nowhere }
       // The Swarm may not know yet that a container here has ended.
       guard let local = try? await engine.containers(of: service).map(\.id) else { return .unexplained }
       let running = tasks.list.map { task in task["Status"] }.filter { status in status["State"].text == "running" }

@@ -181,7 +181,6 @@ extension Problem.Kind {
   public static let capabilities: Self = "capabilities"
   public static let nonlocalBind: Self = "ip_nonlocal_bind"
   public static let reversePathFilter: Self = "rp_filter"
-  public static let promoteSecondaries: Self = "promote_secondaries"
   public static let networkManager: Self = "network_manager"
   public static let foreignVRID: Self = "foreign_vrid"
   public static let peerUnreachable: Self = "peer_unreachable"

@@ -34,7 +34,7 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
       "cannot reach vipd at \(endpoint): \(systemError(code)) (\(Self.remedy(endpoint, code)))"
     case .failed(let endpoint, let reason): "cannot reach vipd at \(endpoint): \(reason)"
     case .timeout(let endpoint, let timeout):
-      "vipd at \(endpoint): no response within \(timeout.inWords) (frozen or overloaded: systemctl status vipd)"
+      "vipd at \(endpoint): no response within \(timeout.inWords) (vipd is frozen, or its host is overloaded)"
     case .disconnected(let endpoint): "vipd at \(endpoint) closed the connection (it is stopping or restarting)"
     case .notVipd(let endpoint, let reason): "\(endpoint): not a response from vipd: \(reason)"
     // A cluster file may have several errors, each on its own line.
@@ -44,7 +44,7 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
 
   private static func remedy(_ endpoint: ServiceEndpoint, _ code: CInt) -> String {
     switch (endpoint, code) {
-    case (_, EACCES), (_, EPERM): "use sudo, or join the socket's group"
+    case (_, EACCES), (_, EPERM): "use sudo, or join the group vipd"
     case (.unix, _): "is vipd running? systemctl status vipd"
     case (.tcp, _): "is vipd running, and is control.listen set to that address?"
     }

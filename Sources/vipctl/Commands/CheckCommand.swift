@@ -4,6 +4,7 @@ import ArgumentParser
 import Configuration
 import Doctor
 import HostTools
+import NetworkTypes
 
 struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -36,9 +37,11 @@ struct CheckCommand: ParsableCommand {
     let localOnly = HostInterface.all().localOnlyAddresses
     for (index, file) in (files.isEmpty ? [ClusterFile.standardPath] : files).enumerated() {
       do throws(UnreadableFile) {
-        let report = CheckReport(try ClusterFile.load(path: file, localOnly: localOnly))
+        let outcome = try ClusterFile.load(path: file, localOnly: localOnly)
+        let report = CheckReport(outcome)
         let separator = index > 0 && !json ? "\n" : ""
         Terminal.write(separator + (json ? report.json() : report.text(color.style)))
+        if files.isEmpty { warnIfNoNode(of: outcome) }
         isGood = isGood && report.exitCode(strict: strict) == 0
       } catch {
         Terminal.report(error.description)
@@ -46,5 +49,15 @@ struct CheckCommand: ParsableCommand {
       }
     }
     if !isGood { throw ExitCode.failure }
+  }
+
+  /// The host's own file should name the host. An example that was not edited does not.
+  private func warnIfNoNode(of outcome: ClusterFile.Outcome) {
+    guard let configuration = outcome.configuration, !outcome.followsSwarm else { return }
+    do throws(NodeSearchError) {
+      _ = try configuration.node(holding: Set(HostInterface.all().flatMap(\.addresses).map(\.address)))
+    } catch {
+      Terminal.report("warning: \(error)")
+    }
   }
 }

@@ -54,9 +54,9 @@ struct DoctorCommand: AsyncParsableCommand {
     let (status, silence) = await askDaemon()
     let path = config ?? status?.configuration?.file ?? ClusterFile.standardPath
     let found = silence + (try await examine(path, status))
-    // vipd's image sets this path.
+    // vipd's image sets this path. Docker's published ports listen on all addresses, and need no ip_nonlocal_bind.
     let isInImage = Terminal.variable("CREDENTIALS_DIRECTORY") == "/run/secrets"
-    let findings = isInImage ? found.map { finding in finding.inContainer(file: path) } : found
+    let findings = isInImage ? found.filter { $0.kind != .nonlocalBind }.map { $0.inContainer(file: path) } : found
     let page = DoctorPage(
       findings: findings, file: path, hasDaemon: status != nil, width: Terminal.columns, style: color.style)
     Terminal.write(json ? try JSON.document(findings) : page.text)

@@ -36,12 +36,16 @@ struct StatusCommand: AsyncParsableCommand {
     }
   }
 
-  /// People ask right after they have started vipd. Its first checks and its first election take about a second.
+  /// People ask right after they have started vipd. Its first checks, its first election, and the other nodes' first reports take
+  /// about a second.
   private func settledStatus() async throws -> NodeStatus {
     let deadline = ContinuousClock.now + .seconds(5)
     while true {
       let status = try await daemon.client.status()
-      guard status.clusterSummary.level == .starting, ContinuousClock.now < deadline else { return status }
+      let awaitsReports = status.uptime < .seconds(2) && status.nodes?.allSatisfy(\.isCurrent) == false
+      guard status.clusterSummary.level == .starting || awaitsReports, ContinuousClock.now < deadline else {
+        return status
+      }
       try await Task.sleep(for: .milliseconds(100))
     }
   }

@@ -14,7 +14,7 @@ struct DoctorPage {
   var text: String { (findings.merged.map(page) + [summary]).joined(separator: "\n") }
 
   private var summary: String {
-    let suffix = hasDaemon ? "" : "; no vipd answers here, so its status and the firewall were not checked"
+    let suffix = hasDaemon ? "" : "; without vipd's status, the cluster and the firewall were not checked"
     let counts = Problem.Severity.allCases.reversed().compactMap { severity -> String? in
       let count = findings.merged.count { $0.severity == severity }
       guard count > 0 else { return nil }

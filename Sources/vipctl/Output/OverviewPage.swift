@@ -34,9 +34,11 @@ struct OverviewPage {
   /// Why this node does not take over from a holder with a lower priority.
   private var waiting: String {
     let routers = status.virtualRouters.filter { router in
-      router.state == .backup && router.activeRouter.map { $0.priority < router.effectivePriority } == true
+      router.state == .backup && router.problem == nil
+        && router.activeRouter.map { $0.priority < router.effectivePriority } == true
     }
-    return routers.map { "\($0.name): \($0.reason)" }.uniqued.map { style.paragraph($0, width: width) }.joined()
+    return routers.map { "\($0.service ?? $0.name): \($0.reason)" }.uniqued.map { style.paragraph($0, width: width) }
+      .joined()
   }
 
   private var pins: String {

@@ -24,8 +24,6 @@ struct DoctorTests {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
       for node in cluster.testbed.nodes {
-        // systemd's default, which differs from the kernel's.
-        try node.require("sysctl", ["-w", "net.ipv4.conf.all.promote_secondaries=1"])
         let examination = try cluster.doctor.examine(node.name)
         #expect(examination.status == .exited(0))
         #expect(examination.findings.allSatisfy { $0.severity == .note }, "\(examination.findings)")
@@ -59,7 +57,6 @@ struct DoctorTests {
     arguments: [
       ("ip_nonlocal_bind", "net.ipv4.ip_nonlocal_bind=0", "ip_nonlocal_bind is 0"),
       ("rp_filter", "net.ipv4.conf.all.rp_filter=1", "strict"),
-      ("promote_secondaries", "net.ipv4.conf.all.promote_secondaries=0", "promote_secondaries is 0"),
     ])
   func kernelSetting(_ kind: String, _ setting: String, _ words: String) async throws {
     var layout = TestbedLayout.lan()

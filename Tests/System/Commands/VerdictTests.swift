@@ -164,7 +164,7 @@ struct VerdictTests {
       }
       func findings(on node: String) throws -> [String] {
         let all = try cluster.doctor.examine(node).findings.filter {
-          $0.severity != .note && $0.kind != .promoteSecondaries
+          $0.severity != .note
         }
         return all.map { finding in "\(finding.kind.rawValue), on \(finding.fix.host ?? "this host")" }
       }
@@ -180,6 +180,9 @@ struct VerdictTests {
   func uneditedFile() async throws {
     try await Cluster.with(text: Self.file, on: Self.layout, daemons: false) { cluster in
       try cluster["web1"].write(Self.file.replacing("10.0.10.", with: "192.168.20."), toRun: "example.yaml")
+      try cluster.doctor.makeConfigurationPrivate(on: "web1")
+      try cluster["web1"].perform("mkdir -p /etc/vipd && cp /run/example.yaml /etc/vipd/vipd.yaml")
+      #expect(try vipctl("check", on: "web1", cluster).output.contains("this host is not one of the cluster's nodes"))
       try cluster["web1"].spawn(Programs.beside("vipd"), ["--config", "/run/example.yaml", "--node", "web1"])
       try await read(
         "unedited", on: "web1",

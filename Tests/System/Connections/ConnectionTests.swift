@@ -241,7 +241,8 @@ struct ConnectionTests {
         try (isBehindNAT ? container : node).startEchoService()
         try cluster.start(node.name)
       }
-      try await cluster.holder(is: "n1")
+      // Without preemption, the node whose daemon happens to start first keeps the address.
+      try await cluster.holder(is: cluster.fileText.contains("preempt: false") ? nil : "n1")
       try await body(cluster)
     }
   }

@@ -140,7 +140,7 @@ struct MajorityTests {
       try cluster.start("n3")
       for name in ["n1", "n3"] {
         try await read(
-          ["\(name): ingress: n2 must confirm the list of nodes", "`vipctl forget n2`", "n2 does not answer"], on: name,
+          [": ingress: n2 must confirm the list of nodes", "`vipctl forget n2`", "n2 does not answer"], on: name,
           cluster)
         #expect(try !cluster[name].run(Programs.beside("vipctl"), ["forget", "n4"]).status.isSuccess)
         #expect(try cluster[name].ask("/v1/forget?node=n2", method: "POST").status == 200)

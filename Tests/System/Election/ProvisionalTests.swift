@@ -25,11 +25,11 @@ struct ProvisionalTests {
   func pauses(interval: String, isBehindNAT: Bool, pauses: [Pause]) async throws {
     let file = Self.file(interval: interval, "preempt: false", "provisional_for: 30s", Self.notify)
     try await ConnectionTests.withCluster(file, isBehindNAT: isBehindNAT) { cluster in
-      try cluster.command("drain", on: "n1")
+      for node in ["n1", "n3"] { try cluster.command("drain", "--force", on: node) }
       try await cluster.holder(is: "n2")
-      try cluster.command("resume", on: "n1")
+      for node in ["n1", "n3"] { try cluster.command("resume", on: node) }
       try await cluster.wait(until: "the programs have run") {
-        try cluster.roles(on: "n2").last == "active" && cluster.roles(on: "n1").last == "backup"
+        try ["n1", "n2", "n3"].map { node in try cluster.roles(on: node).last } == ["backup", "active", "backup"]
       }
       let nodes = try PausableNodes(holder: "n2", standby: "n1", in: cluster.testbed)
       let before = try ["n1", "n2", "n3"].map(cluster.roles)
@@ -63,7 +63,7 @@ struct ProvisionalTests {
     let doctor = try cluster["n3"].run(Programs.beside("vipctl"), ["doctor", "--listen", "0", "--json"]).output
     #expect(doctor.contains("the longest silences:") && doctor.contains("with `interval: "), "\(doctor)")
     let log = try cluster.daemon("n2").log
-    #expect(!log.contains(/CPU|is Active too|is also claimed|does not receive the/))
+    #expect(!log.contains(/CPU|is Active too|also claimed|does not receive the/))
   }
 
   @Test("With the default file, connections outlive a pause, a death refuses them, and no rule is left")

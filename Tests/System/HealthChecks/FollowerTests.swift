@@ -125,7 +125,7 @@ struct FollowerTests {
       try node.perform("pkill -STOP -x vipd-launcher; pkill -KILL -x vipd-checks")
       try await cluster.holder(is: "n2")
       #expect(.now - begin >= .seconds(10))
-      #expect(try cluster.tracker("here", on: "n1").detail.hasPrefix("the process vipd-checks does not run"))
+      #expect(try cluster.tracker("here", on: "n1").detail.hasPrefix("the process vipd-checks does not answer"))
       try node.perform("pkill -CONT -x vipd-launcher")
       try await cluster.allNodesAreHealthy()
     }

@@ -52,7 +52,7 @@ struct DrainTests {
       }
       let refusal = try command("drain", on: "n1", cluster)
       #expect(
-        refusal.status != 200 && refusal.text.contains("ingress: no other node is healthy (n2 has priority"),
+        refusal.status != 200 && refusal.text.contains("ingress: no other node is healthy (n2 is drained or unhealthy"),
         "\(refusal)")
       #expect(try cluster.status("n1").drain == nil)
       #expect(try await cluster.holder() == "n1")

@@ -52,7 +52,7 @@ struct HostHarmTests {
       let keepalived = try DaemonUnderTest.keepalived { _ in configuration }.start(cluster["n2"])
       try await cluster.wait(until: "n1 names n2 and keepalived") {
         let problems = try cluster.status("n1").summary?.problems.map(\.description).joined() ?? ""
-        return problems.contains("is also claimed by the host of n2")
+        return problems.contains("was also claimed by the host of n2")
           && problems.contains("n2: keepalived runs on this host, and may have added 10.0.10.39")
       }
       keepalived.terminate()

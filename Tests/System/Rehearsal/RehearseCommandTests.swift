@@ -43,7 +43,7 @@ struct RehearseCommandTests {
 
   private static let example = Repository.root + "/Packaging/examples/swarm.yaml"
 
-  @Test("The example in the README runs completely, and writes a JSON report and an SVG picture")
+  @Test("The Swarm example runs completely, and writes a JSON report and an SVG picture")
   func whole() async throws {
     try await Testbed.with(.lan(nodes: 1)) { outer in
       let file = Self.example

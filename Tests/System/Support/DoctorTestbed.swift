@@ -37,7 +37,6 @@ struct DoctorTestbed: Sendable {
     "networkctl status", "nmcli --fields", "timedatectl", "journalctl", "ls ", "namei -l", "grep -n", "pgrep", "cat ",
     "nft list", "nft insert rule", "iptables -I", "iptables-legacy -I", "ip6tables -I",
     "ip6tables-legacy -I", "sysctl -w net.ipv4.ip_nonlocal_bind=1", "sysctl -w net.ipv6.ip_nonlocal_bind=1",
-    "sysctl -w net.ipv4.conf.eth0.promote_secondaries=1", "sysctl -w net.ipv4.conf.lan.promote_secondaries=1",
     "echo 'net.ipv", "/run/check", "sudo -u vipd-checks /run/",
   ]
 

@@ -105,8 +105,6 @@ struct PageReader {
       try doctor.standIn("apt-get", on: node.name, Self.packageManager)
       try doctor.standIn("scp", on: node.name, #"[ "$1" != -r ] || shift; echo "$1 $2" >>/run/copies"#)
       try doctor.standIn("hostname", on: node.name, "echo \(node.name)")
-      // As on a host with systemd.
-      try node.require("sysctl", ["-w", "net.ipv4.conf.all.promote_secondaries=1"])
     }
     switch environment {
     case .vipd: try await prepareDaemons()

@@ -236,7 +236,7 @@ struct ClusterViewTests {
       testDescription: "a node that never answered",
       status: changed(status()) { $0.peers[$0.peers.count - 1].sendsHellos = false }, swarm3: nil,
       problems: [
-        "swarm3: no message of vipd has arrived from it, so it is unknown whether it would take over (start vipd there; if it runs, allow UDP port 9112 between the nodes)"
+        "swarm3: no message of vipd has arrived from there, so it is unknown whether it would take over (start vipd there; if it runs, allow UDP port 9112 between the nodes)"
       ], level: .warning),
   ]
 

@@ -67,7 +67,7 @@ import VRRP
     }
     try await eventually("announced again") { bench.host.calls.contains(.frame(on: 2)) }
     let words =
-      "ingress: 10.0.0.9, which this node holds, is also claimed by 02:00:00:00:00:09 on eth0, which is not a node of "
+      "ingress: 10.0.0.9 is also claimed by 02:00:00:00:00:09 on eth0, which is not a node of "
       + "this cluster (remove the address there, or choose another one)"
     #expect(await bench.agent.status().health.problems.map(\.sentence) == [words])
     await bench.end()

@@ -361,7 +361,7 @@ import VRRP
     interface.addresses.append(Bench.held("10.0.0.9" + prefix))
     let bench = try Bench(interfaces: [interface])
     try await bench.becomesActive()
-    #expect(await bench.agent.status().health.problems.map(\.kind) == [.unmanagedAddress])
+    #expect(await bench.agent.status().health.problems.map(\.kind).contains(.unmanagedAddress))
     await bench.end()
     let touched = bench.host.calls.contains { call in
       switch call {

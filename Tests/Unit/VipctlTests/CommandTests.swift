@@ -140,7 +140,7 @@ import TextOutput
     #expect(
       denied.description == """
         cannot reach vipd at /run/vipd/vipd.sock: permission denied \
-        (use sudo, or join the socket's group)
+        (use sudo, or join the group vipd)
         """)
   }
 

@@ -61,6 +61,7 @@ struct DaemonFindings: Sendable {
     var finding = problem
     finding.consequence = consequence(of: problem)
     finding.fix.commands = commands(for: problem)
+    if problem.kind == .tracker { finding.fix.advice = Self.trackerAdvice }
     finding.fix.host = isElsewhere(problem) ? problem.node : nil
     return finding
   }
@@ -93,7 +94,7 @@ struct DaemonFindings: Sendable {
     case .label: ["docker service ls"]
     case .drainedNode: ["vipctl history"]
     case .severalHolders, .splitBrain: [Problem.showAdvertisements]
-    case .cutOff, .nodeAddress: ["ip -brief address"]
+    case .cutOff, .nodeAddress, .addressConflict: ["ip -brief address"]
     // The nodes' own problems have the causes.
     case .noHolder, .unhealthyHolder, .severalPrimaries, .unreadyStandby: []
     case _ where isElsewhere(problem): ["vipctl doctor"]
@@ -231,6 +232,9 @@ struct DaemonFindings: Sendable {
 
   // MARK: Trackers
 
+  private static let trackerAdvice =
+    "repair what it checks, or correct the check in the cluster file or in vipd's arguments"
+
   /// Trackers that were never up since vipd started: the mistake is in the file or in the host's setup.
   private var trackers: [Problem] {
     status.trackers.compactMap { tracker in
@@ -243,7 +247,7 @@ struct DaemonFindings: Sendable {
         .tracker, .error, tracker.name,
         seen: "it has failed since vipd started (\(status.uptime.inWords)\(checks)): \(tracker.detail)",
         why: "this node does not take over from healthy nodes",
-        advice: "start the service that it checks, or correct the tracker in the cluster file",
+        advice: Self.trackerAdvice,
         fix: commands(toExamine: configured))
     }
   }
@@ -272,7 +276,7 @@ struct DaemonFindings: Sendable {
     case .file(let file): return ["ls -l \(file.path.shellWord)"]
     case .interface(let name): return ["ip -brief link show dev \(name.shellWord)"]
     case .docker(let check):
-      let tasks = check.service.map { ["docker service ls", "docker service ps --no-trunc \($0.shellWord)"] }
+      let tasks = check.service.map { ["docker service ls", "docker ps --all --filter name=\($0.shellWord)"] }
       return ["ls -l \(check.socket.shellWord)"] + (tasks ?? ["docker info"])
     case .swarm(let check): return ["ls -l \(check.socket.shellWord)", "docker node ls"]
     }

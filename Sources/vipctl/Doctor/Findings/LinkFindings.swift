@@ -56,12 +56,11 @@ struct LinkFindings: Sendable {
     let isStrict = hook == .input && KernelSettings(context: context).hasStrictReversePathFilter
     if isStrict { commands.append("ip route") }
     let routeAdvice = "rp_filter is 1 (strict) here: the route to each other node must use the interface of VRRP"
-    let hint = " (the commands last until the next boot: add them to the host's configuration)"
+    let advice = "let the firewall of every node accept IP protocol 112; these commands are for this node"
+    let hint = ". They last until the next boot, so also add them to your firewall's configuration"
     return Problem(
       .firewall, .error, hook == .input ? "incoming VRRP" : "outgoing VRRP", seen: seen,
-      why: Self.risk + (tools.contains(where: \.isTemporary) ? hint : ""),
-      advice: isStrict
-        ? routeAdvice : "let the firewall of every node accept IP protocol 112; these commands are for this one",
+      why: Self.risk, advice: isStrict ? routeAdvice : advice + (tools.contains(where: \.isTemporary) ? hint : ""),
       fix: commands.isEmpty ? ["nft list ruleset"] : commands)
   }
 

@@ -77,7 +77,7 @@ enum FirewallTool: Sendable, Hashable {
     let side = hook == .input ? "-s" : "-d"
     switch self {
     case .firewalld(let interface):
-      let zone = "\"$(firewall-cmd --get-zone-of-interface=\(interface))\""
+      let zone = "\"$(firewall-cmd --get-zone-of-interface=\(interface) 2>/dev/null)\""
       // Not `--reload`, which drops the rules that are not permanent.
       return ["", "--permanent "].map { "firewall-cmd \($0)--zone=\(zone) --add-protocol=vrrp" }
     case .ufw:

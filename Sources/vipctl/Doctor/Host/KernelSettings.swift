@@ -11,7 +11,7 @@ struct KernelSettings {
 
   var findings: [Problem] {
     guard !context.node.isWitness else { return [] }
-    let interfaces = context.carryingInterfaces.flatMap { [reversePathFilter($0), promoteSecondaries($0)] }
+    let interfaces = context.carryingInterfaces.map(reversePathFilter)
     return ([nonlocalBind] + interfaces).compactMap(\.self)
   }
 
@@ -62,22 +62,6 @@ struct KernelSettings {
 
   /// Whether it applies to an interface that VRRP uses.
   var hasStrictReversePathFilter: Bool { context.vrrpInterfaces.contains { effective("rp_filter", $0) == 1 } }
-
-  private func promoteSecondaries(_ interface: HostInterface) -> Problem? {
-    let isSecondary = addresses(on: interface).contains { virtual in
-      interface.addresses.contains { own in
-        context.node.addresses.contains(own.address) && own.prefixLength == virtual.prefixLength
-          && own.network(contains: virtual.address)
-      }
-    }
-    guard isSecondary, effective("promote_secondaries", interface) == 0 else { return nil }
-    return Problem(
-      .promoteSecondaries, .warning, interface.name, seen: "promote_secondaries is 0",
-      why:
-        "the host's address and the virtual address share a network: when one of them is removed, for example by DHCP, the "
-        + "kernel also removes the other",
-      fix: setting("net.ipv4.conf.\(interface.sysctlName).promote_secondaries", to: 1))
-  }
 
   /// The kernel uses the maximum of `all` and the interface's value. Linux, ip-sysctl.rst
   private func effective(_ setting: String, _ interface: HostInterface) -> Int? {

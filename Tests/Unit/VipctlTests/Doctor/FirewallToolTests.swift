@@ -14,8 +14,8 @@ struct FirewallToolTests {
       (
         .firewalld(interface: "eth0"),
         [
-          "firewall-cmd --zone=\"$(firewall-cmd --get-zone-of-interface=eth0)\" --add-protocol=vrrp",
-          "firewall-cmd --permanent --zone=\"$(firewall-cmd --get-zone-of-interface=eth0)\" --add-protocol=vrrp",
+          "firewall-cmd --zone=\"$(firewall-cmd --get-zone-of-interface=eth0 2>/dev/null)\" --add-protocol=vrrp",
+          "firewall-cmd --permanent --zone=\"$(firewall-cmd --get-zone-of-interface=eth0 2>/dev/null)\" --add-protocol=vrrp",
         ]
       ),
       (
