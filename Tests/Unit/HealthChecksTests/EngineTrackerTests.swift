@@ -172,7 +172,7 @@ struct EngineTrackerTests {
       Service(
         containers: #"[{"State":"running","Status":"Up 3 minutes"}]"#, isUp: true,
         detail: "proxy runs here: Up 3 minutes"),
-      Service(containers: "[]", isUp: false, detail: "proxy has no container here"),
+      Service(containers: "[]", isUp: false, detail: "proxy has no replica on any node"),
       Service(
         containers: #"[{"State":"exited","Status":"Exited (137) 4 seconds ago"}]"#, isUp: false,
         detail: "proxy is not running here: Exited (137) 4 seconds ago"),
