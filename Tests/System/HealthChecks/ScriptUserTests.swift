@@ -37,13 +37,16 @@ struct ScriptUserTests {
 
   @Test("Hundreds of starts as another user: none hangs")
   func manyStarts() async throws {
-    let check = "script: [/bin/sh, -c, 'echo >>/run/out/runs'], user: daemon, interval: 100ms"
+    let check = "script: [/bin/sh, -c, 'echo >>/run/out/runs'], user: daemon, interval: 100ms, timeout: 60s"
     let file = ClusterFile(trackers: ["a": check, "b": check, "c": check, "d": check, "e": check, "f": check])
     try await withNode(file) { cluster, node in
       try node.perform("mkdir -m 777 /run/out")
       try cluster.start("n1")
-      try await cluster.wait(until: "300 have run") {
-        SmallFile.text(node.runDirectory + "/out/runs")?.count ?? 0 >= 300
+      // One start that hangs stops all later ones for good. So progress counts, and not how fast a busy machine starts programs.
+      for runs in stride(from: 10, through: 300, by: 10) {
+        try await cluster.wait(until: "\(runs) have run") {
+          SmallFile.text(node.runDirectory + "/out/runs")?.count ?? 0 >= runs
+        }
       }
     }
   }
