@@ -172,7 +172,8 @@ extension ClusterView {
     guard reports.values.allSatisfy({ $0.unchanged >= Timing.currency }) else { return nil }
     if next.role.activeNode != holder { return "it does not receive the advertisements of \(holder)" }
     if let theirs = next.known.report.digest, let digest = reports[holder]?.report.digest, theirs != digest {
-      return "its cluster file differs from that of \(holder) (copy the newer one, and `vipctl reload`)"
+      return
+        "its configuration differs from that of \(holder) (if you have a cluster file, copy the newer one, and `vipctl reload`)"
     }
     return nil
   }

@@ -56,7 +56,7 @@ package struct HostInterfaces: Sendable {
     return Problem(
       .unmanagedAddress,
       "\(entry.held.address) is on \(entry.interface), but was not added by vipd, which will not remove it",
-      advice: "if it is a leftover, remove it")
+      advice: "if it is a leftover: `ip address del \(entry.held.address) dev \(entry.interface)`")
   }
 
   /// A member's first address, on that network.

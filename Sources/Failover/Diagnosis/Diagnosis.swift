@@ -171,8 +171,8 @@ package struct Diagnosis {
     else { return [] }
     return [
       Problem(
-        .oneWay, "nothing arrives on this host, so it serves no client, and another node may hold its addresses too",
-        advice: "check its switch port")
+        .oneWay, "nothing arrives on this host: either all other nodes are down, or no client can reach this host",
+        advice: "if the other nodes run, check this host's switch port")
     ]
   }
 

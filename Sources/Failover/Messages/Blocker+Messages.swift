@@ -31,7 +31,7 @@ extension Blocker {
       "drained by an admin: it holds the addresses only if no other node can (until `vipctl resume`)"
     case .witness: "this node only votes"
     case .reconfigured: "the cluster file changed"
-    case .removed: "this virtual router, or this node in it, was removed from the cluster file"
+    case .removed: "this virtual router, or this node in it, was removed from the configuration"
     case .interfaceMissing(let name): "there is no interface \(name)"
     case .interfaceDown(let name): "interface \(name) is down or has no carrier"
     case .interfaceReplaced(let name): "the interface was replaced (now \(name))"

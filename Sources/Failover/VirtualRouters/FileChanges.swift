@@ -34,7 +34,7 @@ extension [VirtualRouterConfiguration] {
     }
     let all = added + removed + changed + otherTrackers.map { "tracker \($0) changed" }
     let secrets = kept.filter { $0.old.password != $0.new.password }.map {
-      "; until the other nodes have the new password of \($0.new.name), they and this node discard each other's packets"
+      "; if another node still has the old password of \($0.new.name), reload it too: until then, both discard each other's packets"
     }
     return (all.isEmpty ? "no virtual router changed" : all.joined(separator: ", ")) + secrets.joined()
   }

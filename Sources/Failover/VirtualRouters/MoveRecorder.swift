@@ -127,7 +127,8 @@ extension Router {
     case nil: return failures
     case .stopped: return "vipd on \(nodeName) was stopped"
     case .drained: return "an admin drained \(nodeName)"
-    case .removed where configuration.service != nil: return "its service or its label was removed"
+    case .removed where configuration.service != nil:
+      return "its service was removed or scaled to 0, or its label changed"
     case .removed, .reconfigured: return "the cluster file of \(nodeName) changed"
     case .interfaceDown(let interface): return "\(interface) of \(nodeName) lost its link"
     case .notPrimary(let tracker):

@@ -50,7 +50,9 @@ struct HTTPProbe: PortProbe {
     let status = "HTTP status \(response.status)"
     guard check.statuses.contains(where: { $0.contains(response.status) }) else {
       let words = lastLine(of: response.body.prefix(200)).map { line in ": " + ProgramOutput.quoted(line) } ?? ""
-      return CheckResult(.failure, status + (response.status < 400 ? "" : words))
+      // A web server's own error page only repeats the status, in HTML.
+      let isWorthQuoting = response.status >= 400 && response.body.first != UInt8(ascii: "<")
+      return CheckResult(.failure, status + (isWorthQuoting ? words : ""))
     }
     guard response.containsText else {
       return CheckResult(.failure, "\(status), but the response does not contain \"\(request.text)\"")

@@ -127,8 +127,9 @@ struct DoctorCommand: AsyncParsableCommand {
     } catch {
       return unusable("\(error)", "vipd does not start on a host that is not in its cluster file", "ip -brief address")
     }
+    let withLabels = LabelTable(configuration, services: status?.labeledServices ?? []).cluster
     let context = DoctorContext(
-      configuration: configuration, file: DoctorContext.File(path: path, digest: outcome.digest), node: found,
+      configuration: withLabels, file: DoctorContext.File(path: path, digest: outcome.digest), node: found,
       interfaces: interfaces, status: status)
     let doctor = Doctor(context, memory: memory.duration, listening: listen?.duration)
     if isatty(STDERR_FILENO) == 1, doctor.listening > .zero {
@@ -207,6 +208,16 @@ extension NodeStatus {
     return (nodeNames ?? []).enumerated().compactMap { index, name in
       let own = known.filter { $0.0 == name }.map(\.1).joined(separator: ",")
       return own.isEmpty ? nil : SwarmManager(id: name, hostName: name, address: own, order: index, joined: "")
+    }
+  }
+
+  /// The services whose labels vipd has accepted. Their virtual routers are not in the cluster file.
+  fileprivate var labeledServices: [LabeledService] {
+    let labeled = virtualRouters.compactMap { router in
+      router.service.map { service in (service, router.addresses.map(\.address)) }
+    }
+    return Dictionary(labeled, uniquingKeysWith: +).map { name, addresses in
+      LabeledService(name: name, addresses: addresses.joined(separator: ","), created: "")
     }
   }
 }

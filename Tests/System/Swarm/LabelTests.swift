@@ -111,6 +111,20 @@ struct AddressLabelTests {
     }
   }
 
+  @Test("The doctor examines the addresses of labels too, and finds the firewall that drops their advertisements")
+  func doctor() async throws {
+    try await withLabels { cluster in
+      try await start([("web", "10.0.10.51", Self.all)], in: cluster)
+      try await expect(["10.0.10.51": "n1"], in: cluster)
+      try cluster.filter("input", "meta l4proto 112 drop", on: "n2")
+      try await cluster.wait(until: "the doctor prints the missing rule") {
+        let commands = try cluster.doctor.examine("n2")["firewall"].first?.fix.commands ?? []
+        return commands.joined().contains("10.0.10.31")
+      }
+      #expect(try cluster.doctor.examine("n2").findings.count { $0.severity != .note } == 1)
+    }
+  }
+
   @Test("A label changes on one node after another, during a drain and reloads")
   func overlappingChanges() async throws {
     try await withLabels { cluster in

@@ -104,8 +104,9 @@ struct ClusterViewTests {
       swarm3: report(priority: 100), summary: "swarm2 is next, and ready"),
     Case(
       testDescription: "another file", swarm2: report(priority: 150, digest: "b2"),
-      summary: "swarm2 is next, but not ready: its cluster file differs from that of swarm1 (copy the newer one, and"
-        + " `vipctl reload`)"),
+      summary:
+        "swarm2 is next, but not ready: its configuration differs from that of swarm1 (if you have a cluster file,"
+        + " copy the newer one, and `vipctl reload`)"),
     Case(
       testDescription: "another file since a moment",
       swarm2: report(priority: 150, digest: "b2", unchanged: .seconds(1)),

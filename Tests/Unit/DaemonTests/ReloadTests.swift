@@ -193,7 +193,8 @@ import VRRP
       return
     }
     #expect(
-      message == "ingress changed; until the other nodes have the new password of ingress, they and this node "
+      message
+        == "ingress changed; if another node still has the old password of ingress, reload it too: until then, both "
         + "discard each other's packets")
     #expect(await bench.agent.status().virtualRouters.first?.transitions == 2, "startup and takeover")
     #expect(!bench.host.calls.contains { if case .removed = $0 { true } else { false } })

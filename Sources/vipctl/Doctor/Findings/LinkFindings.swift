@@ -88,7 +88,8 @@ struct LinkFindings: Sendable {
     let common = Problem(
       .oneWay, .error, "\(status.node) → \(receivers)",
       seen: "\(receivers) do not receive the advertisements of \(status.node)", why: Self.risk,
-      advice: "the doctor there shows whether their firewalls drop them, and prints the rule", fix: ["vipctl doctor"],
+      advice: "the doctor there shows the cause; if that is a firewall, it prints the missing rule",
+      fix: ["vipctl doctor"],
       on: receivers)
     return [common] + others.map(finding)
   }
@@ -116,7 +117,7 @@ struct LinkFindings: Sendable {
     case nil where link.to == status.node:
       finding.fix.advice = "as root, and without `--listen 0`, the doctor sees where they are lost"
       finding.fix.commands = ["sudo vipctl doctor"]
-    case nil: finding.fix.advice = "the doctor there shows whether its firewall drops them, and prints the rule"
+    case nil: finding.fix.advice = "the doctor there shows the cause; if that is a firewall, it prints the missing rule"
     }
     if finding.fix.host == status.node { finding.fix.host = nil }
     return finding
