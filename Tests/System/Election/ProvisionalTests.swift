@@ -25,7 +25,7 @@ struct ProvisionalTests {
   func pauses(interval: String, isBehindNAT: Bool, pauses: [Pause]) async throws {
     let file = Self.file(interval: interval, "preempt: false", "provisional_for: 30s", Self.notify)
     try await ConnectionTests.withCluster(file, isBehindNAT: isBehindNAT) { cluster in
-      for node in ["n1", "n3"] { try cluster.command("drain", "--force", on: node) }
+      for node in ["n1", "n3"] { try cluster.command("drain", on: node) }
       try await cluster.holder(is: "n2")
       for node in ["n1", "n3"] { try cluster.command("resume", on: node) }
       try await cluster.wait(until: "the programs have run") {

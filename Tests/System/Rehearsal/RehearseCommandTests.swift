@@ -43,6 +43,17 @@ struct RehearseCommandTests {
 
   private static let example = Repository.root + "/Packaging/examples/swarm.yaml"
 
+  /// A rehearsal waits for real failback delays, and takes as long as its steps add up to. It hangs only if it reports no further step.
+  private func waitWhileItProceeds(_ command: NodeProcess) async throws -> ProgramExit {
+    while command.isRunning {
+      let reported = command.log
+      try await eventually(within: .seconds(60), "the rehearsal proceeds after: \(reported)") {
+        !command.isRunning || command.log != reported
+      }
+    }
+    return try await command.wait()
+  }
+
   @Test("The Swarm example runs completely, and writes a JSON report and an SVG picture")
   func whole() async throws {
     try await Testbed.with(.lan(nodes: 1)) { outer in
@@ -53,7 +64,7 @@ struct RehearseCommandTests {
           "-c", "exec \"$0\" \"$1\" --json --svg /run/out.svg > /run/out.json",
           try Programs.beside("rehearse"), file,
         ])
-      let status = try await command.wait(within: .seconds(120))
+      let status = try await waitWhileItProceeds(command)
       let json = SmallFile.text("\(outer.client.runDirectory)/out.json") ?? ""
       try #require(!json.isEmpty, "\(command.log)")
       let report = try JSONDecoder().decode(Report.self, from: Data(json.utf8))
@@ -78,7 +89,7 @@ struct RehearseCommandTests {
       let file = try outer.client.write(Self.cluster, toRun: "cluster.yaml")
       let script = "exec \"$0\" \"$1\" --only process --runs 4 --json --svg /run/out.svg > /run/out.json"
       let command = try outer.client.spawn("sh", ["-c", script, try Programs.beside("rehearse"), file])
-      try await command.wait(within: .seconds(120))
+      _ = try await waitWhileItProceeds(command)
       let json = SmallFile.text("\(outer.client.runDirectory)/out.json") ?? ""
       let rows = try JSONDecoder().decode(Report.self, from: Data(json.utf8)).virtual_routers.flatMap(\.rows)
       #expect(rows.map(\.after) == (0..<8).map { [$0 % 2 == 0 ? "two" : "one"] }, "\(command.log)")

@@ -54,7 +54,9 @@ struct PageReader {
         return command.isAnswered(by: result.output) && (result.status.isSuccess || command.text == "vipctl doctor")
       }
       if command.isRepeatable {
-        try await eventually(within: .seconds(90), "\(place) prints what the page says, not:\n\(last?.output ?? "")") {
+        // In a Swarm, the answer depends on containers that Docker is still starting.
+        let patience = environment == .swarm ? DockerEngine.patience : .seconds(90)
+        try await eventually(within: patience, "\(place) prints what the page says, not:\n\(last?.output ?? "")") {
           try isAnswered()
         }
       } else if try !isAnswered() {
