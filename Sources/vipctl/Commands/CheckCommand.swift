@@ -34,14 +34,14 @@ struct CheckCommand: ParsableCommand {
 
   func run() throws {
     var isGood = true
-    let localOnly = HostInterface.all().localOnlyAddresses
+    let interfaces = HostInterface.all()
     for (index, file) in (files.isEmpty ? [ClusterFile.standardPath] : files).enumerated() {
       do throws(UnreadableFile) {
-        let outcome = try ClusterFile.load(path: file, localOnly: localOnly)
+        let outcome = try ClusterFile.load(path: file, localOnly: interfaces.localOnlyAddresses)
         let report = CheckReport(outcome)
         let separator = index > 0 && !json ? "\n" : ""
         Terminal.write(separator + (json ? report.json() : report.text(color.style)))
-        if files.isEmpty { warnIfNoNode(of: outcome) }
+        if files.isEmpty { warnIfNoNode(of: outcome, on: interfaces) }
         isGood = isGood && report.exitCode(strict: strict) == 0
       } catch {
         Terminal.report(error.description)
@@ -52,10 +52,10 @@ struct CheckCommand: ParsableCommand {
   }
 
   /// The host's own file should name the host. An example that was not edited does not.
-  private func warnIfNoNode(of outcome: ClusterFile.Outcome) {
+  private func warnIfNoNode(of outcome: ClusterFile.Outcome, on interfaces: [HostInterface]) {
     guard let configuration = outcome.configuration, !outcome.followsSwarm else { return }
     do throws(NodeSearchError) {
-      _ = try configuration.node(holding: Set(HostInterface.all().flatMap(\.addresses).map(\.address)))
+      _ = try configuration.node(holding: Set(interfaces.flatMap(\.addresses).map(\.address)))
     } catch {
       Terminal.report("warning: \(error)")
     }

@@ -80,6 +80,8 @@ struct LinkFindings: Sendable {
 
   // MARK: Losses elsewhere
 
+  private static let askThere = "the doctor there shows the cause; if that is a firewall, it prints the missing rule"
+
   /// Other nodes that miss this node's advertisements probably lack the same firewall rule, so they are one finding.
   private func together(_ links: [OneWayLinkStatus]) -> [Problem] {
     let (lost, others) = (links.filter(isLostElsewhere), links.filter { link in !isLostElsewhere(link) })
@@ -88,7 +90,7 @@ struct LinkFindings: Sendable {
     let common = Problem(
       .oneWay, .error, "\(status.node) → \(receivers)",
       seen: "\(receivers) do not receive the advertisements of \(status.node)", why: Self.risk,
-      advice: "the doctor there shows the cause; if that is a firewall, it prints the missing rule",
+      advice: Self.askThere,
       fix: ["vipctl doctor"],
       on: receivers)
     return [common] + others.map(finding)
@@ -117,7 +119,7 @@ struct LinkFindings: Sendable {
     case nil where link.to == status.node:
       finding.fix.advice = "as root, and without `--listen 0`, the doctor sees where they are lost"
       finding.fix.commands = ["sudo vipctl doctor"]
-    case nil: finding.fix.advice = "the doctor there shows the cause; if that is a firewall, it prints the missing rule"
+    case nil: finding.fix.advice = Self.askThere
     }
     if finding.fix.host == status.node { finding.fix.host = nil }
     return finding
