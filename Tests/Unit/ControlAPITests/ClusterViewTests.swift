@@ -100,6 +100,9 @@ struct ClusterViewTests {
       testDescription: "reports cross shortly after a transition of the holder", status: status(since: .seconds(1)),
       swarm2: report(priority: 150, holder: nil), summary: "swarm2 is next, and ready"),
     Case(
+      testDescription: "a report from a pause of the holder names its stand-in",
+      swarm2: report(priority: 150, holder: "swarm3"), summary: "swarm2 is next, and ready"),
+    Case(
       testDescription: "reports cross when this node has handed over", status: handedOver, swarm2: standby,
       swarm3: report(priority: 100), summary: "swarm2 is next, and ready"),
     Case(
