@@ -3,6 +3,7 @@
 import ArgumentParser
 import Configuration
 import ControlAPI
+import Glibc
 import HostTools
 import TextOutput
 
@@ -38,6 +39,8 @@ struct Vipctl: AsyncParsableCommand {
 
   /// Like ArgumentParser's, except that the message of a failed command begins with the program's name.
   static func main() async {
+    // Without root, libdispatch cannot raise the priority of its threads, and would write that to the system's log at each call.
+    setenv("LIBDISPATCH_LOG", "NO", 0)
     suggestCommand()
     do {
       var command = try await asyncParseAsRoot()

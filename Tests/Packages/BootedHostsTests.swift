@@ -48,8 +48,9 @@ struct BootedHostsTests {
       try await upgrade(hosts, package)
       try await kill(hosts[0])
       let record = client.stop()
-      #expect(record.responders == ["n1", "n2", "n1"])
-      #expect(record.failures == [:])
+      let journal = try hosts[0].journal()
+      #expect(record.responders == ["n1", "n2", "n1"], "\(journal)")
+      #expect(record.failures == [:], "\(journal)")
 
       try await hang(hosts[0])
       try await remove(hosts, package, testbed)
@@ -188,7 +189,6 @@ struct BootedHostsTests {
     #expect(try await !removesOtherAddresses(), "networkd must not remove the address after the fix")
   }
 
-  /// A part of `vipctl doctor --json`.
   // MARK: Steps
 
   private func install(_ package: String, on host: BootedHost) async throws {
@@ -265,8 +265,8 @@ struct BootedHostsTests {
     let warnings = try host.must("journalctl", "--unit", "vipd", "--output", "cat", "--priority", "warning")
     #expect(warnings.contains("watcher may not reload") && !warnings.contains("admin asked"), "\(warnings)")
     #expect(journal.split(separator: "\n").count { $0.hasPrefix("ingress: backup → active: ") } == 1)
-    let all = try host.must("journalctl", "--unit", "vipd*", "--output", "cat")
-    #expect(!all.contains("libdispatch"), "\(all)")
+    let all = try host.must("journalctl", "--output", "cat")
+    #expect(!all.contains(/libdispatch|Failed to set thread priority/), "\(all)")
   }
 
   /// Stops and starts vipd on the holder. The address moves away and back without a failed request.
