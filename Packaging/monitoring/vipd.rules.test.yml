@@ -1,15 +1,15 @@
 # promtool test rules: what fires when, and for whom.
 rule_files: [vipd.rules.yml]
-evaluation_interval: 5s
+evaluation_interval: 15s
 tests:
   - name: two nodes report the same problem, which is one alert; a short one is none
-    interval: 5s
+    interval: 15s
     input_series:
-      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="no_holder",severity="critical",node="",virtual_router="v",address="10.0.0.9",summary="10.0.0.9 is not served: no node holds it"}', values: _x10 1x50}
-      - {series: 'vipd_problem{job="vipd",instance="b",cluster="c",kind="no_holder",severity="critical",node="",virtual_router="v",address="10.0.0.9",summary="10.0.0.9 is not served: no node holds it"}', values: _x11 1x50}
-      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="tracker",severity="warning",node="b",virtual_router="",address="",summary="the health check proxy fails on b"}', values: 1x10 stale}
+      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="no_holder",severity="critical",node="",virtual_router="v",address="10.0.0.9",summary="10.0.0.9 is not served: no node holds it"}', values: _x4 1x16}
+      - {series: 'vipd_problem{job="vipd",instance="b",cluster="c",kind="no_holder",severity="critical",node="",virtual_router="v",address="10.0.0.9",summary="10.0.0.9 is not served: no node holds it"}', values: _x5 1x16}
+      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="tracker",severity="warning",node="b",virtual_router="",address="",summary="the health check proxy fails on b"}', values: 1x4 stale}
     alert_rule_test:
-      - {eval_time: 55s, alertname: VipdCritical, exp_alerts: []}
+      - {eval_time: 60s, alertname: VipdCritical, exp_alerts: []}
       - {eval_time: 4m, alertname: VipdWarning, exp_alerts: []}
       - eval_time: 90s
         alertname: VipdCritical

@@ -41,12 +41,12 @@ extension Trait where Self == ClusterLimit {
 
 private actor Slots {
   static let shared = Slots()
-  private static let mostLong = 4
+  private static let mostLong = 3
 
-  private var free = 16
+  private var free = 17
   private var freeForLong = mostLong
   /// When the long tests have ended, so have the emulator and the simulations, and processor time is left.
-  private var afterLong: Int? = 6
+  private var afterLong: Int? = 5
   private var waiting: [(isLong: Bool, test: CheckedContinuation<Void, Never>)] = []
 
   func acquire(isLong: Bool) async {
