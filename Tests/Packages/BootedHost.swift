@@ -42,8 +42,8 @@ struct BootedHost: Sendable {
         [ ! -e "$hierarchy\(group)/cpu.rt_runtime_us" ] || echo 100000 >"$hierarchy\(group)/cpu.rt_runtime_us"
         # Linux would give the whole host as much CPU time as each single program of the other tests, and a restart of vipd
         # could then outlast its lease. The commands that a test runs in the host are not in this group.
+        # With version 2 of control groups, the other tests usually share one group, so the host has enough.
         [ ! -e "$hierarchy\(group)/cpu.shares" ] || echo 8192 >"$hierarchy\(group)/cpu.shares"
-        [ ! -e "$hierarchy\(group)/cpu.weight" ] || echo 800 >"$hierarchy\(group)/cpu.weight"
         echo $$ >"$hierarchy\(group)/cgroup.procs"
       done
       export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
@@ -105,7 +105,7 @@ struct BootedHost: Sendable {
   }
 
   func status() throws -> NodeStatus {
-    try JSON.decode(NodeStatus.self, from: must("vipctl", "status", "--json").utf8)
+    try JSON.decode(NodeStatus.self, from: must("vipctl", "status", "--json", "--timeout", "60s").utf8)
   }
 
   func state() throws -> StateName? { try status().virtualRouters.first?.state }

@@ -12,6 +12,7 @@ import TextOutput
 @Suite("Three booted hosts with the package")
 struct BootedHostsTests {
   private static let address = "10.0.10.39"
+  /// The interval gives a lease of 11 s, in which a slow machine can restart vipd too.
   private static let file = """
     cluster: hosts
     nodes:
@@ -21,7 +22,7 @@ struct BootedHostsTests {
     trackers:
       service: {unit: web.service}
     virtual_routers:
-      - {name: ingress, vrid: 12, addresses: [10.0.10.39/24], interval: 2s, track: [service], connections: keep}
+      - {name: ingress, vrid: 12, addresses: [10.0.10.39/24], interval: 4s, track: [service], connections: keep}
     control: {listen: "127.0.0.1:9112"}
 
     """
@@ -131,7 +132,10 @@ struct BootedHostsTests {
       let checks = try tracker()?.checks ?? 0
       try await eventually(within: .seconds(60), "the check has run again") { try tracker()?.checks ?? 0 > checks + 10 }
       #expect(try host.run("systemctl", "is-active", "docker.service").output == "inactive\n")
-      #expect(try tracker()?.detail.contains("dockerd is not running") == true)
+      // A single check may exceed its 100 ms.
+      try await eventually(within: .seconds(60), "the tracker names the cause; \(detail())") {
+        try tracker()?.detail.contains("dockerd is not running") == true
+      }
       try host.must(
         "perl", "-MIO::Socket::UNIX", "-e", "IO::Socket::UNIX->new(Peer => '/run/docker.sock') or die $!; sleep 1")
       try await eventually(within: .seconds(60), "a connection has started Docker, and the tracker is up") {
@@ -156,9 +160,9 @@ struct BootedHostsTests {
       }
       try await isActive(host)
     }
-    /// Whether networkd removes an address that it did not add. The virtual address cannot show this: networkd also removes the
-    /// host's own address for a moment, and vipd then releases the virtual one.
-    func removesOtherAddresses() async throws -> Bool {
+    /// Adds an address that networkd does not know, and reconfigures the link. The virtual address cannot show what networkd
+    /// removes: it also removes the host's own address for a moment, and vipd then releases the virtual one.
+    func reconfigureWithOtherAddress() async throws {
       try host.must(
         "ip", "address", "replace", "10.0.10.99/24", "dev", "eth0", "valid_lft", "600", "preferred_lft", "600")
       func beginnings() throws -> Int {
@@ -169,7 +173,6 @@ struct BootedHostsTests {
       try host.must("networkctl", "reconfigure", "eth0")
       try await eventually(within: .seconds(60), "networkd starts again") { try beginnings() > before }
       try await configured()
-      return !host.node.holds("10.0.10.99")
     }
     // From now on, networkd manages the host's own address.
     try host.must("ip", "address", "flush", "dev", "eth0")
@@ -177,7 +180,8 @@ struct BootedHostsTests {
     try await configured()
 
     let found = try #require(try finding())
-    #expect(try await removesOtherAddresses(), "networkd must remove the address before the fix")
+    try await reconfigureWithOtherAddress()
+    try await eventually("networkd removes the address before the fix") { !host.node.holds("10.0.10.99") }
     for command in found.fix.commands { try host.must("sh", "-c", command) }
     let dropIns = "/etc/systemd/network/10-lan.network.d"
     #expect(found.fix.advice?.hasSuffix("add `KeepConfiguration=yes` to [Network] in a file in \(dropIns)") == true)
@@ -186,7 +190,8 @@ struct BootedHostsTests {
     try host.must("networkctl", "reload")
     try await configured()
     #expect(try finding() == nil)
-    #expect(try await !removesOtherAddresses(), "networkd must not remove the address after the fix")
+    try await reconfigureWithOtherAddress()
+    #expect(host.node.holds("10.0.10.99"), "networkd must not remove the address after the fix")
   }
 
   // MARK: Steps
@@ -248,7 +253,7 @@ struct BootedHostsTests {
     try host.must("useradd", "--groups", "vipd,vipd-admin", "admin")
     func ask(_ user: String, _ command: String) throws -> CommandResult {
       let identity = ["--reuid", user, "--regid", user, "--init-groups"]
-      return try host.run("setpriv", identity + ["vipctl", command])
+      return try host.run("setpriv", identity + ["vipctl", command, "--timeout", "60s"])
     }
     #expect(try ask("nobody", "status").status == .exited(1))
     #expect(try ask("watcher", "status").status.isSuccess)

@@ -170,8 +170,11 @@ extension ClusterView {
   /// What a node and the holder report differently. Shortly after a change, one of the reports may be older than the change.
   private func mismatch(of next: Member, with holder: String) -> String? {
     guard reports.values.allSatisfy({ $0.unchanged >= Timing.currency }) else { return nil }
-    // If it names another holder, one of the reports is from a pause, or there is a split brain, which is a problem of its own.
-    if next.role.activeNode == nil { return "it does not receive the advertisements of \(holder)" }
+    // If it follows another node that reports too, that one stood in during a pause, or it is shown as a second holder.
+    let followed = next.role.activeNode
+    if followed != holder, followed.flatMap({ member($0, in: next.role.name) }) == nil {
+      return "it does not receive the advertisements of \(holder)"
+    }
     if let theirs = next.known.report.digest, let digest = reports[holder]?.report.digest, theirs != digest {
       return
         "its configuration differs from that of \(holder) (if you have a cluster file, copy the newer one, and `vipctl reload`)"

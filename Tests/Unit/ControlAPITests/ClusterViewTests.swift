@@ -101,7 +101,11 @@ struct ClusterViewTests {
       swarm2: report(priority: 150, holder: nil), summary: "swarm2 is next, and ready"),
     Case(
       testDescription: "a report from a pause of the holder names its stand-in",
-      swarm2: report(priority: 150, holder: "swarm3"), summary: "swarm2 is next, and ready"),
+      swarm2: report(priority: 150, holder: "swarm3"), swarm3: report(priority: 100),
+      summary: "swarm2 is next, and ready"),
+    Case(
+      testDescription: "follows a node that does not report", swarm2: report(priority: 150, holder: "swarm3"),
+      summary: "swarm2 is next, but not ready: it does not receive the advertisements of swarm1"),
     Case(
       testDescription: "reports cross when this node has handed over", status: handedOver, swarm2: standby,
       swarm3: report(priority: 100), summary: "swarm2 is next, and ready"),
