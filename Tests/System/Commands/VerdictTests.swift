@@ -149,8 +149,12 @@ struct VerdictTests {
 
   @Test("A firewall rule that two standbys lack is one line, one finding, and one alert, on every node")
   func firewall() async throws {
-    try await Cluster.with(text: Self.file, on: Self.layout) { cluster in
-      try await cluster.holder(of: "ingress", is: "web1")
+    try await Cluster.with(text: Self.file, on: Self.layout, daemons: false) { cluster in
+      // The messages must not name the nodes in the order in which they were first heard.
+      for node in ["web1", "web3", "web2"] {
+        try cluster.start(node)
+        try await cluster.holder(of: "ingress", is: "web1")
+      }
       let rules = "table inet t { chain c { type filter hook input priority 0; meta l4proto 112 drop; }; }"
       for node in ["web2", "web3"] { try cluster[node].require("nft", ["-f", "-"], input: rules) }
       let expected = "web2 and web3 do not receive the advertisements of web1"
@@ -162,15 +166,11 @@ struct VerdictTests {
             && alerts[0].contains("advertisements do not reach web2 and web3")
         }
       }
-      func findings(on node: String) throws -> [String] {
-        let all = try cluster.doctor.examine(node).findings.filter {
-          $0.severity != .note
-        }
-        return all.map { finding in "\(finding.kind.rawValue), on \(finding.fix.host ?? "this host")" }
-      }
       for (node, finding) in [("web1", "one_way, on web2 and web3"), ("web2", "firewall, on this host")] {
-        try await cluster.wait(until: "the doctor on \(node) finds only \(finding)") {
-          try findings(on: node) == [finding]
+        var found: [Problem] = []
+        try await cluster.wait(until: "the doctor on \(node) finds only \(finding), not \(found)") {
+          found = try cluster.doctor.examine(node).findings.filter { $0.severity != .note }
+          return found.map { "\($0.kind.rawValue), on \($0.fix.host ?? "this host")" } == [finding]
         }
       }
     }

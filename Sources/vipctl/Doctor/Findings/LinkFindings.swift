@@ -86,7 +86,7 @@ struct LinkFindings: Sendable {
   private func together(_ links: [OneWayLinkStatus]) -> [Problem] {
     let (lost, others) = (links.filter(isLostElsewhere), links.filter { link in !isLostElsewhere(link) })
     guard lost.count > 1 else { return links.map(finding) }
-    let receivers = lost.map(\.to).inWords
+    let receivers = lost.map(\.to).sorted().inWords
     let common = Problem(
       .oneWay, .error, "\(status.node) → \(receivers)",
       seen: "\(receivers) do not receive the advertisements of \(status.node)", why: Self.risk,
