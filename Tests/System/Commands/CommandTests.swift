@@ -13,7 +13,7 @@ struct CommandTests {
     try await Cluster.with(file, daemons: false) { cluster in
       // The processes must run before the daemons start, because those search again only after a second.
       let docker = try cluster.testbed.nodes.map { try $0.startProcess(named: "dockerd") }
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.startAll()
       try await cluster.allNodesAreHealthy()
       try await cluster.holder(is: "n1")
       try await body(cluster, docker[0])

@@ -99,7 +99,7 @@ struct DoctorTests {
     try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
       let made = try cluster[node].run("sh", ["-c", rules])
       try #require(made.status.isSuccess, "\(made.output)")
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.startAll()
       let words = node == "n1" ? "cannot send advertisements" : "advertisements of n1 reach this host"
       try await cluster.doctor.cure("firewall", on: node, saying: words)
       try await cluster.wait(until: "n2 receives n1's advertisements") {

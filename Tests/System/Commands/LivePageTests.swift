@@ -138,7 +138,7 @@ struct LivePageTests {
     try await Cluster.with(file, services: false, daemons: false) { cluster in
       var proxies: [NodeProcess] = []
       for node in cluster.testbed.nodes { proxies.append(try await node.startHTTPService()) }
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.startAll()
       try await cluster.holder(is: "n1")
       let browser = try await Browser(on: cluster["n1"])
       try browser.open("http://127.0.0.1:9112/")

@@ -22,7 +22,7 @@ struct ReportTests {
     ) { cluster in
       var proxies: [NodeProcess] = []
       for node in cluster.testbed.nodes { proxies.append(try await node.startHTTPService()) }
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.startAll()
       try await cluster.holder(is: "n1")
       try await waitForStandby("n2 is next, and ready", in: cluster)
       for proxy in proxies.dropFirst() { proxy.kill() }

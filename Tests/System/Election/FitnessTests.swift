@@ -16,7 +16,7 @@ struct FitnessTests {
     try await Cluster.with(ClusterFile(trackers: ["engine": tracker], more: more), daemons: false) { cluster in
       var engines: [NodeProcess] = []
       for node in cluster.testbed.nodes { engines.append(try await node.startEngine()) }
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.startAll()
       try await cluster.allNodesAreHealthy()
       try await cluster.holder(is: "n1")
       try await body(cluster, engines)
@@ -133,7 +133,7 @@ struct FitnessTests {
         try node.write("", toRun: "in-service")
         try node.write("0\n", toRun: "load")
       }
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.startAll()
       try await cluster.allNodesAreHealthy()
       try await cluster.holder(is: "n1")
 

@@ -18,7 +18,8 @@ struct HalfDeadHolderTests {
       try await cluster.allNodesAreHealthy()
       try await cluster.holder(is: "n1")
       let client = try await cluster.client()
-      let before = try cluster.moves(on: "n2").count
+      try await cluster.wait(until: "n3 knows of the holder") { try cluster.moves(on: "n3").last?.to == "n1" }
+      let before = try cluster.moves(on: "n3").count
       for other in ["n2", "n3", "client"] { try cluster.testbed.block(from: cluster[other], to: cluster["n1"]) }
       try await client.waitForAnswer(from: "n2", for: .seconds(4))
       #expect(client.stop().responders == ["n1", "n2"])

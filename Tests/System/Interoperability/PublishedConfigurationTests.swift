@@ -34,7 +34,7 @@ struct PublishedConfigurationTests {
     try await Cluster.with(text: text, on: Self.layout, daemons: false) { cluster in
       let docker = try cluster.testbed.nodes.map { try $0.startProcess(named: "dockerd") }
       let traefik = try cluster.testbed.nodes.map { try $0.startProcess(named: "traefik") }
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.startAll()
       try await cluster.allNodesAreHealthy()
       try await cluster.holder(is: "swarm1")
       try await body(cluster, docker[0], traefik[0])

@@ -96,7 +96,7 @@ struct ChannelTests {
         """
       let user = try cluster["n1"].spawn("setpriv", ["--reuid=65534", "perl", "-e", squatter])
       try await cluster.wait(until: "the user has the ports") { try cluster["n1"].listens(on: 9112) }
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.startAll()
       try await cluster.holder(is: "n1")
       try await cluster.wait(until: "n2 knows the cause") {
         try cluster.status("n2").summary?.problems.map(\.description).contains { text in

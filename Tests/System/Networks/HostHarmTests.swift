@@ -113,7 +113,7 @@ struct HostHarmTests {
       let monitors = try hosts.flatMap { host in
         try [host.spawn("nft", ["monitor"]), host.spawn("ip", ["monitor", "rule", "address", "dev", "lo"])]
       }
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.startAll()
       try await cluster.holder(is: "n1")
       let refusal = try cluster["n1"].run(Programs.beside("vipctl"), ["drain", "--wait"])
       #expect(refusal.status == .exited(1) && refusal.output.contains("--wait needs `connections: keep`"), "\(refusal)")

@@ -120,7 +120,7 @@ struct InterfaceTests {
   func missingAddress() async throws {
     try await Cluster.with(ClusterFile(), daemons: false) { cluster in
       try cluster["n1"].deleteAddress("10.0.10.31/24")
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.startAll()
       try await expectInitialize("no interface holds this node's address 10.0.10.31", on: "n1", in: cluster)
       try await cluster.holder(is: "n2")
       try cluster["n1"].require("ip", ["addr", "add", "10.0.10.31/24", "dev", "eth0"])

@@ -25,7 +25,7 @@ struct NetworkTests {
   func secondNetwork() async throws {
     try await Cluster.with(ClusterFile(addresses: ["10.0.20.39/24"]), services: false, daemons: false) { cluster in
       try run(cluster["n1"], "ip address add 10.0.20.5/24 dev eth0")
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.startAll()
       try await cluster.holder(is: "n1")
       try cluster.testbed.killHost(cluster["n1"])
       try await cluster.holder(is: "n2")

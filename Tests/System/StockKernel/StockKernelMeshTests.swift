@@ -22,7 +22,7 @@ struct StockKernelMeshTests {
   func mesh() async throws {
     try await Cluster.with(Self.file, on: .lan(nodes: 2), services: false, daemons: false) { cluster in
       let engines = try await Self.startSwarm(on: cluster.testbed.nodes)
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.startAll()
       try await cluster.allNodesAreHealthy()
       try await cluster.holder(is: "n1")
       func transitions() throws -> [Int] { try ["n1", "n2"].map { name in try cluster.router(on: name).transitions } }

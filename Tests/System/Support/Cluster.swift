@@ -46,7 +46,7 @@ final class Cluster: Sendable {
     await $current.withValue(cluster) {
       do {
         for node in cluster.testbed.nodes where services { try await node.startHTTPService() }
-        for node in cluster.testbed.nodes where daemons { try cluster.start(node.name) }
+        if daemons { try await cluster.startAll() }
         try await body(cluster)
       } catch is ExpectationFailedError {
         // `#require` has already reported it.
@@ -71,6 +71,16 @@ final class Cluster: Sendable {
     let process = try DaemonUnderTest.vipd(file: text.withLock { $0 }, executable: executable).start(testbed[node])
     daemons.withLock { $0[node] = process }
     return process
+  }
+
+  /// Starts vipd on all nodes, so that the first node's timer expires first. If they started together, a busy machine could delay
+  /// one by more than the difference of their Skew_Times, and any node could become the first holder.
+  func startAll() async throws {
+    let first = try start(testbed.nodes[0].name)
+    try await eventually(within: .seconds(60), "the first vipd has started\n\(first.log)") {
+      first.log.contains(" started as ") || !first.isRunning
+    }
+    for node in testbed.nodes.dropFirst() { try start(node.name) }
   }
 
   /// The daemon that was last started on a node.

@@ -64,7 +64,7 @@ struct SwarmTests {
     let file = Self.file(gracePeriod: gracePeriod)
     try await Cluster.with(file, on: .lanAndSwarmNetwork(), services: false, daemons: false) { cluster in
       let swarm = try await ProxySwarm(on: cluster.testbed.nodes)
-      for node in cluster.testbed.nodes { try cluster.start(node.name) }
+      try await cluster.startAll()
       try await cluster.wait(until: "vipd runs on n1") { (try? cluster.status("n1")) != nil }
       try await swarm.settled(cluster)
       try await body(cluster, swarm)
