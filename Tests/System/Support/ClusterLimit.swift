@@ -45,7 +45,7 @@ private actor Slots {
 
   private var free = 17
   private var freeForLong = mostLong
-  /// When the long tests have ended, so have the emulator and the simulations, and processor time is left.
+  /// When the long tests have ended, so have the emulator and the package tests, and processor time is left.
   private var afterLong: Int? = 5
   private var waiting: [(isLong: Bool, test: CheckedContinuation<Void, Never>)] = []
 
