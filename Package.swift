@@ -180,7 +180,9 @@ let package = Package(
         .product(name: "HeapModule", package: "swift-collections"),
       ]),
     // Simulated runs that chance draws: the tests look at some, `explore` at any number.
-    module("Tests/Support/SimulatedScenarios", ["Simulator", "Failover", "VRRP", "NetworkTypes"], settings: optimized),
+    module(
+      "Tests/Support/SimulatedScenarios", ["Simulator", "Failover", "Configuration", "VRRP", "NetworkTypes"],
+      settings: optimized),
     // Three nodes and what they say to each other.
     module("Tests/Support/ProtocolFixtures", ["VRRP", "NetworkTypes"]),
     // What must hold for any input from outside.

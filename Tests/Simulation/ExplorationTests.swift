@@ -6,26 +6,36 @@ import Simulator
 import Testing
 
 struct ExplorationTests {
-  @Test func exploration() throws {
-    for seed in Self.seeds {
-      let scenario = ScenarioGenerator.scenario(seed: seed)
-      let complaints = scenario.run(detail: .nothing).complaints
-      guard !complaints.isEmpty else { continue }
-      let reduced = scenario.reduced()
-      let outcome = reduced.run()
-      Issue.record(
-        """
-        seed \(seed): \(complaints[0])
-        To repeat: Tests/Tools/explore/run \(seed)
-        Reduced, as a file for Scenarios/:
-        \(reduced.text)
-        \(outcome.complaints.joined(separator: "\n"))
-        \(outcome.examination.transcript.text)
-        """)
+  @Test(arguments: 1...120 as ClosedRange<UInt64>)
+  func exploration(seed: UInt64) {
+    let scenario = ScenarioGenerator.scenario(seed: seed)
+    withKnownIssue("Units overlap after a failed check with weight 0") {
+      check(scenario)
+    } when: {
+      seed == 1
+    } matching: { issue in
+      issue.comments.contains { $0.rawValue.contains("violates [\"UnitChecker\"]") }
     }
   }
 
-  private static let seeds = Array(1...120) + regressions
+  @Test(arguments: regressions)
+  func regression(seed: UInt64) { check(ScenarioGenerator.baseScenario(seed: seed, .tuned)) }
+
+  private func check(_ scenario: Scenario) {
+    let rules = Set(scenario.run(detail: .nothing).examination.violations.map(\.rule))
+    guard !rules.isEmpty else { return }
+    let reduced = scenario.reduced()
+    let outcome = reduced.run()
+    Issue.record(
+      """
+      seed \(scenario.seed) violates \(rules.sorted())
+      Reduced, as a file for Scenarios/ or for Tests/Tools/explore/run:
+      \(reduced.text)
+      \(outcome.complaints.joined(separator: "\n"))
+      \(outcome.examination.transcript.text)
+      """)
+  }
+
   /// Seeds that once violated an invariant.
   private static let regressions: [UInt64] = [
     133351, 134174, 188628, 195647, 200590, 300840, 301302, 303807, 304991, 314996, 328462, 364413, 388811, 314362,

@@ -30,6 +30,8 @@ package struct Blueprint: Equatable, Sendable {
     var carrier: String?
     /// Only for version 2.
     var password: SimplePassword?
+    /// Nil if no unit follows the addresses.
+    package var unit: UnitTimes?
   }
 
   package struct Member: Equatable, Sendable {
@@ -42,7 +44,8 @@ package struct Blueprint: Equatable, Sendable {
       nodes: nodes.map {
         SimulatedCluster.Node(name: $0.name, virtualRouters: configurations(for: $0.name), homes: $0.homes)
       },
-      clients: clients)
+      clients: clients,
+      units: routers.reduce(into: [:]) { units, router in units[router.vrid] = router.unit })
   }
 
   package func configurations(for node: String) -> [VirtualRouterConfiguration] {
@@ -73,6 +76,7 @@ package struct Blueprint: Equatable, Sendable {
     return VirtualRouterConfiguration(
       name: router.name, vrid: router.vrid, settings: router.settings, priority: member.priority,
       interval: router.interval, families: families, trackers: router.trackers, password: router.password,
+      followTimeout: router.unit == nil ? nil : .seconds(30),
       firstAddresses: nodes.reduce(into: [:]) { addresses, node in
         if router.members.contains(where: { $0.node == node.name }) { addresses[node.name] = node.addresses }
       })

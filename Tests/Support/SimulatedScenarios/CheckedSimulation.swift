@@ -58,7 +58,7 @@ package struct CheckedSimulation: Sendable {
     [
       AgreementChecker(), AddressChecker(), StabilityChecker(), AdvertisementChecker(), HandOverChecker(),
       NeighborChecker(), RivalryChecker(), OneHolderChecker(), BlockedVRRPChecker(),
-      NetworkChecker(), ProvisionalChecker(),
+      NetworkChecker(), ProvisionalChecker(), UnitChecker(),
     ]
   }
 
@@ -70,6 +70,13 @@ package struct CheckedSimulation: Sendable {
   package mutating func run(until end: Instant) {
     while let step = simulation.next(until: end) { observe(step) }
     observe(Step(time: end, trace: []))
+  }
+
+  /// Runs ``FinalCheck`` as if the last fault ended now. The simulation itself does not change.
+  ///
+  /// - Parameter reloads: give all nodes the same file.
+  mutating func runFinalCheck(reloads: [ExternalEvent] = []) {
+    violations += FinalCheck.violations(of: simulation, picture, reloads: reloads)
   }
 
   /// Adds a violation that only a comparison with another run shows.

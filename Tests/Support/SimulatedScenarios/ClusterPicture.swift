@@ -10,6 +10,8 @@ package struct ClusterPicture: Sendable {
   /// All VRIDs that any node has in its file.
   package private(set) var vrids: [VRID] = []
   package let clients: [String]
+  /// For each virtual router that has a unit.
+  let unitTimes: [UnitTimes]
   /// The node that each client's neighbor table has for each address.
   package private(set) var neighbors: [String: [IPAddress: String]] = [:]
   package private(set) var time = Instant(sinceBoot: .zero)
@@ -29,7 +31,7 @@ package struct ClusterPicture: Sendable {
   private(set) var lastNetworkFault: Instant?
   /// Whether an unknown host has answered for the addresses. Beside a host without vipd, that looks like a lease.
   private var hasSeenUnknownHost = false
-  private var stalledUntil = Instant(sinceBoot: .zero)
+  private(set) var stalledUntil = Instant(sinceBoot: .zero)
   /// When the last killed vipd's lease has ended for sure. Until then, a Backup may wait for it.
   private var leaseEnd = Instant(sinceBoot: .zero)
   package private(set) var longestInterval: Duration
@@ -72,9 +74,8 @@ package struct ClusterPicture: Sendable {
     package var trackers: [String: Bool] = [:]
     /// Until when it leaves the addresses to a healthy holder, because it has failed repeatedly.
     fileprivate(set) var damped: [VRID: Instant] = [:]
-    /// Virtual routers for which this node lets another one be Active because of a one-way link. It can take over again at any
-    /// time.
-    package var defers: Set<VRID> = []
+    /// A unit that is missing here has never started.
+    package var units: [VRID: UnitState] = [:]
     /// Since when the node is Active, for each virtual router.
     package var active: [VRID: Instant] = [:]
     /// The virtual routers for which it is Active, but has not run its programs yet.
@@ -86,6 +87,8 @@ package struct ClusterPicture: Sendable {
     package var abandoned: Set<VRID> = []
     /// Whether an admin has added the virtual addresses by hand.
     package var hasManualAddresses = false
+
+    var isStoppingUnit: Bool { units.values.contains(.stopping) }
 
     /// Whether vipd was killed and the kernel still has its addresses.
     package var hasOrphanedAddresses: Bool {
@@ -117,6 +120,7 @@ package struct ClusterPicture: Sendable {
   package init(_ cluster: SimulatedCluster) {
     nodes = cluster.nodes.map { Node(name: $0.name, virtualRouters: $0.virtualRouters) }
     clients = cluster.clients
+    unitTimes = Array(cluster.units.values)
     networks = NetworkPicture(cluster)
     longestInterval = .zero
     for node in nodes { note(node.virtualRouters) }
@@ -259,7 +263,7 @@ extension ClusterPicture {
   package var carriesFrames: Bool {
     networks.carriesFrames && time > attackEnd
       && !nodes.contains {
-        !$0.defers.isEmpty || !$0.hasLink || !$0.downLinks.isEmpty || $0.hasManualAddresses
+        !$0.hasLink || !$0.downLinks.isEmpty || $0.hasManualAddresses
       }
   }
 
@@ -274,7 +278,7 @@ extension ClusterPicture {
     networks.carriesFrames
       && time >= max(lastDisturbance, stalledUntil, attackEnd) + settlingTime + longestLease
       && nodes.allSatisfy { node in
-        !node.isFrozen && !node.isHanging && node.downLinks.isEmpty && node.defers.isEmpty && !node.hasManualAddresses
+        !node.isFrozen && !node.isHanging && node.downLinks.isEmpty && !node.isStoppingUnit && !node.hasManualAddresses
           && !node.hasOrphanedAddresses && !node.awaitsReturn
           && (node.hasLink || isIsolated(node, vrid))
       }
@@ -285,7 +289,7 @@ extension ClusterPicture {
   package var quietSince: Instant? {
     guard networks.isWhole, time >= max(stalledUntil, attackEnd), !mayLackNetwork,
       !nodes.contains(where: {
-        $0.isFrozen || $0.isHanging || !$0.downLinks.isEmpty || !$0.defers.isEmpty || $0.hasOrphanedAddresses
+        $0.isFrozen || $0.isHanging || !$0.downLinks.isEmpty || $0.isStoppingUnit || $0.hasOrphanedAddresses
           || $0.awaitsReturn
       })
     else { return nil }
@@ -384,7 +388,7 @@ extension ClusterPicture {
       for node in nodes where node.name == name { note(node.virtualRouters) }
     case .transition(let name, let vrid, let transition):
       let now = time
-      if let node = self[name], node.defers.contains(vrid) || node.awaitsReturn { lastDisturbance = now }
+      if let node = self[name], node.awaitsReturn { lastDisturbance = now }
       // A holder that a file no longer names is replaced after a minute.
       if transition.to == .active, nodes.contains(where: { $0.active[vrid] != nil && !isNamedByAll($0, vrid) }) {
         lastDisturbance = now
@@ -408,7 +412,6 @@ extension ClusterPicture {
           node.active[vrid] = nil
           node.provisional.remove(vrid)
         }
-        if case .unheard = transition.reason { node.defers.insert(vrid) } else { node.defers.remove(vrid) }
       }
     case .installed(let name, let vrid, let addresses):
       change(name) { $0.installed[vrid, default: []].formUnion(addresses) }
@@ -416,6 +419,10 @@ extension ClusterPicture {
       .taken(let name, let vrid, let addresses):
       if let node = self[name], node.hasOrphanedAddresses || node.hasAbandonedAddresses { lastDisturbance = time }
       change(name) { $0.installed[vrid, default: []].subtract(addresses) }
+    case .unit(let name, let vrid, let state):
+      // A handover waits for a stop.
+      if state == .stopping || self[name]?.units[vrid] == .stopping { lastDisturbance = time }
+      change(name) { $0.units[vrid] = state }
     case .learned(let client, let address, let node):
       neighbors[client, default: [:]][address] = node
     case .followed(let name, let vrid, _):
@@ -457,7 +464,7 @@ extension ClusterPicture {
     case .reload(_, let configurations): networks.add(configurations)
     case .newHardwareAddress(let name): forgetNeighbor(name, on: networks.names[0])
     case .unknownHost: hasSeenUnknownHost = true
-    case .stop, .drain, .move, .resume, .flush, .tracker, .cut, .block, .partition, .heal, .quality,
+    case .stop, .drain, .move, .resume, .flush, .tracker, .units, .cut, .block, .partition, .heal, .quality,
       .linkQuality:
       break
     }
@@ -536,7 +543,6 @@ extension ClusterPicture.Node {
     isStopping = false
     (isFrozen, isHanging) = (false, false)
     (active, provisional) = ([:], [])
-    defers = []
   }
 }
 
@@ -557,7 +563,7 @@ extension [Period] {
 extension ExternalEvent {
   fileprivate var isInterruption: Bool {
     switch self {
-    case .start, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .reload: false
+    case .start, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .units, .reload: false
     case .freeze, .thaw, .stall, .delay, .hang, .linkDown, .linkUp, .cut, .block, .partition, .heal, .quality,
       .linkQuality,
       .newHardwareAddress, .unknownHost, .attack, .on:
@@ -570,7 +576,7 @@ extension TraceEvent {
   /// Whether the event can cause transitions.
   var isDisturbance: Bool {
     switch self {
-    case .incident, .noticed: true
+    case .incident, .noticed, .unit: true
     case .sent, .named, .moved, .discarded, .transition, .installed, .removed, .expired, .taken, .followed,
       .holdsBackResets,
       .announced, .learned,

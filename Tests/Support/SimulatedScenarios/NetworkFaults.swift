@@ -41,7 +41,7 @@ struct NetworkFaults {
     spreadRouters()
   }
 
-  private mutating func one<Element>(of elements: [Element]) -> Element { elements[random.below(elements.count)] }
+  private mutating func one<Element>(of elements: [Element]) -> Element { random.one(of: elements) }
 
   private var nodes: [String] { scenario.blueprint.nodes.map(\.name) }
 
@@ -106,11 +106,7 @@ extension NetworkFaults {
     scenario.end = now + calm * 2
   }
 
-  /// Inserts the event after all others at the same time.
-  private mutating func happen(_ incident: ExternalEvent) {
-    let index = scenario.script.firstIndex { $0.time > now } ?? scenario.script.count
-    scenario.script.insert(Scenario.Entry(time: now, happening: .incident(incident)), at: index)
-  }
+  private mutating func happen(_ incident: ExternalEvent) { scenario.insert(incident, at: now) }
 }
 
 // MARK: - Faults

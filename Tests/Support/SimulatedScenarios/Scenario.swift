@@ -74,32 +74,52 @@ extension Scenario {
   ) -> Outcome {
     var examination = CheckedSimulation(
       blueprint.cluster, random: SplitMix64(seed: seed), checkers: checkers, detail: detail)
+    let (incidents, missingReloads) = events
     for (time, incident) in incidents { examination.schedule(incident, at: Instant(sinceBoot: time)) }
     var outcome = Outcome(examination: examination)
-    for (time, entry, expectation) in moments {
-      outcome.examination.run(until: Instant(sinceBoot: time))
-      if let words = unmetExpectation(expectation, script[entry], until: end(of: entry), outcome.examination) {
-        outcome.unmetExpectations.append("\(script[entry].text): \(words)")
+    func advance(to limit: Duration, checking moments: [(Duration, Int, Expectation)]) {
+      for (time, entry, expectation) in moments {
+        outcome.examination.run(until: Instant(sinceBoot: time))
+        if let words = unmetExpectation(expectation, script[entry], until: end(of: entry), outcome.examination) {
+          outcome.unmetExpectations.append("\(script[entry].text): \(words)")
+        }
       }
+      outcome.examination.run(until: Instant(sinceBoot: limit))
+      outcome.examination.runFinalCheck(reloads: missingReloads)
     }
-    outcome.examination.run(until: Instant(sinceBoot: end))
+    // The final check runs from the last event, and once more from the end, when late failbacks have happened too.
+    let lastEvent = script.last?.time ?? .zero
+    advance(to: lastEvent, checking: moments.filter { time, _, _ in time < lastEvent })
+    advance(to: end, checking: moments.filter { time, _, _ in time >= lastEvent })
     if !checkers.isEmpty, let violation = violationByAttacker(outcome.examination) {
       outcome.examination.report(violation)
     }
     return outcome
   }
 
-  /// The events, with the resulting configuration for each reload.
-  private var incidents: [(Duration, ExternalEvent)] {
-    var files = Dictionary(uniqueKeysWithValues: blueprint.nodes.map { ($0.name, blueprint) })
-    return script.map { entry in
+  /// The events, with the resulting configuration for each reload; and the reloads that would give all nodes the file
+  /// that was read last.
+  private var events: (incidents: [(Duration, ExternalEvent)], missingReloads: [ExternalEvent]) {
+    var files: [String: Blueprint] = [:]
+    var newest = blueprint
+    let incidents = script.map { entry -> (Duration, ExternalEvent) in
       switch entry.happening {
       case .incident(let incident): return (entry.time, incident)
       case .reload(let node, let router, let change):
-        files[node]?.apply(change, to: router, on: node)
-        return (entry.time, .reload(node, files[node]?.configurations(for: node) ?? []))
+        newest = files[node] ?? blueprint
+        newest.apply(change, to: router, on: node)
+        files[node] = newest
+        return (entry.time, .reload(node, newest.configurations(for: node)))
       }
     }
+    let outdated = blueprint.nodes.map(\.name).filter { files[$0, default: blueprint] != newest }
+    return (incidents, outdated.map { .reload($0, newest.configurations(for: $0)) })
+  }
+
+  /// Adds an event after all others at the same time.
+  mutating func insert(_ incident: ExternalEvent, at time: Duration) {
+    let index = script.firstIndex { $0.time > time } ?? script.count
+    script.insert(Entry(time: time, happening: .incident(incident)), at: index)
   }
 
   /// When each expectation is checked, with the index of its entry.

@@ -6,10 +6,18 @@ import VRRP
 
 /// Generates scenarios. The same seed gives the same scenario.
 package struct ScenarioGenerator {
+  package enum FileKind {
+    /// No key is set, and no reload changes that. Most users have this.
+    case defaults
+    /// Timers, priorities, weights, and other keys are drawn too.
+    case tuned
+  }
+
+  private let fileKind: FileKind
   private var random: SplitMix64
   private var scenario: Scenario
   private var now: Duration = .zero
-  private let interval: AdvertisementInterval
+  private var interval: AdvertisementInterval
   /// The longest interval in any file so far.
   private var longest: AdvertisementInterval
   private var frozen: Set<String> = []
@@ -18,14 +26,29 @@ package struct ScenarioGenerator {
   /// Reloads of a changed file that the remaining nodes have not done yet.
   private var rollout: [Scenario.Happening] = []
 
+  /// Even seeds have a default file. A third of all scenarios have units.
+  ///
   /// - Parameter seed: for generating the scenario, and for running it.
   package static func scenario(seed: UInt64) -> Scenario {
-    var generator = ScenarioGenerator(seed: seed)
+    let fileKind: FileKind = seed.isMultiple(of: 2) ? .defaults : .tuned
+    var scenario = baseScenario(seed: seed, fileKind)
+    var random = SplitMix64(seed: seed.byteSwapped)
+    for index in scenario.blueprint.routers.indices where fileKind == .tuned {
+      scenario.blueprint.routers[index].keepsConnections = random.happens(perMille: 500)
+    }
+    if random.happens(perMille: 333) { scenario.addUnits(using: &random) }
+    return scenario
+  }
+
+  /// A scenario without units. Tests repeat some by their seeds, so those with a tuned file must stay as they are.
+  package static func baseScenario(seed: UInt64, _ fileKind: FileKind) -> Scenario {
+    var generator = ScenarioGenerator(seed: seed, fileKind)
     generator.drawSchedule()
     return NetworkFaults.add(to: generator.scenario, calm: generator.settling + generator.backoff)
   }
 
-  private init(seed: UInt64) {
+  private init(seed: UInt64, _ fileKind: FileKind) {
+    self.fileKind = fileKind
     random = SplitMix64(seed: seed)
     // A run lasts a number of intervals, and costs a hello for each second. Scenario files have the longest intervals.
     let centiseconds = [100, 100, 10, 10, 1, 3, 300, 600, 1 + random.below(400)]
@@ -33,10 +56,15 @@ package struct ScenarioGenerator {
     longest = interval
     scenario = Scenario(seed: seed)
     drawCluster()
+    if fileKind == .defaults {
+      scenario.blueprint = scenario.blueprint.withDefaults
+      interval = scenario.blueprint.routers[0].interval
+      longest = interval
+    }
   }
 
   private mutating func chance(_ perMille: Int) -> Bool { random.happens(perMille: perMille) }
-  private mutating func one<Element>(of elements: [Element]) -> Element { elements[random.below(elements.count)] }
+  private mutating func one<Element>(of elements: [Element]) -> Element { random.one(of: elements) }
 }
 
 // MARK: - The cluster
@@ -107,10 +135,7 @@ extension ScenarioGenerator {
 extension ScenarioGenerator {
   private mutating func drawSchedule() {
     if chance(500) { happen(.quality(drawQuality(isClean: true))) }
-    for node in scenario.blueprint.nodes.map(\.name) {
-      happen(.start(node))
-      if chance(300) { now += random.duration(upTo: interval.duration * 4) }
-    }
+    if fileKind == .defaults, chance(700) { drawCommonStart() } else { drawStartsInOrder() }
     for _ in 0..<(2 + random.below(6)) {
       drawPause()
       if !rollout.isEmpty, chance(600) { rollOut() } else { drawIncident() }
@@ -132,6 +157,28 @@ extension ScenarioGenerator {
     scenario.end = now + settling + backoff
   }
 
+  private mutating func drawStartsInOrder() {
+    for node in scenario.blueprint.nodes.map(\.name) {
+      happen(.start(node))
+      if chance(300) { now += random.duration(upTo: timeScale * 4) }
+    }
+  }
+
+  /// All nodes start in any order: at the same instant, or up to 0.1 s after each other.
+  private mutating func drawCommonStart() {
+    let maxDistance = one(of: [Duration.zero, .milliseconds(100)])
+    for node in shuffled(scenario.blueprint.nodes.map(\.name)) {
+      happen(.start(node))
+      now += random.duration(upTo: maxDistance)
+    }
+  }
+
+  private mutating func drawPowerFailure() {
+    for node in scenario.blueprint.nodes.map(\.name) { happen(.crash(node)) }
+    now += random.duration(upTo: timeScale * 4)
+    drawCommonStart()
+  }
+
   private mutating func happen(_ incident: ExternalEvent) { happen(.incident(incident)) }
 
   private mutating func happen(_ happening: Scenario.Happening) {
@@ -141,8 +188,14 @@ extension ScenarioGenerator {
   /// The next node reads the new file.
   private mutating func rollOut() { happen(rollout.removeFirst()) }
 
-  /// The settling time of the checkers, with `preempt` delayed for four intervals, plus the time for announcements.
-  private var settling: Duration { longest.duration * 9 + interval.duration * 4 + .milliseconds(1600) }
+  /// Faults last for a few of these. A default file must meet faults of seconds, however short its interval is.
+  private var timeScale: Duration { fileKind == .defaults ? .seconds(1) : interval.duration }
+
+  /// The settling time of the checkers, with the longest delay of `preempt`, plus the time for announcements.
+  private var settling: Duration {
+    let delay = fileKind == .defaults ? Preemption.standard.delay : interval.duration * 4
+    return longest.duration * 9 + delay + .milliseconds(1600)
+  }
 
   /// How long a node first waits before it takes over again after a one-way link.
   private var backoff: Duration {
@@ -154,8 +207,8 @@ extension ScenarioGenerator {
     switch random.below(6) {
     case 0: break
     case 1: now += random.duration(upTo: .milliseconds(1))
-    case 2, 3: now += random.duration(upTo: interval.duration * 4)
-    default: now += settling + random.duration(upTo: interval.duration * 2)
+    case 2, 3: now += random.duration(upTo: timeScale * 4)
+    default: now += settling + random.duration(upTo: timeScale * 2)
     }
   }
 
@@ -193,19 +246,19 @@ extension ScenarioGenerator {
       if isThere { manual.insert(node) } else { manual.remove(node) }
     case 23:
       happen(.kill(node))
-      now += random.duration(upTo: interval.duration * 2)
+      now += random.duration(upTo: timeScale * 2)
       happen(.start(node))
     case 1: happen(.stop(node))
     case 2, 3: happen(.start(node))
     case 4:
       happen(.freeze(node)); frozen.insert(node)
       // Its kernel keeps the addresses. Do the others notice it, even if they do not run all the time?
-      now += random.duration(upTo: interval.duration * 4)
-      if chance(300) { happen(.stall(one(of: nodes), random.duration(upTo: interval.duration * 5))) }
+      now += random.duration(upTo: timeScale * 4)
+      if chance(300) { happen(.stall(one(of: nodes), random.duration(upTo: timeScale * 5))) }
     case 5:
       for node in frozen.sorted() { happen(.thaw(node)) }
       frozen = []
-    case 6: happen(.stall(node, random.duration(upTo: interval.duration * 5)))
+    case 6: happen(.stall(node, random.duration(upTo: timeScale * 5)))
     case 7: happen(.linkDown(node))
     case 8: for node in nodes { happen(.linkUp(node)) }
     case 9, 10, 11, 12:
@@ -214,7 +267,7 @@ extension ScenarioGenerator {
     case 13:
       guard !trackers.isEmpty else { return }
       drawFlaps(of: one(of: trackers), on: node)
-    case 14, 15: drawReload(on: node)
+    case 14, 15: if fileKind == .tuned { drawReload(on: node) } else { drawPowerFailure() }
     case 16: happen(.cut(from: node, to: one(of: nodes + ["laptop"]), one(of: [nil, .ipv4, .ipv6])))
     case 17: drawOneWayPartition(of: node)
     case 31: happen(.block(from: node, to: one(of: nodes)))
@@ -230,7 +283,7 @@ extension ScenarioGenerator {
   private mutating func drawFlaps(of tracker: String, on node: String) {
     for flap in 0..<(2 + random.below(4)) {
       happen(.tracker(tracker, on: node, isUp: !flap.isMultiple(of: 2)))
-      now += random.duration(upTo: interval.duration)
+      now += random.duration(upTo: timeScale)
     }
   }
 

@@ -10,7 +10,7 @@
 //   end 20s
 //
 // The first addresses of a node are on the network that VRRP uses. Events are written like `ExternalEvent.description`. `preempt` is
-// true, false, or a delay.
+// true, false, or a delay. A router keeps connections unless it has `connections ignore`, and `unit start 1s stop 3s` gives it a unit.
 
 import NetworkTypes
 import Simulator
@@ -144,6 +144,23 @@ private struct Words {
     return .unicast
   }
 
+  /// `start 1s stop 3s`
+  mutating func unitTimes() throws -> UnitTimes {
+    try expect("start")
+    let start = try duration()
+    try expect("stop")
+    let stop = try duration()
+    guard start > .zero, stop > .zero else { throw error("a unit must take some time") }
+    return UnitTimes(start: start, stop: stop)
+  }
+
+  mutating func unitEvent() throws -> UnitEvent {
+    guard let event = UnitEvent(rawValue: try next()) else {
+      throw error("units crash, fail-to-start, fail-to-stop, or work")
+    }
+    return event
+  }
+
   /// `docker:-120`
   mutating func pair() throws -> (Substring, Substring) {
     guard let word = rest.popFirst() else { throw error("incomplete line") }
@@ -185,6 +202,10 @@ extension Words {
       case "track":
         let (tracker, weight) = try pair()
         router.trackers.append(TrackerWeight(tracker: String(tracker), weight: Int(weight) ?? 0))
+      case "connections":
+        try expect("ignore")
+        router.keepsConnections = false
+      case "unit": router.unit = try unitTimes()
       case "carrier": router.carrier = try next()
       case "transport":
         router.transport = try transport()
@@ -230,6 +251,7 @@ extension Words {
       try expect("on")
       let node = try next()
       return [.incident(.tracker(tracker, on: node, isUp: try isUp()))]
+    case "units": return [.incident(.units(try next(), try unitEvent()))]
     case "reload": return [.reload(try next(), router: try next(), try change())]
     case "cut":
       let from = try next()

@@ -97,6 +97,8 @@ package struct Transcript: Sendable {
     case .followed(let node, let vrid, let role):
       // That is usual with a transition.
       if lastTransitions[node] != time { write(time, node, "\(name(vrid)): runs its programs for \(role.rawValue)") }
+    case .unit(let node, let vrid, let state):
+      write(time, node, "\(name(vrid)): its unit is \(state.rawValue)")
     case .holdsBackResets(let node, _, let end):
       write(time, node, end > time ? "holds back resets for \((end - time).shortText)" : "sends resets again")
     case .installed(let node, let vrid, let addresses):
@@ -227,6 +229,7 @@ extension ExternalEvent: CustomStringConvertible {
     case .hang(let node, let isHanging): "\(isHanging ? "hang" : "unhang") \(node)"
     case .manual(let node, let isThere): "manual \(node) \(isThere ? "up" : "down")"
     case .tracker(let tracker, let node, let isUp): "tracker \(tracker) on \(node) \(isUp ? "up" : "down")"
+    case .units(let node, let event): "units \(node) \(event.rawValue)"
     case .reload(let node, _): "reload \(node)"
     case .cut(let from, let to, let family): "cut \(from) > \(to)\(family.map { " \($0.rawValue)" } ?? "")"
     case .block(let from, let to): "block \(from) > \(to)"

@@ -32,6 +32,9 @@ package struct Host: Sendable {
   private var starts: UInt64 = 0
   /// vipd was started again before it had ended.
   var startsAgain = false
+  var units: [VRID: SimulatedUnit] = [:]
+  /// Commands that wait until units have stopped, and those that came after them.
+  var waitingCommands: [Input] = []
 
   private let number: Int
   /// The index of an interface is its position in this array, counted from 1. VRRP uses the first one.
@@ -82,6 +85,8 @@ package struct Host: Sendable {
     case drain(Drain?)
     case move(to: String)
     case terminate
+    /// The helper reports on a unit.
+    case unitProgress(VRID)
   }
 
   /// - Parameters:
@@ -124,8 +129,25 @@ package struct Host: Sendable {
     startsAgain = false
     isFrozen = false
     inbox = []
+    waitingCommands = []
     watched = []
     envelopeFilter = nil
+  }
+
+  /// Whether vipd got SIGTERM, even if it still waits for its units.
+  var isTerminating: Bool {
+    for case .terminate in waitingCommands { return true }
+    return isStopping
+  }
+
+  /// The virtual routers whose units must stop before the daemon passes a command on to the node.
+  func unitsToStop(before command: Input) -> [VRID] {
+    let running = units.filter(\.value.progress.mustStop).keys.sorted()
+    switch command {
+    case .terminate, .drain(.some): return running
+    case .reload: return running.filter { vrid in !configurations.contains { $0.vrid == vrid } }
+    default: return []
+    }
   }
 
   /// vipd, before it starts.

@@ -8,12 +8,15 @@ public struct SimulatedCluster: Sendable, Hashable {
   public var nodes: [Node]
   /// Hosts that use the virtual addresses, but not VRRP.
   public var clients: [String]
+  /// The virtual routers that have a unit on each node.
+  public var units: [VRID: UnitTimes]
 
   /// - Parameters:
   ///   - nodes: at least one. The names of all nodes and clients are different.
-  public init(nodes: [Node], clients: [String] = []) {
+  public init(nodes: [Node], clients: [String] = [], units: [VRID: UnitTimes] = [:]) {
     self.nodes = nodes
     self.clients = clients
+    self.units = units
   }
 
   public struct Node: Sendable, Hashable {

@@ -14,6 +14,9 @@ extension Simulation {
     }.map(\.name)
   }
 
+  /// The hosts that have a virtual address, whoever has added it, and whether clients can reach it or not.
+  package func kernels(with address: IPAddress) -> [String] { hosts.filter { $0.holds(address) }.map(\.name) }
+
   /// The thread for addresses reads the kernel's links and addresses.
   mutating func look(on node: Int) {
     guard !hosts[node].isReconcilerHanging, hosts[node].vipd != nil else { return }

@@ -1,5 +1,5 @@
 // A whole cluster in virtual time. Every node is a `Node`, as in the daemon, and every message is encoded and decoded. Only the
-// kernels and the network are simulated. The same cluster, events, and seed always give exactly the same run.
+// kernels, the network, and the units are simulated. The same cluster, events, and seed always give exactly the same run.
 
 import Failover
 import NetworkTypes
@@ -34,6 +34,8 @@ public struct Simulation: Sendable {
 
   /// Time from the start of vipd to the first results of its trackers.
   static let firstCheckDelay: Duration = .milliseconds(10)
+  /// How long the helper lets units run after a lease that vipd has not renewed.
+  private static let helperGrace: Duration = .milliseconds(500)
 
   /// A cluster in which nothing runs yet.
   /// - Parameter random: the source of all random numbers in the run.
@@ -43,7 +45,10 @@ public struct Simulation: Sendable {
     hosts = cluster.nodes.enumerated().map { Host($1, number: $0, networks: networks.names) }
     clients = cluster.clients.map { Client(name: $0) }
     self.random = random
-    for index in hosts.indices { learnAddresses(of: index) }
+    for index in hosts.indices {
+      hosts[index].units = cluster.units.mapValues(SimulatedUnit.init)
+      learnAddresses(of: index)
+    }
   }
 
   /// Schedules an event, which must not be in the past. Events at the same time happen in the order in which they were scheduled.
@@ -127,6 +132,12 @@ extension Simulation {
       deliver(.tracker(tracker, isUp: hosts[node].trackers[tracker] ?? true), to: node)
     case .leaseEnd(let vrid, let node):
       checkLease(vrid, on: node)
+    case .unitDeadline(let vrid, let node):
+      changeUnit(vrid, on: node) { _ in }
+    case .heartbeat(let node):
+      if !hosts[node].isFrozen { changeUnits(on: node) { $0.vipdThawed() } }
+    case .unitReport(let vrid, let node):
+      deliver(.unitProgress(vrid), to: node)
     case .attack(let interface):
       var attacker = attacker
       attacker?.attack(&self, on: interface)
@@ -137,13 +148,14 @@ extension Simulation {
   private mutating func happen(_ incident: ExternalEvent, on interface: Int) {
     switch incident {
     case .start(let name): start(networks.number(of: name))
-    case .crash(let name): hosts[networks.number(of: name)].losePower()
-    case .kill(let name): hosts[networks.number(of: name)].loseProcess()
+    case .crash(let name): crash(networks.number(of: name))
+    case .kill(let name): endProcess(on: networks.number(of: name))
+    case .units(let name, let event): changeUnits(on: networks.number(of: name)) { [now] in $0.handle(event, at: now) }
     case .stop(let name): deliver(.terminate, to: networks.number(of: name))
     case .drain(let name, let isForced): deliver(.drain(Drain(isForced: isForced)), to: networks.number(of: name))
     case .move(let name, let successor): deliver(.move(to: successor), to: networks.number(of: name))
     case .resume(let name): deliver(.drain(nil), to: networks.number(of: name))
-    case .freeze(let name): hosts[networks.number(of: name)].isFrozen = true
+    case .freeze(let name): freeze(networks.number(of: name))
     case .thaw(let name): thaw(networks.number(of: name))
     case .stall(let name, let duration): hosts[networks.number(of: name)].stalledUntil = now + duration
     case .delay(let name, let duration): networks.segments[interface - 1].delayFrames(of: name, until: now + duration)
@@ -188,7 +200,7 @@ extension Simulation {
   private mutating func start(_ node: Int) {
     hosts[node].hasPower = true
     guard hosts[node].vipd == nil else {
-      hosts[node].startsAgain = hosts[node].isStopping
+      hosts[node].startsAgain = hosts[node].isTerminating
       return
     }
     let vipd = hosts[node].makeNode()
@@ -203,11 +215,34 @@ extension Simulation {
     }
   }
 
+  private mutating func crash(_ node: Int) {
+    endProcess(on: node)
+    hosts[node].losePower()
+    changeUnits(on: node) { $0.losePower() }
+  }
+
+  private mutating func endProcess(on node: Int) {
+    for vrid in hosts[node].units.keys.sorted() {
+      let leaseEnd = now + (hosts[node].vipd?.routers[vrid]?.configuration.lease ?? .zero) + Self.helperGrace
+      changeUnit(vrid, on: node) { $0.vipdEnded(leaseEnd: leaseEnd) }
+    }
+    hosts[node].loseProcess()
+  }
+
+  private mutating func freeze(_ node: Int) {
+    hosts[node].isFrozen = true
+    for configuration in hosts[node].vipd?.configurations ?? [] {
+      let timeout = now + max(configuration.lease ?? .zero, configuration.provisionalTime) + Self.helperGrace
+      changeUnit(configuration.vrid, on: node) { $0.vipdFroze(timeout: timeout) }
+    }
+  }
+
   /// The inputs that waited are processed first, in order. Deadlines at the same time come after them.
   private mutating func thaw(_ node: Int) {
     hosts[node].isFrozen = false
     for input in hosts[node].inbox { lineUp(input, for: node) }
     hosts[node].inbox = []
+    if !hosts[node].units.isEmpty { queue.add(.heartbeat(node: node), at: now + .milliseconds(10)) }
   }
 
   private mutating func lineUp(_ input: Host.Input, for node: Int) {
@@ -236,7 +271,13 @@ extension Simulation {
 
   private mutating func hand(_ input: Host.Input, to node: Int) {
     guard hosts[node].hasPower, hosts[node].vipd != nil else { return }
-    if hosts[node].isFrozen { hosts[node].inbox.append(input) } else { take(input, on: node) }
+    guard !hosts[node].isFrozen else { return hosts[node].inbox.append(input) }
+    switch input {
+    case .drain, .reload, .terminate:
+      hosts[node].waitingCommands.append(input)
+      runCommands(on: node)
+    default: take(input, on: node)
+    }
   }
 
   private mutating func take(_ input: Host.Input, on node: Int) {
@@ -273,6 +314,10 @@ extension Simulation {
       trace.append(.noticed(name, .stopped))
       hosts[node].isStopping = true
       handle(.stop, on: node)
+    case .unitProgress(let vrid):
+      guard let progress = hosts[node].units[vrid]?.progress else { return }
+      handle(.followers(vrid, progress), on: node)
+      runCommands(on: node)
     }
   }
 
@@ -307,13 +352,13 @@ extension Simulation {
     if hasChanged { look(on: node) }
     if directives.contains(where: \.isJoin) { handle(.notJoined([:]), on: node) }
     if directives.contains(.countTraffic) { handle(.traffic(traffic(of: node)), on: node) }
-    // Programs and units take no time.
+    // Without a unit, a quorum has nothing to wait for.
     for case .transition(_, let configuration) in directives where configuration.majority != nil {
-      handle(.followers(configuration.vrid, .none), on: node)
+      if hosts[node].units[configuration.vrid] == nil { handle(.followers(configuration.vrid, .none), on: node) }
     }
     guard hosts[node].isStopping, hosts[node].vipd?.hasStopped ?? true else { return }
     let startsAgain = hosts[node].startsAgain
-    hosts[node].loseProcess()
+    endProcess(on: node)
     if startsAgain { start(node) }
   }
 
@@ -346,12 +391,56 @@ extension Simulation {
       trace.append(.transition(hosts[node].name, configuration.vrid, transition))
     case .follow(let transition, let configuration):
       trace.append(.followed(hosts[node].name, configuration.vrid, transition.to))
+      changeUnit(configuration.vrid, on: node) { $0.follow(isHolder: transition.to == .active) }
+      // Also if nothing has changed: the node forgets the progress with its role.
+      if hosts[node].units[configuration.vrid] != nil {
+        queue.add(.unitReport(configuration.vrid, node: node), at: now)
+      }
+    case .stopUnits(let vrid): stopUnit(vrid, on: node)
     case .repeatPrograms(let vrid, _): trace.append(.followed(hosts[node].name, vrid, .active))
     case .connections(.holdBackResets(let addresses, let end)):
       trace.append(.holdsBackResets(hosts[node].name, addresses, until: end))
     case .join, .countTraffic,  // `handle` reports the result after all directives.
-      .filter, .connections, .membersChanged, .stopUnits, .log, .publish:
+      .filter, .connections, .membersChanged, .log, .publish:
       break  // The simulation has no connections, routes, programs, or logs.
+    }
+  }
+}
+
+// MARK: - Units
+
+extension Simulation {
+  /// Passes the waiting commands on to the node, up to the first one for which units must still stop.
+  private mutating func runCommands(on node: Int) {
+    while let command = hosts[node].waitingCommands.first {
+      for vrid in hosts[node].unitsToStop(before: command) { stopUnit(vrid, on: node) }
+      guard hosts[node].unitsToStop(before: command).isEmpty else { return }
+      take(hosts[node].waitingCommands.removeFirst(), on: node)
+    }
+  }
+
+  private mutating func stopUnit(_ vrid: VRID, on node: Int) {
+    let interval = hosts[node].vipd?.routers[vrid]?.configuration.interval.duration ?? .zero
+    // A vipd that is stopping never starts its units again.
+    let patience = hosts[node].isTerminating ? .seconds(3600) : interval * 2 + .seconds(3)
+    changeUnit(vrid, on: node) { [now] in $0.stopForHandover(patience: patience, at: now) }
+  }
+
+  private mutating func changeUnits(on node: Int, _ change: (inout SimulatedUnit) -> Void) {
+    for vrid in hosts[node].units.keys.sorted() { changeUnit(vrid, on: node, change) }
+  }
+
+  /// Changes a unit, lets it act, and schedules what follows. Does nothing if the virtual router has no unit.
+  private mutating func changeUnit(_ vrid: VRID, on node: Int, _ change: (inout SimulatedUnit) -> Void) {
+    guard let old = hosts[node].units[vrid] else { return }
+    var unit = old
+    change(&unit)
+    unit.advance(to: now)
+    hosts[node].units[vrid] = unit
+    if unit.state != old.state { trace.append(.unit(hosts[node].name, vrid, unit.state)) }
+    if unit.progress != old.progress { queue.add(.unitReport(vrid, node: node), at: now) }
+    if let deadline = unit.deadline, deadline != old.deadline {
+      queue.add(.unitDeadline(vrid, node: node), at: deadline)
     }
   }
 }

@@ -23,6 +23,9 @@ public struct SplitMix64: RandomNumberGenerator, Sendable, Hashable {
     return Int(truncatingIfNeeded: next().multipliedFullWidth(by: UInt64(bound)).high)
   }
 
+  /// One of the elements, of which there must be at least one.
+  public mutating func one<Element>(of elements: [Element]) -> Element { elements[below(elements.count)] }
+
   /// True with this probability. Uses no random number if the result is certain, so that a clean network does not change the
   /// sequence.
   public mutating func happens(perMille: Int) -> Bool {

@@ -29,6 +29,8 @@ public enum TraceEvent: Sendable, Hashable {
   case transition(String, VRID, Transition)
   /// The node's programs run for this role.
   case followed(String, VRID, StateName)
+  /// The node's unit for this virtual router has a new state.
+  case unit(String, VRID, UnitState)
   /// Until then, the node's kernel refuses no connection that it does not know.
   case holdsBackResets(String, [IPAddress], until: Instant)
   case installed(String, VRID, [VirtualAddress])

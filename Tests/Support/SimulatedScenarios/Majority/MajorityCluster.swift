@@ -107,8 +107,9 @@ extension MajorityCluster {
     cluster.play([.heal, .quality(LinkQuality())] + repairs, for: .seconds(12))
     // A vipd that was frozen has stopped only now.
     let files = (1...count).map { cluster.reload($0, with: Array(1...count)) }
-    cluster.play(files + repairs + cluster.names.map(ExternalEvent.resume), for: .seconds(6))
-    cluster.play([], for: .seconds(3))
+    cluster.play(files + repairs + cluster.names.map(ExternalEvent.resume), for: .seconds(5))
+    if cluster.holders.count != 1 { cluster.violation = cluster.violation ?? "no holder 5 s after the last fault" }
+    cluster.play([], for: .seconds(4))
     if cluster.gap > .milliseconds(200) {
       cluster.violation = cluster.violation ?? "no holder for \(cluster.gap) in the end"
     }
