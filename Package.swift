@@ -50,7 +50,8 @@ func tests(_ name: String, in path: String? = nil, _ dependencies: [Target.Depen
   -> Target
 {
   .testTarget(
-    name: name, dependencies: dependencies + ["Repository"], path: path ?? "Tests/Unit/\(name)", exclude: exclude,
+    name: name, dependencies: dependencies + ["Repository", "TestTraits"], path: path ?? "Tests/Unit/\(name)",
+    exclude: exclude,
     swiftSettings: strict)
 }
 
@@ -191,6 +192,10 @@ let package = Package(
       ["VRRP", "Failover", "NetworkTypes", "Configuration", "Daemon", "ControlAPI", "TextOutput", logging],
       exclude: ["Corpus"]),
     module("Tests/Support/Repository"),
+    // What a test needs, and when it may run. It is a test target, because only those can import Testing.
+    .testTarget(
+      name: "TestTraits", dependencies: ["Testbed", "HostTools", "NetworkTypes"], path: "Tests/Support/TestTraits",
+      swiftSettings: strict),
     // System calls that only tests need.
     .target(name: "CTestTools", path: "Tests/Support/CTestTools"),
     // A clock that a test can set for one process alone.
@@ -201,8 +206,7 @@ let package = Package(
       "Tests/Tools/rehearse",
       ["Testbed", "Plan", "Configuration", "ControlAPI", "Repository", "CLinux", argumentParser] + support),
     program("Tests/Tools/stub", ["Testbed"], linker: standalone),
-    program(
-      "Tests/Tools/benchmark", ["Testbed", "ControlAPI", "Simulator", argumentParser] + support, exclude: ["run"]),
+    program("Tests/Tools/benchmark", ["Testbed", "ControlAPI", argumentParser] + support, exclude: ["run"]),
     program("Tests/Tools/explore", ["SimulatedScenarios", "Simulator", "CLinux"], exclude: ["run"]),
     program("Tests/Tools/draw", ["Testbed"]),
     // For `swift build --target programs`.

@@ -19,7 +19,7 @@ jobs:
       - uses: actions/checkout@v4
       # The checkout belongs to another user than the container's root.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: Tests/run
+      - run: .ci/run
 
   build:
     if: github.ref_type == 'tag'

@@ -40,10 +40,6 @@ struct BootedHost: Sendable {
         done
         # A group has no time for SCHED_RR of its own where the kernel counts that.
         [ ! -e "$hierarchy\(group)/cpu.rt_runtime_us" ] || echo 100000 >"$hierarchy\(group)/cpu.rt_runtime_us"
-        # Linux would give the whole host as much CPU time as each single program of the other tests, and a restart of vipd
-        # could then outlast its lease. The commands that a test runs in the host are not in this group.
-        # With version 2 of control groups, the other tests usually share one group, so the host has enough.
-        [ ! -e "$hierarchy\(group)/cpu.shares" ] || echo 8192 >"$hierarchy\(group)/cpu.shares"
         echo $$ >"$hierarchy\(group)/cgroup.procs"
       done
       export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network

@@ -5,14 +5,14 @@ import ControlAPI
 import FoundationEssentials
 import Glibc
 import Repository
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
 
-@Suite("Three booted hosts with the package")
+@Suite("Three booted hosts with the package", .integration(.packages))
 struct BootedHostsTests {
   private static let address = "10.0.10.39"
-  /// The interval gives a lease of 11 s, in which a slow machine can restart vipd too.
   private static let file = """
     cluster: hosts
     nodes:
@@ -22,7 +22,7 @@ struct BootedHostsTests {
     trackers:
       service: {unit: web.service}
     virtual_routers:
-      - {name: ingress, vrid: 12, addresses: [10.0.10.39/24], interval: 4s, track: [service], connections: keep}
+      - {name: ingress, vrid: 12, addresses: [10.0.10.39/24], track: [service], connections: keep}
     control: {listen: "127.0.0.1:9112"}
 
     """

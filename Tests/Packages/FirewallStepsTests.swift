@@ -3,10 +3,11 @@
 import ControlAPI
 import FoundationEssentials
 import Repository
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("The tutorials' firewall steps")
+@Suite("The tutorials' firewall steps", .integration(.packages))
 struct FirewallStepsTests {
   private struct Firewall {
     /// The program in the tutorials' commands.

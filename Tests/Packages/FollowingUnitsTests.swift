@@ -1,18 +1,18 @@
 // A mount and a service follow the address on two hosts that run systemd.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
 
-@Suite("Units that follow the address")
+@Suite("Units that follow the address", .integration(.packages))
 struct FollowingUnitsTests {
-  /// The interval gives a lease of 11 s, in which a slow machine can restart vipd too.
   private static let files = [
     "/etc/vipd/vipd.yaml": """
     cluster: hosts
     nodes: [{name: n1, address: 10.0.10.31}, {name: n2, address: 10.0.10.32}]
-    virtual_routers: [{name: db, vrid: 12, addresses: [10.0.10.39/24], interval: 4s, timeout: 5m, units: [srv-data.mount, db.service]}]
+    virtual_routers: [{name: db, vrid: 12, addresses: [10.0.10.39/24], timeout: 5m, units: [srv-data.mount, db.service]}]
     """,
     "/etc/systemd/system/srv-data.mount": "[Mount]\nWhat=tmpfs\nWhere=/srv/data\nType=tmpfs",
     // It stops slowly, and records whether it still has its disk and the address then.

@@ -2,10 +2,11 @@
 
 import Glibc
 import Repository
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("Packages")
+@Suite("Packages", .integration(.packages))
 struct PackageContentsTests {
   /// The files that every host gets.
   private static let files = [

@@ -1,5 +1,5 @@
-// The packages of `Packaging/scripts/deb` and `Packaging/scripts/rpm`, and the system that hosts boot. `Tests/run` builds them before it runs
-// these tests.
+// The packages of `Packaging/scripts/deb` and `Packaging/scripts/rpm`, and the system that hosts boot.
+// `Tests/run integration` builds them before it runs these tests.
 
 import Glibc
 import Repository

@@ -1,16 +1,17 @@
 // The Ansible playbook of the examples, on two booted hosts.
 
 import Repository
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("The Ansible playbook")
+@Suite("The Ansible playbook", .integration(.packages))
 struct PlaybookTests {
   private static func file(addresses: String) -> String {
     """
     cluster: played
     nodes: [{name: n1, address: 10.0.10.31}, {name: n2, address: 10.0.10.32}]
-    virtual_routers: [{name: ingress, vrid: 12, addresses: [\(addresses)], interval: 2s}]
+    virtual_routers: [{name: ingress, vrid: 12, addresses: [\(addresses)]}]
 
     """
   }

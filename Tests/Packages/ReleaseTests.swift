@@ -1,24 +1,25 @@
 // The way from a tag to the files of a release: the workflow, `Packaging/scripts/artifacts`, and the Dockerfile, with a real Docker.
 //
 // Swift's images cannot be downloaded here, and a build in them takes ten minutes. So the base image is busybox, and the scripts that
-// the Dockerfile runs copy what `Tests/run` has made with the real ones.
+// the Dockerfile runs copy what `Tests/run integration` has made with the real ones.
 
 import FoundationEssentials
 import Repository
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("Releases")
+@Suite("Releases", .integration(.packages))
 struct ReleaseTests {
   private static func text(of path: String) throws -> String {
     try String(contentsOfFile: "\(Repository.root)/\(path)", encoding: .utf8)
   }
 
-  @Test("The workflow runs the README's test command, and builds for the Dockerfile's distributions")
+  @Test("The workflow runs all tests, and builds for the Dockerfile's distributions")
   func workflow() throws {
     let workflow = try Self.text(of: ".github/workflows/ci.yml")
     let programs = workflow.matches(of: /- run: (\S+)/).map(\.output.1)
-    #expect(programs == ["git", "Tests/run", "Packaging/scripts/artifacts", "Packaging/scripts/artifacts", "gh"])
+    #expect(programs == ["git", ".ci/run", "Packaging/scripts/artifacts", "Packaging/scripts/artifacts", "gh"])
     let dockerfile = try Self.text(of: "Packaging/docker/Dockerfile")
     let artifacts = try #require(workflow.firstMatch(of: /artifact: \[image, (.+)\]/)).output.1.split(separator: ", ")
     #expect(artifacts.filter { !dockerfile.contains(" \($0) (") } == [])

@@ -1,6 +1,7 @@
 // vipctl on a node of a real cluster, with the commands that an admin uses during an outage.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
@@ -13,7 +14,7 @@ struct CommandTests {
     try await Cluster.with(file, daemons: false) { cluster in
       // The processes must run before the daemons start, because those search again only after a second.
       let docker = try cluster.testbed.nodes.map { try $0.startProcess(named: "dockerd") }
-      try await cluster.startAll()
+      try cluster.startAll()
       try await cluster.allNodesAreHealthy()
       try await cluster.holder(is: "n1")
       try await body(cluster, docker[0])

@@ -1,5 +1,6 @@
 // Causes each problem that `vipctl doctor` can find, does what it says, and checks that the problem is gone.
 
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
@@ -35,7 +36,7 @@ struct DoctorTests {
 
   // MARK: Host
 
-  @Test("Missing privileges")
+  @Test("Missing privileges", .integration(.tools))
   func privileges() async throws {
     try await beforeSetUp { doctor, arguments in
       let nobody = ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups"]
@@ -80,7 +81,7 @@ struct DoctorTests {
   }
 
   @Test(
-    "A firewall",
+    "A firewall", .integration(.tools),
     arguments: [
       ("n2", "nft 'add table inet f; add chain inet f in {type filter hook input priority 0; policy drop;}'"),
       (
@@ -99,7 +100,7 @@ struct DoctorTests {
     try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
       let made = try cluster[node].run("sh", ["-c", rules])
       try #require(made.status.isSuccess, "\(made.output)")
-      try await cluster.startAll()
+      try cluster.startAll()
       let words = node == "n1" ? "cannot send advertisements" : "advertisements of n1 reach this host"
       try await cluster.doctor.cure("firewall", on: node, saying: words)
       try await cluster.wait(until: "n2 receives n1's advertisements") {

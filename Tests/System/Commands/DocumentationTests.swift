@@ -3,13 +3,14 @@
 
 import FoundationEssentials
 import Repository
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("The documentation", .runsClustersForMinutes)
+@Suite("The documentation")
 struct DocumentationTests {
   @Test(
-    "Each command that a page shows does what the page says",
+    "Each command that a page shows does what the page says", .integration(.pages), .runsClusters,
     arguments: try DocumentationPage.all().filter { page in !page.commands.isEmpty })
   func commands(_ page: DocumentationPage) async throws {
     let environment = try #require(page.environment.flatMap(PageReader.Environment.init))

@@ -1,11 +1,12 @@
 // The live page in a real browser: what a person sees during a failover.
 
 import FoundationEssentials
+import TestTraits
 import Testbed
 import Testing
 
 @Suite(
-  "The live page", .runsClusters, .printsDaemonLogs,
+  "The live page", .integration(.browser), .runsClusters, .printsDaemonLogs,
   .disabled(if: Browser.isUnavailable, "Ubuntu has browsers only as snaps"))
 struct LivePageTests {
   private static let layout = {
@@ -36,7 +37,7 @@ struct LivePageTests {
     #expect(try !browser.text().contains("`"))
   }
 
-  /// For the documentation: `VIPD_SCREENSHOTS=Packaging/Documentation/pictures Tests/run LivePageTests`.
+  /// For the documentation: `VIPD_SCREENSHOTS=Packaging/Documentation/pictures Tests/run integration browser`.
   private let screenshots = ProcessInfo.processInfo.environment["VIPD_SCREENSHOTS"]
 
   private func record(_ name: String, _ browser: Browser) throws {
@@ -138,7 +139,7 @@ struct LivePageTests {
     try await Cluster.with(file, services: false, daemons: false) { cluster in
       var proxies: [NodeProcess] = []
       for node in cluster.testbed.nodes { proxies.append(try await node.startHTTPService()) }
-      try await cluster.startAll()
+      try cluster.startAll()
       try await cluster.holder(is: "n1")
       let browser = try await Browser(on: cluster["n1"])
       try browser.open("http://127.0.0.1:9112/")

@@ -2,10 +2,11 @@
 
 import FoundationEssentials
 import Repository
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("Monitoring", .runsClusters, .printsDaemonLogs)
+@Suite("Monitoring", .integration(.tools), .runsClusters, .printsDaemonLogs)
 struct MonitoringTests {
   private static let directory = Repository.root + "/Packaging/monitoring"
 

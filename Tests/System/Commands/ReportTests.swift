@@ -1,5 +1,6 @@
 // Nodes report to each other, so that each one shows the whole cluster: which node is next, and whether it would serve.
 
+import TestTraits
 import Testbed
 import Testing
 
@@ -22,7 +23,7 @@ struct ReportTests {
     ) { cluster in
       var proxies: [NodeProcess] = []
       for node in cluster.testbed.nodes { proxies.append(try await node.startHTTPService()) }
-      try await cluster.startAll()
+      try cluster.startAll()
       try await cluster.holder(is: "n1")
       try await waitForStandby("n2 is next, and ready", in: cluster)
       for proxy in proxies.dropFirst() { proxy.kill() }

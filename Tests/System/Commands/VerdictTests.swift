@@ -2,6 +2,7 @@
 
 import ControlAPI
 import FoundationEssentials
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
@@ -54,7 +55,7 @@ struct VerdictTests {
     try Data(screen.utf8).write(to: URL(filePath: "\(screens)/\(situation).txt"))
   }
 
-  @Test("Each situation reads true, and names the next step")
+  @Test("Each situation reads true, and names the next step", .integration(.browser))
   func situations() async throws {
     try await Cluster.with(text: Self.file, on: Self.layout) { cluster in
       try await cluster.holder(of: "ingress", is: "web1")

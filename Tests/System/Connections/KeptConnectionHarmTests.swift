@@ -3,6 +3,7 @@
 import ControlAPI
 import HostTools
 import NetworkTypes
+import TestTraits
 import Testbed
 import Testing
 
@@ -68,7 +69,7 @@ struct KeptConnectionHarmTests {
     ])
   }
 
-  @Test("Nor do they if the kernel resolves a clash of two forged connections with source NAT")
+  @Test("Nor do they if the kernel resolves a clash of two forged connections with source NAT", .integration(.tools))
   func forgedClash() async throws {
     let requests = [Conversation.port, 80].map { port in
       RawPacket.forged(6, from: Self.inside, to: (Cluster.address, port), isAnswer: false)
@@ -79,7 +80,7 @@ struct KeptConnectionHarmTests {
       requests + answers, rule: "iptables -t nat -A PREROUTING -p tcp --dport 80 -j DNAT --to-destination :7")
   }
 
-  @Test("A firewall that restores packet marks, and depends on them, breaks no connection")
+  @Test("A firewall that restores packet marks, and depends on them, breaks no connection", .integration(.tools))
   func packetMarks() async throws {
     try await ConnectionTests.withCluster { cluster in
       for (node, tool) in [("n1", "iptables"), ("n1", "ip6tables"), ("n2", "iptables"), ("n2", "ip6tables")] {
@@ -172,7 +173,7 @@ struct KeptConnectionHarmTests {
     }
   }
 
-  @Test("A port that is forwarded to another host is not kept, and drain --wait says so")
+  @Test("A port that is forwarded to another host is not kept, and drain --wait says so", .integration(.tools))
   func portForwarding() async throws {
     try await withGateways { cluster in
       try cluster["n1"].perform("iptables -t nat -A PREROUTING -p tcp --dport 7 -j DNAT --to-destination 192.168.50.9")
@@ -187,7 +188,7 @@ struct KeptConnectionHarmTests {
     }
   }
 
-  @Test("drain --wait refuses while a notrack rule hides connections, and they continue")
+  @Test("drain --wait refuses while a notrack rule hides connections, and they continue", .integration(.tools))
   func untracked() async throws {
     try await ConnectionTests.withCluster { cluster in
       for tool in ["iptables", "ip6tables"] {

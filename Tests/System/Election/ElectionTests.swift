@@ -1,5 +1,6 @@
 // Which node holds the address in a healthy cluster, and the daemons' status.
 
+import TestTraits
 import Testbed
 import Testing
 

@@ -1,30 +1,38 @@
-// Runs each row of the fault table once. The address must move to the right node and back. `Tests/Tools/benchmark/run --fault-cases N`
-// measures how long that takes.
+// Runs each row of the fault table once. The address must move to the right node and back.
 
+import TestTraits
 import Testbed
 import Testing
 
+private let restarts: [FaultCase] = [.killAndRestart, .upgrade]
+
 @Suite("The fault table", .runsClusters)
 struct FaultTableTests {
-  /// For `killAndRestart`, the lease must last longer than a restart takes. With an interval of 2 s it lasts for 5 s.
-  private func candidate(for faultCase: FaultCase) -> Candidate {
-    let milliseconds = faultCase == .killAndRestart ? 2000 : 500
-    var file = ClusterFile(interval: "\(milliseconds)ms")
-    // The priorities are far apart, so that n3 does not take over before n2 on a busy machine.
-    file.priorities = [250, 200, 50]
-    return Candidate.vipd(file: file.text(for: .lan()), interval: .milliseconds(milliseconds))
-  }
+  @Test(
+    "Each fault moves the address the expected number of times, there and back",
+    arguments: FaultCase.allCases.filter { !restarts.contains($0) })
+  func row(_ faultCase: FaultCase) async throws { try await expectMoves(of: faultCase) }
+}
 
-  @Test("Each fault moves the address the expected number of times, there and back", arguments: FaultCase.allCases)
-  func row(_ faultCase: FaultCase) async throws {
-    let cluster = try await FaultTestCluster(candidate(for: faultCase))
-    defer { cluster.close() }
-    do {
-      let moves = try await cluster.run(faultCase).moves
-      #expect(moves == faultCase.expectedMoves, "\(cluster.logs)")
-    } catch {
-      Issue.record(error, "\(cluster.logs)")
-    }
+/// A restart must be over before a standby takes over. A dozen other clusters on the same cores can delay it for
+/// longer than that, so these rows have the machine to themselves.
+@Suite("The restarts of the fault table", .needsRoot, .usesRealTime, .serialized)
+struct FaultTableRestartTests {
+  @Test("A restart moves no address", arguments: restarts)
+  func row(_ faultCase: FaultCase) async throws { try await expectMoves(of: faultCase) }
+}
+
+private func expectMoves(of faultCase: FaultCase) async throws {
+  var file = ClusterFile(interval: "500ms")
+  // The priorities are far apart, so that n3 does not take over before n2 on a busy machine.
+  file.priorities = [250, 200, 50]
+  let cluster = try await FaultTestCluster(file: file.text(for: .lan()), interval: .milliseconds(500))
+  defer { cluster.close() }
+  do {
+    let moves = try await cluster.run(faultCase)
+    #expect(moves == faultCase.expectedMoves, "\(cluster.logs)")
+  } catch {
+    Issue.record(error, "\(cluster.logs)")
   }
 }
 

@@ -2,6 +2,7 @@
 // faults take only seconds.
 
 import Glibc
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
@@ -16,7 +17,7 @@ struct FitnessTests {
     try await Cluster.with(ClusterFile(trackers: ["engine": tracker], more: more), daemons: false) { cluster in
       var engines: [NodeProcess] = []
       for node in cluster.testbed.nodes { engines.append(try await node.startEngine()) }
-      try await cluster.startAll()
+      try cluster.startAll()
       try await cluster.allNodesAreHealthy()
       try await cluster.holder(is: "n1")
       try await body(cluster, engines)
@@ -133,7 +134,7 @@ struct FitnessTests {
         try node.write("", toRun: "in-service")
         try node.write("0\n", toRun: "load")
       }
-      try await cluster.startAll()
+      try cluster.startAll()
       try await cluster.allNodesAreHealthy()
       try await cluster.holder(is: "n1")
 

@@ -1,5 +1,6 @@
 // The holder's host dies. The next node takes over after Active_Down_Interval. RFC 9568 §6.1
 
+import TestTraits
 import Testbed
 import Testing
 

@@ -1,11 +1,14 @@
 // What else happens on a host must not cost vipd its addresses: a disk that hangs, files that others empty, too few descriptors.
 
+import TestTraits
 import Testbed
 import Testing
 
 @Suite("A host in trouble", .runsClusters, .printsDaemonLogs)
 struct HostTroubleTests {
-  @Test("The address stays if the disk with vipd's files and its log hangs, and if another program empties these files")
+  @Test(
+    "The address stays if the disk with vipd's files and its log hangs, and if another program empties these files",
+    .integration(.tools))
   func disk() async throws {
     try await Cluster.with(ClusterFile(), daemons: false) { cluster in
       let node = cluster["n1"]

@@ -1,6 +1,7 @@
 // Planned moves, while a client opens a thousand connections per second.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 
@@ -18,6 +19,18 @@ struct PlannedMoveTests {
         try await client.waitForAnswer(from: "n1", for: .milliseconds(50))
       }
       #expect(client.stop().failures == [:])
+    }
+  }
+
+  @Test("With a default file, a drain, a resume, and a stop break only the requests that are under way")
+  func defaultFile() async throws {
+    var file = ClusterFile()
+    file.priorities = nil
+    try await Cluster.with(file) { cluster in
+      try await cluster.holder(is: "n1")
+      try await cluster.expectMove(losesNothing: true) { try cluster.command("drain", on: "n1") }
+      try await cluster.expectMove(from: "n2", to: "n1", losesNothing: true) { try cluster.command("resume", on: "n1") }
+      try await cluster.expectMove(losesNothing: true) { try await cluster.stop("n1") }
     }
   }
 

@@ -1,6 +1,7 @@
 // There must be exactly one holder, even if the holder's vipd fails or another program removes its address.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 

@@ -1,5 +1,6 @@
 // Two holders that could not receive each other's advertisements, and what happens when they can.
 
+import TestTraits
 import Testbed
 import Testing
 import TextOutput

@@ -2,6 +2,7 @@
 // does the same at 10 ms.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 

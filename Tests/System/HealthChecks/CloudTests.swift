@@ -1,11 +1,12 @@
 // The recipes of Clouds.md against stubs of the APIs, which are slow and limit the rate, on a routed network that drops forged sources.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
 
-@Suite("Clouds and chat messages", .runsClusters, .printsDaemonLogs)
+@Suite("Clouds and chat messages", .integration(.tools), .runsClusters, .printsDaemonLogs)
 struct CloudTests {
   private static let address = "203.0.113.9"
 

@@ -1,6 +1,7 @@
 // The proxy's container ends: Docker stops it, or it dies.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 

@@ -2,6 +2,7 @@
 
 import ControlAPI
 import NetworkTypes
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
@@ -34,7 +35,7 @@ struct DatabaseTests {
     }
   }
 
-  @Test("With Patroni, a switchover, a partition, and a death lose no acknowledged write", .runsClustersForMinutes)
+  @Test("With Patroni, a switchover, a partition, and a death lose no acknowledged write", .integration(.patroni))
   func patroni() async throws {
     let hosts = TestbedLayout(
       nodes: (1...3).map { .init("db\($0)", [.init(addresses: ["192.168.20.3\($0)/24"])]) },

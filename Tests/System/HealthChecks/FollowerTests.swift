@@ -1,6 +1,7 @@
 // What follows the address, with real daemons: programs that fail, are slow, or are overtaken; routes; and helpers that die or hang.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 

@@ -3,10 +3,11 @@
 import ControlAPI
 import Glibc
 import Repository
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("nginx through the virtual address", .runsClusters, .printsDaemonLogs)
+@Suite("nginx through the virtual address", .integration(.tools), .runsClusters, .printsDaemonLogs)
 struct NginxTests {
   private func startNginx(on node: TestbedNode) throws -> NodeProcess {
     // All files that nginx writes are in the node's own /run, because the nodes share the rest of this machine's file system.

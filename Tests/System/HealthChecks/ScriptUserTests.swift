@@ -2,6 +2,7 @@
 
 import ControlAPI
 import HostTools
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
@@ -51,7 +52,9 @@ struct ScriptUserTests {
     }
   }
 
-  @Test("A root script that another user can change is refused in each form, at each run, and by doctor too")
+  @Test(
+    "A root script that another user can change is refused in each form, at each run, and by doctor too",
+    .integration(.tools))
   func refusals() async throws {
     let trackers: KeyValuePairs = [
       "argument": "script: [/bin/sh, /run/owned], root: true",

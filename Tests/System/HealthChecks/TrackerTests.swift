@@ -1,6 +1,7 @@
 // Trackers for processes, scripts, and files, and the priorities that follow from their weights.
 
 import Glibc
+import TestTraits
 import Testbed
 import Testing
 

@@ -1,10 +1,11 @@
 // FRR's vrrpd as a peer, as holder and as Backup: VRRPv3 with multicast, both families.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("FRR as a peer", .runsClustersForMinutes, .printsDaemonLogs)
+@Suite("FRR as a peer", .integration(.frr), .runsClusters, .printsDaemonLogs)
 struct FRRTests {
   private static let addresses = ["10.0.10.39/24", "fe80::39/64", "fd10::39/64"]
   /// FRR runs on n2 and needs a priority of its own.

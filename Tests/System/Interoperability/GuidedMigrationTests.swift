@@ -4,6 +4,7 @@
 import FoundationEssentials
 import HostTools
 import NetworkTypes
+import TestTraits
 import Testbed
 import Testing
 

@@ -2,6 +2,7 @@
 // report the difference and name the other node.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 import TextOutput

@@ -4,6 +4,7 @@
 import ControlAPI
 import Glibc
 import Repository
+import TestTraits
 import Testbed
 import Testing
 
@@ -34,7 +35,7 @@ struct PublishedConfigurationTests {
     try await Cluster.with(text: text, on: Self.layout, daemons: false) { cluster in
       let docker = try cluster.testbed.nodes.map { try $0.startProcess(named: "dockerd") }
       let traefik = try cluster.testbed.nodes.map { try $0.startProcess(named: "traefik") }
-      try await cluster.startAll()
+      try cluster.startAll()
       try await cluster.allNodesAreHealthy()
       try await cluster.holder(is: "swarm1")
       try await body(cluster, docker[0], traefik[0])

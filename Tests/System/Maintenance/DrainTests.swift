@@ -1,5 +1,6 @@
 // A node that is drained for maintenance and then resumed.
 
+import TestTraits
 import Testbed
 import Testing
 

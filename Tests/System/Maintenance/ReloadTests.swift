@@ -3,6 +3,7 @@
 import ControlAPI
 import Glibc
 import NetworkTypes
+import TestTraits
 import Testbed
 import Testing
 import TextOutput

@@ -1,5 +1,6 @@
 // A planned restart, as for an upgrade: vipd ends without a release, and the next one continues within the lease.
 
+import TestTraits
 import Testbed
 import Testing
 

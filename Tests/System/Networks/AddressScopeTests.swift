@@ -1,5 +1,6 @@
 // Addresses whose meaning depends on their interface: a node's own one on lo, and the same link-local one on several networks.
 
+import TestTraits
 import Testbed
 import Testing
 import TextOutput

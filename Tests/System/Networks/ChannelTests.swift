@@ -1,6 +1,7 @@
 // The channel between nodes on real kernels: each carrier alone, neither of them, and hosts that are not members.
 
 import NetworkTypes
+import TestTraits
 import Testbed
 import Testing
 
@@ -96,7 +97,7 @@ struct ChannelTests {
         """
       let user = try cluster["n1"].spawn("setpriv", ["--reuid=65534", "perl", "-e", squatter])
       try await cluster.wait(until: "the user has the ports") { try cluster["n1"].listens(on: 9112) }
-      try await cluster.startAll()
+      try cluster.startAll()
       try await cluster.holder(is: "n1")
       try await cluster.wait(until: "n2 knows the cause") {
         try cluster.status("n2").summary?.problems.map(\.description).contains { text in
@@ -163,7 +164,9 @@ struct ChannelTests {
     }
   }
 
-  @Test("A flood of frames that were copied on the public network costs little CPU time, and moves nothing")
+  @Test(
+    "A flood of frames that were copied on the public network costs little CPU time, and moves nothing",
+    .integration(.tools))
   func copiedFlood() async throws {
     try await Cluster.with(text: Self.edgeFile, on: Self.edge, services: false) { cluster in
       try await cluster.holder(is: "n1")

@@ -1,6 +1,7 @@
 // Firewalls and outdated files that make nodes lose advertisements, while the network of the address works. With VRRP alone,
 // there would be two holders until the cause is fixed.
 
+import TestTraits
 import Testbed
 import Testing
 import TextOutput

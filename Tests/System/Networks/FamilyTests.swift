@@ -1,6 +1,7 @@
 // IPv4 and IPv6: all addresses of a virtual router move together, and neighbors are updated immediately.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 
@@ -54,7 +55,9 @@ struct FamilyTests {
 struct AnnouncementTests {
   private static let second = "02:00:00:00:01:00"
 
-  @Test("Gratuitous ARP and Neighbor Advertisements update the cache of a neighbor that sends nothing")
+  @Test(
+    "Gratuitous ARP and Neighbor Advertisements update the cache of a neighbor that sends nothing", .integration(.tools)
+  )
   func neighbours() async throws {
     let file = ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"])
     try await Cluster.with(file) { cluster in

@@ -1,6 +1,7 @@
 // The other forms of VRRP: multicast, and version 2 with and without a password.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 import TextOutput

@@ -1,6 +1,7 @@
 // With a default file, vipd changes nothing on a host except the virtual addresses, and disturbs no other host.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
@@ -23,7 +24,9 @@ struct HostHarmTests {
     }
   }
 
-  @Test("vipd and doctor ask for another node's IPv4 address from their own, so dhcpcd and NetworkManager keep it")
+  @Test(
+    "vipd and doctor ask for another node's IPv4 address from their own, so dhcpcd and NetworkManager keep it",
+    .integration(.tools))
   func ordinaryARPRequests() async throws {
     try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
       let capture = try cluster["n3"].spawn("tcpdump", ["-lnt", "-i", "eth0", "arp dst host 10.0.10.33"])
@@ -39,7 +42,9 @@ struct HostHarmTests {
     }
   }
 
-  @Test("If keepalived on a standby announces the address, the holder announces it again, and keepalived is named")
+  @Test(
+    "If keepalived on a standby announces the address, the holder announces it again, and keepalived is named",
+    .integration(.tools))
   func keepalivedOnAStandby() async throws {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
@@ -113,7 +118,7 @@ struct HostHarmTests {
       let monitors = try hosts.flatMap { host in
         try [host.spawn("nft", ["monitor"]), host.spawn("ip", ["monitor", "rule", "address", "dev", "lo"])]
       }
-      try await cluster.startAll()
+      try cluster.startAll()
       try await cluster.holder(is: "n1")
       let refusal = try cluster["n1"].run(Programs.beside("vipctl"), ["drain", "--wait"])
       #expect(refusal.status == .exited(1) && refusal.output.contains("--wait needs `connections: keep`"), "\(refusal)")

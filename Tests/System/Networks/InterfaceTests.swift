@@ -1,6 +1,7 @@
 // Links and addresses disappear and return. The node stops participating when it must, reports why, and resumes by itself.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 
@@ -8,10 +9,12 @@ import Testing
 struct InterfaceTests {
   /// Waits until the node does not participate, and checks that the reason contains these words.
   private func expectInitialize(_ words: String, on node: String, in cluster: Cluster) async throws {
-    try await cluster.wait(until: "\(node) does not participate") { try cluster.router(on: node).state == .initialize }
-    let router = try cluster.router(on: node)
-    #expect(router.reason.contains(words), "\(router.reason)")
-    #expect(router.activeRouter == nil)
+    // If a renewal of the lease meets the fault first, the kernel's error is the reason for a moment.
+    try await cluster.wait(until: "\(node) does not participate, and says \(words)") {
+      let router = try cluster.router(on: node)
+      return router.state == .initialize && router.reason.contains(words)
+    }
+    #expect(try cluster.router(on: node).activeRouter == nil)
     let health = try cluster[node].ask("/healthz")
     #expect(health.status == 503 && health.text.contains(words), "\(health.text)")
   }
@@ -120,7 +123,7 @@ struct InterfaceTests {
   func missingAddress() async throws {
     try await Cluster.with(ClusterFile(), daemons: false) { cluster in
       try cluster["n1"].deleteAddress("10.0.10.31/24")
-      try await cluster.startAll()
+      try cluster.startAll()
       try await expectInitialize("no interface holds this node's address 10.0.10.31", on: "n1", in: cluster)
       try await cluster.holder(is: "n2")
       try cluster["n1"].require("ip", ["addr", "add", "10.0.10.31/24", "dev", "eth0"])

@@ -3,6 +3,7 @@
 
 import Glibc
 import NetworkTypes
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
@@ -25,7 +26,7 @@ struct NetworkTests {
   func secondNetwork() async throws {
     try await Cluster.with(ClusterFile(addresses: ["10.0.20.39/24"]), services: false, daemons: false) { cluster in
       try run(cluster["n1"], "ip address add 10.0.20.5/24 dev eth0")
-      try await cluster.startAll()
+      try cluster.startAll()
       try await cluster.holder(is: "n1")
       try cluster.testbed.killHost(cluster["n1"])
       try await cluster.holder(is: "n2")

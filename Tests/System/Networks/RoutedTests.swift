@@ -1,11 +1,12 @@
 // The recipe of Routed.md: two nodes in different subnets, each with FRR, and an FRR router between them and the client.
 
+import TestTraits
 import Testbed
 import Testing
 
 @testable import ControlAPI
 
-@Suite("Routed networks", .runsClusters, .printsDaemonLogs)
+@Suite("Routed networks", .integration(.frr), .runsClusters, .printsDaemonLogs)
 struct RoutedTests {
   private static let address = "192.0.2.39"
 

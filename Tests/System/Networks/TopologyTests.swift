@@ -1,5 +1,6 @@
 // Other kinds of clusters: two networks, and two addresses that are both in use.
 
+import TestTraits
 import Testbed
 import Testing
 
@@ -30,7 +31,7 @@ struct TopologyTests {
 
     """
 
-  @Test("VRRP on a private network, the address on a public one")
+  @Test("VRRP on a private network, the address on a public one", .integration(.tools))
   func twoInterfaces() async throws {
     try await Cluster.with(text: Self.twoNetworksFile, on: Self.twoNetworks) { cluster in
       try await cluster.holder(of: "public", is: "edge1")

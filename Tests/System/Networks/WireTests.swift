@@ -1,10 +1,11 @@
 // The packets that vipd sends, as Wireshark decodes them.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("On the wire", .runsClusters, .printsDaemonLogs)
+@Suite("On the wire", .integration(.tools), .runsClusters, .printsDaemonLogs)
 struct WireTests {
   /// Excludes advertisements that are quoted in ICMP errors. Hosts whose daemon has stopped send those.
   private static let advertisements = "vrrp && !icmp && !icmpv6"

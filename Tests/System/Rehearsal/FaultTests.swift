@@ -2,6 +2,7 @@
 
 import HostTools
 import NetworkTypes
+import TestTraits
 import Testing
 
 @testable import Testbed

@@ -1,6 +1,7 @@
-// Checks the test bed and its client with keepalived, whose behavior is known. `Tests/Tools/benchmark/run` compares the times.
+// Checks the test bed and its client with keepalived, whose behavior is known. `Tests/Tools/compare/run` compares the times.
 
 import Glibc
+import TestTraits
 import Testing
 
 @testable import Testbed

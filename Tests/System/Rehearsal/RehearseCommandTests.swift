@@ -5,6 +5,7 @@ import FoundationEssentials
 import Glibc
 import HostTools
 import Repository
+import TestTraits
 import Testing
 
 @testable import Testbed

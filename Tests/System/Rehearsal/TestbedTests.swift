@@ -2,6 +2,7 @@
 
 import Glibc
 import HostTools
+import TestTraits
 import Testing
 
 @testable import Testbed

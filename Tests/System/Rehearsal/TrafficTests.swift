@@ -2,6 +2,7 @@
 
 import Configuration
 import NetworkTypes
+import TestTraits
 import Testing
 
 @testable import Testbed

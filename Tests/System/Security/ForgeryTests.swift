@@ -3,6 +3,7 @@
 import ControlAPI
 import HostTools
 import NetworkTypes
+import TestTraits
 import Testbed
 import Testing
 
@@ -68,7 +69,7 @@ struct ForgeryTests {
     }
   }
 
-  @Test("Forged advertisements do not move the address, and are counted by reason")
+  @Test("Forged advertisements do not move the address, and are counted by reason", .integration(.tools))
   func nothingMoves() async throws {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")

@@ -2,6 +2,7 @@
 
 import ControlAPI
 import Glibc
+import TestTraits
 import Testbed
 import Testing
 

@@ -4,6 +4,7 @@
 import ControlAPI
 import Glibc
 import Repository
+import TestTraits
 import Testbed
 import Testing
 

@@ -1,10 +1,11 @@
 // VLANs, bonds, VRFs, and other links that only a distribution's kernel has for certain.
 
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
 
-@Suite("Links on a stock kernel", .runsClusters, .printsDaemonLogs)
+@Suite("Links on a stock kernel", .integration(.kernels), .runsClusters, .printsDaemonLogs)
 struct StockKernelLinkTests {
   /// Links on top of eth0 and eth1. The last one is called `lan`, and gets the node's addresses.
   struct Stack: Sendable, CustomTestStringConvertible {

@@ -1,9 +1,10 @@
 // The routing mesh of a real Docker Swarm, which needs IPVS. `RoutingMeshTests` has the cases that a stub of Docker can show.
 
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("Swarm's routing mesh on a stock kernel", .runsClusters, .printsDaemonLogs)
+@Suite("Swarm's routing mesh on a stock kernel", .integration(.kernels), .runsClusters, .printsDaemonLogs)
 struct StockKernelMeshTests {
   /// One emulated processor runs two Dockers here, which stops the daemons for longer than the default interval tolerates.
   private static let file = ClusterFile(
@@ -22,7 +23,7 @@ struct StockKernelMeshTests {
   func mesh() async throws {
     try await Cluster.with(Self.file, on: .lan(nodes: 2), services: false, daemons: false) { cluster in
       let engines = try await Self.startSwarm(on: cluster.testbed.nodes)
-      try await cluster.startAll()
+      try cluster.startAll()
       try await cluster.allNodesAreHealthy()
       try await cluster.holder(is: "n1")
       func transitions() throws -> [Int] { try ["n1", "n2"].map { name in try cluster.router(on: name).transitions } }

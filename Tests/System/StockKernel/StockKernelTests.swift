@@ -1,10 +1,11 @@
 // One cluster on a distribution's own kernel, which has other features than that of a build machine. The suites in this folder run in
-// an emulated machine: `Tests/run` boots one for this suite, and `Tests/run kernels` for the others.
+// an emulated machine: `Tests/run integration kernels`.
 
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("A stock kernel", .runsClusters, .printsDaemonLogs)
+@Suite("A stock kernel", .integration(.kernels), .runsClusters, .printsDaemonLogs)
 struct StockKernelTests {
   @Test("Election, a drain with kept connections, a restart of vipd, a host's death, and its return")
   func life() async throws {

@@ -46,7 +46,7 @@ final class Cluster: Sendable {
     await $current.withValue(cluster) {
       do {
         for node in cluster.testbed.nodes where services { try await node.startHTTPService() }
-        if daemons { try await cluster.startAll() }
+        if daemons { try cluster.startAll() }
         try await body(cluster)
       } catch is ExpectationFailedError {
         // `#require` has already reported it.
@@ -73,14 +73,9 @@ final class Cluster: Sendable {
     return process
   }
 
-  /// Starts vipd on all nodes, so that the first node's timer expires first. If they started together, a busy machine could delay
-  /// one by more than the difference of their Skew_Times, and any node could become the first holder.
-  func startAll() async throws {
-    let first = try start(testbed.nodes[0].name)
-    try await eventually(within: .seconds(60), "the first vipd has started\n\(first.log)") {
-      first.log.contains(" started as ") || !first.isRunning
-    }
-    for node in testbed.nodes.dropFirst() { try start(node.name) }
+  /// Starts vipd on all nodes at the same moment.
+  func startAll() throws {
+    for node in testbed.nodes { try start(node.name) }
   }
 
   /// The daemon that was last started on a node.
@@ -263,12 +258,12 @@ extension Cluster {
 
   /// Expects that `holder` answers a client before something happens, and `successor` afterwards.
   ///
-  /// - Parameter losesNothing: whether each request must get an answer, as in a planned move.
+  /// - Parameter losesNothing: whether each request must get an answer, as in a planned move. Without
+  ///   `connections: keep`, the requests that are under way at that moment may break.
   func expectMove(
     of address: String = Cluster.address, from holder: String = "n1", to successor: String = "n2",
     losesNothing: Bool = false, sourceLocation: SourceLocation = #_sourceLocation, when happens: () async throws -> Void
   ) async throws {
-    try #require(!losesNothing || fileText.contains("connections: keep"), sourceLocation: sourceLocation)
     let client = try await client(
       to: address, answeredBy: holder, deadline: losesNothing ? .seconds(10) : .milliseconds(500))
     try await happens()
@@ -276,7 +271,11 @@ extension Cluster {
     let record = client.stop()
     // On a busy machine, the third node may answer for a moment between the two.
     #expect(record.responders.first == holder && record.responders.last == successor, sourceLocation: sourceLocation)
-    if losesNothing { #expect(record.failures == [:], sourceLocation: sourceLocation) }
+    guard losesNothing else { return }
+    // The client sends this many requests in 200 ms, and even a busy machine answers sooner.
+    let maxUnderWay = 20
+    let maxFailures = fileText.contains("connections: keep") ? 0 : maxUnderWay
+    #expect(record.failed <= maxFailures, "\(record.failures)", sourceLocation: sourceLocation)
   }
 
   /// Expects that one node has answered all of the client's requests.

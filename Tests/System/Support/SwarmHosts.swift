@@ -30,7 +30,7 @@ final class SwarmHosts {
     engines[name] = engine
   }
 
-  /// `Tests/run` makes the image's files. Its settings are those that the Dockerfile's last stage adds to them.
+  /// `Tests/run integration` makes the image's files. Its settings are those that the Dockerfile's last stage adds to them.
   func loadImage(on node: String) throws {
     let settings = "sed '1,/^COPY --from=files /d; /^#/d' \(Self.root)/Packaging/docker/Dockerfile"
     try run("docker import --change \"$(\(settings))\" \(Self.root)/.build/image/files.tar vipd", on: node)

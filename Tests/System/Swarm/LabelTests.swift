@@ -1,6 +1,7 @@
 // The key `labels` in the package's file, with a stub of Docker on each node. SwarmServiceTests has the same with a real Swarm.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 import TextOutput

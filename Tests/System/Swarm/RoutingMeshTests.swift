@@ -1,5 +1,6 @@
 // Services in Swarm's routing mesh, with a stub of Docker. `StockKernelMeshTests` has a real mesh.
 
+import TestTraits
 import Testbed
 import Testing
 import TextOutput

@@ -1,11 +1,12 @@
 // vipd as a service of a real Docker Swarm: the command of the tutorial, and managers that come and go.
 
 import ControlAPI
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
 
-@Suite("vipd as a Swarm service", .runsClustersForMinutes)
+@Suite("vipd as a Swarm service", .integration(.docker), .runsClusters)
 struct SwarmServiceTests {
   /// As in the tutorial.
   private static let command = """

@@ -4,10 +4,11 @@
 import ControlAPI
 import Glibc
 import NetworkTypes
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("A Docker Swarm of three managers", .runsClustersForMinutes, .printsDaemonLogs)
+@Suite("A Docker Swarm of three managers", .integration(.docker), .runsClusters, .printsDaemonLogs)
 struct SwarmTests {
   @Test(
     "The proxy or dockerd fails on the holder, or the Swarm elects another leader: the address goes to a node that serves"
@@ -64,7 +65,7 @@ struct SwarmTests {
     let file = Self.file(gracePeriod: gracePeriod)
     try await Cluster.with(file, on: .lanAndSwarmNetwork(), services: false, daemons: false) { cluster in
       let swarm = try await ProxySwarm(on: cluster.testbed.nodes)
-      try await cluster.startAll()
+      try cluster.startAll()
       try await cluster.wait(until: "vipd runs on n1") { (try? cluster.status("n1")) != nil }
       try await swarm.settled(cluster)
       try await body(cluster, swarm)

@@ -10,17 +10,13 @@ final class BenchmarkCluster {
   let setup: Contender.Setup
   private let daemon: DaemonUnderTest
   private(set) var daemons: [String: NodeProcess] = [:]
-  private(set) var services: [String: NodeProcess] = [:]
-  private let ownsHosts: Bool
 
-  /// - Parameter hosts: a test bed whose services already run. Default: a new one.
-  init(_ contender: Contender, _ setup: Contender.Setup, on hosts: Testbed? = nil) async throws {
-    testbed = try hosts ?? Testbed()
-    ownsHosts = hosts == nil
+  init(_ contender: Contender, _ setup: Contender.Setup) async throws {
+    testbed = try Testbed()
     self.setup = setup
     daemon = contender.daemon(setup, for: testbed.nodes)
     do {
-      for node in testbed.nodes where ownsHosts { try await startService(on: node) }
+      for node in testbed.nodes { try await node.startHTTPService() }
       // The holder comes first. Otherwise hundreds of virtual routers of keepalived compete without end.
       try startDaemon(on: testbed.nodes[0])
       try await settle()
@@ -38,23 +34,9 @@ final class BenchmarkCluster {
     }
   }
 
-  /// Ends the daemons, and the hosts unless they were there before.
-  func close() {
-    guard !ownsHosts else { return testbed.close() }
-    for node in testbed.nodes.reversed() {
-      daemons[node.name]?.terminate()
-      daemons[node.name]?.waitBlocking()
-    }
-    // vipd leaves the address to its lease if it has no successor.
-    for node in testbed.holders(of: setup.address()) { try? node.deleteAddress("\(setup.address())/24") }
-  }
+  func close() { testbed.close() }
 
   func startDaemon(on node: TestbedNode) throws { daemons[node.name] = try daemon.start(node) }
-
-  func startService(on node: TestbedNode) async throws {
-    services[node.name] = try await node.startHTTPService()
-    if setup.check == .docker { try await node.startEngine() }
-  }
 
   /// Waits until n1 has held all addresses for two intervals, at least 200 ms, in which the other nodes become Backups.
   func settle() async throws {
@@ -71,26 +53,6 @@ final class BenchmarkCluster {
       let begin = since ?? .now()
       since = begin
       return Instant.now() - begin > .milliseconds(max(200, 2 * setup.interval))
-    }
-  }
-}
-
-/// Three managers of a real Docker Swarm, each with a container of the proxy.
-struct BenchmarkSwarm {
-  let testbed: Testbed
-
-  init() async throws {
-    testbed = try Testbed(.lanAndSwarmNetwork())
-    _ = try await ProxySwarm(on: testbed.nodes)
-  }
-
-  /// The Swarm replaces a dead container after 5 s.
-  func waitForProxies() async throws {
-    try await eventually(within: DockerEngine.patience, "each proxy responds") {
-      try testbed.nodes.allSatisfy { node in
-        let command = Contender.Setup.checkCommand
-        return try node.run(command[0], Array(command.dropFirst())).status.isSuccess
-      }
     }
   }
 }

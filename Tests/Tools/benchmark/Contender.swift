@@ -12,37 +12,16 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     var interval: Int
     /// With more than one, their addresses begin at 10.0.10.101.
     var virtualRouters = 1
-    var check = Check.none
     /// Whether vipd's file has `connections: keep`.
     var keepsConnections = false
     /// Whether vipd may use real-time scheduling.
     var isRealTime = true
 
-    /// How the daemon checks the service.
-    enum Check: Sendable {
-      case none
-      /// The daemon's own way to notice that a process has ended.
-      case process
-      /// A script sends a request every second.
-      case script
-      /// vipd has the trackers of the Swarm example, which ask Docker. keepalived has the script.
-      case docker
-    }
-
     /// The priorities of n1, n2, and n3: vipd's defaults.
     static let priorities = [250, 240, 230]
 
-    /// The Swarm example's trackers, and otherwise the defaults.
-    static func example(interval: Int = Contender.vipd.defaultInterval) -> Setup {
-      Setup(interval: interval, check: .docker)
-    }
-
     /// The Skew_Time of n2, in milliseconds. RFC 9568 §6.1
     static func skewTime(interval: Int) -> Double { Double(interval * (256 - priorities[1])) / 256 }
-
-    static let checkCommand = ["/usr/bin/curl", "--silent", "--fail", "--max-time", "1", "http://127.0.0.1/"]
-    /// The process name of the HTTP service.
-    static let serviceProcess = "stub"
 
     /// The virtual address of a virtual router, counted from 0, without the prefix length.
     func address(_ number: Int = 0) -> String {
@@ -73,12 +52,7 @@ enum Contender: String, Sendable, CaseIterable, Codable {
   }
 
   func version() throws -> String {
-    let testbed = try Testbed(.lan(nodes: 1))
-    defer { testbed.close() }
-    let program = self == .vipd ? try Programs.beside("vipd") : "keepalived"
-    let output = try testbed.client.run(program, ["--version"]).output
-    let line = output.split(separator: "\n").first.map(String.init) ?? "?"
-    return line.split(separator: " ").first { $0.contains(".") }.map { String($0.drop { $0 == "v" }) } ?? line
+    try Programs.version(of: self == .vipd ? Programs.beside("vipd") : "keepalived")
   }
 
   static func clusterFile(_ setup: Setup) -> String {
@@ -86,24 +60,15 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     let nodes = names.indices.map {
       "  - {name: \(names[$0]), address: 10.0.10.3\($0 + 1), priority: \(Setup.priorities[$0])}"
     }
-    let tracker =
-      switch setup.check {
-      case .none: ""
-      case .process: "trackers: {proxy: {process: \(Setup.serviceProcess), weight: -120}}\n"
-      case .script:
-        "trackers: {proxy: {script: [\(Setup.checkCommand.map { "\"\($0)\"" }.joined(separator: ", "))], weight: -120}}\n"
-      case .docker: "trackers: {proxy: {docker: {service: proxy}}, swarm: {swarm: on}}\n"
-      }
-    let track = tracker.isEmpty ? "[]" : setup.check == .docker ? "[proxy, swarm]" : "[proxy]"
     let routers = (0..<setup.virtualRouters).map { number in
       "  - {name: router\(number), vrid: \(number + 1), addresses: [\(setup.address(number))/24], "
-        + "interval: \(setup.interval)ms, track: \(track), connections: \(setup.keepsConnections ? "keep" : "ignore")}"
+        + "interval: \(setup.interval)ms, connections: \(setup.keepsConnections ? "keep" : "ignore")}"
     }
     return """
       cluster: benchmark
       nodes:
       \(nodes.joined(separator: "\n"))
-      \(tracker)virtual_routers:
+      virtual_routers:
       \(routers.joined(separator: "\n"))
 
       """
@@ -119,14 +84,6 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       instance.vrid = number + 1
       instance.interval =
         "\(setup.interval / 1000).\(setup.interval % 1000 / 10 < 10 ? "0" : "")\(setup.interval % 1000 / 10)"
-      switch setup.check {
-      case .none: break
-      case .process, .script, .docker:
-        instance.scripts = [
-          KeepalivedInstance.Script(
-            name: "proxy", command: Setup.checkCommand.joined(separator: " "), interval: "1", weight: -120)
-        ]
-      }
       return instance.configuration(for: node, among: nodes).replacing("VI_1", with: "VI_\(number + 1)")
     }
     return blocks.enumerated().map { number, text in

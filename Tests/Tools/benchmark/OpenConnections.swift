@@ -42,7 +42,7 @@ struct ConnectionMeasurement: Sendable, Codable {
       try await cluster.daemons[node.name]?.wait()
       try testbed.killHost(node)
       try testbed.bootHost(node)
-      try await cluster.startService(on: node)
+      try await node.startHTTPService()
       try node.startEchoService()
       try cluster.startDaemon(on: node)
       try await cluster.settle()

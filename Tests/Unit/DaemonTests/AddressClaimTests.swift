@@ -3,6 +3,7 @@
 import ControlAPI
 import Glibc
 import NetworkTypes
+import TestTraits
 import Testing
 import TextOutput
 import VRRP
@@ -10,7 +11,7 @@ import VRRP
 @testable import Daemon
 @testable import Failover
 
-@Suite struct AddressClaimTests {
+@Suite(.usesRealTime) struct AddressClaimTests {
   private static let otherHost = MACAddress(bytes: [2, 0, 0, 0, 0, 9])!
   private static let words =
     "10.0.0.1, this node's address, is also claimed by 02:00:00:00:00:09 on eth0 "

@@ -3,6 +3,7 @@
 import Logging
 import NIOCore
 import NIOPosix
+import TestTraits
 import Testing
 import TextOutput
 import VRRP
@@ -10,7 +11,7 @@ import VRRP
 @testable import ControlAPI
 @testable import Daemon
 
-@Suite("Reports of other nodes")
+@Suite("Reports of other nodes", .usesRealTime)
 final class ClusterWatchTests {
   private let daemon = FakeDaemon()
   private let eventLoop = MultiThreadedEventLoopGroup.singleton.any()

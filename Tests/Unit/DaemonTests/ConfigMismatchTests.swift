@@ -2,13 +2,14 @@
 
 import ControlAPI
 import NetworkTypes
+import TestTraits
 import Testing
 import TextOutput
 import VRRP
 
 @testable import Daemon
 
-@Suite struct ConfigMismatchTests {
+@Suite(.usesRealTime) struct ConfigMismatchTests {
   private func problems(_ bench: Bench) async -> [String] { await bench.agent.status().health.problems.map(\.sentence) }
 
   private func priority(_ value: UInt8) -> AdvertisedPriority { AdvertisedPriority(fieldValue: value) }

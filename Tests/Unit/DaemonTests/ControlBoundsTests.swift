@@ -2,12 +2,13 @@
 
 import ControlAPI
 import NIOCore
+import TestTraits
 import Testing
 import TextOutput
 
 @testable import Daemon
 
-@Suite(.timeLimit(.minutes(3))) struct ControlBoundsTests {
+@Suite(.timeLimit(.minutes(3)), .usesRealTime) struct ControlBoundsTests {
   @Test func turnsAwayConnectionsThatAreTooMany() async throws {
     var limits = ControlLimits.patient
     limits.connections = 4

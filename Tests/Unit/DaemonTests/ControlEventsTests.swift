@@ -3,11 +3,12 @@
 import ControlAPI
 import NIOCore
 import Synchronization
+import TestTraits
 import Testing
 
 @testable import Daemon
 
-@Suite(.timeLimit(.minutes(2))) struct ControlEventsTests {
+@Suite(.timeLimit(.minutes(2)), .usesRealTime) struct ControlEventsTests {
   private static func event(_ message: String) -> ControlEvent {
     ControlEvent(time: "2026-03-01T12:00:00.000Z", kind: .tracker, message: message, tracker: "docker", up: false)
   }
@@ -144,7 +145,7 @@ import Testing
   }
 }
 
-@Suite struct EventBroadcasterTests {
+@Suite(.usesRealTime) struct EventBroadcasterTests {
   private static func numbers(_ batch: [EventBroadcaster.Numbered]?) -> [UInt64]? { batch?.map(\.number) }
 
   @Test func keepsTheNewest() {

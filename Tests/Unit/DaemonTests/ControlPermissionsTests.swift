@@ -2,11 +2,12 @@
 
 import Dispatch
 import Glibc
+import TestTraits
 import Testing
 
 @testable import Daemon
 
-@Suite("Who may run commands")
+@Suite("Who may run commands", .usesRealTime)
 struct ControlCallerTests {
   struct Example: Sendable, CustomTestStringConvertible {
     var user: UInt32
@@ -37,7 +38,7 @@ struct ControlCallerTests {
     #expect((permissions.refusal(of: caller, to: "drain") == nil) == example.allowed)
   }
 
-  @Test("A server with groups that does not respond delays only the commands of other users")
+  @Test("A server with groups that does not respond delays only the commands of other users", .needsRoot)
   func slowGroups() async throws {
     let gate = DispatchSemaphore(value: 0)
     let permissions = ControlPermissions {

@@ -4,13 +4,14 @@ import Configuration
 import Glibc
 import Logging
 import NIOCore
+import TestTraits
 import Testing
 import TextOutput
 
 @testable import ControlAPI
 @testable import Daemon
 
-@Suite(.timeLimit(.minutes(2))) struct ControlServerTests {
+@Suite(.timeLimit(.minutes(2)), .usesRealTime) struct ControlServerTests {
   @Test(arguments: [ControlTransport.unix, .tcp])
   func answersStatus(transport: ControlTransport) async throws {
     try await withServer { server in
@@ -303,7 +304,7 @@ import TextOutput
   }
 }
 
-@Suite(.timeLimit(.minutes(2))) struct ControlListenerTests {
+@Suite(.timeLimit(.minutes(2)), .usesRealTime) struct ControlListenerTests {
   @Test(arguments: [
     "localhost:9112", "127.0.0.1", "127.0.0.1:", "127.0.0.1:99999", ":9112", "", "[::1]", "::1:-1", "127.0.0.1:http",
   ])

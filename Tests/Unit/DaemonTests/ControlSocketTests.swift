@@ -3,11 +3,12 @@
 import ControlAPI
 import Glibc
 import Logging
+import TestTraits
 import Testing
 
 @testable import Daemon
 
-@Suite(.timeLimit(.minutes(1))) struct ControlSocketTests {
+@Suite(.timeLimit(.minutes(1)), .usesRealTime) struct ControlSocketTests {
   private let directory = TemporaryDirectory()
   private var path: String { directory.path + "/vipd.sock" }
 
@@ -24,10 +25,9 @@ import Testing
     #expect(try mode(of: directory.path + "/run") & ~S_IFMT == 0o755)
   }
 
-  @Test func isGivenToItsOwner() throws {
+  @Test(.needsRoot) func isGivenToItsOwner() throws {
     let socket = try ControlSocket.bind(path: path, owner: (getuid(), getgid()))
     defer { close(socket.descriptor) }
-    guard getuid() == 0 else { return }
     let other = try ControlSocket.bind(path: directory.path + "/run/vipd.sock", owner: (65534, 12))
     defer { close(other.descriptor) }
     var file = stat()

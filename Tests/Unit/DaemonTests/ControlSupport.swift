@@ -155,7 +155,7 @@ final class TemporaryDirectory: Sendable {
 /// Runs `body` with a control server that has both listeners.
 func withServer(
   _ daemon: FakeDaemon = FakeDaemon(), limits: ControlLimits = .patient,
-  permissions: ControlPermissions = ControlPermissions(),
+  permissions: ControlPermissions = ControlPermissions(owner: geteuid()),
   _ body: (ServerUnderTest) async throws -> Void
 ) async throws {
   let directory = TemporaryDirectory()

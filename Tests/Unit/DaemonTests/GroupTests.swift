@@ -1,13 +1,14 @@
 // A node with multicast: where it listens, the source of its advertisements, and which other routers may participate.
 
 import NetworkTypes
+import TestTraits
 import Testing
 import TextOutput
 import VRRP
 
 @testable import Daemon
 
-@Suite struct GroupTests {
+@Suite(.usesRealTime) struct GroupTests {
   private static let eth0 = NetworkInterface(
     index: 2, name: "eth0", hardwareAddress: MACAddress(bytes: [2, 0, 0, 0, 0, 1]), isUp: true,
     addresses: [Bench.held("10.0.0.1/24"), Bench.held("fd00::1/64"), Bench.held("fe80::1/64")])

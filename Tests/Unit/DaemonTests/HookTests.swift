@@ -5,6 +5,7 @@ import Glibc
 import HostTools
 import NetworkTypes
 import Synchronization
+import TestTraits
 import Testing
 import TextOutput
 import VRRP
@@ -12,7 +13,7 @@ import VRRP
 @testable import Daemon
 @testable import Failover
 
-@Suite("Hooks and history")
+@Suite("Hooks and history", .usesRealTime)
 struct HookTests {
   /// A hook that records its arguments and input in a temporary directory.
   private final class Listener {

@@ -4,11 +4,12 @@ import CLinux
 import Glibc
 import HostTools
 import NetworkTypes
+import TestTraits
 import Testing
 
 @testable import Daemon
 
-struct JobChannelTests {
+@Suite(.usesRealTime) struct JobChannelTests {
   @Test("A limit that replaces a waiting one still arrives before the role that depends on it")
   func limitComesFirst() {
     var ends: [CInt] = [0, 0]

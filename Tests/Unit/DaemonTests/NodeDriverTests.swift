@@ -5,6 +5,7 @@ import ControlAPI
 import Glibc
 import NetworkTypes
 import Synchronization
+import TestTraits
 import Testing
 import TextOutput
 import VRRP
@@ -12,7 +13,7 @@ import VRRP
 @testable import Daemon
 @testable import Failover
 
-@Suite struct NodeDriverTests {
+@Suite(.usesRealTime) struct NodeDriverTests {
   private func state(_ bench: Bench) async -> StateName? {
     await bench.agent.status().virtualRouters.first?.state
   }

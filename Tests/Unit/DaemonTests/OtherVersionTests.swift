@@ -3,13 +3,14 @@
 
 import HostTools
 import NetworkTypes
+import TestTraits
 import Testing
 import TextOutput
 import VRRP
 
 @testable import Daemon
 
-@Suite("Other versions on this host")
+@Suite("Other versions on this host", .usesRealTime)
 struct OtherVersionTests {
   private static let key = "[\((1...32).map(String.init).joined(separator: ","))]"
 

@@ -2,6 +2,7 @@
 
 import Glibc
 import NetworkTypes
+import TestTraits
 import Testing
 import TextOutput
 import VRRP
@@ -9,7 +10,7 @@ import VRRP
 @testable import ControlAPI
 @testable import Daemon
 
-@Suite struct ProblemEndTests {
+@Suite(.usesRealTime) struct ProblemEndTests {
   private func kinds(_ bench: Bench) async -> [Problem.Kind] { await bench.agent.status().health.problems.map(\.kind) }
 
   /// A better node advertises until this one has yielded.

@@ -4,12 +4,13 @@ import ControlAPI
 import Failover
 import Glibc
 import NetworkTypes
+import TestTraits
 import Testing
 import VRRP
 
 @testable import Daemon
 
-@Suite struct ReloadTests {
+@Suite(.usesRealTime) struct ReloadTests {
   private func activeBench() async throws -> Bench {
     let bench = try Bench()
     try await bench.becomesActive()

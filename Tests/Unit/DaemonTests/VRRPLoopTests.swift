@@ -6,11 +6,12 @@ import Glibc
 import HealthChecks
 import NetworkTypes
 import Synchronization
+import TestTraits
 import Testing
 
 @testable import Daemon
 
-@Suite struct VRRPLoopTests {
+@Suite(.usesRealTime) struct VRRPLoopTests {
   /// Runs a loop on its own thread while `body` runs.
   private func withLoop(_ body: (VRRPLoop) async throws -> Void) async throws {
     let loop = try VRRPLoop()

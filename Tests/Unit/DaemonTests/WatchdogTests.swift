@@ -2,11 +2,12 @@
 
 import Glibc
 import Synchronization
+import TestTraits
 import Testing
 
 @testable import Daemon
 
-@Suite("Watchdog")
+@Suite("Watchdog", .usesRealTime)
 struct WatchdogTests {
   @Test("It gets keep-alives while the VRRP thread runs, and none while the thread is blocked")
   func feeding() async throws {

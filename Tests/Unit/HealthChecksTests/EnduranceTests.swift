@@ -1,13 +1,14 @@
 import Configuration
 import Glibc
 import Synchronization
+import TestTraits
 import Testing
 
 @testable import HealthChecks
 
 /// Many runs must not leak descriptors or processes. Other tests run in the same process at the same time and hold some dozens of
 /// descriptors for a moment. Hundreds of runs make a leak visible against that.
-@Suite struct EnduranceTests {
+@Suite(.usesRealTime) struct EnduranceTests {
   private let noise = 150
 
   private func descriptorCount() -> Int {

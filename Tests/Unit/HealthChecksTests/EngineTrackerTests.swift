@@ -4,12 +4,13 @@ import Glibc
 import HTTPClient
 import NetworkTypes
 import Synchronization
+import TestTraits
 import Testing
 
 @testable import Configuration
 @testable import HealthChecks
 
-@Suite("Docker and Swarm trackers")
+@Suite("Docker and Swarm trackers", .usesRealTime)
 struct EngineTrackerTests {
   private static let socket = "docker.sock"
 

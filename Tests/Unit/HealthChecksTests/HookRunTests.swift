@@ -1,11 +1,12 @@
 // One run of a hook: its arguments, environment, and input, its exit status, and its timeout.
 
 import Glibc
+import TestTraits
 import Testing
 
 @testable import HealthChecks
 
-@Suite("Hook runs")
+@Suite("Hook runs", .usesRealTime)
 struct HookRunTests {
   private let host = TrackerHost(descriptors: PollWaiter.shared)
 

@@ -4,11 +4,12 @@ import Configuration
 import Glibc
 import NetworkTypes
 import Synchronization
+import TestTraits
 import Testing
 
 @testable import HealthChecks
 
-@Suite("File, interface, unit, and command line trackers")
+@Suite("File, interface, unit, and command line trackers", .usesRealTime)
 struct HostTrackerTests {
   @Test("file: must exist, and changes are reported immediately")
   func file() async throws {

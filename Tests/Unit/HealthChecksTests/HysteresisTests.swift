@@ -1,10 +1,11 @@
 import NetworkTypes
 import Synchronization
+import TestTraits
 import Testing
 
 @testable import HealthChecks
 
-@Suite struct HysteresisTests {
+@Suite(.usesRealTime) struct HysteresisTests {
   struct Row: Sendable, CustomTestStringConvertible {
     let rise: Int
     let fall: Int

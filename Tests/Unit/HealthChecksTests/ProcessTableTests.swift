@@ -1,9 +1,10 @@
 import Glibc
+import TestTraits
 import Testing
 
 @testable import HealthChecks
 
-@Suite struct ProcessTableTests {
+@Suite(.usesRealTime) struct ProcessTableTests {
   /// The fields of /proc/PID/stat up to the start time. The letter is the state.
   private func stat(_ name: String, _ letter: String, threads: Int = 1, start: Int = 4711) -> [UInt8] {
     Array("812 (\(name)) \(letter) 1 812 812 0 -1 4194560 0 0 0 0 0 0 0 0 20 0 \(threads) 0 \(start) 0 0\n".utf8)

@@ -1,10 +1,11 @@
 import CLinux
 import Glibc
+import TestTraits
 import Testing
 
 @testable import HealthChecks
 
-@Suite struct ProcessTrackerTests {
+@Suite(.usesRealTime) struct ProcessTrackerTests {
   @Test func deathAndBirth() async throws {
     let directory = try TemporaryDirectory()
     let name = uniqueName()
@@ -159,7 +160,7 @@ import Testing
   }
 
   /// With the /proc of another PID namespace, there are no pidfds. The tracker still searches once in each interval.
-  @Test func foreignProc() async throws {
+  @Test(.needsRoot) func foreignProc() async throws {
     let directory = try TemporaryDirectory()
     let name = uniqueName()
     let program = directory.link(name, to: "/bin/sleep")

@@ -1,10 +1,11 @@
 import Glibc
 import Synchronization
+import TestTraits
 import Testing
 
 @testable import HealthChecks
 
-@Suite struct ScriptTrackerTests {
+@Suite(.usesRealTime) struct ScriptTrackerTests {
   // MARK: Results
 
   struct Ending: Sendable, CustomTestStringConvertible {

@@ -3,6 +3,7 @@
 import Glibc
 import NIOCore
 import Synchronization
+import TestTraits
 import Testing
 import TextOutput
 
@@ -10,7 +11,7 @@ import TextOutput
 @testable import HTTPClient
 @testable import HealthChecks
 
-@Suite("HTTP and TCP trackers")
+@Suite("HTTP and TCP trackers", .usesRealTime)
 struct ServiceTrackerTests {
   @Test("The request has the method, path, and host name of the check")
   func request() async throws {

@@ -2,13 +2,16 @@ import Glibc
 import HostTools
 import NetworkTypes
 import Synchronization
+import TestTraits
 import Testing
 import TextOutput
 
 @testable import HealthChecks
 
 /// If a script cannot be started, the check fails with the reason.
-@Suite struct StartFailureTests {
+@Suite(.usesRealTime) struct StartFailureTests {
+  private let user = userName(geteuid())
+
   private func detail(_ path: String) async throws -> String {
     let report = try await firstReport(program(path))
     #expect(report.isUp == false)
@@ -28,7 +31,7 @@ import TextOutput
       ("\(path)/pipe", "not a regular file"),
       (directory.link("dangling", to: "\(path)/nowhere"), "a broken symbolic link"),
       (directory.link("loop", to: "\(path)/loop"), "too many levels of symbolic links"),
-      (try directory.file("unset", "#!/bin/sh\n", mode: 0o644), "permission denied (not executable by user root)"),
+      (try directory.file("unset", "#!/bin/sh\n", mode: 0o644), "permission denied (not executable by user \(user))"),
       (plain, "not a program: its first line is not of the form #!/bin/sh"),
       (try directory.file("empty"), "the file is empty"),
       (
@@ -51,7 +54,7 @@ import TextOutput
     let expectations = [
       ("#!/no/such/interpreter\n", "/no/such/interpreter: no such file or directory (there is no /no)"),
       ("#! \(path)/gone -x\n", "\(path)/gone: no such file or directory"),
-      ("#!\(unset)\n", "\(unset): permission denied (not executable by user root)"),
+      ("#!\(unset)\n", "\(unset): permission denied (not executable by user \(user))"),
       ("#!\(path)\n", "\(path): is a directory"),
     ]
     for (index, (text, reason)) in expectations.enumerated() {
@@ -66,7 +69,7 @@ import TextOutput
     #expect(try await detail(none) == "\(none): bad interpreter: no program after #!")
   }
 
-  @Test func noexec() async throws {
+  @Test(.needsRoot) func noexec() async throws {
     let directory = try TemporaryDirectory()
     let mount = try TestProcess("/bin/mount", ["-t", "tmpfs", "-o", "noexec", "tmpfs", directory.path])
     mount.wait()

@@ -3,13 +3,14 @@
 
 import CLibssl
 import Glibc
+import TestTraits
 import Testing
 
 @testable import Configuration
 @testable import HTTPClient
 @testable import HealthChecks
 
-@Suite("TLS")
+@Suite("TLS", .usesRealTime)
 struct TLSTests {
   private let directory: TemporaryDirectory
   private let known: Certificate

@@ -3,9 +3,10 @@
 import Glibc
 import LinuxNetwork
 import NetworkTypes
+import TestTraits
 import Testing
 
-@Suite("Addresses")
+@Suite("Addresses", .needsRoot, .usesRealTime)
 struct AddressTests {
   /// A host whose interface `public0` leads to an otherwise empty network.
   struct Host {

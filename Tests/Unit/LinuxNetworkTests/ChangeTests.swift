@@ -3,9 +3,10 @@
 import Glibc
 import LinuxNetwork
 import NetworkTypes
+import TestTraits
 import Testing
 
-@Suite("Changes of links and addresses")
+@Suite("Changes of links and addresses", .needsRoot, .usesRealTime)
 struct ChangeTests {
   /// A host that has read its interfaces and has no pending notification.
   private func quietPair() throws -> TestPair {

@@ -4,9 +4,10 @@ import CLibcap
 import Glibc
 import LinuxNetwork
 import NetworkTypes
+import TestTraits
 import Testing
 
-@Suite("Failure messages")
+@Suite("Failure messages", .needsRoot, .usesRealTime)
 struct FailureTests {
   @Test("A missing capability: the message names interface, address, cause, and capability")
   func withoutNetAdmin() throws {

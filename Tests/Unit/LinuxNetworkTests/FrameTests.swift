@@ -4,9 +4,10 @@ import CLinux
 import Glibc
 import LinuxNetwork
 import NetworkTypes
+import TestTraits
 import Testing
 
-@Suite("Frames")
+@Suite("Frames", .needsRoot, .usesRealTime)
 struct FrameTests {
   @Test("A frame arrives unchanged")
   func roundTrip() throws {

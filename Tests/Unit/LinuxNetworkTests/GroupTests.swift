@@ -3,9 +3,10 @@
 import Glibc
 import LinuxNetwork
 import NetworkTypes
+import TestTraits
 import Testing
 
-@Suite("Multicast groups")
+@Suite("Multicast groups", .needsRoot, .usesRealTime)
 struct GroupTests {
   static let group4 = ip("224.0.0.18")
   static let group6 = ip("ff02::12")

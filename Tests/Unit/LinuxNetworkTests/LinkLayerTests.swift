@@ -1,11 +1,12 @@
 // VRRP packets at the link layer: received even if a firewall drops them.
 
 import NetworkTypes
+import TestTraits
 import Testing
 
 @testable import LinuxNetwork
 
-@Suite("VRRP at the link layer")
+@Suite("VRRP at the link layer", .needsRoot, .usesRealTime)
 struct LinkLayerTests {
   @Test("Packets that the firewall drops reach a listener, but not vipd", arguments: [IPFamily.ipv4, .ipv6])
   func firewall(family: IPFamily) throws {

@@ -4,9 +4,10 @@ import CLinux
 import Glibc
 import LinuxNetwork
 import NetworkTypes
+import TestTraits
 import Testing
 
-@Suite("Address conflicts")
+@Suite("Address conflicts", .needsRoot, .usesRealTime)
 struct NeighborWatchTests {
   private func watched(_ address: IPAddress, on link: NetworkInterface) throws -> WatchedAddress {
     WatchedAddress(

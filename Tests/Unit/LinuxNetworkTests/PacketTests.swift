@@ -3,9 +3,10 @@
 import Glibc
 import LinuxNetwork
 import NetworkTypes
+import TestTraits
 import Testing
 
-@Suite("VRRP packets")
+@Suite("VRRP packets", .needsRoot, .usesRealTime)
 struct PacketTests {
   @Test("TX-1, TX-3: a packet arrives with source, destination, interface, and TTL or hop limit 255")
   func roundTrip() throws {

@@ -4,12 +4,13 @@ import ControlAPI
 import FoundationEssentials
 import Glibc
 import Repository
+import TestTraits
 import Testing
 import TextOutput
 
 @testable import vipctl
 
-@Suite(.timeLimit(.minutes(2))) struct CheckCommandTests {
+@Suite(.timeLimit(.minutes(2)), .usesRealTime) struct CheckCommandTests {
   private static let good = """
     cluster: swarm-prod
     nodes:

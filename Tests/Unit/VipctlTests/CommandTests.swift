@@ -7,13 +7,14 @@ import Logging
 import NIOCore
 import NIOPosix
 import Synchronization
+import TestTraits
 import Testing
 import TextOutput
 
 @testable import Daemon
 @testable import vipctl
 
-@Suite(.timeLimit(.minutes(3))) struct CommandTests {
+@Suite(.timeLimit(.minutes(3)), .usesRealTime) struct CommandTests {
   @Test func printsTheStatus() async throws {
     try await withDaemon { daemon in
       let table = try await vipctl("status", "--timeout", "30s", "--control", daemon.path)
@@ -275,7 +276,8 @@ private func withDaemon(
   endpoint.port = 0
   let server = try ControlServer(
     socket: socket, listen: endpoint, source: source,
-    logger: Logger(label: "control") { _ in SwiftLogNoOpLogHandler() })
+    logger: Logger(label: "control") { _ in SwiftLogNoOpLogHandler() },
+    permissions: ControlPermissions(owner: geteuid()))
   do {
     let port = try await server.tcpListener.withLock { $0 }?.channel.get().localAddress?.port
     try await body(Daemon(source: source, path: socket.path, port: port ?? 0))

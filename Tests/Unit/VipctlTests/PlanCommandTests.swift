@@ -3,12 +3,13 @@
 import ControlAPI
 import FoundationEssentials
 import Repository
+import TestTraits
 import Testing
 import TextOutput
 
 @testable import vipctl
 
-@Suite(.timeLimit(.minutes(3))) struct PlanCommandTests {
+@Suite(.timeLimit(.minutes(3)), .usesRealTime) struct PlanCommandTests {
   @Test func printsTheMatrixOfTheExample() async throws {
     let run = try await vipctl(["plan", "\(examples)/swarm.yaml"], environment: ["COLUMNS=120"])
     #expect(run.code == 0)

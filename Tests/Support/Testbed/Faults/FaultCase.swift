@@ -42,16 +42,6 @@ package enum FaultCase: String, Sendable, CaseIterable {
     }
   }
 
-  /// Whether keepalived supports this case.
-  package var isKnownToKeepalived: Bool {
-    switch self {
-    case .drain, .upgrade, .diskFull, .oneWay, .outOfDescriptors: false
-    case .kill, .killAndRestart, .suspend, .freeze, .linkCut, .partition, .addressDeleted, .interfaceReplaced, .stop,
-      .reload, .brokenReload, .netlinkOverrun:
-      true
-    }
-  }
-
   /// How often the address moves with vipd, there and back.
   package var expectedMoves: Int {
     switch self {
@@ -63,37 +53,4 @@ package enum FaultCase: String, Sendable, CaseIterable {
     case .killAndRestart, .addressDeleted, .reload, .brokenReload, .upgrade, .outOfDescriptors: 0
     }
   }
-}
-
-/// The result of one run.
-package struct FaultResult: Sendable {
-  /// The longest time without an answer.
-  package var outage: Duration
-  /// How long two nodes had the address. For a partition, only the time after it heals counts.
-  package var twoHolders: Duration
-  package var moves: Int
-}
-
-/// All runs of a row.
-package struct FaultResults: Sendable {
-  package var faultCase: FaultCase
-  package var runs: [FaultResult] = []
-  /// Why runs failed.
-  package var failures: [String] = []
-
-  package init(_ faultCase: FaultCase) { self.faultCase = faultCase }
-
-  package mutating func add(_ more: FaultResults) {
-    runs += more.runs
-    failures += more.failures
-  }
-
-  package var medianOutage: Duration? {
-    let sorted = runs.map(\.outage).sorted()
-    return sorted.isEmpty ? nil : sorted[sorted.count / 2]
-  }
-
-  package var longestOutage: Duration? { runs.map(\.outage).max() }
-  package var longestWithTwo: Duration? { runs.map(\.twoHolders).max() }
-  package var mostMoves: Int? { runs.map(\.moves).max() }
 }

@@ -5,8 +5,7 @@ import HostTools
 import NetworkTypes
 
 extension FaultTestCluster {
-  /// - Returns: When two holders became able to notice each other, if they were not before.
-  func happen(_ faultCase: FaultCase) async throws -> Instant? {
+  func happen(_ faultCase: FaultCase) async throws {
     switch faultCase {
     case .kill: try await killed()
     case .killAndRestart:
@@ -20,8 +19,8 @@ extension FaultTestCluster {
       try await successor()
       try await eventually("the holder has stopped waiting for its link") { !holder.holds(Self.address) }
       try testbed.restoreLink(of: holder)
-    case .partition: return try await partitioned()
-    case .oneWay: return try await oneWayLink()
+    case .partition: try await partitioned()
+    case .oneWay: try await oneWayLink()
     case .addressDeleted: try ip("address", "del", "\(Self.address)/24", "dev", "eth0")
     case .interfaceReplaced:
       try testbed.unplug(holder)
@@ -43,7 +42,6 @@ extension FaultTestCluster {
     case .outOfDescriptors: try await outOfDescriptors()
     case .netlinkOverrun: try await netlinkOverrun()
     }
-    return nil
   }
 
   /// Waits until n2 has the address. Other nodes may have it too.
@@ -68,31 +66,17 @@ extension FaultTestCluster {
     try holder.thaw()
   }
 
-  private func partitioned() async throws -> Instant {
+  private func partitioned() async throws {
     try testbed.partition(holder)
     try await successor()
-    let healed = Instant.now()
     try testbed.heal(holder)
-    return healed
   }
 
-  private func oneWayLink() async throws -> Instant {
+  private func oneWayLink() async throws {
     try testbed.block(from: holder, to: testbed["n2"])
     try await successor()
-    let known = Instant.now()
     try await holds(for: .milliseconds(100)) { $0 == ["n2"] }
     try testbed.unblock(from: holder, to: testbed["n2"])
-    return known
-  }
-
-  /// Restarts the holder's daemon. If a one-way link returns soon, vipd waits longer before it takes over again. After a restart,
-  /// the next run is the first one again.
-  func forget(_ faultCase: FaultCase) async throws {
-    guard faultCase == .oneWay else { return }
-    try signal("KILL", holder)
-    try await ended(holder)
-    try start(holder)
-    try await settle()
   }
 
   private func drained() async throws {
@@ -102,11 +86,11 @@ extension FaultTestCluster {
   }
 
   private func reload() throws {
-    try require(holder.run("pkill", ["-HUP", "-o", "-x", candidate.processName]), "pkill")
+    try require(holder.run("pkill", ["-HUP", "-o", "-x", "vipd"]), "pkill")
   }
 
   private func brokenReload() throws {
-    let path = candidate.filePath
+    let path = Self.filePath
     try require(holder.run("cp", [path, path + ".good"]), "cp")
     try require(holder.run("sh", ["-c", "echo 'nonsense: {' >>\(path)"]), "sh")
     try reload()

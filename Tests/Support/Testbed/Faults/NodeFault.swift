@@ -1,4 +1,4 @@
-// The faults of a whole node. The rehearsal and the benchmark cause them in this one way, so that their numbers can be compared.
+// The faults of a whole node that a rehearsal plays.
 
 public enum NodeFault: Sendable, Hashable {
   /// The daemon gets SIGTERM.

@@ -1,8 +1,8 @@
-// The ways in which something stands still although nothing has failed. The tests and the benchmark cause them in this one way.
+// The ways in which something stands still although nothing has failed.
 
 import NetworkTypes
 
-public enum Pause: String, Sendable, CaseIterable, Codable {
+public enum Pause: String, Sendable {
   case holder = "the holder, frames lost"
   case holderWithQueue = "the holder, frames late"
   /// A bond that changes its port does this.

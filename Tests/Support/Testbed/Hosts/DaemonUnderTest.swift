@@ -38,4 +38,13 @@ public enum Programs {
     }
     return path
   }
+
+  /// The number in the first line of `PROGRAM --version`, for example 2.2.7.
+  public static func version(of program: String) throws(TestbedError) -> String {
+    let testbed = try Testbed(TestbedLayout(nodes: [], client: .init("client", [.init(addresses: [])])))
+    defer { testbed.close() }
+    let line = try testbed.client.run(program, ["--version"]).output.prefix { $0 != "\n" }
+    let number = line.split(separator: " ").first { $0.contains(".") } ?? line
+    return String(number.trimmingPrefix("v"))
+  }
 }

@@ -9,6 +9,7 @@ public enum Stubs {
   /// Runs a stub until it is killed, or a check until it ends.
   ///
   /// - `http --port N --name NAME`: an HTTP service that responds to every request with NAME
+  /// - `echo`: returns what it receives on port 7, for as long as a connection lasts
   /// - `engine --socket PATH --state FILE`: a Docker stub that reports the state in the file
   /// - `process`: does nothing; if started through a link, it has the link's name
   /// - `/path/to/check [--port N] …`: as the interpreter of a stub for a check script: does an HTTP service respond on this host?
@@ -22,6 +23,9 @@ public enum Stubs {
         guard let port = option("--port").flatMap({ UInt16($0) }) else { return complain("stub: http needs --port N") }
         let name = option("--name") ?? "?"
         try StubServer(port: port).run { _ in .whole("200 \(name)\n") }
+      case "echo":
+        try EchoService("").run()
+        return 0
       case "engine":
         guard let socket = option("--socket"), let state = option("--state") else {
           return complain("stub: engine needs --socket PATH and --state FILE")

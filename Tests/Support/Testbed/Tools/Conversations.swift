@@ -49,7 +49,7 @@ extension TestbedNode {
   }
 }
 
-private final class EchoService: Sendable {
+final class EchoService: Sendable {
   let isStopped = Atomic(false)
   private let name: [UInt8]
   private let listener: Descriptor
@@ -59,6 +59,9 @@ private final class EchoService: Sendable {
   init(_ name: String) throws {
     func bound(_ kind: __socket_type) throws -> Descriptor {
       let socket = try Descriptor(socket(AF_INET6, Int32(kind.rawValue | SOCK_CLOEXEC.rawValue), 0), for: "echo")
+      // So that the service can start again while connections of its last run are closing.
+      var on: Int32 = 1
+      setsockopt(socket.number, SOL_SOCKET, SO_REUSEADDR, &on, 4)
       guard RawSocketAddress("::", port: Conversation.port)?.withPointer({ bind(socket.number, $0, $1) }) == 0 else {
         throw TestbedError("echo", errno: errno)
       }

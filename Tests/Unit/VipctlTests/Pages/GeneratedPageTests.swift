@@ -4,13 +4,14 @@
 
 import FoundationEssentials
 import Repository
+import TestTraits
 import Testing
 
 @testable import ControlAPI
 @testable import Daemon
 @testable import vipctl
 
-@Suite struct GeneratedPageTests {
+@Suite(.usesRealTime) struct GeneratedPageTests {
   @Test func clusterFile() async throws {
     try await expectCurrent("reference/ClusterFile.md", output(of: "vipctl", "explain", "--document", "markdown"))
   }

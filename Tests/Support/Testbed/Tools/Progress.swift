@@ -4,9 +4,8 @@ import Glibc
 import HostTools
 import NetworkTypes
 import Synchronization
-import Testbed
 
-final class Progress: Sendable {
+package final class Progress: Sendable {
   private struct State {
     var done = 0
     var lastSaid: Instant?
@@ -17,11 +16,11 @@ final class Progress: Sendable {
   private let isTerminal = isatty(2) == 1
   private let state = Mutex(State())
 
-  init(total: Int) { self.total = total }
+  package init(total: Int) { self.total = total }
 
-  func advance(by count: Int) { state.withLock { $0.done += count } }
+  package func advance(by count: Int) { state.withLock { $0.done += count } }
 
-  func say(_ words: String) {
+  package func say(_ words: String) {
     let now = Instant.now()
     let elapsed = Int((now - begun).components.seconds)
     let text = state.withLock { state -> String? in
@@ -30,14 +29,17 @@ final class Progress: Sendable {
       let done = total > 0 ? "\(state.done)/\(total), " : ""
       return "[\(done)\(elapsed / 60):\(elapsed % 60 < 10 ? "0" : "")\(elapsed % 60)] \(words)"
     }
-    if let text { write(isTerminal ? "\r\u{1B}[K\(text)" : "\(text)\n") }
+    guard let text else { return }
+    if isTerminal {
+      // A wrapped line could not be replaced.
+      Terminal.showProgress(String(text.prefix(Terminal.columns - 1)))
+    } else {
+      Terminal.tell(text)
+    }
   }
 
   /// Clears the line.
-  func end() { if isTerminal { write("\r\u{1B}[K") } }
-
-  private func write(_ text: String) {
-    let bytes = Array(text.utf8)
-    _ = Glibc.write(2, bytes, bytes.count)
+  package func end() {
+    if isTerminal { Terminal.showProgress("") }
   }
 }

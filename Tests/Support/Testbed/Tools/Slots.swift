@@ -1,0 +1,37 @@
+// Limits how many clusters run at the same time. A cluster mostly waits for timers, so several can share a machine.
+
+package actor Slots {
+  private var free: Int
+  private var waiting: [CheckedContinuation<Void, Never>] = []
+
+  package init(count: Int) { free = count }
+
+  /// Runs `body` when a slot is free. Callers get their turn in the order in which they came.
+  package nonisolated func withSlot<Value>(_ body: () async throws -> Value) async rethrows -> Value {
+    await acquire()
+    do {
+      let value = try await body()
+      await release()
+      return value
+    } catch {
+      await release()
+      throw error
+    }
+  }
+
+  private func acquire() async {
+    if free > 0 {
+      free -= 1
+    } else {
+      await withCheckedContinuation { waiting.append($0) }
+    }
+  }
+
+  private func release() {
+    if waiting.isEmpty {
+      free += 1
+    } else {
+      waiting.removeFirst().resume()
+    }
+  }
+}
