@@ -158,6 +158,7 @@ let package = Package(
       "VipctlTests",
       ["vipctl", "Doctor", "Configuration", "ControlAPI", "VRRP", "HTTPClient", "Daemon", "CLinux", logging] + support
         + nio),
+    tests("CompareTests", ["compare", "NetworkTypes", "TextOutput"]),
     tests("FuzzTargetsTests", ["FuzzTargets"]),
 
     // MARK: Tests of whole clusters
@@ -167,7 +168,7 @@ let package = Package(
       exclude: ["Scenarios"]),
     tests(
       "SystemTests", in: "Tests/System",
-      ["Testbed", "rehearse", "Configuration", "Plan", "VRRP", "ControlAPI"] + support),
+      ["Testbed", "rehearse", "compare", "Configuration", "Plan", "VRRP", "ControlAPI"] + support),
     tests("PackageTests", in: "Tests/Packages", ["Testbed", "ControlAPI", "VRRP", "TextOutput"], exclude: ["image"]),
 
     // MARK: What tests and tools share
@@ -206,6 +207,9 @@ let package = Package(
       "Tests/Tools/rehearse",
       ["Testbed", "Plan", "Configuration", "ControlAPI", "Repository", "CLinux", argumentParser] + support),
     program("Tests/Tools/stub", ["Testbed"], linker: standalone),
+    program(
+      "Tests/Tools/compare", ["Testbed", "Simulator", "Repository", "CLinux", "CTestTools", argumentParser] + support,
+      exclude: ["run", "accepted-losses.txt"]),
     program("Tests/Tools/benchmark", ["Testbed", "ControlAPI", argumentParser] + support, exclude: ["run"]),
     program("Tests/Tools/explore", ["SimulatedScenarios", "Simulator", "CLinux"], exclude: ["run"]),
     program("Tests/Tools/draw", ["Testbed"]),

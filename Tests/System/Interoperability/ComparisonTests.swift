@@ -1,0 +1,50 @@
+// Single runs of the comparison with keepalived. `Tests/Tools/compare/run` plays many more cases, on a quiet machine.
+
+import TestTraits
+import Testing
+
+@testable import compare
+
+@Suite("What clients see, beside keepalived", .runsClusters)
+struct ComparisonTests {
+  private func play(_ name: String, with contender: Contender) async throws -> Outcome {
+    try await Run(subject: Case(name: name), contender: contender, phase: .zero).play()
+  }
+
+  @Test(
+    "With a default file, a pause and a flapping link cost no more than with keepalived",
+    arguments: ["host-pause/holder/2s/plain", "link-down/holder/repeated/plain"])
+  func noHarm(name: String) async throws {
+    async let vipd = play(name, with: .vipd)
+    async let keepalived = play(name, with: .keepalived)
+    let pair = try await RunPair(vipd: vipd, keepalived: keepalived)
+    // On a busy machine, the pause can grow until keepalived fails over too.
+    let isKeepalivedDisturbed = name.hasPrefix("host-pause") && pair.keepalived.moves > 0
+    withKnownIssue("Undoing a provisional takeover breaks new connections", isIntermittent: isKeepalivedDisturbed) {
+      #expect(!pair.vipd.isWorse(than: pair.keepalived), "\(pair)")
+    }
+  }
+
+  @Test("The clients see what a death must cost with keepalived: each open connection, and Active_Down_Interval")
+  func death() async throws {
+    let outcome = try await play("host-crash/holder/for-good/unit+two-networks+dual-stack+nat", with: .keepalived)
+    #expect(outcome.failedOpen == 20 && outcome.failedNew >= 20, "\(outcome)")
+    #expect(outcome.secondsWithoutService > 1 && outcome.failedNew < outcome.opened / 2, "\(outcome)")
+    #expect(outcome.moves == 1)
+  }
+
+  @Test("A reload of a mixed cluster of gateways costs no connection")
+  func reload() async throws {
+    let outcome = try await play("reload/standby/moment/three+gateway+keepalived-first+vrrp-only", with: .vipd)
+    #expect(outcome.failed == 0 && outcome.moves == 0 && outcome.opened > 300, "\(outcome)")
+  }
+
+  @Test("vipctl probe does not say OK while all clients are refused")
+  func probe() async throws {
+    let outcome = try await play("service-crash/holder/for-good/plain", with: .vipd)
+    #expect(outcome.secondsWithoutService > 10)
+    withKnownIssue("Without a health check, the status still says that clients are served") {
+      #expect(!outcome.probeWasWrong)
+    }
+  }
+}

@@ -1,0 +1,56 @@
+// What the clients of one run have seen, and what that says about the service.
+
+import NetworkTypes
+
+struct ClientRecord: Sendable {
+  /// From one new connection to the next.
+  static let visitInterval = Duration.milliseconds(50)
+  /// A new connection that has no answer after this time has found no service, even if it succeeds later.
+  static let maxWait = Duration.milliseconds(500)
+
+  /// One new connection.
+  struct Visit: Sendable {
+    let start: Instant
+    var firstAnswer: Instant?
+    var hasFailed = false
+  }
+
+  /// The moment up to which this record goes.
+  var time: Instant
+  /// In the order of their start.
+  var visits: [Visit] = []
+  var brokenOpenConnections = 0
+  /// Connections of any kind that hung while they were open, and then went on to their end.
+  var delayedConnections = 0
+  /// The longest time for which the clients did not run.
+  var maxStall = Duration.zero
+
+  var failedVisits: Int { visits.count(where: \.hasFailed) }
+
+  /// Each new connection stands for the time until the next one.
+  var timeWithoutService: Duration { Self.visitInterval * visits.count(where: foundNoService) }
+
+  /// Whether nothing has failed, and the first new connection of each family has its answer.
+  var isFlawless: Bool {
+    failedVisits + brokenOpenConnections == 0 && visits.prefix(2).allSatisfy { $0.firstAnswer != nil }
+  }
+
+  /// For how long new connections had been finding no service at this moment; zero if none did from then on.
+  ///
+  /// Successes in between do not end that time unless they last for ``maxWait``, because only one family may fail.
+  func failingTime(at moment: Instant) -> Duration {
+    let failures = visits.filter(foundNoService).map(\.start)
+    guard let next = failures.firstIndex(where: { $0 >= moment }) else { return .zero }
+    var since = failures[next]
+    for earlier in failures[..<next].reversed() {
+      guard since - earlier <= Self.maxWait else { break }
+      since = earlier
+    }
+    return max(.zero, moment - since)
+  }
+
+  private func foundNoService(_ visit: Visit) -> Bool {
+    if let answer = visit.firstAnswer { return answer - visit.start > Self.maxWait }
+    return visit.hasFailed || time - visit.start > Self.maxWait
+  }
+}

@@ -1,0 +1,117 @@
+// `compare`: judges vipd by what clients see, beside keepalived.
+//
+// Cases/ has what can be played, Stage/ plays it, Clients/ measures it, and Report/ judges it.
+
+import ArgumentParser
+import FoundationEssentials
+import Glibc
+import HostTools
+import Repository
+import Testbed
+import TextOutput
+
+@main struct CompareCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "Tests/Tools/compare/run",
+    abstract: "Plays the same faults with vipd and with keepalived, and counts what clients lose.",
+    discussion: """
+      Without names and without --seed, it plays the fixed set in about 12 minutes, and writes the results into \
+      \(BenchmarksPage.path). That page also explains the names and the numbers.
+
+      Exit status: 1 if vipd is worse in a case that is not in \(AcceptedLosses.path); otherwise 2 if a case could \
+      not be played.
+      """)
+
+  private static let outputDirectory = "\(Repository.root)/.build/comparison"
+
+  @Argument(help: "Cases to play, for example host-pause/holder/2s/plain.")
+  var names: [String] = []
+
+  @Option(help: "Draw cases at random. The same seed gives the same cases.")
+  var seed: UInt64?
+
+  @Option(help: "How many cases --seed draws.")
+  var count = 40
+
+  @Option(help: "How many pairs of clusters run at the same time.")
+  var jobs = 12
+
+  @Flag(help: "Print the names of the cases, and play nothing.")
+  var list = false
+
+  @Option(help: ArgumentHelp("Judge an earlier results.json again, and play nothing.", valueName: "file"))
+  var results: String?
+
+  @Flag(help: "Print each run as JSON, in place of the table.")
+  var json = false
+
+  func validate() throws {
+    let sources = [!names.isEmpty, seed != nil, results != nil]
+    guard sources.count(where: \.self) <= 1 else {
+      throw ValidationError("Give only one of names, --seed, and --results.")
+    }
+    guard (1...1000).contains(count) else { throw ValidationError("--count must be from 1 to 1000.") }
+    guard (1...32).contains(jobs) else { throw ValidationError("--jobs must be from 1 to 32.") }
+  }
+
+  func run() async throws {
+    let status: Int32
+    do {
+      status = try await compare()
+    } catch is CancellationError {
+      status = 128 + SIGINT
+    } catch {
+      Terminal.report("\(error)")
+      status = 2
+    }
+    throw ExitCode(status)
+  }
+
+  private func compare() async throws -> Int32 {
+    let cases = try selectedCases()
+    if list {
+      for subject in cases { Terminal.write(subject.name + "\n") }
+      return 0
+    }
+
+    let accepted = try AcceptedLosses.committed()
+    let measured = if let results { try read(results) } else { try await measure(cases) }
+    let report = Report(results: measured, accepted: accepted)
+    Terminal.write(json ? try JSON.document(measured) : report.text(style: TextStyle(isColored: Terminal.wantsColors)))
+
+    let isFixedSet = try measured.cases.map(\.name) == Case.fixedSet().map(\.name)
+    if isFixedSet, report.cases(.unknown).isEmpty {
+      try BenchmarksPage(report: report).write()
+      Terminal.tell("Wrote the table and the chart of \(BenchmarksPage.path).")
+    }
+    return report.exitStatus
+  }
+
+  private func selectedCases() throws -> [Case] {
+    if let seed { return Case.drawn(count: count, seed: seed) }
+    return names.isEmpty ? try Case.fixedSet() : try names.map(Case.init(name:)).uniqued
+  }
+
+  private func measure(_ cases: [Case]) async throws -> Results {
+    Descriptors.raiseLimit()
+    let comparison = Comparison(cases: cases, jobs: jobs, logDirectory: Self.outputDirectory)
+    let results = Results(
+      vipdVersion: try Programs.version(of: Programs.beside("vipd")),
+      keepalivedVersion: try Programs.version(of: "keepalived"),
+      cases: try await Interruption.cancelling { try await comparison.play() })
+    try Files.write(JSON.document(results), to: "\(Self.outputDirectory)/results.json")
+    Terminal.tell("results.json and the daemons' logs are in \(Self.outputDirectory).")
+    return results
+  }
+
+  private func read(_ path: String) throws -> Results {
+    guard let text = SmallFile.text(path) else { throw InputError("cannot read \(path)") }
+    let decoder = JSONDecoder()
+    decoder.keyDecodingStrategy = .convertFromSnakeCase
+    do {
+      return try decoder.decode(Results.self, from: Data(text.utf8))
+    } catch {
+      throw InputError("\(path) is not a results.json of this program")
+    }
+  }
+}

@@ -1,0 +1,62 @@
+// Writes the fixed set's results into Benchmarks.md, between two marks, and the chart beside the other pictures.
+
+import FoundationEssentials
+import Repository
+import Testbed
+
+struct BenchmarksPage {
+  static let path = "Packaging/Documentation/reference/Benchmarks.md"
+  private static let chartPath = "Packaging/Documentation/pictures/comparison.svg"
+  private static let beginMark = "<!-- Tests/Tools/compare/run writes from here -->"
+  private static let endMark = "<!-- to here -->"
+
+  let report: Report
+
+  func write() throws {
+    let path = "\(Repository.root)/\(Self.path)"
+    try Files.write(inserted(into: String(contentsOfFile: path, encoding: .utf8)), to: path)
+    try Files.write(Chart(report: report).svg, to: "\(Repository.root)/\(Self.chartPath)")
+  }
+
+  func inserted(into page: String) throws -> String {
+    guard let begin = page.firstRange(of: Self.beginMark),
+      let end = page[begin.upperBound...].firstRange(of: Self.endMark)
+    else { throw InputError("\(Self.path) needs the lines '\(Self.beginMark)' and '\(Self.endMark)'") }
+    let parts = [String(page[..<begin.upperBound])] + paragraphs + [String(page[end.lowerBound...])]
+    return parts.joined(separator: "\n\n")
+  }
+
+  private var paragraphs: [String] {
+    var paragraphs = [
+      report.summary,
+      "![Failed connections and seconds without service, where the daemons differ.](../pictures/comparison.svg)",
+      "### Where vipd is worse, and should not be", table(of: report.unlistedLosses),
+      "### Where vipd is worse on purpose",
+    ]
+    for entry in report.accepted.entries {
+      let losses = report.acceptedLosses.filter { entry.matches($0.name) }
+      if !losses.isEmpty { paragraphs += [entry.reason, table(of: losses)] }
+    }
+    paragraphs += ["### Where vipd is better", table(of: report.cases(.better))]
+    paragraphs += ["### Where both are the same", table(of: report.cases(.same))]
+    paragraphs += [
+      "### Faults and set-ups",
+      table(["fault", "what happens"], Fault.allCases.map { ["`\($0.rawValue)`", $0.meaning] }),
+      table(["set-up", "difference from `plain`"], Feature.allCases.map { ["`\($0.rawValue)`", $0.meaning] }),
+    ]
+    return paragraphs
+  }
+
+  private func table(of results: [CaseResult]) -> String {
+    guard !results.isEmpty else { return "In no case." }
+    let titles = [
+      "case", "failed connections: vipd / keepalived", "delayed", "seconds without service", "moves", "probe",
+    ]
+    return table(titles, results.map { ["`\($0.name)`"] + $0.columns })
+  }
+
+  private func table(_ titles: [String], _ rows: [[String]]) -> String {
+    let rule = titles.map { _ in "---" }
+    return ([titles, rule] + rows).map { cells in "| \(cells.joined(separator: " | ")) |" }.joined(separator: "\n")
+  }
+}

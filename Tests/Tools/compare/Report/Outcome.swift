@@ -1,0 +1,101 @@
+// What one run has cost the clients, and the rule that says when one daemon is worse than the other.
+
+import NetworkTypes
+import TextOutput
+
+struct Outcome: Sendable, Codable {
+  /// Connections that stay open, and broke.
+  var failedOpen = 0
+  /// New connections that were refused or reset, or timed out.
+  var failedNew = 0
+  /// Connections that hung for more than a second while they were open, and did not fail.
+  var delayed = 0
+  /// All new connections.
+  var opened = 0
+  var secondsWithoutService = 0.0
+  var moves = 0
+  /// Whether the preferred node should have had the address back by the end, and had not. That move is not counted.
+  var isFailbackPending = false
+  /// Whether `vipctl probe` said OK on any node when clients had been failing for more than 3 s.
+  var probeWasWrong = false
+  /// The longest time for which the clients themselves did not run. The other numbers are no more exact than this.
+  var secondsStalled = 0.0
+
+  var failed: Int { failedOpen + failedNew }
+
+  /// Whether this has cost more than half a second's worth of clients beyond `other`, in connections or in time.
+  /// A gain in one does not make up for a loss in the other.
+  func isWorse(than other: Outcome) -> Bool {
+    let tolerance = 10
+    let extraTime = secondsWithoutService - other.secondsWithoutService
+    let extraUnserved = Int((extraTime / ClientRecord.visitInterval.inSeconds).rounded())
+    let extraFailed = failed - other.failed
+    // A connection that hangs is no loss beside one that fails.
+    let extraDisturbed = extraFailed + delayed - other.delayed
+    return max(extraFailed, extraDisturbed, extraUnserved) > tolerance
+  }
+}
+
+extension Outcome {
+  init(_ record: ClientRecord, moves: Int, probeSaidOKAt timesOfOK: [Instant]) {
+    self.init(
+      failedOpen: record.brokenOpenConnections,
+      failedNew: record.failedVisits,
+      delayed: record.delayedConnections,
+      opened: record.visits.count,
+      secondsWithoutService: record.timeWithoutService.inSeconds,
+      moves: moves,
+      probeWasWrong: timesOfOK.contains { record.failingTime(at: $0) > .seconds(3) },
+      secondsStalled: record.maxStall.inSeconds)
+  }
+}
+
+/// The two runs that were played at the same time, with the same phase.
+struct RunPair: Sendable, Codable {
+  var vipd: Outcome
+  var keepalived: Outcome
+
+  /// False if the machine was so busy that the clients could not measure.
+  var isReliable: Bool { max(vipd.secondsStalled, keepalived.secondsStalled) < ClientRecord.maxWait.inSeconds }
+}
+
+/// All runs of one case.
+struct CaseResult: Sendable, Decodable {
+  enum Verdict: String, Sendable, Codable {
+    case better, same, worse
+    /// A run could not be played, or too few were reliable.
+    case unknown
+  }
+
+  let name: String
+  let runs: [RunPair]
+  /// Why runs could not be played.
+  let errors: [String]
+
+  /// What at least two reliable runs say about vipd.
+  var verdict: Verdict {
+    let reliable = runs.filter(\.isReliable)
+    let losses = reliable.count { $0.vipd.isWorse(than: $0.keepalived) }
+    let wins = reliable.count { $0.keepalived.isWorse(than: $0.vipd) }
+    if losses >= 2 { return .worse }
+    guard errors.isEmpty, reliable.count - losses >= 2 else { return .unknown }
+    return wins >= 2 ? .better : .same
+  }
+
+  /// Whether that happened in any run.
+  var probeWasWrong: Bool { runs.contains(where: \.vipd.probeWasWrong) }
+
+  /// Zero without runs.
+  func median<Value: Comparable & AdditiveArithmetic>(_ value: KeyPath<RunPair, Value>) -> Value {
+    let sorted = runs.map { $0[keyPath: value] }.sorted()
+    return sorted.isEmpty ? .zero : sorted[sorted.count / 2]
+  }
+}
+
+extension CaseResult: Encodable {
+  /// Scripts get the verdict too.
+  func encode(to encoder: any Encoder) throws {
+    let object: JSONObject = ["name": name, "verdict": verdict, "runs": runs, "errors": errors]
+    try object.encode(to: encoder)
+  }
+}

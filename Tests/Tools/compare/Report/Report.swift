@@ -1,0 +1,84 @@
+// The results of a comparison, judged with the list of accepted losses: the table, the summary, and the exit status.
+
+import TextOutput
+
+/// What was measured. This is the JSON that is printed and saved.
+struct Results: Sendable, Codable {
+  var vipdVersion: String
+  var keepalivedVersion: String
+  var cases: [CaseResult]
+}
+
+struct Report {
+  let results: Results
+  let accepted: AcceptedLosses
+
+  func cases(_ verdict: CaseResult.Verdict) -> [CaseResult] { results.cases.filter { $0.verdict == verdict } }
+
+  var unlistedLosses: [CaseResult] { cases(.worse).filter { !accepted.contains($0.name) } }
+  var acceptedLosses: [CaseResult] { cases(.worse).filter { accepted.contains($0.name) } }
+
+  var exitStatus: Int32 {
+    if !unlistedLosses.isEmpty { return 1 }
+    return cases(.unknown).isEmpty ? 0 : 2
+  }
+
+  var summary: String {
+    "Beside keepalived \(results.keepalivedVersion), vipd \(results.vipdVersion) is better in \(cases(.better).count) "
+      + "of \(results.cases.count) cases, the same in \(cases(.same).count), and worse in \(cases(.worse).count). "
+      + "Losses that are not on the list of accepted ones: \(unlistedLosses.count)."
+  }
+
+  /// For a terminal. Names are never truncated, because they are needed to play a case again.
+  func text(style: TextStyle) -> String {
+    var table = TextTable("VIPD IS", "FAILED", "DELAYED", "NO SERVICE", "MOVES", "PROBE", "CASE")
+    for result in results.cases {
+      table.addRow([verdictCell(result)] + (result.columns + [result.name]).map { TextTable.Cell($0) })
+      for error in result.errors.uniqued { table.addNote(error, .bad) }
+      if !result.runs.allSatisfy(\.isReliable) {
+        table.addNote("The machine was too busy in a run, which does not count. Try a lower --jobs.", .warning)
+      }
+    }
+    return """
+      \(table.rendered(width: 250, style: style))
+      Each cell is vipd / keepalived, the median of three runs. FAILED and DELAYED are connections, and NO SERVICE is seconds.
+      A + after the moves means that the failback had not happened by the end.
+      \(summary)
+
+      """
+  }
+
+  private func verdictCell(_ result: CaseResult) -> TextTable.Cell {
+    switch result.verdict {
+    case .better: .init("better", .good)
+    case .same: .init("same")
+    case .worse where accepted.contains(result.name): .init("worse, accepted", .warning)
+    case .worse: .init("WORSE", .bad)
+    case .unknown: .init("UNKNOWN", .bad)
+    }
+  }
+}
+
+extension CaseResult {
+  /// Failed and delayed connections, seconds without service, moves, and the probe.
+  var columns: [String] {
+    guard verdict != .unknown else { return ["", "", "", "", ""] }
+    let seconds = [median(\.vipd.secondsWithoutService), median(\.keepalived.secondsWithoutService)]
+    return [
+      "\(median(\.vipd.failed)) / \(median(\.keepalived.failed))",
+      "\(median(\.vipd.delayed)) / \(median(\.keepalived.delayed))",
+      seconds.map(\.withOneDecimal).joined(separator: " / "),
+      "\(moves(of: \.vipd)) / \(moves(of: \.keepalived))",
+      probeWasWrong ? "false OK" : "",
+    ]
+  }
+
+  private func moves(of contender: KeyPath<RunPair, Outcome>) -> String {
+    let isFailbackPending = runs.count { $0[keyPath: contender].isFailbackPending } >= 2
+    return "\(median(contender.appending(path: \.moves)))" + (isFailbackPending ? "+" : "")
+  }
+}
+
+extension Double {
+  var withOneDecimal: String { "\((self * 10).rounded() / 10)" }
+}

@@ -1,0 +1,97 @@
+// How the comparison gets from what clients have seen to its verdict, its exit status, and its page.
+
+import FoundationEssentials
+import NetworkTypes
+import Repository
+import Testing
+
+@testable import compare
+
+struct JudgmentTests {
+  private static let baseline = Outcome(failedNew: 40, secondsWithoutService: 2.3)
+
+  /// - Parameter failed: vipd's failed connections in each run. keepalived has 40.
+  private func result(_ name: String = "a", failed: [Int], errors: [String] = []) -> CaseResult {
+    let outcomes = failed.map { Outcome(failedNew: $0, secondsWithoutService: 2.3) }
+    return CaseResult(name: name, runs: outcomes.map { RunPair(vipd: $0, keepalived: Self.baseline) }, errors: errors)
+  }
+
+  private func report(_ cases: CaseResult...) throws -> Report {
+    let accepted = try AcceptedLosses(text: "# A comment.\n\nstall/*\n  The lease\n  has ended.\n")
+    return Report(results: Results(vipdVersion: "1", keepalivedVersion: "2", cases: cases), accepted: accepted)
+  }
+
+  @Test("A loss is more than half a second's worth of clients, in connections or in time")
+  func tolerance() {
+    #expect(!Outcome(failedNew: 50, secondsWithoutService: 2.8).isWorse(than: Self.baseline))
+    #expect(Outcome(failedOpen: 1, failedNew: 50).isWorse(than: Self.baseline))
+    #expect(!Outcome(delayed: 50).isWorse(than: Self.baseline))
+    #expect(Outcome(delayed: 51).isWorse(than: Self.baseline))
+    #expect(Outcome(secondsWithoutService: 2.85).isWorse(than: Self.baseline))
+  }
+
+  @Test("Two of three runs decide")
+  func majority() {
+    #expect(result(failed: [400, 40, 40]).verdict == .same)
+    #expect(result(failed: [60, 0, 60]).verdict == .worse)
+    #expect(result(failed: [0, 0, 60]).verdict == .better)
+    #expect(result(failed: [0, 0], errors: ["no holder"]).verdict == .unknown)
+    let stalled = RunPair(vipd: Outcome(secondsStalled: 1), keepalived: Self.baseline)
+    #expect(CaseResult(name: "a", runs: [stalled, stalled, stalled], errors: []).verdict == .unknown)
+  }
+
+  @Test("A loss that is not on the list exits with 1, and a case that was not played with 2")
+  func exitStatus() throws {
+    let accepted = result("stall/holder", failed: [90, 90, 90])
+    #expect(try report(accepted, result(failed: [40, 40, 40])).exitStatus == 0)
+    #expect(try report(accepted, result(failed: [90, 90, 90])).exitStatus == 1)
+    #expect(try report(accepted, result(failed: [], errors: ["no holder"])).exitStatus == 2)
+  }
+
+  @Test("Each accepted loss has a reason, and names cases that exist")
+  func acceptedLosses() throws {
+    #expect(throws: InputError.self) { try AcceptedLosses(text: "stall/*\n") }
+    let setups = ["plain"] + Feature.allCases.map(\.rawValue)
+    var names: [String] = []
+    for fault in Fault.allCases {
+      for place in Place.allCases {
+        for length in fault.lengths {
+          names += setups.map { "\(fault.rawValue)/\(place.rawValue)/\(length.rawValue)/\($0)" }
+        }
+      }
+    }
+    for pattern in try AcceptedLosses.committed().entries.flatMap(\.patterns) {
+      let isUsed = names.contains(where: AcceptedLosses.Entry(patterns: [pattern]).matches)
+      #expect(isUsed, "\(pattern)")
+    }
+  }
+
+  @Test("The page and the chart show the rows that vipd loses, and the page has each case of the fixed set")
+  func page() throws {
+    let committed = try String(contentsOfFile: "\(Repository.root)/\(BenchmarksPage.path)", encoding: .utf8)
+    #expect(try Case.fixedSet().map(\.name).filter { !committed.contains("| `\($0)` |") } == [])
+
+    let report = try report(result("pause/x", failed: [70, 90, 80]), result("stall/x", failed: [90, 90, 90]))
+    let page = try BenchmarksPage(report: report).inserted(into: committed)
+    #expect(
+      page.contains("| `pause/x` | 80 / 40 | 0 / 0 | 2.3 / 2.3 | 0 / 0 |") && page.contains("The lease has ended."))
+    #expect(try BenchmarksPage(report: report).inserted(into: page) == page)
+    #expect(Chart(report: report).svg.contains(">pause/x<"))
+  }
+
+  @Test(
+    "A probe is wrong if it says OK more than 3 s into an outage, even if only one family fails",
+    arguments: [(1.0, false), (4.5, false), (5.5, true), (7.5, false)])
+  func probe(time: Double, isWrong: Bool) {
+    var record = ClientRecord(time: Instant(sinceBoot: .seconds(12)))
+    record.visits = (0..<200).map { number in
+      // From second 2 to second 7, every second connection waits for a second.
+      let isLate = (40..<140).contains(number) && number.isMultiple(of: 2)
+      let start = Instant(sinceBoot: ClientRecord.visitInterval * number)
+      return ClientRecord.Visit(start: start, firstAnswer: start + .milliseconds(isLate ? 1000 : 1))
+    }
+    let outcome = Outcome(record, moves: 0, probeSaidOKAt: [Instant(sinceBoot: .seconds(time))])
+    #expect(outcome.probeWasWrong == isWrong)
+    #expect(outcome.secondsWithoutService == 2.5 && outcome.failed == 0)
+  }
+}
