@@ -389,7 +389,7 @@ extension LinuxHost {
 
   /// Whether the kernel calls itself a router in its own neighbor advertisements: if forwarding is on (ndisc_send_na).
   public func isIPv6Router(interface: String) -> Bool {
-    let digit = SmallFile.head("/proc/sys/net/ipv6/conf/\(interface)/forwarding")?.first
+    let digit = SmallFile.kernelHead("/proc/sys/net/ipv6/conf/\(interface)/forwarding")?.first
     return digit.map { $0 != UInt8(ascii: "0") } ?? false
   }
 }

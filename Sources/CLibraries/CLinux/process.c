@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "include/process.h"
 
+#include <fcntl.h>
 #include <errno.h>
 #include <string.h>
 #include <sys/fsuid.h>
@@ -48,3 +49,5 @@ pid_t clinux_fork(void) { return fork(); }
 int clinux_open_process(pid_t process) { return (int)syscall(SYS_pidfd_open, process, 0); }
 
 int clinux_signal_process(int descriptor, int signal) { return (int)syscall(SYS_pidfd_send_signal, descriptor, signal, NULL, 0); }
+
+int clinux_open_path(const char *path) { return open(path, O_PATH | O_CLOEXEC); }

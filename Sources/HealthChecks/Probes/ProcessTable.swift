@@ -114,7 +114,7 @@ struct ProcessTable: Sendable {
 
   /// Nil if there is no such process.
   func status(of pid: pid_t) -> ProcessStatus? {
-    SmallFile.head("\(path)/\(pid)/stat").flatMap { ProcessStatus(pid: pid, stat: $0) }
+    SmallFile.kernelHead("\(path)/\(pid)/stat").flatMap { ProcessStatus(pid: pid, stat: $0) }
   }
 
   /// Whether this process can use the pids in system calls. It cannot if the proc file system belongs to another PID namespace.
@@ -125,13 +125,13 @@ struct ProcessTable: Sendable {
     switch match {
     case .name(let name):
       let name = Array(name.utf8)
-      return SmallFile.head("\(path)/\(pid)/comm").map { line in
+      return SmallFile.kernelHead("\(path)/\(pid)/comm").map { line in
         line.dropLast().elementsEqual(name.prefix(Self.kernelNameLimit))
           && (name.count <= Self.kernelNameLimit || isNamed(name, pid))
       }
     case .commandLine(let text):
       // Empty for kernel threads, and for processes that have ended.
-      return SmallFile.head("\(path)/\(pid)/cmdline").map { words in
+      return SmallFile.kernelHead("\(path)/\(pid)/cmdline").map { words in
         let line = Array(words.split(separator: 0).joined(separator: [UInt8(ascii: " ")]))
         return clinux_contains(line, line.count, text, text.utf8.count)
       }
@@ -141,7 +141,7 @@ struct ProcessTable: Sendable {
   /// Whether a long name is the base name of the executable, of `argv[0]`, or of `argv[1]`: a script's path after its interpreter.
   /// Only root and the process's own user can read the path of the executable.
   private func isNamed(_ name: [UInt8], _ pid: pid_t) -> Bool {
-    let words = SmallFile.head("\(path)/\(pid)/cmdline") ?? []
+    let words = SmallFile.kernelHead("\(path)/\(pid)/cmdline") ?? []
     let arguments = words.split(separator: 0, maxSplits: 2, omittingEmptySubsequences: false).prefix(2)
     return (arguments + [target(ofLink: "\(pid)/exe")[...]]).contains { path in
       path.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).last?.elementsEqual(name) ?? false

@@ -40,8 +40,9 @@ public struct ScriptValidation: Sendable {
   /// The command line, and the scripts that it executes.
   public func texts(locate: (String) -> String = \.self) -> [String] {
     let files = ScriptCommand(command).executedFiles.filter { $0.hasPrefix("/") }.map(locate)
-    let scripts = files.filter { file in SmallFile.head(file).map { !$0.contains(0) } ?? false }
-    return [command.joined(separator: " ")] + scripts.compactMap(SmallFile.text)
+    let contents = files.compactMap { file in SmallFile.head(file, limit: SmallFile.maxTextSize) }
+    let scripts = contents.filter { bytes in !bytes.contains(0) }
+    return [command.joined(separator: " ")] + scripts.map { bytes in String(decoding: bytes, as: UTF8.self) }
   }
 
   /// The root helper asks this before each run: whoever can change what runs would become this user.

@@ -17,7 +17,8 @@ package enum KeepalivedFiles {
     var pending = paths
     for _ in 0..<mostFiles {
       guard let path = pending.popLast() else { break }
-      let words = words(in: SmallFile.text(path) ?? "")
+      let bytes = SmallFile.head(path, limit: SmallFile.maxTextSize) ?? []
+      let words = words(in: String(decoding: bytes, as: UTF8.self))
       for address in virtualAddresses(among: words) { addresses[address] = path }
       for (word, pattern) in zip(words, words.dropFirst()) where word == "include" {
         pending += files(matching: pattern, beside: path)
@@ -36,6 +37,9 @@ package enum KeepalivedFiles {
 
   private static func file(ofProcess process: String) -> String? {
     guard SmallFile.text("/proc/\(process)/comm") == "keepalived\n" else { return nil }
+    // Any user can give a process that name, and would choose which files are read.
+    let isStartedByRoot = SmallFile.text("/proc/\(process)/status")?.contains("\nUid:\t0\t") == true
+    guard isStartedByRoot else { return nil }
     let arguments = (SmallFile.text("/proc/\(process)/cmdline") ?? "").split { $0 == "\0" || $0 == "=" }
     // A zombie process has no command line.
     guard !arguments.isEmpty else { return nil }

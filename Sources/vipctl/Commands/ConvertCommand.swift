@@ -151,6 +151,9 @@ struct ConvertCommand: ParsableCommand {
     defer { globfree(&found) }
     guard glob(path, GLOB_BRACE, nil, &found) == 0 else { return [] }
     let names = (0..<Int(found.gl_pathc)).compactMap { found.gl_pathv[$0].map { String(cString: $0) } }
-    return names.compactMap { name in SmallFile.text(name).map { KeepalivedSource(file: name, text: $0) } }
+    return names.compactMap { name in
+      guard let bytes = SmallFile.head(name, limit: SmallFile.maxTextSize) else { return nil }
+      return KeepalivedSource(file: name, text: String(decoding: bytes, as: UTF8.self))
+    }
   }
 }

@@ -12,6 +12,10 @@ const char *clinux_signal_name(int number);
 /// Whether the file system of `path` is mounted with noexec.
 _Bool clinux_is_mounted_noexec(const char *path);
 
+/// A descriptor that only stands for a file: neither a device nor a FIFO notices it. Returns -1 with errno if that fails.
+/// O_PATH in open(2)
+int clinux_open_path(const char *path);
+
 /// Whether a file has a POSIX ACL beyond its mode. acl(5)
 _Bool clinux_has_access_list(const char *path);
 
