@@ -38,11 +38,16 @@ public struct FileTrust {
       reached = target.hasPrefix("/") ? [] : reached.dropLast()
       pending += target.split(separator: "/").reversed()
     }
-    return nil
+    // In a directory such as /tmp, others can add files.
+    return isInSharedDirectory ? "\(cause(at: path)) (use a directory that only root can write to)" : nil
+  }
+
+  private func cause(at path: String) -> String {
+    "\(path): other users than \(account.map { "root and \($0.name)" } ?? "root") can change it"
   }
 
   private func problem(with file: stat, at path: String) -> String? {
-    let cause = "\(path): other users than \(account.map { "root and \($0.name)" } ?? "root") can change it"
+    let cause = cause(at: path)
     guard file.st_uid == 0 || file.st_uid == account?.id else {
       let remedy = file.st_mode & S_IFMT == S_IFDIR ? "move the file to a directory of root" : "chown -h root \(path)"
       return "\(cause) (\(remedy), or run it as its owner with `user: \(userName(file.st_uid))`)"

@@ -20,14 +20,8 @@ public struct ScriptValidation: Sendable {
   public var problem: String? {
     let account = Account(named: user ?? Self.sandboxedUser)
     if let refusal = refusal(for: account) { return refusal }
-    let files = ScriptCommand(command).executedFiles.filter { $0.hasPrefix("/") }
-    if user == nil, let hidden = files.lazy.compactMap(sandboxProblem).first { return hidden }
-    if let problem = startProblem(for: account ?? Account(named: "nobody")) { return problem }
-    // A shell's line may start a file only if it exists.
-    guard !command.contains("-c"), let missing = files.first(where: { access($0, F_OK) != 0 && errno == ENOENT }) else {
-      return nil
-    }
-    return "\(missing): no such file or directory"
+    if user == nil, let hidden = ScriptCommand(command).paths.lazy.compactMap(sandboxProblem).first { return hidden }
+    return startProblem(for: account ?? Account(named: "nobody"))
   }
 
   /// What to change in a script that was written for keepalived; nil if nothing.
@@ -37,29 +31,35 @@ public struct ScriptValidation: Sendable {
     texts(locate: locate).lazy.compactMap { text in ScriptText(text).dependenceOnKeepalived }.first
   }
 
-  /// The command line, and the scripts that it executes.
+  /// The command line, and the text files that it mentions.
   public func texts(locate: (String) -> String = \.self) -> [String] {
-    let files = ScriptCommand(command).executedFiles.filter { $0.hasPrefix("/") }.map(locate)
+    let files = ScriptCommand(command).mentionedPaths.map(locate)
     let contents = files.compactMap { file in SmallFile.head(file, limit: SmallFile.maxTextSize) }
     let scripts = contents.filter { bytes in !bytes.contains(0) }
     return [command.joined(separator: " ")] + scripts.map { bytes in String(decoding: bytes, as: UTF8.self) }
   }
 
   /// The root helper asks this before each run: whoever can change what runs would become this user.
+  ///
+  /// It examines the program, the interpreter in the program's first line, and each argument that is a path.
+  /// That is all: not what a script starts in turn, and not the files in a directory.
   func refusal(for account: Account?) -> String? {
     guard let user else { return nil }
     guard let account else { return "user \(user): this host has no such user" }
     let trust = FileTrust(of: account)
-    let script = ScriptCommand(command)
-    var (pending, seen) = (script.executedFiles + script.namedFiles.filter(Self.isProgram), Set<String>())
-    while let file = pending.popLast() {
-      guard seen.insert(file).inserted else { continue }
-      for path in Self.candidates(for: file) {
-        if let problem = trust.problem(with: path) { return problem }
-        pending += ScriptCommand(interpreterLine(of: path)).executedFiles
-      }
-    }
-    return nil
+    // A path that is missing now counts too, because its directory's owner could create it before the script runs.
+    let paths = ScriptCommand(command).paths + ScriptCommand(interpreterLine(of: command[0])).paths
+    return paths.lazy.map(Self.pathToExamine).compactMap(trust.problem).first
+  }
+
+  /// Everyone may write to /dev/null or to a socket, but that does not change a file. Only their directory matters.
+  private static func pathToExamine(for path: String) -> String {
+    var file = stat()
+    let isSpecial = lstat(path, &file) == 0 && [S_IFCHR, S_IFBLK, S_IFSOCK].contains(file.st_mode & S_IFMT)
+    // These are links to the descriptors of whichever process asks.
+    let isOwnDescriptor = ["/dev/stdin", "/dev/stdout", "/dev/stderr"].contains(path)
+    guard isSpecial || isOwnDescriptor, let lastSlash = path.lastIndex(of: "/") else { return path }
+    return String(path[...lastSlash])
   }
 
   /// Why the kernel would not execute the program. Only root can find out what another user may do.
@@ -73,25 +73,5 @@ public struct ScriptValidation: Sendable {
       found.withLock { $0 = isKnown ? problem : nil }
     }?.join()
     return found.withLock { problem in problem.map { "\(program): \($0)" } }
-  }
-
-  private static func isProgram(_ path: String) -> Bool {
-    var file = stat()
-    guard stat(path, &file) == 0, file.st_mode & S_IFMT == S_IFREG else { return false }
-    return file.st_mode & 0o111 != 0 || SmallFile.head(path)?.starts(with: "#!".utf8) == true
-  }
-
-  private static func matches(of pattern: String) -> [String] {
-    var found = glob_t()
-    defer { globfree(&found) }
-    guard pattern.contains(where: "*?[".contains), glob(pattern, 0, nil, &found) == 0 else { return [] }
-    return (0..<Int(found.gl_pathc)).compactMap { found.gl_pathv[$0].map { String(cString: $0) } }
-  }
-
-  /// A name is searched for in one directory after the other.
-  private static func candidates(for file: String) -> [String] {
-    guard !file.hasPrefix("/") else { return [file] + matches(of: file) }
-    let all = TrackerHost.searchPath.split(separator: ":").map { directory in "\(directory)/\(file)" }
-    return all.firstIndex { access($0, F_OK) == 0 }.map { Array(all[...$0]) } ?? []
   }
 }

@@ -116,7 +116,7 @@ struct ConvertCommand: ParsableCommand {
         return file.hasPrefix("/etc/keepalived/") ? path : copies.first { access($0, F_OK) == 0 } ?? path
       }
       let validation = ScriptValidation(command, user: user)
-      let files = ScriptCommand(command).executedFiles.filter { $0.hasPrefix("/") }
+      let files = ScriptCommand(command).mentionedPaths
       // Users and permissions are those of another host, unless the scripts are here.
       let isHere =
         files.allSatisfy { access($0, F_OK) == 0 } && validation.texts().count > 1

@@ -58,20 +58,26 @@ struct ScriptUserTests {
   func refusals() async throws {
     let trackers: KeyValuePairs = [
       "argument": "script: [/bin/sh, /run/owned], root: true",
-      "line": "script: 'true && timeout 5 /run/owned', shell: true, root: true",
+      "line": "script: '/run/owned --quiet >/dev/null', shell: true, root: true",
       "acl": "script: [/run/acl], root: true", "links": "script: [/run/first], root: true",
       "unknown": "script: [/usr/bin/setpriv, /run/owned], root: true",
-      "pattern": "script: '2>/dev/null /run/owne?', shell: true, root: true",
+      "wrapped": "script: [/usr/bin/env, -u, x, sh, /run/text, /dev/null], root: true",
+      "missing": "script: [/bin/true, /run/middle/later], root: true",
+      "directory": "script: [/bin/run-parts, /run/middle], root: true",
+      "shared": "script: [/bin/run-parts, /run/shared], root: true",
       "interpreter": "script: [/run/interpreted], root: true",
     ]
     try await withNode(ClusterFile(trackers: trackers)) { cluster, node in
       for name in ["owned", "acl", "target"] { try node.install("#!/bin/sh\ntrue", as: name) }
       try node.install("#!/run/owned\n", as: "interpreted")
-      try node.perform("mkdir /run/middle", "ln -s ../target /run/middle/second", "ln -s middle/second /run/first")
+      try node.write("true", toRun: "text")
+      try node.perform(
+        "mkdir /run/middle /run/shared", "ln -s ../target /run/middle/second", "ln -s middle/second /run/first")
       try cluster.start("n1")
       try await cluster.allNodesAreHealthy()
 
-      try node.perform("chown daemon /run/owned /run/middle", "setfacl -m u:daemon:rwx /run/acl")
+      try node.perform(
+        "chown daemon /run/owned /run/middle /run/text", "chmod 1777 /run/shared", "setfacl -m u:daemon:rwx /run/acl")
       try await cluster.wait(until: "all are refused") {
         try cluster.status("n1").trackers.allSatisfy {
           !$0.up && $0.detail.contains("other users than root can change it")

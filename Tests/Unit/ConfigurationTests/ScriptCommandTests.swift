@@ -1,4 +1,4 @@
-// What a command executes, and what the text of a script shows.
+// The paths in a command, and what the text of a script shows.
 
 import Configuration
 import Testing
@@ -6,33 +6,13 @@ import VRRP
 
 struct ScriptCommandTests {
   @Test(
-    "The files that a command executes, and not those that it only reads",
+    "The paths of a command do not depend on what its program is",
     arguments: [
-      (["/a", "/data"], "/a"),
-      (["/bin/bash", "-eo", "pipefail", "/a", "/data"], "/bin/bash /a"),
-      (["/usr/bin/env", "X=1", "python3.11", "-u", "/a", "/data"], "/usr/bin/env python3.11 /a"),
-      (["/usr/bin/timeout", "-s", "KILL", "5", "/a"], "/usr/bin/timeout /a"),
-      (["/usr/bin/flock", "-w", "1", "/run/lock/l", "-c", "/a x"], "/usr/bin/flock /a"),
-      (["/bin/sh", "-c", "X=/data /a >/log 2>&1 || . /b; grep -q 'x|y/z' /data"], "/bin/sh /a . /b grep"),
-      (["/bin/sh", "-c", "if [ \"$(/a)\" = 1 ]; then sh -c '/b | /c'; fi"], "/bin/sh if [ /a then sh /b /c fi"),
-      (["/bin/sh", "-c", "bash </a"], "/bin/sh bash /a"),
-      (["/bin/sh", "-c", "! grep -qs 1 \"$0\"", "/data"], "/bin/sh ! grep"),
-      (["/bin/perl", "-I", "/lib", "-W", "x", "/a", "/data"], "/bin/perl /lib /a"),
-      (["/bin/perl", "-le", "exit 0/1"], "/bin/perl"),
-      (["/bin/awk", "-f", "/a", "/data"], "/bin/awk /a"),
-      (["/bin/env", "PATH=/d:/e", "BASH_ENV=/a", "tool"], "/bin/env /d /e /a tool"),
-      (["/bin/sh", "-c", "2>/dev/null /a; cat /b | sh"], "/bin/sh /a cat sh /b"),
-      (["/bin/sh", "-c", "cd /d && sh a && ./b"], "/bin/sh cd sh /d/a /d/./b"),
+      (["/a", "-v", "/data"], ["/a", "/data"]),
+      (["/bin/env", "-u", "x", "sh", "home/a b"], ["/bin/env", "/home/a b"]),
+      (["/bin/sh", "-c", "/a>log"], ["/bin/sh", "/a>log", "/a"]),
     ])
-  func executedFiles(_ words: [String], files: String) {
-    #expect(ScriptCommand(words).executedFiles == files.split(separator: " ").map(String.init))
-  }
-
-  @Test("An unknown program may execute each path that it gets")
-  func namedFiles() {
-    let command = ScriptCommand(["/bin/sh", "-c", "su root -c '/a' && pgrep -f /b; x --run=/c"])
-    #expect(command.namedFiles == ["/bin/sh", "/a", "/c"])
-  }
+  func paths(_ words: [String], paths: [String]) { #expect(ScriptCommand(words).paths == paths) }
 
   @Test(
     "A line that stops keepalived is found",

@@ -50,7 +50,7 @@ struct ScriptFindings {
 
   private func leftover(in script: Script) -> Problem? {
     guard let change = ScriptValidation(script.command, user: script.user).dependenceOnKeepalived() else { return nil }
-    let files = ScriptCommand(script.command).executedFiles.filter { $0.hasPrefix("/") }
+    let files = ScriptCommand(script.command).mentionedPaths
     return Problem(
       .keepalived, .warning, script.subject, seen: "the script was written for keepalived: \(change)",
       why: script.isTracker ? "only a check's exit status moves the address" : "vipd has replaced keepalived",
