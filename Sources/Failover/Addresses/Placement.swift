@@ -164,9 +164,7 @@ extension VirtualRouterConfiguration {
       let own = families[family].localAddress
       for (index, virtual) in families[family].addresses.enumerated() where !named.contains(virtual.address.address) {
         guard !virtual.address.address.isLinkLocal, !virtual.address.network(contains: own) else { continue }
-        let homes = interfaces.filter { interface in
-          virtual.address.sharesNetwork(with: interface.addresses.lazy.filter { !$0.isOurs }.map(\.address))
-        }
+        let homes = interfaces.filter { virtual.address.sharesNetwork(with: $0.configuredAddresses) }
         guard let first = homes.first, !homes.contains(where: { $0.name == virtual.interface }) else { continue }
         here.families[family].addresses[index].interface = homes.contains { $0.holds(own) } ? nil : first.name
       }

@@ -98,6 +98,8 @@ extension ReportedAddress {
     let lifetimes = nlmsg_find_attr(message, headerSize, CInt(IFA_CACHEINFO)).map {
       nla_data($0).loadUnaligned(as: ifa_cacheinfo.self)
     }
+    // If a prefix has no time limit, network managers add its address as a permanent one, but with the second flag.
+    let isDynamic = flags & UInt32(IFA_F_PERMANENT) == 0 || flags & UInt32(IFA_F_MANAGETEMPADDR) != 0
     self.init(
       interfaceIndex: Int(header.ifa_index),
       held: HeldAddress(
@@ -105,7 +107,8 @@ extension ReportedAddress {
         isDuplicate: flags & UInt32(IFA_F_DADFAILED) != 0,
         // For IPv6 the same bit means a temporary address.
         isSecondary: address.family == .ipv4 && flags & UInt32(IFA_F_SECONDARY) != 0,
-        isLeased: lifetimes.map { $0.ifa_valid != .max } ?? false),
+        isLeased: lifetimes.map { $0.ifa_valid != .max } ?? false,
+        isAutoconfigured: address.family == .ipv6 && mark == nil && isDynamic),
       awaitsDetection: isStuck, isKept: mark == .kept)
   }
 }

@@ -35,6 +35,12 @@ public struct NetworkInterface: Sendable, Hashable {
     return hasNetworkID || prefixes.contains(where: name.hasPrefix)
   }
 
+  /// The host's own addresses that an admin has chosen. Only they show which network the interface belongs to, because
+  /// any host can send a router advertisement.
+  public var configuredAddresses: [InterfaceAddress] {
+    addresses.filter { !$0.isOurs && !$0.isAutoconfigured }.map(\.address)
+  }
+
   /// Whether the interface has the address and can use it.
   public func holds(_ address: IPAddress) -> Bool {
     addresses.contains { $0.address.address == address && $0.isUsable }
@@ -55,11 +61,14 @@ public struct HeldAddress: Sendable, Hashable {
   public var isSecondary: Bool
   /// Whether the kernel removes it at the end of its lifetime.
   public var isLeased: Bool
+  /// IPv6: whether it comes from a router advertisement or from DHCPv6. Any host on the link can cause such an address.
+  public var isAutoconfigured: Bool
 
   public init(
     address: InterfaceAddress, isOurs: Bool, isUsable: Bool = true, isDuplicate: Bool = false,
-    isSecondary: Bool = false, isLeased: Bool = false
+    isSecondary: Bool = false, isLeased: Bool = false, isAutoconfigured: Bool = false
   ) {
+    self.isAutoconfigured = isAutoconfigured
     self.isLeased = isLeased
     self.isSecondary = isSecondary
     self.address = address

@@ -61,7 +61,7 @@ public struct DoctorContext: Sendable {
     guard address.interface == nil, usual.map({ address.address.sharesNetwork(with: $0.addresses) }) != true else {
       return usual
     }
-    return interfaces.first { address.address.sharesNetwork(with: $0.addresses) } ?? usual
+    return interfaces.first { address.address.sharesNetwork(with: $0.link.interface.configuredAddresses) } ?? usual
   }
 
   /// The interface with this name; without a name, the one that has the node's address.

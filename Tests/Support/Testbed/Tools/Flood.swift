@@ -74,3 +74,14 @@ public final class Flood: Sendable {
     }
   }
 }
+
+extension TestbedNode {
+  /// Sends one complete Ethernet frame on eth0.
+  public func send(frame: [UInt8]) throws(TestbedError) {
+    let subject = "\(name): cannot send a frame"
+    let socket = try Descriptor(living().inNetwork { vipd_open_frame_socket("eth0") }, for: subject)
+    guard Glibc.send(socket.number, frame, frame.count, 0) == frame.count else {
+      throw TestbedError(subject, errno: errno)
+    }
+  }
+}
