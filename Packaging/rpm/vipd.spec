@@ -26,7 +26,7 @@ cp -a %{stage}/. %{buildroot}/
 
 %pre
 for group in vipd-admin docker; do getent group $group >/dev/null || groupadd --system $group; done
-for user in vipd vipd-checks vipd-docker; do
+for user in vipd vipd-checks vipd-docker vipd-requests; do
   getent group $user >/dev/null || groupadd --system $user
   getent passwd $user >/dev/null ||
     useradd --system --gid $user --no-create-home --home-dir /nonexistent --shell /sbin/nologin $user

@@ -62,13 +62,13 @@ extension ClusterConfiguration.Request.Secret {
   static let keys = Mapping(
     path: "virtual_routers.notify.http.secret", title: "The secret of a request", defaults: Self.file(""),
     keys: [
-      Key("file", example: "/etc/vipd/token", "A file that the user vipd-checks can read.") { node, secret in
+      Key("file", example: "/etc/vipd/token", "A file that the user vipd-requests can read.") { node, secret in
         secret = .file(try Format.absolutePath.read(node))
       } write: { secret, _ in
         if case .file(let path) = secret { path.yaml } else { nil }
       },
       Key(
-        "credential", example: "token", "The name that `LoadCredential=` gives to the secret in vipd-checks@.service."
+        "credential", example: "token", "The name that `LoadCredential=` gives to the secret in vipd-requests@.service."
       ) { node, secret in
         secret = .credential(try Format.credentialName.read(node))
       } write: { secret, _ in

@@ -9,6 +9,27 @@ import TextOutput
 import VRRP
 
 enum Credentials {
+  /// Nil if vipd has no credentials.
+  static var directory: String? { Terminal.variable("CREDENTIALS_DIRECTORY") }
+
+  /// Lets only vipd and its helper for requests enter the directory. systemd and vipd's image have done that already,
+  /// but the one that Docker makes is open, and its secrets are readable by everyone. Needs root.
+  ///
+  /// - Returns: A warning if the directory stays open.
+  static func closeDirectory(for daemon: Privileges.Identity, clusterFile: String?) throws(ControlFailure) -> String? {
+    var status = stat()
+    guard let directory, stat(directory, &status) == 0, status.st_mode & S_IXOTH != 0 else { return nil }
+    // If vipd and its scripts all run as nobody, no permission can separate them. That has a warning of its own.
+    guard daemon.isChange, daemon.name == "vipd" else { return nil }
+    let isNeededByHelpers = clusterFile?.hasPrefix(directory) == true
+    let requests = try Privileges.identity(HelperKind.requests.name)
+    if !isNeededByHelpers, chown(directory, daemon.user, requests.group) == 0, chmod(directory, 0o550) == 0 {
+      return nil
+    }
+    return
+      "\(directory): check scripts can enter it (give each secret there the mode 0400, and its reader as the owner)"
+  }
+
   /// Fills in the passwords and keys that the file only refers to.
   ///
   /// - Throws: The credential that is missing or invalid, and the fix.
@@ -53,7 +74,7 @@ enum Credentials {
 
   private static func credential(_ name: String, _ subject: String) throws(ControlFailure) -> [UInt8] {
     let fix = "add LoadCredential=\(name):PATH to vipd's unit, and restart vipd"
-    guard let directory = getenv("CREDENTIALS_DIRECTORY").map({ String(cString: $0) }) else {
+    guard let directory else {
       throw ControlFailure("\(subject): there are no credentials (\(fix))")
     }
     return try read("\(directory)/\(name)", subject, fix: fix)

@@ -11,8 +11,10 @@ struct Assignment: Sendable {
   var order: FollowOrder
   var router: ClusterConfiguration.VirtualRouter
   var cluster: String
-  var isRoot: Bool
+  var helper: HelperKind
   var report: @Sendable (Job.Result) -> Void
+
+  private var isRoot: Bool { helper == .root }
 
   enum Step: Sendable {
     case program(ClusterConfiguration.Program)
@@ -25,7 +27,7 @@ struct Assignment: Sendable {
   /// Units start last, and stop first.
   var steps: [Step] {
     let programs = router.notify.filter { program in
-      (program.user != nil) == isRoot && program.roles.contains(order.role)
+      HelperKind(for: program) == helper && program.roles.contains(order.role)
         && NodeName(order.node).map(program.runs) == true
     }.map(Step.program)
     if order.isHolding { return programs + startedUnits.map { .start($0) } }

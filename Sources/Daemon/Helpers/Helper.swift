@@ -115,7 +115,7 @@ extension Helper {
         let known = followers[id]
         let router = try definitions.virtualRouter(for: order, known: known?.assignment.router)
         let assignment = Assignment(
-          order: order, router: router, cluster: definitions.cluster, isRoot: kind == .root, report: report)
+          order: order, router: router, cluster: definitions.cluster, helper: kind, report: report)
         followers[id] = (known?.follower ?? Follower(), assignment)
         // The order may have waited while this process did not run.
         if router.needsMajority, order.role == .active, isExpired(id) { abandoned.insert(id) }

@@ -231,7 +231,7 @@ extension ClusterConfiguration.VirtualRouter {
   fileprivate var hasFollowers: Bool { !notify.isEmpty || !units.isEmpty }
 
   fileprivate func helpers(on node: NodeName) -> [HelperKind] {
-    Array(Set(notify.filter { $0.runs(on: node) }.map { $0.user == nil ? .checks : .root } + units.map { _ in .root }))
+    Array(Set(notify.filter { $0.runs(on: node) }.map(HelperKind.init(for:)) + units.map { _ in .root }))
   }
 }
 

@@ -19,12 +19,22 @@ package enum HelperKind: String, Sendable, Codable, CaseIterable {
   case docker
   /// Units, and programs and trackers with `root: true` or a `user`.
   case root
+  /// The HTTP requests of `notify`. It starts no programs, so no script has the user that may read their tokens.
+  case requests
 
   /// The name of its process and of its systemd unit.
   var name: String { "vipd-\(rawValue)" }
 
   init(for tracker: ClusterConfiguration.Tracker) {
     self = tracker.user != nil ? .root : tracker.kind.engineSocket == nil ? .checks : .docker
+  }
+
+  init(for program: ClusterConfiguration.Program) {
+    if program.request != nil {
+      self = .requests
+    } else {
+      self = program.user == nil ? .checks : .root
+    }
   }
 }
 

@@ -25,7 +25,7 @@ enum Confinement {
       return logger.notice("Landlock is not available, so vipd does not limit its own access to files")
     }
     defer { close(rules) }
-    let credentials = getenv("CREDENTIALS_DIRECTORY").map { [String(cString: $0)] } ?? []
+    let credentials = Credentials.directory.map { [$0] } ?? []
     let readable = system + credentials + (read + read.map(resolved) + mappedFiles).map(directory)
     for path in Set(readable) { file_rules_allow(rules, path, false) }
     for path in written.map(directory) { file_rules_allow(rules, path, true) }

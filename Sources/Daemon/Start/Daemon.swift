@@ -107,6 +107,9 @@ package final class Daemon: Sendable {
     let history = TransitionHistory(
       openFile("history.jsonl", beside: control.path, identity, "the history will be lost at the next restart")
     ) { logger.warning("\($0)") }
+    if let warning = try Credentials.closeDirectory(for: identity, clusterFile: source.path) {
+      logger.warning("\(warning)")
+    }
     RealTime.request(logger)
     try Privileges.drop(to: identity)
     Confinement.apply(

@@ -74,9 +74,9 @@ public struct Webhook: Sendable {
     let (path, fix): (String, String)
     switch request.secret {
     case nil: return ""
-    case .file(let file): (path, fix) = (file, "the user vipd-checks must be able to read it")
+    case .file(let file): (path, fix) = (file, "the user vipd-requests must be able to read it")
     case .credential(let name):
-      fix = "add LoadCredential=\(name):PATH to vipd-checks@.service, and restart vipd"
+      fix = "add LoadCredential=\(name):PATH to vipd-requests@.service, and restart vipd"
       guard let directory = getenv("CREDENTIALS_DIRECTORY") else {
         throw StepFailure("there are no credentials (\(fix))")
       }
