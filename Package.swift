@@ -27,9 +27,9 @@ func module(
 
 /// No clock, no I/O, and no randomness of its own: `.ci/check` holds these modules to it.
 func pureModule(
-  _ path: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = optimized
+  _ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [], settings: [SwiftSetting] = optimized
 ) -> Target {
-  module(path, dependencies, settings: settings)
+  module(path, dependencies, exclude: exclude, settings: settings)
 }
 
 /// A program that is named like its folder.
@@ -70,6 +70,7 @@ let nio: [Target.Dependency] =
   ["NIOCore", "NIOPosix", "NIOHTTP1"].map { .product(name: $0, package: "swift-nio") } + [
     .product(name: "Atomics", package: "swift-atomics"), .product(name: "DequeModule", package: "swift-collections"),
   ]
+let protobuf = Target.Dependency.product(name: "SwiftProtobuf", package: "swift-protobuf")
 let subprocess = Target.Dependency.product(name: "Subprocess", package: "swift-subprocess")
 /// The paths and error numbers in Subprocess's interface.
 let systemPackage = Target.Dependency.product(name: "SystemPackage", package: "swift-system")
@@ -92,13 +93,16 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
     .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
     .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
+    .package(url: "https://github.com/apple/swift-protobuf", exact: "1.39.0", traits: []),
     .package(url: "https://github.com/apple/swift-system", exact: "1.8.1"),
     .package(url: "https://github.com/swiftlang/swift-subprocess", exact: "1.0.2", traits: []),
   ],
   targets: [
     // MARK: What decides
     pureModule("Sources/VRRP", ["NetworkTypes", "CLibssl"]),
-    pureModule("Sources/Failover", ["VRRP", "NetworkTypes", "TextOutput"]),
+    pureModule(
+      "Sources/Peers", ["VRRP", "NetworkTypes", "TextOutput", "CLibssl", protobuf], exclude: ["Messages/peers.proto"]),
+    pureModule("Sources/Failover", ["Peers", "VRRP", "NetworkTypes", "TextOutput"]),
     module("Sources/Configuration", ["VRRP", "NetworkTypes", "TextOutput", "CLibyaml"], settings: optimized),
 
     // MARK: The host
@@ -109,10 +113,13 @@ let package = Package(
     module("Sources/LinuxNetwork", ["HostTools", "NetworkTypes", "CLibnl", "CLinux"], settings: optimized),
 
     // MARK: The programs
-    module("Sources/ControlAPI", ["Failover", "Configuration", "VRRP", "NetworkTypes", "TextOutput"]),
+    module("Sources/ControlAPI", ["Failover", "Peers", "Configuration", "VRRP", "NetworkTypes", "TextOutput"]),
     module(
       "Sources/Daemon",
-      ["Failover", "VRRP", "Configuration", "ControlAPI", "HealthChecks", "LinuxNetwork", "CLibcap", "CLinux", logging]
+      [
+        "Failover", "Peers", "VRRP", "Configuration", "ControlAPI", "HealthChecks", "LinuxNetwork", "CLibcap", "CLinux",
+        logging,
+      ]
         + support + nio, resources: [.embedInCode("Control/LivePage.html")]),
     program(
       "Sources/vipd", ["Daemon", "Configuration", "ControlAPI", "TextOutput", argumentParser, logging],
@@ -120,7 +127,7 @@ let package = Package(
     program(
       "Sources/vipctl",
       [
-        "ControlAPI", "Plan", "Convert", "Configuration", "Doctor", "VRRP", "HealthChecks",
+        "ControlAPI", "Plan", "Convert", "Configuration", "Doctor", "Peers", "VRRP", "HealthChecks",
         "HTTPClient",
         "CLinux", argumentParser,
       ] + support, exclude: ["Convert", "Doctor", "Plan"], linker: standalone),
@@ -128,7 +135,8 @@ let package = Package(
     pureModule("Sources/vipctl/Plan", ["Failover", "Configuration", "VRRP", "NetworkTypes"], settings: []),
     module(
       "Sources/vipctl/Doctor",
-      ["Configuration", "VRRP", "ControlAPI", "HealthChecks", "LinuxNetwork", subprocess, systemPackage] + support),
+      ["Configuration", "VRRP", "ControlAPI", "HealthChecks", "LinuxNetwork", "CLinux", subprocess, systemPackage]
+        + support),
 
     // MARK: What all of them use
     pureModule("Sources/Support/NetworkTypes"),
@@ -145,7 +153,9 @@ let package = Package(
     tests("TextOutputTests", ["TextOutput"]),
     tests("NetworkTypesTests", ["NetworkTypes"]),
     tests("VRRPTests", ["ProtocolFixtures", "Simulator", "VRRP", "NetworkTypes"]),
-    tests("FailoverTests", ["Failover", "Simulator", "ProtocolFixtures", "VRRP", "NetworkTypes", "TextOutput"]),
+    tests("PeersTests", ["Peers", "ProtocolFixtures", "VRRP", "NetworkTypes"]),
+    tests(
+      "FailoverTests", ["Failover", "Peers", "Simulator", "ProtocolFixtures", "VRRP", "NetworkTypes", "TextOutput"]),
     tests("ConfigurationTests", ["Configuration", "VRRP", "NetworkTypes", "TextOutput"], exclude: ["Fixtures"]),
     tests("ConvertTests", ["Convert", "Configuration", "VRRP", "NetworkTypes"]),
     tests("ControlAPITests", ["ControlAPI", "VRRP", "TextOutput"]),
@@ -153,22 +163,23 @@ let package = Package(
     tests("LinuxNetworkTests", ["LinuxNetwork", "NetworkTypes", "CLinux", "CLibcap"]),
     tests(
       "DaemonTests",
-      ["Daemon", "Failover", "VRRP", "Configuration", "ControlAPI", "HealthChecks", logging] + support + nio),
+      ["Daemon", "Failover", "Peers", "VRRP", "Configuration", "ControlAPI", "HealthChecks", logging] + support + nio,
+      exclude: ["example-key"]),
     tests(
       "VipctlTests",
       ["vipctl", "Doctor", "Configuration", "ControlAPI", "VRRP", "HTTPClient", "Daemon", "CLinux", logging] + support
         + nio),
     tests("CompareTests", ["compare", "NetworkTypes", "TextOutput"]),
-    tests("FuzzTargetsTests", ["FuzzTargets"]),
+    tests("FuzzTargetsTests", ["FuzzTargets", "Simulator"]),
 
     // MARK: Tests of whole clusters
     tests(
       "SimulationTests", in: "Tests/Simulation",
-      ["SimulatedScenarios", "Simulator", "Plan", "Failover", "Configuration", "VRRP", "NetworkTypes"],
+      ["SimulatedScenarios", "Simulator", "Plan", "Failover", "Peers", "Configuration", "VRRP", "NetworkTypes"],
       exclude: ["Scenarios"]),
     tests(
       "SystemTests", in: "Tests/System",
-      ["Testbed", "rehearse", "compare", "Configuration", "Plan", "VRRP", "ControlAPI"] + support),
+      ["Testbed", "rehearse", "compare", "Configuration", "Plan", "Peers", "VRRP", "ControlAPI"] + support),
     tests("PackageTests", in: "Tests/Packages", ["Testbed", "ControlAPI", "VRRP", "TextOutput"], exclude: ["image"]),
 
     // MARK: What tests and tools share
@@ -178,19 +189,20 @@ let package = Package(
     pureModule(
       "Tests/Support/Simulator",
       [
-        "Failover", "Plan", "Configuration", "VRRP", "NetworkTypes",
+        "Failover", "Peers", "Plan", "Configuration", "VRRP", "NetworkTypes",
         .product(name: "HeapModule", package: "swift-collections"),
       ]),
     // Simulated runs that chance draws: the tests look at some, `explore` at any number.
     module(
-      "Tests/Support/SimulatedScenarios", ["Simulator", "Failover", "Configuration", "VRRP", "NetworkTypes"],
+      "Tests/Support/SimulatedScenarios", ["Simulator", "Failover", "Peers", "Configuration", "VRRP", "NetworkTypes"],
       settings: optimized),
     // Three nodes and what they say to each other.
     module("Tests/Support/ProtocolFixtures", ["VRRP", "NetworkTypes"]),
     // What must hold for any input from outside.
     module(
       "Tests/Support/FuzzTargets",
-      ["VRRP", "Failover", "NetworkTypes", "Configuration", "Daemon", "ControlAPI", "TextOutput", logging],
+      ["VRRP", "Failover", "Peers", "NetworkTypes", "Configuration", "Daemon", "ControlAPI", "TextOutput", logging]
+        + nio,
       exclude: ["Corpus"]),
     module("Tests/Support/Repository"),
     // What a test needs, and when it may run. It is a test target, because only those can import Testing.

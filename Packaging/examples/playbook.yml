@@ -1,6 +1,7 @@
 # Installs or upgrades vipd, and distributes the cluster file vipd.yaml, on one node after another. The first failure stops the play, so
-# the other nodes keep what works. Put the package and vipd.yaml beside this file:
+# the other nodes keep what works. Put the package, vipd.yaml, and the cluster key beside this file. Make the key only once:
 #
+#   (umask 077 && openssl rand -hex 32 >key)
 #   ansible-playbook --inventory swarm1,swarm2,swarm3 --extra-vars package=vipd_0.2.0_amd64.deb playbook.yml
 - name: Set up vipd
   hosts: all
@@ -22,6 +23,10 @@
     - name: Install the package on the RHEL family
       ansible.builtin.dnf: {name: "/var/cache/{{ package | basename }}", disable_gpg_check: true}
       when: ansible_facts.os_family == "RedHat"
+
+    - name: Copy the cluster key
+      ansible.builtin.copy: {src: key, dest: /etc/vipd/key, owner: vipd, group: vipd, mode: "0600"}
+      diff: false
 
     - name: Check the cluster file, and copy it
       ansible.builtin.copy: {src: vipd.yaml, dest: /etc/vipd/vipd.yaml, group: vipd, mode: "0640", validate: vipctl check %s}

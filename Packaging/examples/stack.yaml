@@ -1,5 +1,6 @@
 # vipd as a service of a Docker Swarm, with a cluster file of your own:
 #
+#   openssl rand -hex 32 | docker secret create vipd-key -
 #   docker stack deploy --compose-file stack.yaml vipd
 #
 # The cluster file is beside this one, as vipd.yaml. It has `nodes: swarm`.
@@ -12,9 +13,9 @@ services:
     cap_add: [NET_ADMIN]
     volumes: ["/var/run/docker.sock:/var/run/docker.sock"]
     configs: [{source: vipd, target: /etc/vipd/vipd.yaml}]
-    # Only for VRRP version 2, beside keepalived. In vipd.yaml: `version: 2, password: {credential: vrrp}`.
+    secrets: [vipd-key]             # the cluster key
+    # Only for VRRP version 2, beside keepalived, add the secret vrrp. In vipd.yaml: `version: 2, password: {credential: vrrp}`.
     # printf 'a password' | docker secret create vrrp -
-    # secrets: [vrrp]
     deploy:
       mode: global
       placement: {constraints: [node.role == manager]}
@@ -23,5 +24,6 @@ networks:
   hostnet: {external: true, name: host}
 configs:
   vipd: {file: vipd.yaml, name: "vipd-${REVISION:-1}"}    # a config cannot change: for a new file, raise REVISION
-# secrets:
-#   vrrp: {external: true}
+secrets:
+  vipd-key: {external: true}
+  # vrrp: {external: true}

@@ -1,5 +1,6 @@
 # Traefik on each manager of a Docker Swarm, with a floating address in front of it. Set the range and the address, and then:
 #
+#   openssl rand -hex 32 | docker secret create vipd-key -
 #   docker stack deploy --compose-file traefik.yaml web
 
 version: "3.8"
@@ -9,6 +10,7 @@ services:
     command: ["--labels", "192.168.20.50-192.168.20.99/24"]    # addresses of your network that no host uses
     networks: [hostnet]
     cap_add: [NET_ADMIN]
+    secrets: [vipd-key]                                        # the cluster key
     volumes: ["/var/run/docker.sock:/var/run/docker.sock", "vipd:/var/lib/vipd"]
     deploy:
       mode: global
@@ -59,5 +61,7 @@ services:
 networks:
   hostnet: {external: true, name: host}
   proxy: {name: proxy}
+secrets:
+  vipd-key: {external: true}
 volumes:
   vipd:

@@ -1,24 +1,12 @@
 // The durations of the protocol between nodes, each with the reason for its value. VRRP's own are in `VirtualRouter`, and those on which the
 // proof of the majority rests are in `MajorityRule`.
 
+import Peers
 import VRRP
 
 package enum Timing {
-  // MARK: The channel
+  // MARK: Hellos
 
-  /// Between two hellos to a member while nothing changes.
-  package static let helloInterval = Duration.seconds(1)
-  /// A hello may leave this much earlier if the thread is awake anyway: a wake-up of its own costs more than the hello. At the default
-  /// interval, that is with every third advertisement.
-  static let earliness = Duration.milliseconds(150)
-  /// A member is current for this long after it made its latest hello. One hello may be lost, and the next one late.
-  package static let currency = Duration.milliseconds(2500)
-  /// A pinned key is replaced only after this silence. Virtual machines stand still for up to 3 s.
-  package static let keyChange = Duration.seconds(5)
-  /// A node that the file no longer names may hold addresses for this long, until it has read the file too.
-  static let longestRollout = Duration.seconds(60)
-  /// After a flood, the kernel drops more for this long.
-  static let floodPause = Duration.seconds(1)
   /// Hundreds of virtual routers may change together, each in an event of its own.
   static let leastHelloDistance = Duration.milliseconds(10)
   /// After a change of roles, hellos are repeated once, in case the first ones were lost. Longer than ``answerTime``, so that the repetition
@@ -34,7 +22,7 @@ package enum Timing {
   /// A holder names another successor if the first one has answered neither its hello nor the repetition.
   static let successorTime = helloRepetition + .milliseconds(50)
   /// A request to take over that has waited longer in a queue is out of date: the holder repeats it with each hello.
-  static let longestRequest = helloInterval
+  static let longestRequest = PeerTiming.helloInterval
   /// A holder that leaves waits at most this long for a successor. Docker kills a container after 10 s.
   static let longestHandover = Duration.seconds(8)
   /// How long a node that has yielded tells a member so, if the member does not confirm it.
@@ -64,9 +52,9 @@ package enum Timing {
   /// A holder waits at least this long for the host's own address, which DHCP clients remove and add again. Hellos bridge the gap.
   static let ownAddressGap = Duration.milliseconds(300)
   /// A network is silent if nothing has arrived during two reviews, which may each be early.
-  static let silentNetwork = (helloInterval - earliness) * 2
+  static let silentNetwork = (PeerTiming.helloInterval - PeerTiming.earliness) * 2
   /// After this time on VRRP's network, a member that answers for its address has had the time to send a hello too.
-  static let acquaintance = currency
+  static let acquaintance = PeerTiming.peerTimeout
 
   // MARK: Leases
 

@@ -27,7 +27,7 @@ struct Vipctl: AsyncParsableCommand {
           MoveCommand.self, DrainCommand.self, ResumeCommand.self, ReloadCommand.self,
           ForgetCommand.self,
         ]),
-      CommandGroup(name: "Network and host", subcommands: [DoctorCommand.self]),
+      CommandGroup(name: "Network and host", subcommands: [DoctorCommand.self, KeygenCommand.self]),
       // These do not need a running vipd.
       CommandGroup(
         name: "Cluster file",

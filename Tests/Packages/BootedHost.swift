@@ -93,6 +93,12 @@ struct BootedHost: Sendable {
     try #require(result.status.isSuccess, "\(result.output)")
   }
 
+  /// Copies the cluster key to this host, as the guide says. The package must be installed.
+  func installKey() throws {
+    try write(TestbedKey.text + "\n", to: "/etc/vipd/key")
+    try must("sh", "-c", "chown vipd /etc/vipd/key && chmod 600 /etc/vipd/key")
+  }
+
   func exists(_ path: String) throws -> Bool { try run("test", "-e", path).status.isSuccess }
 
   /// A property of vipd's unit.

@@ -206,6 +206,7 @@ struct BootedHostsTests {
       "[Service]\nExecStart=\(try Programs.beside("stub")) http --port 80 --name \(host.name)\n",
       to: "/etc/systemd/system/web.service")
     try host.write(Self.file, to: "/etc/vipd/vipd.yaml")
+    try host.installKey()
     try host.must("systemctl", "daemon-reload")
     try host.must("systemctl", "start", "web.service", "vipd.service")
     #expect(try host.unit("ActiveState") == "active")

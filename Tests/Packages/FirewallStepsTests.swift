@@ -45,6 +45,7 @@ struct FirewallStepsTests {
       let standby = try await BootedHost.boot(on: testbed["n2"])
       try standby.must("apt-get", "install", "-y", package)
       try standby.write(Self.file, to: "/etc/vipd/vipd.yaml")
+      try standby.installKey()
       try standby.must("systemctl", "start", "vipd")
       for firewall in Self.firewalls {
         try standby.must("sh", "-ec", firewall.start)

@@ -84,6 +84,7 @@ struct FollowingUnitsTests {
     let host = try await BootedHost.boot(on: node)
     try host.must("sh", "-c", "dpkg --install /packages/*.deb")
     for (path, text) in Self.files { try host.write(text + "\n", to: path) }
+    try host.installKey()
     try host.must("systemctl", "daemon-reload")
     return host
   }

@@ -30,6 +30,8 @@ struct PlaybookTests {
       try await eventually(within: .seconds(60), "n1 holds the address, and n2 follows") {
         try hosts.map { host in try host.state() } == [.active, .backup]
       }
+      let fingerprints = try hosts.compactMap { host in try host.status().fingerprint }
+      #expect(fingerprints.count == 2 && Set(fingerprints).count == 1)
       func transitions() throws -> [Int] {
         try hosts.flatMap { host in try host.status().virtualRouters.map(\.transitions) }
       }
@@ -60,7 +62,9 @@ private struct ControlMachine {
     let cases = hosts.map { host in "\(host.name)) exec \(host.entrance) sh -c \"$2\" ;;" }
     try node.write(
       "#!/bin/sh\nshift $(($# - 2))\ncase $1 in\n\(cases.joined(separator: "\n"))\nesac\n", toRun: "play/ssh")
-    try node.perform("chmod +x /run/play/ssh", "cp \(Repository.root)/Packaging/examples/playbook.yml /run/play/")
+    try node.perform(
+      "chmod +x /run/play/ssh", "cp \(Repository.root)/Packaging/examples/playbook.yml /run/play/",
+      "openssl rand -hex 32 >/run/play/key")
   }
 
   func play(_ file: String) throws -> CommandResult {

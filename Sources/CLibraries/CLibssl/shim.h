@@ -1,6 +1,7 @@
 #pragma once
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/kdf.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
@@ -25,37 +26,46 @@ static inline _Bool vipd_hmac_sha256(const void *key, size_t key_size, const voi
   return EVP_MAC_init(context, key, key_size, NULL) && EVP_MAC_update(context, message, size) && EVP_MAC_final(context, code, NULL, 32);
 }
 
-// X25519 (RFC 7748) with 32-byte keys. Without `peer`, writes the public key; otherwise the shared secret. Fails for a peer's key of
-// small order, and if the host's crypto policy forbids the curve.
-static inline _Bool vipd_x25519(const unsigned char *private_key, const unsigned char *peer, unsigned char *result) {
-  size_t size = 32;
-  EVP_PKEY *own = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL, private_key, 32);
-  EVP_PKEY *other = peer == NULL ? NULL : EVP_PKEY_new_raw_public_key(EVP_PKEY_X25519, NULL, peer, 32);
-  EVP_PKEY_CTX *context = own == NULL || other == NULL ? NULL : EVP_PKEY_CTX_new(own, NULL);
-  _Bool is_done = peer == NULL ? own != NULL && EVP_PKEY_get_raw_public_key(own, result, &size) == 1
-                               : context != NULL && EVP_PKEY_derive_init(context) == 1 &&
-                                     EVP_PKEY_derive_set_peer(context, other) == 1 && EVP_PKEY_derive(context, result, &size) == 1;
-  EVP_PKEY_CTX_free(context);
-  EVP_PKEY_free(other);
-  EVP_PKEY_free(own);
-  if (!is_done) ERR_clear_error();
+// HKDF-SHA256 (RFC 5869). Writes `size` bytes, and returns whether it did.
+static inline _Bool vipd_hkdf_sha256(const void *key, size_t key_size, const char *salt, const void *info, size_t info_size,
+                                     unsigned char *output, size_t size) {
+  OSSL_PARAM parameters[] = {
+      OSSL_PARAM_construct_utf8_string("digest", "SHA256", 0),
+      OSSL_PARAM_construct_octet_string("key", (void *)key, key_size),
+      OSSL_PARAM_construct_octet_string("salt", (void *)salt, __builtin_strlen(salt)),
+      OSSL_PARAM_construct_octet_string("info", (void *)info, info_size),
+      OSSL_PARAM_construct_end(),
+  };
+  EVP_KDF *algorithm = EVP_KDF_fetch(NULL, "HKDF", NULL);
+  EVP_KDF_CTX *context = algorithm == NULL ? NULL : EVP_KDF_CTX_new(algorithm);
+  _Bool is_done = context != NULL && EVP_KDF_derive(context, output, size, parameters) == 1;
+  EVP_KDF_CTX_free(context);
+  EVP_KDF_free(algorithm);
   return is_done;
 }
 
-// AES-256-GCM in place, with a 12-byte nonce. `message` has `clear_size` bytes that are only authenticated, then the text, then the
-// 16-byte tag. Returns false if the tag of a decrypted message is wrong.
-static inline _Bool vipd_aes_gcm(_Bool encrypts, const unsigned char *key, const unsigned char *nonce, unsigned char *message,
-                                 int clear_size, int size) {
-  static _Thread_local EVP_CIPHER_CTX *context;
-  if (context == NULL) {
-    context = EVP_CIPHER_CTX_new();
-    if (context == NULL || !EVP_CipherInit_ex2(context, EVP_aes_256_gcm(), NULL, NULL, encrypts, NULL)) return 0;
-  }
-  unsigned char *text = message + clear_size, *tag = message + size - 16;
+// NULL if the host's crypto policy forbids it.
+static inline const EVP_CIPHER *vipd_aes_siv_cipher(void) {
+  static _Thread_local EVP_CIPHER *cipher;
+  if (cipher == NULL) cipher = EVP_CIPHER_fetch(NULL, "AES-256-SIV", NULL);
+  return cipher;
+}
+
+// AES-256-SIV (RFC 5297) in place, with a key of 64 bytes. `message` has `header_size` bytes that are only authenticated,
+// then the tag of 16 bytes, and then the text, which must not be empty. Returns false if a tag to decrypt is wrong.
+static inline _Bool vipd_aes_siv(_Bool encrypts, const unsigned char *key, unsigned char *message, int header_size, int size) {
+  unsigned char *tag = message + header_size;
+  unsigned char *text = tag + 16;
   int written;
-  return EVP_CipherInit_ex2(context, NULL, key, nonce, encrypts, NULL) &&
-         EVP_CipherUpdate(context, NULL, &written, message, clear_size) &&
-         EVP_CipherUpdate(context, text, &written, text, (int)(tag - text)) &&
-         (encrypts || EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, 16, tag)) && EVP_CipherFinal_ex(context, tag, &written) &&
-         (!encrypts || EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_GET_TAG, 16, tag));
+  EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
+  _Bool is_done = context != NULL &&
+                  EVP_CipherInit_ex2(context, vipd_aes_siv_cipher(), key, NULL, encrypts, NULL) == 1 &&
+                  (encrypts || EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, 16, tag) == 1) &&
+                  EVP_CipherUpdate(context, NULL, &written, message, header_size) == 1 &&
+                  EVP_CipherUpdate(context, text, &written, text, size - header_size - 16) == 1 &&
+                  EVP_CipherFinal_ex(context, text, &written) == 1 &&
+                  (!encrypts || EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_GET_TAG, 16, tag) == 1);
+  EVP_CIPHER_CTX_free(context);
+  if (!is_done) ERR_clear_error();
+  return is_done;
 }

@@ -29,7 +29,6 @@ extension ClusterConfiguration {
         followTimeout: router.notify.isEmpty && router.units.isEmpty ? nil : router.timeout,
         signing: signing?.signing(interval: router.interval),
         majority: majority,
-        cluster: self.name,
         firstAddresses: firstAddresses(in: router)
       )
     }

@@ -53,8 +53,8 @@ extension ClusterConfiguration {
         "The addresses that a service of the Docker Swarm can get with the label `vipd.address`. A range, a list, or a mapping."
       ),
       Key(
-        "signing", example: "{keys: {1: {file: /etc/vipd/key}}}",
-        "Signs advertisements like keepalived's `auth_hmac`, and everything else that the nodes send to each other."
+        "signing", example: "{keys: {1: {file: /etc/vipd/signing-key}}}",
+        "Signs advertisements like keepalived's `auth_hmac`."
       ) { node, cluster in
         cluster.signing = try SigningEntry.keys.read(node)
       },

@@ -45,7 +45,7 @@ extension SigningEntry {
     path: "signing", title: "Signing", defaults: Self(),
     keys: [
       Key(
-        "keys", \.sources, sourceList, isRequired: true, example: "{1: {file: /etc/vipd/key}}",
+        "keys", \.sources, sourceList, isRequired: true, example: "{1: {file: /etc/vipd/signing-key}}",
         "Up to 6 keys by their IDs, 1 to 255. Each is a text of 32 to 64 bytes, `hex:` with 64 to 128 digits, `{file: PATH}`, or "
           + "`{credential: NAME}` for a credential of systemd or a secret of Docker."),
       Key(
@@ -73,7 +73,7 @@ extension SigningEntry {
     "enforce": .enforce, "permissive": .permissive, "receive-only": .receiveOnly,
   ])
 
-  /// The kernel's filter for reports has an entry for each key and node. Messages go to the log, so they do not contain a key.
+  /// Messages go to the log, so they do not contain a key.
   private static let sourceList = Format<[Int: Source]> { node in
     guard case .mapping(let values) = node.content, (1...6).contains(values.count) else {
       throw node.error("'keys' must be a mapping of 1 to 6 IDs to keys")

@@ -27,8 +27,8 @@ extension [Problem] {
     let losses = filter { loss in
       loss.peer != nil && !mute.contains(loss.peer) && !explained.contains { $0 == loss.virtualRouter }
     }
-    guard !losses.isEmpty else { return [] }
     let receivers = losses.compactMap(\.subject).uniqued.sorted()
+    guard let firstReceiver = receivers.first else { return [] }
     let senders = losses.compactMap(\.peer).uniqued.sorted()
     let verb = receivers.count == 1 ? "does" : "do"
     // If several nodes hold addresses, a node may be on both sides.
@@ -37,7 +37,7 @@ extension [Problem] {
     return [
       Problem(
         .oneWay, subject: receivers.inWords, "\(receivers.inWords) \(verb) not receive \(what)",
-        advice: "`vipctl doctor` on \(receivers[0]) shows whether its firewall drops them")
+        advice: "`vipctl doctor` on \(firstReceiver) shows whether its firewall drops them")
     ]
   }
 }

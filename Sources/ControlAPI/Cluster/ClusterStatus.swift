@@ -1,10 +1,11 @@
 // What the nodes report to each other, so that the status of each one has the whole cluster.
 
 import Failover
+import Peers
 import TextOutput
 import VRRP
 
-/// What a node tells the others about itself, for people. `NodeReport+Records.swift` has its form on the wire.
+/// What a node tells the others about itself, for people. `NodeReport+Wire.swift` has its form on the wire.
 public struct NodeReport: Codable, Sendable, Hashable {
   public var version: String
   /// The digest of its cluster file.
@@ -192,7 +193,7 @@ public struct ClusterNodeStatus: Codable, Sendable, Hashable {
   }
 
   /// Whether its report still counts.
-  public var isCurrent: Bool { report != nil && lastReport.map { $0 < Timing.currency } ?? false }
+  public var isCurrent: Bool { report != nil && lastReport.map { $0 < PeerTiming.peerTimeout } ?? false }
 
   enum CodingKeys: String, CodingKey {
     case node, report

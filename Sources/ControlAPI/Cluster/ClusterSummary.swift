@@ -101,9 +101,12 @@ public struct AddressSummary: Codable, Sendable, Hashable {
   /// Whether `vipctl move` keeps them on the holder.
   public var isPinned = false
   public var movesLastHour = 0
+  /// Set if this node cannot know whether another one would take over.
+  public var isNextUnknown: Bool?
 
   enum CodingKeys: String, CodingKey {
     case addresses, holders, next, reason, service, clients
+    case isNextUnknown = "next_unknown"
     case isPinned = "pinned"
     case movesLastHour = "moves_last_hour"
     case virtualRouter = "virtual_router"
@@ -116,6 +119,7 @@ public struct AddressSummary: Codable, Sendable, Hashable {
 
   /// `web2 is next, and ready`
   public var outlook: String {
+    if isNextUnknown == true { return "it is unknown which node is next" }
     if next == nil, isReady { return "it follows the primary" }
     guard let next else { return "no other node can take over: \(reason ?? "none participates")" }
     return isReady ? "\(next) is next, and ready" : "\(next) is next, but not ready: \(reason ?? "it is unhealthy")"
@@ -123,6 +127,7 @@ public struct AddressSummary: Codable, Sendable, Hashable {
 
   /// The same for a table: `web2, ready`.
   public var nextInWords: String {
+    if isNextUnknown == true { return "unknown" }
     if next == nil, isReady { return "the next primary" }
     guard let next else { return reason.map { "none: \($0)" } ?? "none" }
     return isReady ? "\(next), ready" : "\(next), not ready: \(reason ?? "it is unhealthy")"

@@ -2,6 +2,7 @@
 
 import Failover
 import NetworkTypes
+import Peers
 import TextOutput
 import VRRP
 
@@ -60,6 +61,13 @@ package struct ClusterView {
     routers = status.virtualRouters.map(\.name).uniqued
   }
 
+  /// Whether this node is a plain VRRP router. It then knows the other nodes only by the holder's advertisements.
+  private var lacksKey: Bool { status.health.problems.contains { $0.kind == .noKey } }
+
+  private func hasKeyMismatch(_ node: String) -> Bool {
+    status.peers.contains { $0.node == node && $0.hasKeyMismatch == true }
+  }
+
   package var summary: ClusterSummary {
     var addresses = routers.map(summary)
     let nodeProblems = isCutOff ? cutOffProblems : nodes.flatMap { problems(of: $0.node) }
@@ -96,6 +104,11 @@ extension ClusterView {
     summary.service = own.first?.service
     guard let holder = holders.first else { return summary }
     summary.isPinned = member(holder, in: router)?.role.isChosen ?? false
+    guard !lacksKey else {
+      summary.isNextUnknown = true
+      summary.reason = "no cluster key"
+      return summary
+    }
     if own.first?.primaryTracker != nil {
       summary.isReady = members.contains { $0.node != holder && !isSilent($0.node) }
       summary.reason = summary.isReady ? nil : absence(besides: holder, in: router)
@@ -116,7 +129,7 @@ extension ClusterView {
   }
 
   private func member(_ node: String, in router: String) -> Member? {
-    guard let known = reports[node], known.age < Timing.currency,
+    guard let known = reports[node], known.age < PeerTiming.peerTimeout,
       let role = known.report.virtualRouters.first(where: { $0.name == router })
     else { return nil }
     return Member(node: node, known: known, role: role, since: known.since[router] ?? known.unchanged)
@@ -148,6 +161,7 @@ extension ClusterView {
   /// Why no other node can take over.
   private func absence(besides holder: String, in router: String) -> String {
     let others = nodes.map(\.node).filter { $0 != holder }
+    if others.allSatisfy(hasKeyMismatch) { return "no other node has this node's cluster key" }
     let silent = others.filter(isSilent)
     if silent.count == others.count { return "\(silent.inWords) \(silent.count == 1 ? "does" : "do") not answer" }
     if silent.isEmpty, let causes = sharedCauses(of: others, in: router) { return causes }
@@ -169,7 +183,7 @@ extension ClusterView {
 
   /// What a node and the holder report differently. Shortly after a change, one of the reports may be older than the change.
   private func mismatch(of next: Member, with holder: String) -> String? {
-    guard reports.values.allSatisfy({ $0.unchanged >= Timing.currency }) else { return nil }
+    guard reports.values.allSatisfy({ $0.unchanged >= PeerTiming.peerTimeout }) else { return nil }
     // If it follows another node that reports too, that one stood in during a pause, or it is shown as a second holder.
     let followed = next.role.activeNode
     if followed != holder, followed.flatMap({ member($0, in: next.role.name) }) == nil {
@@ -193,7 +207,8 @@ extension ClusterView {
     if !critical.isEmpty { return .inDoubt }
     guard let holder = summary.holders.first else { return isCutOff ? .unknown : .starting }
     if problems.contains(where: { problem in problem.divertsClients(of: summary, from: holder) }) { return .inDoubt }
-    let isPlain = problems.contains { problem in problem.kind == .plainVRRP && problem.node == holder }
+    if lacksKey, holder != status.node { return .unknown }
+    let isPlain = problems.contains { [.plainVRRP, .wrongKey].contains($0.kind) && $0.node == holder }
     if isPlain || !nodes.contains(where: { $0.node == holder }) { return .unknown }
     return member(holder, in: summary.virtualRouter)?.role.impact == .unknown ? .starting : .served
   }
@@ -259,7 +274,7 @@ extension ClusterView {
   private func otherPrimaries(in router: String) -> String? {
     guard status.virtualRouters.contains(where: { $0.name == router && $0.primaryTracker != nil }) else { return nil }
     let others = nodes.compactMap { node in member(node.node, in: router) }
-      .filter { member in member.role.state == .backup && member.since > Timing.currency }.map(\.node)
+      .filter { member in member.role.state == .backup && member.since > PeerTiming.peerTimeout }.map(\.node)
     return others.isEmpty ? nil : others.inWords + (others.count == 1 ? " is" : " are")
   }
 
@@ -277,7 +292,12 @@ extension ClusterView {
   }
 
   private func problems(of name: String) -> [Problem] {
-    guard let known = reports[name], known.age < Timing.currency, !isSilent(name) else {
+    if lacksKey, name != status.node { return [] }
+    if hasKeyMismatch(name) {
+      let text = "its cluster key differs from that of \(status.node)"
+      return [Problem(.wrongKey, node: name, text, advice: "give both the same key file, and run `vipctl reload`")]
+    }
+    guard let known = reports[name], known.age < PeerTiming.peerTimeout, !isSilent(name) else {
       return [silence(of: name)].compactMap(\.self)
     }
     let held = known.report.virtualRouters.filter { $0.state == .active }.map(\.name)
@@ -303,7 +323,7 @@ extension ClusterView {
   private func isSilent(_ node: String) -> Bool {
     // Its advertisements arrive. After a restart, its reports follow a moment later.
     if status.virtualRouters.contains(where: { $0.state == .backup && $0.activeRouter?.node == node }) { return false }
-    guard let known = reports[node], known.age < Timing.currency, known.report.isStopped != true else {
+    guard let known = reports[node], known.age < PeerTiming.peerTimeout, known.report.isStopped != true else {
       return true
     }
     guard known.age > .milliseconds(1300) else { return false }
@@ -323,27 +343,27 @@ extension ClusterView {
   private func silence(of node: String) -> Problem? {
     let firewall = "allow UDP port \(EnvelopeCarrier.udpPort) between the nodes"
     let advertises = status.peers.contains {
-      $0.node == node && $0.lastHeard.map { $0 < Timing.currency } == true
+      $0.node == node && $0.lastHeard.map { $0 < PeerTiming.peerTimeout } == true
     }
-    if let known = reports[node], !advertises || known.age < Timing.keyChange + Timing.currency {
-      // It has just started again, and this node does not believe its new key yet.
+    if let known = reports[node], !advertises || known.age < PeerTiming.gracePeriod + PeerTiming.peerTimeout {
+      // It has just started again, and its first hello is still to come.
       guard isSilent(node) else { return nil }
       let age = known.age.ageInWords
       return known.report.isStopped == true
         ? Problem(.stoppedNode, node: node, "vipd was stopped \(age) ago", advice: "check vipd there")
         : Problem(
           .silentNode, node: node, "it stopped answering \(age) ago",
-          advice: "check vipd, and the host, there; if both run, \(firewall)")
+          advice: "check vipd, and the host, there; if vipd runs with the cluster key, \(firewall)")
     }
     guard min(status.uptime, status.configuration?.loaded ?? .zero) > Self.patience else { return nil }
     return advertises
       ? Problem(
         .plainVRRP, node: node, "it advertises, but no message of vipd arrives from it, so its health is unknown",
-        advice: "if it runs vipd, \(firewall)")
+        advice: "if it runs vipd with the cluster key, \(firewall)")
       : Problem(
         .plainVRRP, node: node,
         "no message of vipd has arrived from there, so it is unknown whether it would take over",
-        advice: "start vipd there; if it runs, \(firewall)")
+        advice: "start vipd there; if it runs with the cluster key, \(firewall)")
   }
 
   /// Whether this node has no network, and no other node has answered since. Then the others may well serve.

@@ -3,6 +3,7 @@
 import Configuration
 import Failover
 import NetworkTypes
+import Peers
 import TextOutput
 import VRRP
 
@@ -34,7 +35,7 @@ extension NodeStatus {
       })
     self.followers = followers
     signing = configuration.signing?.summary
-    fingerprint = node.members.publicKey.fingerprint
+    fingerprint = node.members.keys?.sealing.fingerprint
     nodeNames = configuration.nodes.map(\.name.rawValue)
     // A node is healthy if it participates in all its virtual routers and has no problems of its own.
     let failures = trackers.filter(\.isFailing).map { tracker in
@@ -156,7 +157,7 @@ private struct StatusReport {
       .filter { seen.insert($0.address).inserted }
       .map { peer in
         let heard = diagnosis.heard(from: peer.address)
-        let member = node.members.first { $0.isNamed && $0.node == peer.node }
+        let member = node.members.first { $0.isConfigured && $0.node == peer.node }
         return PeerStatus(
           node: peer.node, address: peer.address.description, lastHeard: heard.map { now - $0.last },
           sendsHellos: member?.heard != nil,
@@ -164,7 +165,8 @@ private struct StatusReport {
           advertisementsReceived: heard?.count, protocolVersion: heard.map { Int($0.advertisement.version.rawValue) },
           interval: heard?.advertisement.interval.duration, hopLimit: heard.map { Int($0.hopLimit) },
           key: diagnosis.key(of: peer).map { Int($0) }, mismatches: diagnosis.problems(ofPeer: peer.address),
-          fingerprint: member?.fingerprint, carriers: member?.carriers(at: now).map(\.rawValue),
+          fingerprint: member?.fingerprint, hasKeyMismatch: member?.hasKeyMismatch(at: now) == true ? true : nil,
+          carriers: member?.carriers(at: now).map(\.rawValue),
           member: member.flatMap { PeerStatus.Member($0, at: now) })
       }
   }
@@ -204,9 +206,9 @@ extension OneWayLinkStatus {
 
 extension PeerStatus.Member {
   fileprivate init?(_ member: Member, at now: Instant) {
-    guard let heard = member.heard, !member.status.records.isEmpty else { return nil }
+    guard let heard = member.heard, !member.status.encoded.isEmpty else { return nil }
     self.init(
-      records: member.status.records, digest: member.status.digest, age: now - heard, clockOffset: member.clockOffset)
+      encoded: member.status.encoded, digest: member.status.digest, age: now - heard, clockOffset: member.clockOffset)
   }
 }
 

@@ -39,7 +39,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var pid: Int?
   /// `enforce, key 1`; nil if the cluster file has no keys.
   public var signing: String?
-  /// That of the public key with which other nodes recognize this one.
+  /// That of the cluster key with which this node seals; nil if it has none.
   public var fingerprint: String?
   /// VRRP packets that belong to no virtual router of this node.
   public var strays: StrayStatus?

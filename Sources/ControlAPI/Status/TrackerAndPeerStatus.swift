@@ -70,8 +70,10 @@ public struct PeerStatus: Codable, Sendable, Hashable {
   public var key: Int?
   /// Differences from this node's configuration, and why its packets are discarded. One sentence for each.
   public var mismatches: [String] = []
-  /// The fingerprint of the key that this node believes for it; nil before the first contact.
+  /// The fingerprint of the cluster key with which it seals; nil before the first contact.
   public var fingerprint: String?
+  /// Set if one of the two nodes lacks the cluster key with which the other one seals.
+  public var hasKeyMismatch: Bool?
   /// How its messages arrive now: `udp`, `ethernet`, both, or not at all.
   public var carriers: [String]?
   /// Nil until its status has arrived. Not in JSON.
@@ -80,7 +82,7 @@ public struct PeerStatus: Codable, Sendable, Hashable {
   /// What the channel between nodes has of a member.
   package struct Member: Sendable, Hashable {
     /// Its status, and the digest of that.
-    package var records: [Record]
+    package var encoded: [UInt8]
     package var digest: UInt64
     /// Time since its last hello.
     package var age: Duration
@@ -91,6 +93,7 @@ public struct PeerStatus: Codable, Sendable, Hashable {
   enum CodingKeys: String, CodingKey {
     case node, address, checksum, priority, key, mismatches, fingerprint, carriers
     case lastHeard = "last_heard_seconds"
+    case hasKeyMismatch = "key_mismatch"
     case sendsHellos = "sends_hellos"
     case advertisementsReceived = "advertisements_received"
     case protocolVersion = "protocol_version"

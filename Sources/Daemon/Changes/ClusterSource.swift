@@ -4,24 +4,28 @@
 import Configuration
 import ControlAPI
 import HealthChecks
+import HostTools
 import NetworkTypes
 import Synchronization
 
 package final class ClusterSource: Sendable {
   /// The file's path, or for messages a description of the arguments.
   let name: String
+  let keyFile: KeyFile
   /// Nil if the text is in a file, which can change.
   private let fixed: String?
   /// The managers that the Swarm had last. Until they are known, the file is read with made-up ones.
   private let managers = Mutex<[SwarmManager]?>(nil)
 
-  package init(file: String) {
+  package init(file: String, keyPaths: [String] = KeyLocation.paths) {
     name = file
+    keyFile = KeyFile(paths: keyPaths)
     fixed = nil
   }
 
   package init(name: String, text: String) {
     self.name = name
+    keyFile = KeyFile()
     fixed = text
   }
 

@@ -16,14 +16,22 @@ enum Credentials {
   /// but the one that Docker makes is open, and its secrets are readable by everyone. Needs root.
   ///
   /// - Returns: A warning if the directory stays open.
-  static func closeDirectory(for daemon: Privileges.Identity, clusterFile: String?) throws(ControlFailure) -> String? {
+  static func closeDirectory(for daemon: Privileges.Identity, cluster: ClusterConfiguration) throws(ControlFailure)
+    -> String?
+  {
     var status = stat()
-    guard let directory, stat(directory, &status) == 0, status.st_mode & S_IXOTH != 0 else { return nil }
+    guard let directory, stat(directory, &status) == 0 else { return nil }
+    let isOpenToGroup = status.st_mode & S_IXGRP != 0 && status.st_gid == daemon.group
+    guard status.st_mode & S_IXOTH != 0 || isOpenToGroup else { return nil }
     // If vipd and its scripts all run as nobody, no permission can separate them. That has a warning of its own.
     guard daemon.isChange, daemon.name == "vipd" else { return nil }
-    let isNeededByHelpers = clusterFile?.hasPrefix(directory) == true
+    // Other services may need the directory too.
+    let ownFiles = KeyLocation.paths + cluster.secretFiles(credentials: directory)
+    let files = SmallFile.names(in: directory).map { name in "\(directory)/\(name)" }
+    guard files.contains(where: ownFiles.contains) else { return nil }
+    let isShared = !files.allSatisfy(ownFiles.contains)
     let requests = try Privileges.identity(HelperKind.requests.name)
-    if !isNeededByHelpers, chown(directory, daemon.user, requests.group) == 0, chmod(directory, 0o550) == 0 {
+    if !isShared, chown(directory, daemon.user, requests.group) == 0, chmod(directory, 0o550) == 0 {
       return nil
     }
     return

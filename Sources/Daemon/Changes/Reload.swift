@@ -14,6 +14,7 @@ struct LoadedConfiguration: Sendable {
   var digest: String
   /// Warnings about the file, one line each.
   var warnings: [String]
+  var key: KeyFile.Reading
 
   /// Reads and checks the file.
   init(_ source: ClusterSource) throws(ControlFailure) {
@@ -27,6 +28,8 @@ struct LoadedConfiguration: Sendable {
     try Credentials.fill(&cluster)
     digest = outcome.digest
     warnings = outcome.diagnostics.filter { $0.severity == .warning }.map(\.description)
+    key = try source.keyFile.read(for: cluster.keyNeed)
+    if let problem = key.problem { warnings.append(problem.sentence) }
   }
 }
 
@@ -114,6 +117,7 @@ extension NodeDriver {
     digest = loaded.digest
     loadedAt = .now()
     lastRejection = nil
+    let keyChange = adopt(loaded.key)
 
     adoptTrackers()
     let reports = trackers.running.compactMapValues(\.lastReport)
@@ -131,11 +135,21 @@ extension NodeDriver {
     let checks = configuration.trackers.filter { new in old.tracker(named: new.name).map { $0 != new } ?? false }
     let change = node.configurations.changes(
       since: before, otherFollowers: edited.map(\.vrid), otherTrackers: checks.map(\.name.rawValue))
-    let message = change + (absence.map { "; " + $0.sentence } ?? "") + control
+    let message = change + keyChange + (absence.map { "; " + $0.sentence } ?? "") + control
     for warning in loaded.warnings { logger.warning("\(warning)") }
     logger.notice("\(setup.source.name) applied: \(message)")
     publish(.configuration, "\(setup.source.name) applied: \(message)")
     return message
+  }
+
+  /// - Returns: What has changed, for the end of a sentence.
+  private func adopt(_ key: KeyFile.Reading) -> String {
+    keyProblem = key.problem
+    guard key.keys != node.members.keys else { return "" }
+    handle(.keys(key.keys))
+    guard let keys = key.keys else { return "; the cluster key is gone" }
+    let others = keys.alsoAccepted.map { key in ", and also accepts \(key.fingerprint)" }
+    return "; this node now uses the cluster key \(keys.sealing.fingerprint)" + others.joined()
   }
 
   /// Nil if the file names this node.

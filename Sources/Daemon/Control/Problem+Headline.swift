@@ -40,7 +40,9 @@ extension Problem {
     case .notReloaded: "\(node) has rejected its new cluster file"
     case .swarm: "the service \(subject.map { name in name + " " } ?? "")runs on no node"
     case .peerMismatch: "\(node) receives advertisements that do not fit its cluster file"
-    case .memberKey: "\(node) does not trust another node's key"
+    case .noKey: "\(node) has no cluster key"
+    case .wrongKey: "\(node) has another cluster key"
+    case .exposedSecret: "other users on \(node) can read the cluster key"
     case .portInUse: "another program has vipd's UDP port on \(node)"
     default: "\(node) reports a problem of the kind \(kind.rawValue)"
     }

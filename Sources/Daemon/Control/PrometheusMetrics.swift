@@ -4,9 +4,9 @@ import ControlAPI
 import TextOutput
 import VRRP
 
-enum PrometheusMetrics {
+package enum PrometheusMetrics {
   /// All metrics of a node, each with its help and its type.
-  static func text(for status: NodeStatus) -> String {
+  package static func text(for status: NodeStatus) -> String {
     var page = MetricsPage()
     daemon(status, &page)
     virtualRouters(status.virtualRouters, &page)

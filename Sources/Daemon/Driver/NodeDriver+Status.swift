@@ -21,12 +21,12 @@ extension NodeDriver: ControlSource {
   }
 
   package nonisolated func tellMembers(_ report: NodeReport) {
-    let records = report.records
+    let encoded = report.encoded
     loop.execute {
       self.assumeIsolated { driver in
         // The last report says that vipd was stopped.
         guard !driver.isEnding else { return }
-        driver.handle(.status(records))
+        driver.handle(.status(encoded))
         driver.rearm()
       }
     }
@@ -37,7 +37,7 @@ extension NodeDriver: ControlSource {
     var report = NodeReport(
       snapshot(isBrief: true, at: .now()).status, transitions: history.transitions, moves: history.moves)
     report.isStopped = true
-    handle(.status(report.records))
+    handle(.status(report.encoded))
   }
 
   private func wholeSnapshot() -> Snapshot {
@@ -52,7 +52,7 @@ extension NodeDriver: ControlSource {
       followers: followers, labels: labels,
       startedAt: startedAt, loadedAt: loadedAt, digest: digest, rejected: lastRejection, absence: absence,
       timerDelay: timerDelay, clock: clockSteps.status(at: now), unexamined: host.unsampledRejections,
-      droppedEnvelopes: host.droppedEnvelopes, portFailure: portFailure, isBrief: isBrief,
+      droppedEnvelopes: host.droppedEnvelopes, portFailure: portFailure, keyProblem: keyProblem, isBrief: isBrief,
       now: now)
   }
 }
@@ -76,6 +76,7 @@ private struct Snapshot: Sendable {
   var unexamined: UInt64
   var droppedEnvelopes: Int
   var portFailure: HostNetworkFailure?
+  var keyProblem: Problem?
   var isBrief: Bool
   var now: Instant
 
@@ -96,6 +97,7 @@ private struct Snapshot: Sendable {
       LabelStatus(ranges: $0.ranges.map(\.description), problems: labels.problems)
     }
     status.connections = setup.connections?.status
+    if let keyProblem { status.health.problems.append(keyProblem) }
     status.health.problems += portProblems + keepalivedProblems + meshProblems + (status.connections?.problems ?? [])
     return status
   }

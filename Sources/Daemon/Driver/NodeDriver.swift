@@ -11,6 +11,7 @@ import Glibc
 import HostTools
 import Logging
 import NetworkTypes
+import Peers
 import TextOutput
 import VRRP
 
@@ -52,6 +53,8 @@ actor NodeDriver {
   var digest: String
   var loadedAt: Instant
   var lastRejection: String?
+  /// What is wrong with the cluster key, as of the last reload.
+  var keyProblem: Problem?
   var isReloading = false
   var mustReloadAgain = false
 
@@ -100,15 +103,13 @@ actor NodeDriver {
     loadedAt = now
     startedAt = now
     saved = setup.memory?.load() ?? SavedState()
-    let memory = saved.members ?? MemberMemory(privateKey: .random())
-    // `saveNode` writes it before any member can pin the new key.
-    if saved.members == nil { (saved.members, saved.node) = (memory, nil) }
+    keyProblem = setup.configuration.key.problem
     let table = LabelTable(
       setup.configuration.cluster, saved.labels, on: saved.labels == nil ? [] : try host.interfaces())
     (configuration, labels.refusals) = (table.cluster, table.problems)
     node = Node(
       name: setup.node.rawValue, configurations: table.cluster.virtualRouters(for: setup.node),
-      memory: memory, seed: .random(in: 0 ... .max))
+      keys: setup.configuration.key.keys, memory: saved.members ?? MemberMemory(), seed: .random(in: 0 ... .max))
   }
 
   /// This node's name in the cluster file.
@@ -284,9 +285,10 @@ extension NodeDriver {
     let outlook = Outlook(
       hasProblems: !(diagnosis.problems + diagnosis.foreignProblems).isEmpty
         || setup.connections?.status.problems.isEmpty == false,
-      currentMembers: node.members.count { member in member.isCurrent(at: now) })
+      currentMembers: node.members.count { member in member.isAlive(at: now) },
+      keyMismatches: node.members.count { member in member.hasKeyMismatch(at: now) })
     // A member that has never answered becomes a problem after a while.
-    let isWaiting = now - loadedAt < Timing.keyChange * 2
+    let isWaiting = now - loadedAt < PeerTiming.gracePeriod * 2
     if outlook != lastOutlook || isWaiting { events.wakeListeners() }
     lastOutlook = outlook
   }
@@ -295,6 +297,7 @@ extension NodeDriver {
   private struct Outlook: Equatable {
     var hasProblems: Bool
     var currentMembers: Int
+    var keyMismatches: Int
   }
 
   /// Rejected packets show mistakes in a firewall or a migration. The limit keeps a flood cheap.

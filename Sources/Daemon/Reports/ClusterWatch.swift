@@ -11,7 +11,7 @@ import NIOCore
 import NetworkTypes
 import TextOutput
 
-actor ClusterWatch {
+package actor ClusterWatch {
   /// Time between two reviews: after an event, while there is a problem, and otherwise.
   private static let leastDistance = TimeAmount.milliseconds(100)
   private static let troubledInterval = TimeAmount.seconds(1)
@@ -51,9 +51,9 @@ actor ClusterWatch {
     var began: [String: Instant]
   }
 
-  nonisolated var unownedExecutor: UnownedSerialExecutor { eventLoop.executor.asUnownedSerialExecutor() }
+  package nonisolated var unownedExecutor: UnownedSerialExecutor { eventLoop.executor.asUnownedSerialExecutor() }
 
-  init(_ source: any ControlSource, eventLoop: any EventLoop, logger: Logger) {
+  package init(_ source: any ControlSource, eventLoop: any EventLoop, logger: Logger) {
     self.source = source
     events = source.events
     history = source.history
@@ -95,16 +95,25 @@ actor ClusterWatch {
     (isReviewDue, isAsking) = (false, true)
     if let listener { events.rearm(listener) }
     Task {
-      let status = complete(await source.briefStatus())
+      let own = await source.briefStatus()
       isAsking = false
       guard timer != nil else { return }
-      noteService(in: status)
-      source.tellMembers(NodeReport(status, transitions: history.transitions, moves: history.moves))
-      noteAbsences(in: status)
-      if let summary = status.summary { note(summary) }
+      let status = review(own)
       let isTroubled = status.summary?.problems.isEmpty == false
       review(in: isReviewDue ? Self.leastDistance : isTroubled ? Self.troubledInterval : Self.quietInterval)
     }
+  }
+
+  /// Brings the history, the log, and this node's report up to date.
+  ///
+  /// - Returns: The status with what this node knows of the others.
+  package func review(_ own: NodeStatus) -> NodeStatus {
+    let status = complete(own)
+    noteService(in: status)
+    source.tellMembers(NodeReport(status, transitions: history.transitions, moves: history.moves))
+    noteAbsences(in: status)
+    if let summary = status.summary { note(summary) }
+    return status
   }
 
   // MARK: The other nodes' reports
@@ -119,7 +128,7 @@ actor ClusterWatch {
     received = received.filter { nodes.contains($0.key) }
     for peer in status.peers {
       guard let member = peer.member, received[peer.node]?.digest != member.digest,
-        let whole = NodeReport(member.records)
+        let whole = NodeReport(decoding: member.encoded)
       else { continue }
       var report = whole.checked(nodes: nodes, virtualRouters: Set(status.virtualRouters.map(\.name)))
       let transitions = report.transitions.take() ?? []
@@ -165,7 +174,7 @@ actor ClusterWatch {
   }
 
   /// The transitions of this node and of the others.
-  nonisolated var record: TransitionRecord {
+  package nonisolated var record: TransitionRecord {
     assumeIsolated {
       watch in
       let entries = watch.history.moves
@@ -211,7 +220,8 @@ actor ClusterWatch {
 
   /// Logs when another node stops answering, and when it answers again. Without that, a dead Backup would leave no trace.
   private func noteAbsences(in status: NodeStatus) {
-    let problems = status.summary?.problems.filter { [.silentNode, .stoppedNode, .plainVRRP].contains($0.kind) } ?? []
+    let kinds: [Problem.Kind] = [.silentNode, .stoppedNode, .plainVRRP, .wrongKey]
+    let problems = status.summary?.problems.filter { kinds.contains($0.kind) } ?? []
     absences = absences.filter { node, absence in
       if problems.contains(where: { $0.node == node }) { return true }
       guard absence.isLogged, let known = status.nodes?.first(where: { $0.node == node }) else { return false }

@@ -1,4 +1,4 @@
-// What survives a restart of vipd, as JSON in one file: the node's name, its key and those of the members, and a drain. It is written on
+// What survives a restart of vipd, as JSON in one file: the node's name, what it knows of the members, and a drain. It is written on
 // a separate thread, because disks may be slow.
 //
 // Another version may have written the file. A version may add optional properties, and never changes one. Each part is read on its
@@ -29,9 +29,7 @@ extension SavedState {
   /// What can be read of a state file, and what is lost.
   static func read(_ bytes: ArraySlice<UInt8>) -> (state: SavedState, losses: [String]) {
     guard let parts = try? JSON.decode(Parts.self, from: bytes) else {
-      return (
-        SavedState(), ["the file: any drain has ended, and the members take this node's new key after some seconds"]
-      )
+      return (SavedState(), ["the file: any drain has ended"])
     }
     return (parts.state, parts.losses)
   }
@@ -41,7 +39,7 @@ extension SavedState {
     var losses: [String] = []
 
     private enum Key: CodingKey { case node, boot, drain, members, meshServices, labels }
-    private enum MemberKey: CodingKey { case privateKey, publicKeys, others, isComplete, chosen, wasStopped, voters }
+    private enum MemberKey: CodingKey { case vipds, others, isComplete, chosen, wasStopped, voters }
 
     init(from decoder: any Decoder) throws {
       let file = try decoder.container(keyedBy: Key.self)
@@ -52,11 +50,11 @@ extension SavedState {
       state.labels = read(.labels, in: file, "the services' labels, until the Swarm answers")
       guard file.contains(.members) else { return }
       guard let members = try? file.nestedContainer(keyedBy: MemberKey.self, forKey: .members) else {
-        losses.append("this node's key, and all that it knew about the members")
+        losses.append("all that this node knew about the members")
         return
       }
-      var memory = MemberMemory(privateKey: read(.privateKey, in: members, "this node's key") ?? .random())
-      memory.publicKeys = read(.publicKeys, in: members, "the members' keys") ?? [:]
+      var memory = MemberMemory()
+      memory.vipds = read(.vipds, in: members, "the members with vipd") ?? []
       memory.others = read(.others, in: members, "the members without vipd") ?? []
       memory.isComplete = read(.isComplete, in: members, "whether all members were seen") ?? false
       memory.chosen = read(.chosen, in: members, "a `vipctl move` to this node")
@@ -128,7 +126,7 @@ final class StateFile: NodeMemory {
       state.boot = BootIdentifier.current
       guard let line = try? JSON.line(state) else { return completion(ControlFailure("\(file.path): cannot encode")) }
       completion(file.replace(with: Array("\(line)\n".utf8)))
-      // Keys and lists of voters must survive a power failure.
+      // Lists of voters must survive a power failure.
       fsync(file.descriptor)
     }
   }
@@ -187,14 +185,4 @@ final class LastingFile: Sendable {
 /// Identifies the current boot of this host.
 enum BootIdentifier {
   static let current = SmallFile.text("/proc/sys/kernel/random/boot_id")?.filter { !$0.isWhitespace }
-}
-
-extension PrivateKey {
-  /// From the kernel's random numbers.
-  static func random() -> PrivateKey {
-    guard let key = PrivateKey(bytes: (0..<32).map { _ in .random(in: 0...255) }) else {
-      preconditionFailure("32 bytes are a key")
-    }
-    return key
-  }
 }

@@ -107,13 +107,13 @@ package final class Daemon: Sendable {
     let history = TransitionHistory(
       openFile("history.jsonl", beside: control.path, identity, "the history will be lost at the next restart")
     ) { logger.warning("\($0)") }
-    if let warning = try Credentials.closeDirectory(for: identity, clusterFile: source.path) {
+    if let warning = try Credentials.closeDirectory(for: identity, cluster: file?.configuration ?? loaded.cluster) {
       logger.warning("\(warning)")
     }
     RealTime.request(logger)
     try Privileges.drop(to: identity)
     Confinement.apply(
-      reading: [source.path].compactMap(\.self) + (file?.configuration?.signing?.files ?? []),
+      reading: [source.path].compactMap(\.self) + KeyLocation.paths + (file?.configuration?.signing?.files ?? []),
       writing: [control.path, state?.path].compactMap(\.self), logger)
     if identity.isChange, identity.name != "vipd" {
       logger.warning("user vipd: not found, running as \(identity.name) (adduser --system --group vipd)")

@@ -2,6 +2,7 @@
 // them if advertisements are lost, so this node watches ARP and neighbor advertisements, and sends a probe every minute.
 
 import NetworkTypes
+import Peers
 import TextOutput
 import VRRP
 
@@ -243,7 +244,7 @@ package struct AddressClaims: Sendable {
       // Right after a takeover, it may be the predecessor's last announcement.
       guard router.isActive, now - router.statistics.since > Timing.claimBurst else { return }
       let member = members.first { $0.paths.has(claim.hardwareAddress) }.flatMap { router.members[$0.node] }
-        .flatMap { $0.isCurrent(at: now) ? $0 : nil }
+        .flatMap { $0.isAlive(at: now) ? $0 : nil }
       // The successor's announcement may overtake its advertisement.
       if let member, router.election.isLeaving || router.election.successor == member.address { return }
       routers[index].defend(&outbox, at: now)
@@ -254,9 +255,9 @@ package struct AddressClaims: Sendable {
     guard record(claim, at: now) else { return }
     nextProbe = nextProbe.map { min($0, now + Self.confirmation) }
     // A member's next hello may explain it.
-    let mayBeMember = claim.named(members).node != nil || members.contains { $0.isNamed && !$0.isCurrent(at: now) }
+    let mayBeMember = claim.named(members).node != nil || members.contains { $0.isConfigured && !$0.isAlive(at: now) }
     guard claim.virtualRouter == nil || !mayBeMember else {
-      return unreported[claim] = now + Timing.helloInterval * 3 / 2
+      return unreported[claim] = now + PeerTiming.helloInterval * 3 / 2
     }
     outbox.report(.warning, claim.named(members).text, .address, from: nil, at: now)
   }

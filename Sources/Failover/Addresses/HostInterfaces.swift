@@ -1,6 +1,7 @@
 // The host's links and addresses, as the kernel has last reported them. Each report is complete, so this view cannot drift from the kernel.
 
 import NetworkTypes
+import Peers
 import TextOutput
 import VRRP
 

@@ -1,12 +1,13 @@
 // What a node tells `Connections`, which runs on another thread: who the members are, and whose connections it may keep.
 
 import NetworkTypes
+import Peers
 import VRRP
 
 /// What ``Connections`` must know about the cluster and this host.
 public struct ConnectionSettings: Sendable, Hashable {
   var addresses: [IPAddress: Address] = [:]
-  var partners: [Partner] = []
+  var partners: [ListLink] = []
   var interfaces: [NetworkInterface] = []
   /// The families in which this node may take over provisionally.
   var provisionalFamilies: Set<IPFamily> = []
@@ -50,22 +51,11 @@ public struct ConnectionSettings: Sendable, Hashable {
     }
     return ConnectionScope(addresses: tracked, localNetworks: Set(networks))
   }
-
-  /// A member with which lists can be exchanged.
-  struct Partner: Sendable, Hashable {
-    var node: String
-    /// Of the envelopes to it. They need no time, because lists have sequence numbers.
-    var header: Envelope.Header
-    var path: OutgoingEnvelope.Path
-    var interfaceIndex: Int
-    var sendingKey: EnvelopeKey
-    var acceptedKeys: [EnvelopeKey]
-  }
 }
 
 extension ConnectionSettings {
   init(_ routers: Routers, _ members: Members, _ host: HostInterfaces, _ conditions: NodeConditions, at now: Instant) {
-    self.init(partners: members.partners(at: now), interfaces: host.interfaces)
+    self.init(partners: members.listLinks(at: now), interfaces: host.interfaces)
     // Virtual routers that the file no longer has come last. Their addresses may belong to others now.
     for router in routers.reversed() {
       if router.configuration.hasProvisionalTakeovers, !members.isEmpty {

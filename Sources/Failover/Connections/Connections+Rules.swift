@@ -89,13 +89,13 @@ extension Connections {
   public var provisionalFamilies: Set<IPFamily> { settings.provisionalFamilies }
 
   /// How the members' messages start.
-  public var marks: [UInt32] { settings.partners.flatMap(\.acceptedKeys).map(\.mark).sorted() }
+  public var marks: [UInt32] { floodEnd == nil ? Set(settings.partners.flatMap(\.marks)).sorted() : [] }
 
   /// A packet without any effect, which this host's firewall treats like forwarded ones; nil if there is no member to send it to.
   public var firewallProbe: Tickle? {
     // The discard port. RFC 863
     settings.partners.first.map {
-      Tickle(ClientConnection(from: ($0.header.receiver, 9), to: ($0.header.sender, 9)), .reset)
+      Tickle(ClientConnection(from: ($0.address, 9), to: ($0.ownAddress, 9)), .reset)
     }
   }
 

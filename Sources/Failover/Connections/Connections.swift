@@ -8,6 +8,7 @@
 // A value without a clock or I/O, like `Node`. It has a thread of its own, and no influence on any election.
 
 import NetworkTypes
+import Peers
 import VRRP
 
 public struct Connections: Sendable {
@@ -60,6 +61,8 @@ public struct Connections: Sendable {
   /// The same, counted from its last message.
   static let longestGap = renewal + validity
   static let pause = Duration.seconds(15)
+  /// After a flood of copied envelopes, the kernel drops all lists for this time. That is shorter than their validity.
+  private static let floodPause = Duration.seconds(2)
 
   /// An address that this node holds, or whose old connections it keeps.
   struct Service: Sendable {
@@ -100,6 +103,9 @@ public struct Connections: Sendable {
   private var interruption: Instant?
   private var suspensionEnd: Instant?
   private var streamNumber: UInt64
+  private var uselessEnvelopes = RateLimit(perSecond: 500)
+  /// Nil unless there is a flood.
+  private(set) var floodEnd: Instant?
 
   /// - Parameter seed: a random number.
   public init(seed: UInt64, at now: Instant) { (streamNumber, start, nextReview, lastWork) = (seed, now, now, now) }
@@ -132,6 +138,7 @@ public struct Connections: Sendable {
   /// Call this after events, and at ``nextDeadline``.
   public mutating func work(at now: Instant) -> Work {
     var work = Work(resetPauses: resetPauses.takeChange(at: now))
+    _ = floodEnd.takeIfDue(at: now)
     let isSuspended = suspensionEnd.map { now < $0 } ?? false
     let validity = isSuspended ? Self.pause : Self.validity
     let isReview = nextReview <= now
@@ -155,7 +162,8 @@ public struct Connections: Sendable {
 
   public var nextDeadline: Instant? {
     let isBusy = members.values.contains(where: \.isListDue)
-    return earliest(nextReview + slack, isBusy ? lastWork + Self.tick : nil, lost.nextDeadline, resetPauses.deadline)
+    return earliest(
+      nextReview + slack, isBusy ? lastWork + Self.tick : nil, lost.nextDeadline, resetPauses.deadline, floodEnd)
   }
 
   /// A wake-up costs more than a review. With the default file, there is nothing to review.
@@ -311,10 +319,7 @@ extension Connections {
         let messages = members[node]?.messages(
           changes: changes, list: whole, isRenewal: isRenewal, validity: validity, at: now)
       else { return [] }
-      return messages.map { message in
-        let bytes = partner.header.seal(Envelope.Content(message.records), with: partner.sendingKey)
-        return OutgoingEnvelope(bytes, partner.path, interfaceIndex: partner.interfaceIndex)
-      }
+      return messages.map(partner.seal)
     }
   }
 
@@ -332,14 +337,20 @@ extension Connections {
   }
 
   private mutating func receive(_ bytes: [UInt8], at now: Instant) {
-    guard let envelope = Envelope(bytes) else { return }
+    if let envelope = Envelope(bytes), accept(envelope, at: now) { return }
+    if !uselessEnvelopes.takesOne(at: now) { floodEnd = now + Self.floodPause }
+  }
+
+  /// - Returns: Whether the envelope has continued a member's list.
+  private mutating func accept(_ envelope: Envelope, at now: Instant) -> Bool {
     for node in Array(members.keys) {
-      guard let content = members[node]?.link?.acceptedKeys.compactMap(envelope.open).first,
-        let message = ListMessage(content.records), let abandoned = members[node]?.receive(message, at: now)
+      guard let message = members[node]?.link?.open(envelope), let abandoned = members[node]?.receive(message, at: now)
       else { continue }
       lost.add(abandoned, at: now)
       for entry in message.entries { note(entry, of: node, at: now) }
+      return true
     }
+    return false
   }
 
   /// Changes that let packets pass cannot wait for the next renewal of the rules.

@@ -4,6 +4,7 @@
 // uses what it has.
 
 import NetworkTypes
+import Peers
 import VRRP
 
 struct ListExchange: Sendable {
@@ -14,7 +15,7 @@ struct ListExchange: Sendable {
   private(set) var end: Instant?
 
   /// Nil while the member cannot be reached.
-  private(set) var link: ConnectionSettings.Partner?
+  private(set) var link: ListLink?
 
   private var incoming: Stream
   /// What the incoming stream has not repeated yet; nil after the whole list, or after a lost message.
@@ -36,7 +37,7 @@ struct ListExchange: Sendable {
   /// - Parameter number: random.
   init(number: UInt64, at now: Instant) { incoming = Stream(number: number, began: now) }
 
-  mutating func connect(to partner: ConnectionSettings.Partner?) {
+  mutating func connect(to partner: ListLink?) {
     guard partner != link else { return }
     link = partner
     // The member may have missed messages. The gap makes it ask for the whole list.
@@ -157,11 +158,11 @@ extension ListExchange {
     if stream.number == 0 { entries = [] }
     guard !entries.isEmpty || isRenewal || mustAnswer || stream.sequence == 0 else { return [] }
     defer { (outgoing, mustAnswer) = (stream, false) }
-    return stride(from: 0, to: max(1, entries.count), by: ListMessage.mostEntries).map { start in
+    return stride(from: 0, to: max(1, entries.count), by: ListMessage.maxEntries).map { start in
       defer { stream.sequence += 1 }
       return ListMessage(
         stream: stream.number, wantedStream: incoming.number, sequence: stream.sequence, validity: validity,
-        entries: Array(entries[start...].prefix(ListMessage.mostEntries)))
+        entries: Array(entries[start...].prefix(ListMessage.maxEntries)))
     }
   }
 }

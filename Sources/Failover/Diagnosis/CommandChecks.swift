@@ -1,6 +1,7 @@
 // What an admin's command needs to know of a node: why it should be refused, and whether it has had its effect.
 
 import NetworkTypes
+import Peers
 import VRRP
 
 package struct CommandChecks {
@@ -61,7 +62,7 @@ package struct CommandChecks {
       let unhealthy = peers.compactMap { member in
         state(of: member, in: router).flatMap { $0.report.fitness.priority > 0 ? weakness(of: $0) : nil }
       }
-      let silent = peers.count { $0.runsVipd && !$0.isCurrent(at: now) }
+      let silent = peers.count { $0.runsVipd && !$0.isAlive(at: now) }
       guard !unhealthy.isEmpty, unhealthy.count + silent == peers.count else { return nil }
       return "\(router.configuration.name): no other node is healthy (\(unhealthy.joined(separator: ", ")))"
     }
@@ -74,8 +75,8 @@ package struct CommandChecks {
     return router.election.isLeaving
       || router.election.hasStandby(among: router.members.states.filter { $0.report.fitness.priority > 1 }, at: now)
       || node.members.contains {
-        mayHold($0, in: router) && !$0.isCurrent(at: now)
-          && $0.answered.map { now - $0 < Timing.currency } ?? !$0.runsVipd
+        mayHold($0, in: router) && !$0.isAlive(at: now)
+          && $0.answered.map { now - $0 < PeerTiming.peerTimeout } ?? !$0.runsVipd
       }
   }
 
@@ -106,6 +107,8 @@ package struct CommandChecks {
     guard let member = node.members.first(where: { $0.node == successor }), mayHold(member, in: router) else {
       return "\(successor) is not one of the nodes that can hold it"
     }
+    guard node.members.keys != nil else { return "without the cluster key, this node cannot ask \(successor)" }
+    guard !member.hasKeyMismatch(at: now) else { return "\(successor) has another cluster key" }
     guard let state = state(of: member, in: router) else {
       return "\(successor) does not answer, or runs another VRRP implementation"
     }
@@ -122,7 +125,7 @@ package struct CommandChecks {
   package func isHolder(_ name: String, of vrid: VRID) -> Bool {
     guard let router = node.routers[vrid] else { return false }
     return name == router.nodeName
-      ? router.isActive : !router.isActive && router.members[name].map { $0.isActive && $0.isCurrent(at: now) } == true
+      ? router.isActive : !router.isActive && router.members[name].map { $0.isActive && $0.isAlive(at: now) } == true
   }
 
   /// Another node that an admin has chosen.
@@ -139,12 +142,12 @@ package struct CommandChecks {
     let quorums = node.routers.compactMap(\.quorum)
     let awaited = quorums.flatMap { $0.majority.votes(at: now) }.filter { $0.voter.node == name && $0.isAwaited }
     if awaited.isEmpty {
-      return node.members.contains { $0.isNamed && $0.node == name }
+      return node.members.contains { $0.isConfigured && $0.node == name }
         ? "it is still in the cluster file (remove it, and run `vipctl reload` first)"
         : "no vote waits for a node with that name"
     }
     // An older list may have its name with another address.
-    let running = node.members.first { $0.isNamed && $0.node == name && $0.isCurrent(at: now) }
+    let running = node.members.first { $0.isConfigured && $0.node == name && $0.isAlive(at: now) }
     let current = running.map { member in quorums.compactMap { $0.voter(member) } } ?? []
     return awaited.contains { $0.state == .silent && !current.contains($0.voter.address) }
       ? nil : "it answers (give it the same cluster file, and `vipctl reload` there)"
@@ -153,7 +156,7 @@ package struct CommandChecks {
   // MARK: Members
 
   private func state(of member: Member, in router: Router) -> MemberState? {
-    router.members[member.node].flatMap { $0.isCurrent(at: now) ? $0 : nil }
+    router.members[member.node].flatMap { $0.isAlive(at: now) ? $0 : nil }
   }
 
   private func weakness(of member: MemberState) -> String? {
@@ -164,7 +167,7 @@ package struct CommandChecks {
 
   /// Whether the file lets a member hold the addresses. A witness has no priority.
   private func mayHold(_ member: Member, in router: Router) -> Bool {
-    member.isNamed
+    member.isConfigured
       && router.configuration.families[0].peers.contains {
         $0.node == member.node && (router.quorum == nil || $0.healthyPriority != nil)
       }

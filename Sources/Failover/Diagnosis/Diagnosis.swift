@@ -41,7 +41,8 @@ package struct Diagnosis {
   private func votingProblems(of router: Router) -> [Problem] {
     guard let quorum = router.quorum else { return [] }
     let abstaining = node.members.filter { member in
-      guard member.isNamed, member.isCurrent(at: now), let voter = quorum.voter(member), let received = member.received
+      guard member.isConfigured, member.isAlive(at: now), let voter = quorum.voter(member),
+        let received = member.received
       else { return false }
       return received - quorum.majority.lastBallot(of: voter) > .seconds(3)
     }
@@ -150,10 +151,20 @@ package struct Diagnosis {
       return named(texts.map { text in Problem(.peerMismatch, text) }, after: router)
     }
     // If advertisements are lost too, that is the better description.
-    let deafness = links.isEmpty ? node.members.deafnessProblems(at: now) : []
+    let deafness = links.isEmpty ? deafMembers : []
     let claims = node.claims.sorted(node.members).map(\.claim.problem)
     return silence + provisionalTakeovers + conflicts + links + deafness + mismatches + claims + failedDetections
-      + node.members.problems(at: now)
+  }
+
+  /// A member with another key is deaf too, but no firewall is at fault.
+  private var deafMembers: [Problem] {
+    let deaf = node.members.filter { $0.isConfigured && $0.isDeaf(at: now) && !$0.hasKeyMismatch(at: now) }
+    return deaf.map { member in
+      Problem(
+        .unheardNode, subject: member.node,
+        "\(member.node) receives no message of this node's vipd, so `vipctl move` cannot reach it",
+        advice: "allow UDP port \(EnvelopeCarrier.udpPort) on \(member.node)")
+    }
   }
 
   private var provisionalTakeovers: [Problem] {
@@ -278,7 +289,7 @@ package struct Diagnosis {
 
   /// The ID of the key with which a peer signs; nil if it does not, or has sent nothing. A Backup sends only hellos.
   package func key(of peer: Peer) -> UInt8? {
-    if let member = node.members.first(where: { $0.node == peer.node && $0.isCurrent(at: now) }) {
+    if let member = node.members.first(where: { $0.node == peer.node && $0.isAlive(at: now) }) {
       return member.signingKey
     }
     return node.routers.compactMap { $0.advertiser.sender(at: peer.address)?.heard }.max { $0.last < $1.last }?.key

@@ -12,6 +12,7 @@
 // A value without a clock or I/O. Architecture.md explains it with a picture.
 
 import NetworkTypes
+import Peers
 import VRRP
 
 package struct Election: Sendable {
@@ -297,7 +298,7 @@ package struct Election: Sendable {
     }
     // Beside a second holder, this node would only be a third one.
     let isContested = members.contains {
-      $0.address != member.address && $0.isActive && $0.isCurrent(at: now) && !$0.seemsDeaf
+      $0.address != member.address && $0.isActive && $0.isAlive(at: now) && !$0.seemsDeaf
     }
     if !isContested || member.report.isProvisional, conditions.fitness.shouldReplace(member.report.fitness) {
       takeOver(because: replacement(of: other), members, at: now)
@@ -409,7 +410,7 @@ package struct Election: Sendable {
     }
     let reachable = members.filter { member in
       let isOverdue = unanswered[member.address].map { now - $0 >= Timing.successorTime } ?? false
-      return member.isStandby(at: now) && member.receivesThisNode && !isOverdue && (member.isNamed || isLeaving)
+      return member.isStandby(at: now) && member.receivesThisNode && !isOverdue && (member.isConfigured || isLeaving)
     }
     var best = Failover.successor(of: conditions.fitness, among: reachable.map(\.candidate))
     // The old holder may return, and then a failback would have been a second move.

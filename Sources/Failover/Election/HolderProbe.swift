@@ -9,6 +9,7 @@
 // Addresses that must be free are the exception: while no holder is known, each answer counts.
 
 import NetworkTypes
+import Peers
 import VRRP
 
 struct HolderProbe: Sendable {
@@ -93,7 +94,7 @@ struct HolderProbe: Sendable {
     lastQuestion = now
     let asksMembers = nextHello <= now
     if asksMembers {
-      nextHello = now + (isOccupied ? Timing.helloInterval : interval.duration / 4)
+      nextHello = now + (isOccupied ? PeerTiming.helloInterval : interval.duration / 4)
       unansweredSince = unansweredSince ?? now
     }
     nextQuestion = nextHello

@@ -1,6 +1,7 @@
 // What a member has last said about one virtual router, and what its hellos show about the link to it.
 
 import NetworkTypes
+import Peers
 import VRRP
 
 package struct MemberState: Sendable {
@@ -18,7 +19,7 @@ package struct MemberState: Sendable {
   package var confirmed: Instant?
   package var hearing = Hello.Hearing.members
   /// Whether this node's file has it in the virtual router. Otherwise it was removed lately, and may not know that yet.
-  package var isNamed = true
+  package var isConfigured = true
   /// Whether this node's file gives it the priority that its own does.
   package var hasSameFile = true
 
@@ -29,10 +30,10 @@ package struct MemberState: Sendable {
     (self.time, self.since, roleSince, self.confirmed) = (time, since, since, confirmed)
   }
 
-  func isCurrent(at now: Instant) -> Bool { now - time < Timing.currency }
+  func isAlive(at now: Instant) -> Bool { now - time < PeerTiming.peerTimeout }
 
   /// A member that has last said that it is the holder may have died since.
-  func isStandby(at now: Instant) -> Bool { isCurrent(at: now) && !report.isHolder }
+  func isStandby(at now: Instant) -> Bool { isAlive(at: now) && !report.isHolder }
 
   /// Whether it is the holder, and does not leave.
   var isActive: Bool { report.isHolder && report.fitness.priority > 0 }
@@ -49,7 +50,7 @@ package struct MemberState: Sendable {
   }
 
   /// A member that has just appeared gets a moment to show it.
-  var receivesThisNode: Bool { !hasMissedAll(since: time - Timing.currency) }
+  var receivesThisNode: Bool { !hasMissedAll(since: time - PeerTiming.peerTimeout) }
 
   /// Whether nothing arrives there, not even this node's answers to its questions.
   var seemsDeaf: Bool { hearing == .nothing && time - since >= Timing.answerTime }
@@ -68,6 +69,6 @@ package struct MemberState: Sendable {
 extension [MemberState] {
   /// The member with this primary address, if what it has said still counts.
   func current(_ address: IPAddress, at now: Instant) -> MemberState? {
-    first { member in member.address == address && member.isCurrent(at: now) }
+    first { member in member.address == address && member.isAlive(at: now) }
   }
 }

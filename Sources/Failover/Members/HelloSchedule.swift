@@ -1,6 +1,7 @@
 // When this node sends hellos to all members: once a second, and immediately when something has changed.
 
 import NetworkTypes
+import Peers
 
 struct HelloSchedule: Sendable {
   /// Nil if there are no members.
@@ -30,10 +31,10 @@ struct HelloSchedule: Sendable {
   /// Nil unless hellos are due.
   mutating func take(at now: Instant) -> Kind? {
     // The thread is awake anyway.
-    let isNearlyDue = last.map { now - $0 > Timing.helloInterval - Timing.earliness } ?? false
+    let isNearlyDue = last.map { now - $0 > PeerTiming.helloInterval - PeerTiming.earliness } ?? false
     guard let deadline, deadline <= now || isNearlyDue else { return nil }
     _ = repetition.takeIfDue(at: now)
-    (last, next) = (now, now + Timing.helloInterval)
+    (last, next) = (now, now + PeerTiming.helloInterval)
     defer { areQuestions = false }
     return areQuestions ? .questions : .statements
   }

@@ -1,14 +1,14 @@
 // What a node must know after a restart, and what it has learned about members that run another VRRP implementation.
 
 import NetworkTypes
+import Peers
 import VRRP
 
-/// What a node must know about members after a restart. Otherwise it could not recognize them while their own network is down, and
-/// any host could take their place. A version may add optional properties, and never changes one.
+/// What a node must know about members after a restart, even while their own network is down. It has no secret. A version
+/// may add optional properties, and never changes one.
 public struct MemberMemory: Codable, Sendable, Hashable {
-  public var privateKey: PrivateKey
-  /// The pinned key of each member, by its first address.
-  public var publicKeys: [IPAddress: PublicKey] = [:]
+  /// The first addresses of the members that run vipd.
+  public var vipds: Set<IPAddress> = []
   /// Members that answer for their address, but send no hellos: they run another VRRP implementation.
   public var others: Set<IPAddress> = []
   /// Whether this node has been on VRRP's network long enough to know `others`.
@@ -20,7 +20,7 @@ public struct MemberMemory: Codable, Sendable, Hashable {
   /// For virtual routers with `when_cut_off: release`.
   public var voters: [VRID: VoterLists]?
 
-  public init(privateKey: PrivateKey) { self.privateKey = privateKey }
+  public init() {}
 }
 
 struct Memory: Sendable {
@@ -39,8 +39,12 @@ struct Memory: Sendable {
     return isSaved ? nil : value
   }
 
-  mutating func remember(keys: [IPAddress: PublicKey]) {
-    change { ($0.publicKeys, $0.others) = (keys, $0.others.subtracting(keys.keys)) }
+  mutating func remember(vipdsAmong members: Members) {
+    let addresses = Set(members.filter { $0.isConfigured && $0.runsVipd }.map(\.address))
+    change { memory in
+      memory.vipds = addresses
+      memory.others.subtract(addresses)
+    }
   }
 
   mutating func remember(chosen: Set<VRID>) { if chosen != value.chosen ?? [] { change { $0.chosen = chosen } } }
@@ -56,15 +60,17 @@ struct Memory: Sendable {
   /// - Parameter linkedSince: since when VRRP's own network has had link.
   /// - Returns: Whether ``plainPeers`` or ``allSendHellos`` has changed.
   mutating func review(_ members: Members, linkedSince: Instant?, at now: Instant) -> Bool {
-    let named = members.filter(\.isNamed)
+    let named = members.filter(\.isConfigured)
     let others = named.filter { !$0.runsVipd && $0.answered != nil }
     if let linkedSince, now - linkedSince >= Timing.acquaintance {
       change { ($0.isComplete, $0.others) = (true, $0.others.union(others.map(\.address))) }
     }
     let before = (plainPeers, allSendHellos)
-    plainPeers = Set(others.filter { now - ($0.answered ?? now) < Timing.currency }.map(\.node))
+    plainPeers = Set(others.filter { now - ($0.answered ?? now) < PeerTiming.peerTimeout }.map(\.node))
     let isKnown = value.isComplete || named.isEmpty || named.contains(where: \.runsVipd)
-    allSendHellos = isKnown && others.isEmpty && !named.contains { value.others.contains($0.address) }
+    let canTalk = members.keys != nil || named.isEmpty
+    let hasPlainPeer = !others.isEmpty || named.contains { value.others.contains($0.address) }
+    allSendHellos = canTalk && isKnown && !hasPlainPeer
     return before != (plainPeers, allSendHellos)
   }
 

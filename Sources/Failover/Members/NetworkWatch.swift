@@ -2,6 +2,7 @@
 // lead nowhere: a VLAN may be missing on the switch port. Members compare what they receive.
 
 import NetworkTypes
+import Peers
 import VRRP
 
 struct NetworkWatch: Sendable {
@@ -32,7 +33,7 @@ struct NetworkWatch: Sendable {
         let digest = AddressDigest(address.address.network)
         digests[interface.index, default: []].formUnion(address.address.address.isLinkLocal ? [] : [digest])
         guard interface.isHome(of: address), !interface.isSecondNetwork(address, for: router.configuration),
-          !reported.contains(where: { $0.digest == digest }), reported.count < Hello.mostNetworks
+          !reported.contains(where: { $0.digest == digest }), reported.count < Hello.maxNetworks
         else { continue }
         reported.append((digest, interface.index))
       }
@@ -76,7 +77,7 @@ struct NetworkWatch: Sendable {
   /// - Parameter unansweredSince: since when no member has answered this node's questions.
   func hearing(unansweredSince: Instant?, at now: Instant) -> Hello.Hearing {
     guard let unansweredSince, now - unansweredSince >= Timing.answerTime else { return .members }
-    return served.allSatisfy { silence(on: $0, at: now) >= Timing.currency } ? .nothing : .noMember
+    return served.allSatisfy { silence(on: $0, at: now) >= PeerTiming.peerTimeout } ? .nothing : .noMember
   }
 
   func reports(at now: Instant) -> [Hello.Network] {
@@ -93,7 +94,7 @@ struct NetworkWatch: Sendable {
   ///
   /// - Returns: Whether ``failure(of:)`` may have changed.
   mutating func review(_ members: Members, _ outbox: inout Outbox, at now: Instant) -> Bool {
-    let interval = Timing.helloInterval
+    let interval = PeerTiming.helloInterval
     let found = carriers.filter { interface, carrier in
       guard silence(on: interface, at: now) >= Timing.silentNetwork, now - carrier.since >= interval * 2 else {
         return false
@@ -101,7 +102,7 @@ struct NetworkWatch: Sendable {
       // Once it was found, only something that arrives ends it. What members receive comes and goes.
       return silent.contains(interface)
         || members.contains { member in
-          member.isCurrent(at: now)
+          member.isAlive(at: now)
             && member.networks.contains { carrier.digests.contains($0.digest) && $0.silence < interval * 2 }
         }
     }

@@ -2,6 +2,7 @@
 // are lost.
 
 import NetworkTypes
+import Peers
 import TextOutput
 import VRRP
 
@@ -28,11 +29,13 @@ extension Router {
   package func oneWayLinks(among all: Members, at now: Instant) -> [OneWayLink] {
     guard role != .initialize, !isRemoved else { return [] }
     var links: [OneWayLink] = []
-    for index in all.indices where !all[index].isNamed && !all[index].hasLeft && all[index].isCurrent(at: now) {
+    for index in all.indices where !all[index].isConfigured && !all[index].hasLeft && all[index].isAlive(at: now) {
       links.append(OneWayLink(from: all[index].node, to: nodeName, cause: .file(of: nodeName)))
     }
-    for member in members.states where member.isNamed && member.isCurrent(at: now) && member.report.fitness.priority > 0
-    {
+    for member in members.states
+    where member.isConfigured && member.isAlive(at: now) && member.report.fitness.priority > 0 {
+      // Its hellos confirm nothing because of its key, which has a problem of its own.
+      if all.contains(where: { $0.node == member.node && $0.hasKeyMismatch(at: now) }) { continue }
       guard member.report.namesReceiver else {
         links.append(OneWayLink(from: nodeName, to: member.node, cause: .file(of: member.node)))
         continue
@@ -53,7 +56,7 @@ extension Router {
 
   /// Whether a member is Active according to its hellos, but its advertisements do not arrive.
   func lacksAdvertisements(of member: MemberState, at now: Instant) -> Bool {
-    guard role == .backup, member.isActive, member.isNamed, site.vrrpFailure == nil else { return false }
+    guard role == .backup, member.isActive, member.isConfigured, site.vrrpFailure == nil else { return false }
     let patience = member.report.interval.duration * 3
     guard now - member.roleSince > patience + .milliseconds(500) else { return false }
     let last = advertiser.senders.lazy.filter { node(at: $0.address) == member.node }.compactMap(\.heard?.last).max()
@@ -64,7 +67,7 @@ extension Router {
   /// A member that would take over from this node after each failback, because it receives others, but not this one.
   func memberThatMissesThisNode(at now: Instant) -> String? {
     members.states.first { member in
-      guard member.isCurrent(at: now), member.report.fitness.priority > 0, member.hearing == .members else {
+      guard member.isAlive(at: now), member.report.fitness.priority > 0, member.hearing == .members else {
         return false
       }
       return !member.receivesThisNode || hasYielded(to: member)
@@ -90,7 +93,7 @@ struct LinkReports: Sendable {
     guard !links.isEmpty || !due.isEmpty else { return }
     due = due.filter { link, _ in links.contains(link) }
     for link in links {
-      var time = due[link] ?? (link.cause == .unknown ? now + Timing.helloInterval * 3 / 2 : now)
+      var time = due[link] ?? (link.cause == .unknown ? now + PeerTiming.helloInterval * 3 / 2 : now)
       let isDue = time.takeIfDue(at: now)
       due[link] = .some(time)
       guard isDue else { continue }

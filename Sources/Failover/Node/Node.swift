@@ -5,6 +5,7 @@
 // `Election/`, and what people see is read by `Diagnosis`.
 
 import NetworkTypes
+import Peers
 import TextOutput
 import VRRP
 
@@ -28,13 +29,16 @@ public struct Node: Sendable {
   /// - Parameters:
   ///   - name: its name in the cluster file.
   ///   - configurations: each VRID at most once.
-  ///   - memory: from the last ``Directive/remember(_:)`` of an earlier vipd, or with a random key.
+  ///   - keys: nil for a plain VRRP router, which does not talk to the other nodes.
+  ///   - memory: from the last ``Directive/remember(_:)`` of an earlier vipd.
   ///   - seed: a random number.
-  public init(name: String, configurations: [VirtualRouterConfiguration], memory: MemberMemory, seed: UInt64) {
+  public init(
+    name: String, configurations: [VirtualRouterConfiguration], keys: ClusterKeys?, memory: MemberMemory, seed: UInt64
+  ) {
     let conditions = NodeConditions(name: name, seed: seed)
     self.conditions = conditions
     self.memory = Memory(memory)
-    members = Members(privateKey: memory.privateKey, seed: seed)
+    members = Members(keys: keys, incarnation: seed)
     routers = Routers(configurations.map { Router($0, conditions, since: Instant(sinceBoot: .zero)) })
   }
 
@@ -78,7 +82,10 @@ public struct Node: Sendable {
     case .forget(let node):
       for index in routers.voting { routers[index].forget(voter: node, at: now) }
       rememberVoters()
-    case .status(let records): if members.setStatus(records) { hellos.send(at: now) }
+    case .status(let encoded): if members.setStatus(encoded) { hellos.send(at: now) }
+    case .keys(let keys):
+      members.use(keys)
+      hellos.send(at: now)
 
     case .confirmed(let report): note(report, at: now)
     case .followers(let vrid, let progress):
@@ -111,10 +118,11 @@ public struct Node: Sendable {
     routers.indices.lazy.map { routers[$0].configuration.interval }.min()?.duration
   }
 
-  /// - Parameter time: when the host booted, as time since 1970 by its present clock. Only signatures and the status depend on it.
+  /// - Parameter time: when the host booted, as time since 1970 by its present clock. No election depends on it.
   public mutating func setBootTime(_ time: Duration) {
     guard max(time - conditions.bootTime, conditions.bootTime - time) >= .milliseconds(1) else { return }
     conditions.bootTime = time
+    members.bootTime = time
     for index in routers.indices { routers[index].setBootTime(time) }
   }
 
@@ -209,7 +217,7 @@ public struct Node: Sendable {
     roster.read(configurations, leaving: routers.filter(\.isRemoved).map(\.configuration), of: conditions.name)
     let unreachable = Set(members.filter { $0.interfaceIndex == nil }.map(\.node))
     members.update(
-      to: roster, on: ChannelHost(host.interfaces, served: networks.served), saved: memory.value.publicKeys, at: now)
+      to: roster, on: ChannelHost(host.interfaces, served: networks.served), knownVipds: memory.value.vipds, at: now)
     // The network of the first addresses works again: ask for the members there.
     if members.contains(where: { $0.interfaceIndex != nil && unreachable.contains($0.node) }) {
       outbox.request([.hellos, .questions])
@@ -332,12 +340,19 @@ public struct Node: Sendable {
       claims.watch(routers, members, host, &outbox, at: now)
       hellos.setRunning(true, at: now)
     }
-    // A member whose key was just pinned runs vipd.
+    // A member that has just been heard for the first time runs vipd.
     if members.hasChanges, memory.review(members, linkedSince: networks.linkedSince, at: now) { settleAll(at: now) }
-    if let challenge = delivery.challenge { answer(challenge, of: member, at: now) }
-    for ballot in delivery.ballots { receive(ballot, from: member, at: now) }
-    guard let (hello, time) = delivery.hello else { return }
-    if members.believe(hello, of: member, wallClock: conditions.wallClock(at: time)) { relocate(at: now) }
+    switch delivery.content {
+    case .hello(let hello, let made, let hasOtherNetworks):
+      if hasOtherNetworks { relocate(at: now) }
+      receive(hello, made: made, from: member, at: now)
+    case .unprovenQuestion(let stamp): answerUnprovenQuestion(stamp, of: member, at: now)
+    case .ballot(let ballot): receive(ballot, from: member, at: now)
+    case .outdated: break
+    }
+  }
+
+  private mutating func receive(_ hello: Hello, made time: Instant, from member: Int, at now: Instant) {
     if hello.routers.contains(where: \.hasYielded) { claims.forget(of: members[member]) }
     var needsAnswer = hello.isQuestion
     if members[member].counts(at: now) {
@@ -363,29 +378,28 @@ public struct Node: Sendable {
 
   /// Sends a hello to one member, now or in a moment. A Backup asks in the last interval before it would take over.
   private mutating func answer(_ member: Int, at now: Instant) {
-    let distance = min(Timing.leastAnswerDistance, (shortestInterval ?? Timing.helloInterval) / 2)
+    let distance = min(Timing.leastAnswerDistance, (shortestInterval ?? PeerTiming.helloInterval) / 2)
     if let later = members.takeAnswer(to: member, distance: distance, at: now) { return hellos.send(at: later) }
     outbox.send(
       members.envelopes(
-        with: hello(to: member, isQuestion: !members[member].isCurrent(at: now), at: now), to: member, at: now))
+        with: hello(to: member, isQuestion: !members[member].isAlive(at: now), at: now), to: member, at: now))
   }
 
-  /// Answers an envelope that this node did not believe. Any host can send those, but `FloodGuard` limits them.
-  private mutating func answer(_ challenge: Delivery.Challenge, of member: Int, at now: Instant) {
-    probe(members.takeDueProbes(only: member, at: now))
-    guard members.takeAnswer(to: challenge, of: member, at: now) else { return }
-    let hello = hello(to: member, isQuestion: challenge.isQuestion, at: now)
-    outbox.send(members.envelopes(with: hello, answering: challenge, of: member, at: now))
+  /// Any host can replay such a question, but `FloodGuard` limits that, and the answer goes to the member.
+  private mutating func answerUnprovenQuestion(_ stamp: PeerMessage.Stamp, of member: Int, at now: Instant) {
+    probe(members.takeDueProbe(for: member, at: now))
+    let hello = hello(to: member, isQuestion: true, at: now)
+    outbox.send(members.envelopes(with: hello, answering: stamp, of: member, at: now))
   }
 
   private mutating func sendHellos(_ kind: HelloSchedule.Kind, at now: Instant) {
-    if kind == .questions || !members.contains(where: { $0.isCurrent(at: now) }) {
+    if kind == .questions || !members.contains(where: { $0.isAlive(at: now) }) {
       // The repetition tells them if no answer has come.
       if members.unansweredSince == nil { hellos.repeatLater(at: now) }
       members.noteQuestions(at: now)
     }
     for member in members.indices {
-      let hello = hello(to: member, isQuestion: kind == .questions || !members[member].isCurrent(at: now), at: now)
+      let hello = hello(to: member, isQuestion: kind == .questions || !members[member].isAlive(at: now), at: now)
       outbox.send(members.envelopes(with: hello, to: member, at: now))
     }
   }
@@ -395,7 +409,7 @@ public struct Node: Sendable {
     var hello = Hello(
       isQuestion: isQuestion, networks: networks.reports(at: now),
       routers: routers.indices.map { routers[$0].report(to: receiver, at: now) })
-    hello.clock = conditions.wallClock(at: now)
+    hello.signingKey = routers.isEmpty ? nil : routers[0].configuration.signing?.sendingKey?.id
     hello.hearing = networks.hearing(unansweredSince: members.unansweredSince, at: now)
     hello.linkLocal = routers.linkLocalSource
     return hello
@@ -403,7 +417,7 @@ public struct Node: Sendable {
 
   /// What grows old without an event. This comes with the hellos, so at least once a second.
   private mutating func review(at now: Instant) {
-    members.review(at: now)
+    members.expire(at: now)
     probe(members.takeDueProbes(at: now))
     let arePeersNew = memory.review(members, linkedSince: networks.linkedSince, at: now)
     if networks.review(members, &outbox, at: now) || arePeersNew { settleAll(at: now) }
@@ -459,20 +473,13 @@ public struct Node: Sendable {
   }
 
   private mutating func publishMembers(at now: Instant) {
-    let changes = members.takeChanges()
-    for (node, old, new) in changes.replacedKeys {
-      let text =
-        "\(node): its key is now \(new.fingerprint), and \(old.fingerprint) is void"
-        + " (this is normal if its host was replaced, or has lost vipd's state directory)"
-      outbox.logOccasionally(text, at: now)
-      outbox.publish(.peer, text)
-    }
+    let changes = members.takeChanges(at: now)
     if changes.isStatusNew { outbox.add(.membersChanged) }
+    // The kernel must pass the answers to this event's envelopes.
+    if let filter = changes.filter { outbox.addFirst(.listen(filter, members.ports)) }
     guard changes.isChannelNew else { return }
     outbox.request(.settings)
-    // The kernel must pass the answers to this event's envelopes.
-    outbox.addFirst(.listen(members.filter(at: now), members.ports))
-    memory.remember(keys: members.pinnedKeys)
+    memory.remember(vipdsAmong: members)
   }
 
   private mutating func publishSettings(at now: Instant) {

@@ -35,9 +35,6 @@ package struct NodeConditions: Sendable {
   func failedTrackers(of configuration: VirtualRouterConfiguration) -> [String] {
     configuration.trackers.map(\.tracker).filter { trackers[$0]?.isUp == false }
   }
-
-  /// In seconds since 1970.
-  func wallClock(at now: Instant) -> UInt32 { UInt32(clamping: (bootTime + now.sinceBoot).components.seconds) }
 }
 
 /// What a tracker has found.

@@ -1,6 +1,7 @@
 // The input of ``Node``: everything that can happen to it.
 
 import NetworkTypes
+import Peers
 import VRRP
 
 public enum NodeEvent: Sendable {
@@ -20,8 +21,10 @@ public enum NodeEvent: Sendable {
   /// Another host's ARP message or neighbor advertisement about a watched address.
   case frame(ReceivedFrame)
   case envelope(ReceivedEnvelope)
-  /// What members show about this node from now on.
-  case status([Record])
+  /// What members show about this node from now on: an encoded `Status` of peers.proto.
+  case status([UInt8])
+  /// The key file was read again; nil if there is none.
+  case keys(ClusterKeys?)
   /// The kernel's links and addresses. The reconciler has seen the same.
   case interfaces([NetworkInterface])
   /// A tracker was checked for the first time, or its result changed.

@@ -4,6 +4,7 @@
 // program, but cannot take back a request that it has sent. So this node's programs run again until the other one's must have ended.
 
 import NetworkTypes
+import Peers
 import VRRP
 
 /// How far the programs and units of a virtual router are.
@@ -61,7 +62,7 @@ struct FollowerRuns: Sendable {
   mutating func scheduleRepetitions(_ configuration: VirtualRouterConfiguration, at now: Instant) {
     guard let timeout = configuration.followTimeout else { return }
     // Longer than the time between hellos: each sign of the other node postpones them.
-    let soon = now + max(configuration.memory, Timing.helloInterval * 3 / 2)
+    let soon = now + max(configuration.memory, PeerTiming.helloInterval * 3 / 2)
     repetitions = [soon, soon + timeout / 4, soon + timeout]
   }
 

@@ -1,6 +1,7 @@
 // Connects `Majority` with one virtual router's election and with the members. Only for `when_cut_off: release`.
 
 import NetworkTypes
+import Peers
 import VRRP
 
 package struct Quorum: Sendable {
@@ -38,8 +39,8 @@ package struct Quorum: Sendable {
 
   /// The address by which the lists know a member. One that was removed from the file votes as long as an older list has it.
   func voter(_ member: Member) -> IPAddress? {
-    guard member.isNamed || member.removed != nil else { return nil }
-    let known = member.isNamed ? voters : majority.voters.filter { !majority.lists.isInFile($0.address) }
+    guard member.isConfigured || member.removed != nil else { return nil }
+    let known = member.isConfigured ? voters : majority.voters.filter { !majority.lists.isInFile($0.address) }
     return known.first { $0.node == member.node }?.address
   }
 

@@ -7,6 +7,7 @@
 // It decides nothing about roles itself.
 
 import NetworkTypes
+import Peers
 import TextOutput
 import VRRP
 
@@ -422,7 +423,7 @@ extension Router {
     let wasActive = isActive
     if isActive, !report.isHolder { moves.noteStandby(member.node) }
     if member.isActive, offer?.node == member.node { offer = nil }
-    if report.isOffer, member.isNamed, now - member.time < Timing.longestRequest { choose(&outbox, at: now) }
+    if report.isOffer, member.isConfigured, now - member.time < Timing.longestRequest { choose(&outbox, at: now) }
     // The latest choice counts.
     let isChoiceOld = isActive && participation.isChosen && !report.isHolder && report.isChosen
     if isChoiceOld { participation.endChoice() }
@@ -439,7 +440,7 @@ extension Router {
     }
     guard wasActive, isActive else { return false }
     // The predecessor says so too, but only for a moment.
-    let wasRival = report.hasYielded && !report.isProvisional && now - statistics.since > Timing.currency
+    let wasRival = report.hasYielded && !report.isProvisional && now - statistics.since > PeerTiming.peerTimeout
     if wasRival || member.isRival && hasHeldForAnInterval(at: now) {
       followers.scheduleRepetitions(configuration, at: now)
       if let priority = Priority(rawValue: report.fitness.priority) {
@@ -469,7 +470,7 @@ extension Router {
       report.hasYielded = state?.hasConfirmed(lastYield) != true
     }
     // A node that leaves this virtual router no longer has to know its members.
-    report.namesReceiver = isRemoved || member.isNamed && isPeer(member.node)
+    report.namesReceiver = isRemoved || member.isConfigured && isPeer(member.node)
     report.lacksAdvertisements = state.map { lacksAdvertisements(of: $0, at: now) } ?? false
     report.isOffer = offer.map { $0.node == member.node && now < $0.end } ?? false
     report.isMulticast = configuration.transport == .multicast
@@ -547,7 +548,7 @@ extension Router {
       let node = node(at: holder.address)
       return all.filter { $0.node == node && $0.runsVipd }
     }
-    return all.filter { $0.isNamed && $0.runsVipd && !$0.hasSpoken(since: now - (probe?.hostMemory ?? .zero)) }
+    return all.filter { $0.isConfigured && $0.runsVipd && !$0.hasSpoken(since: now - (probe?.hostMemory ?? .zero)) }
   }
 
   /// The caller then asks the kernels. See ``HolderProbe/ask(hostAnswer:pause:rank:at:)``.

@@ -1,6 +1,7 @@
 // What the members have said about one virtual router: the input of its election.
 
 import NetworkTypes
+import Peers
 import VRRP
 
 package struct RouterMembers: Sendable {
@@ -20,7 +21,7 @@ package struct RouterMembers: Sendable {
 
   /// Whether the files of all members that participate name this node. Otherwise some would not follow it.
   func allNameThisNode(at now: Instant) -> Bool {
-    states.allSatisfy { $0.report.namesReceiver || $0.report.fitness.priority == 0 || !$0.isCurrent(at: now) }
+    states.allSatisfy { $0.report.namesReceiver || $0.report.fitness.priority == 0 || !$0.isAlive(at: now) }
   }
 
   /// - Parameter isLeaving: whether this node waits for a successor, which its new file may no longer name.
@@ -30,8 +31,8 @@ package struct RouterMembers: Sendable {
     at now: Instant
   ) -> MemberState? {
     let member = origin.member
-    let peer = member.isNamed ? configuration.families.first?.peers.first { $0.node == member.node } : nil
-    guard peer != nil || !member.isNamed || isLeaving else {
+    let peer = member.isConfigured ? configuration.families.first?.peers.first { $0.node == member.node } : nil
+    guard peer != nil || !member.isConfigured || isLeaving else {
       states.removeAll { $0.node == member.node }
       return nil
     }
@@ -41,12 +42,12 @@ package struct RouterMembers: Sendable {
       node: member.node, address: usual.family == .ipv6 && said.isMulticast ? member.linkLocal ?? usual : usual,
       report: said.limited(to: configuration.interval), time: origin.time, since: now, confirmed: member.received)
     // A hello that has waited in a queue shows that this node has stood still.
-    if let known, known.isCurrent(at: origin.time), now - origin.time < Timing.longestRequest {
+    if let known, known.isAlive(at: origin.time), now - origin.time < Timing.longestRequest {
       state.since = known.since
       if known.isActive == state.isActive { state.roleSince = known.roleSince }
     }
     state.report.provisionalRest = min(said.provisionalRest, configuration.longestPause)
-    (state.hearing, state.isNamed) = (origin.hearing, peer != nil)
+    (state.hearing, state.isConfigured) = (origin.hearing, peer != nil)
     state.hasSameFile = peer?.healthyPriority.map { $0 == said.healthyPriority } ?? true
     if let index = states.firstIndex(where: { $0.node == member.node }) {
       states[index] = state
@@ -59,11 +60,11 @@ package struct RouterMembers: Sendable {
 
   /// Call this with a new file, and once a second.
   mutating func review(_ configuration: VirtualRouterConfiguration, at now: Instant) {
-    states.removeAll { now - $0.time > Timing.longestRollout }
+    states.removeAll { now - $0.time > PeerTiming.maxRollout }
     let peers = configuration.families.first?.peers ?? []
     for index in states.indices {
       guard let peer = peers.first(where: { $0.node == states[index].node }) else {
-        states[index].isNamed = false
+        states[index].isConfigured = false
         linkLocals[states[index].node] = nil
         continue
       }
@@ -115,7 +116,7 @@ package struct RouterMembers: Sendable {
     let peer = peers.first { $0.node == node }
     guard
       let index = states.indices.first(where: {
-        states[$0].node == node && now - states[$0].time < Timing.keyChange * 2
+        states[$0].node == node && now - states[$0].time < PeerTiming.gracePeriod * 2
       })
     else {
       if !received.source.isLinkLocal || received.family != peer?.address.family {

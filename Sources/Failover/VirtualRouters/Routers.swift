@@ -1,6 +1,7 @@
 // The virtual routers of a node, and the ways to find one. There may be hundreds, so nothing that happens for each packet visits them all.
 
 import NetworkTypes
+import Peers
 import VRRP
 
 package struct Routers: Sendable, RandomAccessCollection {

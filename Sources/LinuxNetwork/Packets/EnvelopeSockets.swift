@@ -48,11 +48,11 @@ public final class EnvelopeSockets: @unchecked Sendable {
   public func setFilter(_ filter: EnvelopeFilter) throws(HostNetworkFailure) {
     var program = FilterProgram(instructions: [])
     program.requireIncomingUntagged()
-    program.decide(by: filter, in: lane, at: Self.ethernetHeaderSize)
+    program.decide(by: filter, in: lane, of: .ethernet, at: Self.ethernetHeaderSize)
     try frames.attach(program)
     for socket in datagrams {
       var program = FilterProgram(instructions: [])
-      program.decide(by: filter, in: lane, at: Self.udpHeaderSize, boundInterface: socket.vrfInterface)
+      program.decide(by: filter, in: lane, of: .udp, at: Self.udpHeaderSize, boundInterface: socket.vrfInterface)
       try socket.attach(program)
     }
   }
@@ -124,18 +124,17 @@ private final class UDPSocket: SocketDescriptor {
     try attach(.dropAll)
     enlargeReceiveQueue(of: number, to: queueBytes)
     let level = CInt(family == .ipv4 ? IPPROTO_IP : IPPROTO_IPV6)
-    // TTL 255 shows a neighbor that no router was passed. In a tunnel with a small MTU, the datagram is fragmented.
+    // In a tunnel with a small MTU, the datagram is fragmented.
     let options: [(name: String, option: CInt, value: CInt)] =
       switch family {
       case .ipv4:
         [
-          ("IP_PKTINFO", IP_PKTINFO, 1), ("IP_RECVTTL", IP_RECVTTL, 1), ("IP_TTL", IP_TTL, 255),
+          ("IP_PKTINFO", IP_PKTINFO, 1),
           ("IP_MTU_DISCOVER", IP_MTU_DISCOVER, IP_PMTUDISC_DONT),
         ]
       case .ipv6:
         [
           ("IPV6_V6ONLY", IPV6_V6ONLY, 1), ("IPV6_RECVPKTINFO", IPV6_RECVPKTINFO, 1),
-          ("IPV6_RECVHOPLIMIT", IPV6_RECVHOPLIMIT, 1), ("IPV6_UNICAST_HOPS", IPV6_UNICAST_HOPS, 255),
         ]
       }
     for (name, option, value) in options {
@@ -160,12 +159,8 @@ private final class UDPSocket: SocketDescriptor {
 
   func receive() -> ReceivedEnvelope? {
     var info = clinux_packet_info()
-    guard let count = nextPacket({ clinux_receive_packet(number, &buffer, buffer.count, &info) }),
-      let source = withUnsafeBytes(of: info.source, { bytes in IPAddress(bytes: bytes.prefix(family.addressBytes)) })
-    else { return nil }
-    return ReceivedEnvelope(
-      Array(buffer[..<count]), from: .udp(source, hopLimit: UInt8(clamping: info.hop_limit)),
-      interfaceIndex: Int(info.interface_index))
+    guard let count = nextPacket({ clinux_receive_packet(number, &buffer, buffer.count, &info) }) else { return nil }
+    return ReceivedEnvelope(Array(buffer[..<count]), from: .udp, interfaceIndex: Int(info.interface_index))
   }
 
   /// Without the port, the kernel would bind the socket to another one for good.
@@ -193,22 +188,41 @@ extension FilterProgram {
   ///   - start: where the envelope begins in the packet.
   ///   - boundInterface: the only one on which the socket receives. In a VRF, the program would see the VRF's device in its place.
   fileprivate mutating func decide(
-    by filter: EnvelopeFilter, in lane: EnvelopeLane, at start: Int, boundInterface: Int? = nil
+    by filter: EnvelopeFilter, in lane: EnvelopeLane, of carrier: EnvelopeCarrier, at start: Int,
+    boundInterface: Int? = nil
   ) {
     append(BPF_LD | BPF_B | BPF_ABS, UInt32(start + EnvelopeOffset.lane))
     append(BPF_JMP | BPF_JEQ | BPF_K, UInt32(lane.rawValue), ifTrue: 1)
     append(.drop)
-    loadInterface(or: boundInterface)
-    append(.drop, ifOneOf: filter.closedInterfaces.map(UInt32.init(clamping:)))
+    // No member sends through lo. A local user's datagram would be reported with another interface than this program sees.
+    loadInterface(or: nil)
+    append(.drop, ifOneOf: [Self.loopbackIndex])
+
     append(BPF_LD | BPF_W | BPF_ABS, UInt32(start + EnvelopeOffset.mark))
-    append(.pass, ifOneOf: filter.marks)
-    append(BPF_LD | BPF_W | BPF_ABS, UInt32(start + EnvelopeOffset.cluster))
-    append(BPF_JMP | BPF_JEQ | BPF_K, filter.cluster, ifTrue: 1)
-    append(.drop)
+    let knownMarks = filter.marks.map { mark in
+      append(BPF_JMP | BPF_JEQ | BPF_K, mark, ifFalse: 1)
+      return appendJump()
+    }
+    let openPaths = filter.openPaths.filter { $0.carrier == carrier }
     loadInterface(or: boundInterface)
-    append(.pass, ifOneOf: filter.openInterfaces.map(UInt32.init(clamping:)))
+    append(.pass, ifOneOf: openPaths.map { UInt32(clamping: $0.interfaceIndex) })
     append(.drop)
+
+    land(knownMarks)
+    loadInterface(or: boundInterface)
+    for (path, tickets) in filter.requiredTickets where path.carrier == carrier {
+      append(BPF_JMP | BPF_JEQ | BPF_K, UInt32(clamping: path.interfaceIndex), ifTrue: 1)
+      let otherInterface = appendJump()
+      append(BPF_LD | BPF_W | BPF_ABS, UInt32(start + EnvelopeOffset.ticket))
+      append(.pass, ifOneOf: Array(tickets))
+      append(.drop)
+      land([otherInterface])
+    }
+    append(.pass)
   }
+
+  /// LOOPBACK_IFINDEX in the kernel's include/net/flow.h
+  private static let loopbackIndex: UInt32 = 1
 
   private mutating func loadInterface(or known: Int?) {
     guard let known else { return append(BPF_LD | BPF_W | BPF_ABS, UInt32(bitPattern: SKF_AD_OFF + SKF_AD_IFINDEX)) }

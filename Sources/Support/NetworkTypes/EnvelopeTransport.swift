@@ -1,5 +1,5 @@
 // How the envelopes between vipd nodes travel: the types that the node, which decides, shares with the sockets and the simulator.
-// `VRRP/Packets/Channel/Envelope.swift` has their content.
+// The module `Peers` has their content.
 
 /// The two ways in which the same envelope reaches another node. Either one is enough.
 public enum EnvelopeCarrier: String, Sendable, Hashable, CaseIterable {
@@ -23,7 +23,18 @@ public enum EnvelopeLane: UInt8, Sendable, Hashable {
 public enum EnvelopeOffset {
   public static let mark = 0
   public static let lane = 4
-  public static let cluster = 8
+  public static let ticket = 8
+}
+
+/// One way by which envelopes arrive at this host.
+public struct EnvelopePath: Sendable, Hashable {
+  public var carrier: EnvelopeCarrier
+  public var interfaceIndex: Int
+
+  public init(_ carrier: EnvelopeCarrier, interfaceIndex: Int) {
+    self.carrier = carrier
+    self.interfaceIndex = interfaceIndex
+  }
 }
 
 public struct OutgoingEnvelope: Sendable, Hashable {
@@ -51,7 +62,7 @@ public struct ReceivedEnvelope: Sendable, Hashable {
   public var interfaceIndex: Int
 
   public enum Origin: Sendable, Hashable {
-    case udp(IPAddress, hopLimit: UInt8)
+    case udp
     case ethernet(MACAddress)
 
     public var carrier: EnvelopeCarrier { if case .udp = self { .udp } else { .ethernet } }
@@ -62,33 +73,31 @@ public struct ReceivedEnvelope: Sendable, Hashable {
     self.origin = origin
     self.interfaceIndex = interfaceIndex
   }
+
+  public var path: EnvelopePath { EnvelopePath(origin.carrier, interfaceIndex: interfaceIndex) }
+
+  /// The two numbers by which the kernel has filtered it.
+  public var mark: UInt32 { UInt32(bigEndianBytes: bytes.dropFirst(EnvelopeOffset.mark).prefix(4)) }
+  public var ticket: UInt32 { UInt32(bigEndianBytes: bytes.dropFirst(EnvelopeOffset.ticket).prefix(4)) }
 }
 
 /// The envelopes that the kernel passes to vipd. It drops all others, so that a flood does not wake the daemon.
 public struct EnvelopeFilter: Sendable, Hashable {
   /// Envelopes that start with one of these numbers pass. Each stands for a key that this node knows.
   public var marks: [UInt32]
-  /// Envelopes of this cluster pass without a known mark on the interfaces in ``openInterfaces``.
-  public var cluster: UInt32
-  public var openInterfaces: [Int]
-  /// Nothing passes on these.
-  public var closedInterfaces: [Int]
+  /// On these paths, envelopes with other marks pass too.
+  public var openPaths: Set<EnvelopePath> = []
+  /// On these paths, an envelope with a known mark also needs one of these tickets.
+  public var requiredTickets: [EnvelopePath: Set<UInt32>] = [:]
 
-  public init(marks: [UInt32], cluster: UInt32 = 0, openInterfaces: [Int] = [], closedInterfaces: [Int] = []) {
-    self.marks = marks
-    self.cluster = cluster
-    self.openInterfaces = openInterfaces
-    self.closedInterfaces = closedInterfaces
-  }
+  public init(marks: [UInt32]) { self.marks = marks }
 
   /// What the kernel's program decides in the lane for states.
   public func passes(_ envelope: ReceivedEnvelope) -> Bool {
-    func word(at offset: Int) -> UInt32 { envelope.bytes[offset..<offset + 4].reduce(0) { $0 << 8 | UInt32($1) } }
-    guard envelope.bytes.count >= EnvelopeOffset.cluster + 4, !closedInterfaces.contains(envelope.interfaceIndex),
-      envelope.bytes[EnvelopeOffset.lane] == EnvelopeLane.states.rawValue
-    else { return false }
-    if marks.contains(word(at: EnvelopeOffset.mark)) { return true }
-    return word(at: EnvelopeOffset.cluster) == cluster && openInterfaces.contains(envelope.interfaceIndex)
+    guard envelope.bytes.dropFirst(EnvelopeOffset.lane).first == EnvelopeLane.states.rawValue else { return false }
+    guard marks.contains(envelope.mark) else { return openPaths.contains(envelope.path) }
+    guard let tickets = requiredTickets[envelope.path] else { return true }
+    return tickets.contains(envelope.ticket)
   }
 }
 

@@ -133,6 +133,15 @@ extension IPv4Address: CustomStringConvertible {
 }
 
 /// The bytes of a number in network order: most significant first.
+@inlinable
 public func bigEndianBytes(of number: some FixedWidthInteger) -> [UInt8] {
   withUnsafeBytes(of: number.bigEndian) { Array($0) }
+}
+
+extension FixedWidthInteger where Self: UnsignedInteger {
+  /// Reads bytes in network order.
+  @inlinable
+  public init(bigEndianBytes bytes: ArraySlice<UInt8>) {
+    self = bytes.reduce(0) { number, byte in number << 8 | Self(byte) }
+  }
 }

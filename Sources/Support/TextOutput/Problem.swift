@@ -121,6 +121,8 @@ extension Problem.Kind {
   public static let silentNode: Self = "silent_node"
   /// Only VRRP connects this node with another one: that runs no vipd, or neither carrier passes.
   public static let plainVRRP: Self = "plain_vrrp"
+  /// Another node's messages arrive, but one of the two nodes lacks the other one's cluster key.
+  public static let wrongKey: Self = "wrong_key"
   /// Another node's messages arrive, and show that it receives none from the node that reports this.
   public static let unheardNode: Self = "unheard_node"
   /// A node has taken over from a silent holder, which may still return.
@@ -167,8 +169,10 @@ extension Problem.Kind {
   /// Another router's advertisements do not fit this node's cluster file.
   public static let peerMismatch: Self = "peer_mismatch"
   public static let addressConflict: Self = "address_conflict"
-  /// Messages in a member's name have a key that this node does not believe.
-  public static let memberKey: Self = "member_key"
+  /// This node has no cluster key, so it is a plain VRRP router.
+  public static let noKey: Self = "no_key"
+  /// Other users can read the cluster key, or a token.
+  public static let exposedSecret: Self = "exposed_secret"
   /// Another program has the UDP port for the messages between nodes.
   public static let portInUse: Self = "port_in_use"
 }

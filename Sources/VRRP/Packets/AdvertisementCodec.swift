@@ -112,7 +112,7 @@ extension Advertisement {
       UInt8(intervalField >> 8), UInt8(intervalField & 0xff), 0, 0,
     ]
     for address in addresses { message += address.bytes }
-    if version == .v2 { message.append(bigEndian: password?.field ?? 0) }  // RFC 2338 §5.3.10
+    if version == .v2 { message += bigEndianBytes(of: password?.field ?? 0) }  // RFC 2338 §5.3.10
     let form = Self.form(version, source.family, preferred: checksum)
     let trailer = signature?.trailer(for: message, from: source) ?? []
     let sum = InternetChecksum(of: source.family == .ipv4 ? message : message + trailer, form, source, destination)

@@ -4,6 +4,7 @@
 //
 // Only the packet's length shows that there is one.
 
+import CLibssl
 import NetworkTypes
 
 public struct Signature: Sendable, Hashable {
@@ -73,4 +74,12 @@ public struct SignatureSequence: Sendable, Hashable {
 /// Compares all bytes, so that the time does not tell how many of them were right.
 private func isSameCode(_ one: [UInt8], _ other: ArraySlice<UInt8>) -> Bool {
   zip(one, other).reduce(0) { difference, pair in difference | (pair.0 ^ pair.1) } == 0
+}
+
+/// HMAC-SHA256: 32 bytes. RFC 2104
+package func hmac(of message: [UInt8], key: [UInt8]) -> [UInt8] {
+  var code = [UInt8](repeating: 0, count: 32)
+  let isDone = vipd_hmac_sha256(key, key.count, message, message.count, &code)
+  precondition(isDone, "HMAC-SHA256 is always available")
+  return code
 }

@@ -30,8 +30,6 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
   public var signing: Signing?
   /// Nil if each side of a partition has a holder.
   public var majority: MajorityRule?
-  /// The name of the cluster.
-  public var cluster: String
   /// For this node and each peer, its first address of each family, in the file's order. Nodes talk to each other at these. Default: the
   /// addresses that VRRP uses.
   public var firstAddresses: [String: [IPAddress]]
@@ -40,7 +38,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
     name: String, vrid: VRID, advertisedVRID: VRID? = nil, settings: VirtualRouterSettings = VirtualRouterSettings(),
     priority: Priority, interval: AdvertisementInterval = .oneSecond, families: [FamilyConfiguration],
     trackers: [TrackerWeight] = [], password: SimplePassword? = nil, routes: [Route] = [],
-    followTimeout: Duration? = nil, signing: Signing? = nil, majority: MajorityRule? = nil, cluster: String = "",
+    followTimeout: Duration? = nil, signing: Signing? = nil, majority: MajorityRule? = nil,
     firstAddresses: [String: [IPAddress]] = [:]
   ) {
     self.name = name
@@ -56,7 +54,6 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
     self.followTimeout = followTimeout
     self.signing = signing
     self.majority = majority
-    self.cluster = cluster
     self.firstAddresses = firstAddresses
   }
 }

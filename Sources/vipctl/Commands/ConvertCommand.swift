@@ -56,6 +56,9 @@ struct ConvertCommand: ParsableCommand {
     for finding in conversion.findings { Terminal.report("\(finding)") }
     guard let configuration = conversion.configuration else { throw CommandFailure("no cluster file was made") }
     try write(conversion.text, mode: configuration.signing == nil ? 0o644 : 0o640)
+    if configuration.keyNeed != .none {
+      Terminal.report("note: the nodes also need a cluster key (\(KeyLocation.advice))")
+    }
   }
 
   private func question(_ missing: [String]) -> String {

@@ -54,8 +54,8 @@ struct DoctorCommand: AsyncParsableCommand {
     let (status, silence) = await askDaemon()
     let path = config ?? status?.configuration?.file ?? ClusterFile.standardPath
     let found = silence + (try await examine(path, status))
-    // vipd's image sets this path. Docker's published ports listen on all addresses, and need no ip_nonlocal_bind.
-    let isInImage = Terminal.variable("CREDENTIALS_DIRECTORY") == "/run/secrets"
+    // Docker's published ports listen on all addresses, and need no ip_nonlocal_bind.
+    let isInImage = KeyLocation.isInImage
     let findings = isInImage ? found.filter { $0.kind != .nonlocalBind }.map { $0.inContainer(file: path) } : found
     let page = DoctorPage(
       findings: findings, file: path, hasDaemon: status != nil, width: Terminal.columns, style: color.style)

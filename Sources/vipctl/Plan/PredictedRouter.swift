@@ -7,6 +7,7 @@
 import Configuration
 import Failover
 import NetworkTypes
+import Peers
 import VRRP
 
 /// What a change does to the addresses. The outage depends on the moment between two advertisements, so times are
@@ -87,7 +88,7 @@ public struct PredictedRouter: Sendable {
       movedAfter: after.allSatisfy { $0 == before } ? nil : wait.map { $0 + (detection ?? Self.noTime) },
       noHolder: after.isEmpty ? nil : before == nil ? wait : outage,
       splitBrain: isSplit && after.count > 1
-        ? .zero...min(router.interval.duration, Timing.helloInterval) : Self.noTime, detection: detection,
+        ? .zero...min(router.interval.duration, PeerTiming.helloInterval) : Self.noTime, detection: detection,
       reason: PlanReason(cases: cases, holder: before).message(for: changes, on: node, isRepair: isRepair, after: after)
     )
   }
@@ -151,7 +152,8 @@ public struct PredictedRouter: Sendable {
     // A partition is no failure of the node, so no delay follows it.
     if wasCutOff {
       return
-        .zero...(router.needsMajority ? Majority.answerValidity : min(router.interval.duration, Timing.helloInterval))
+        .zero...(router.needsMajority
+        ? Majority.answerValidity : min(router.interval.duration, PeerTiming.helloInterval))
     }
     let waits = fitness(of: holder).loss >= fitness(of: before).loss && views[holder]?.priority != .addressOwner
     let delay = waits ? router.preemption.delay : .zero

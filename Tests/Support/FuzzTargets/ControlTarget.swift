@@ -100,12 +100,12 @@ private struct Client {
 }
 
 /// Accepts every command.
-private struct FittestDaemon: ControlSource {
+struct FittestDaemon: ControlSource {
   let history = TransitionHistory()
   let events = EventBroadcaster()
 
   func briefStatus() async -> NodeStatus { await status() }
-  func tellMembers(_ report: NodeReport) {}
+  func tellMembers(_ report: NodeReport) { _ = report.encoded }
   func status() async -> NodeStatus {
     let text = #"""
       {"cluster": "c", "node": "n", "version": "v", "uptime_seconds": 1, "virtual_routers": [], "trackers": [], "peers": [],

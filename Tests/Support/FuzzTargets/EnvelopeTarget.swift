@@ -1,110 +1,230 @@
-// The envelopes between nodes, and each of their records.
+// The messages between nodes. None may crash a node, even if its sender has the key.
 //
-// An input is used twice: as an envelope from any host, and as the records of an envelope that a member has sealed. Both reach a real node.
+// An input reaches a real node four times: as an envelope from any host, and sealed by a member as a message, as a
+// status, and as a list of connections. The node then runs on, and its summary, history, and metrics are made.
 
+import Configuration
 import ControlAPI
+import Daemon
 import Failover
+import Logging
+import NIOCore
+import NIOPosix
 import NetworkTypes
+import Peers
+import TextOutput
 import VRRP
 
-enum EnvelopeTarget: FuzzTarget {
-  static let name = "envelope"
-  static let words: [String] = []
+package enum EnvelopeTarget: FuzzTarget {
+  package static let name = "envelope"
+  package static let words = kinds + ["active", "backup", "initialize", "10.0.0.39", time]
 
-  static var seeds: [[UInt8]] {
-    guard let vrid = VRID(rawValue: 12), let pair = Pair() else { return [] }
-    let address = IPAddress.v4(IPv4Address(rawValue: 0x0a00_0027))
-    var router = Hello.Router(
-      vrid: vrid, fitness: Fitness(priority: 255), healthyPriority: .standard, interval: .standard)
-    (router.isHolder, router.handover, router.cause, router.addresses) = (
-      true, .toReceiver, "a check", [AddressDigest(address)]
-    )
-    let texts = { (kind: Record.Kind) in Record(kind) { fields in for _ in 0..<8 { fields.text("backup") } } }
-    let status =
-      [Record(.node, value: [1, 0, 1, 49, 0, 0])] + [.role, .tracker, .problem, .move, .transition].map(texts)
-    let hello = Hello(
-      isQuestion: true, networks: [.init(digest: AddressDigest(address), silence: .zero)], routers: [router])
-    let stamp = Ballot.Stamp(run: 1, microseconds: 1)
-    let ballot = Ballot(
-      stamp: stamp, echo: stamp, flags: [.question, .ask], priority: .standard, promisedTo: nil, term: .zero, list: 0)
-    let connection = ClientConnection(from: (address, 1), to: (address, 2))
-    let list = ListMessage(
-      stream: 1, wantedStream: 1, sequence: 0, validity: .zero,
-      entries: [
-        .serves(address, .init(isHolder: true, nextHop: address)), .began(connection), .reset(address), .complete,
-      ])
-    let bodies =
-      hello.envelopes(with: StatusPart.all(of: status)) + [
-        status, [RouterBallot(ballot, for: vrid).record], list.records,
-      ]
-    return bodies.map(\.bytes) + [pair.header.introduction]
-  }
+  private static let time = "2026-01-01T00:00:00.000Z"
+  /// Those that the summary treats in their own way.
+  private static let kinds = [
+    "one_way", "firewall", "split_brain", "several_holders", "address_conflict", "missing_address", "unready_standby",
+    "failed_follower", "plain_vrrp", "cut_off", "tracker",
+  ]
 
-  static func check(_ input: [UInt8]) throws(Violation) {
-    let records = [Record](reading: input.prefix(4096))
-    try require(input.starts(with: records.bytes), "the records are not those of the input")
-    try checkRoundTrips(records)
-    guard var pair = Self.pair else { throw Violation(description: "the fixture is invalid") }
-    pair.deliver(input)
-    try require(pair.node.members.first?.heard == nil, "an envelope without the key was believed")
-    pair.deliver(pair.header.seal(Envelope.Content(echo: pair.echo, records), with: pair.key))
-    try require((pair.node.members.first?.heard != nil) == (Hello(records) != nil), "a sealed hello was not believed")
-    _ = NodeReport(pair.node.members.first?.status.records ?? [])?.checked(nodes: ["a"], virtualRouters: ["r"])
+  package static var seeds: [[UInt8]] { messages + kinds.map(status) + [list] }
+
+  package static func check(_ input: [UInt8]) throws(Violation) {
+    // A socket passes no more.
+    let body = Array(input.prefix(2048))
+    try checkRoundTrips(body)
+    guard var victim else { throw Violation(description: "the fixture is invalid") }
+
+    let answers = victim.deliver(body)
+    try require(answers.isEmpty && victim.node.members[0].heard == nil, "an envelope without the key has had an effect")
+
+    for part in PeerMessage.bodies(of: Hello(), status: StatusPart.all(of: input)) { victim.deliver(sealing: part) }
+    try require(victim.node.members[0].status.encoded == input, "the status has not arrived")
+    victim.deliver(sealing: body)
+    victim.deliver(list: body)
+    try victim.showStatus()
+    victim.run(for: .seconds(3))
+    try victim.showStatus()
   }
 
   /// What was read is written and read again without a change.
-  private static func checkRoundTrips(_ records: [Record]) throws(Violation) {
-    if let hello = Hello(records) {
-      let again = hello.envelopes().compactMap(Hello.init)
+  private static func checkRoundTrips(_ bytes: [UInt8]) throws(Violation) {
+    let message = PeerMessage(decoding: bytes)
+    if let hello = message?.hello {
+      let again = PeerMessage.bodies(of: hello).compactMap { PeerMessage(decoding: $0)?.hello }
       try require(again.flatMap(\.routers) == hello.routers && again[0].networks == hello.networks, "\(hello) changes")
     }
-    let ballots = RouterBallot.all(in: records)
-    try require(RouterBallot.all(in: ballots.map(\.record)) == ballots, "\(ballots) change")
-    if let list = ListMessage(records) { try require(ListMessage(list.records) == list, "\(list) changes") }
-    if let report = NodeReport(records)?.checked(nodes: ["a"], virtualRouters: ["r"]) {
-      try require(NodeReport(report.records)?.virtualRouters.count == report.virtualRouters.count, "\(report) changes")
+    if let ballot = message?.ballot {
+      try require(PeerMessage(decoding: PeerMessage.body(of: ballot))?.ballot == ballot, "\(ballot) changes")
+    }
+    if let list = ListMessage(decoding: bytes) {
+      try require(ListMessage(decoding: list.encoded) == list, "\(list) changes")
+    }
+    if let report = NodeReport(decoding: bytes) {
+      try require(NodeReport(decoding: report.encoded) == report, "\(report) changes")
     }
   }
 
-  private static let pair = Pair()
+  private static let victim = Victim()
+}
 
-  /// A node that has just started, and what its member needs to be believed.
-  private struct Pair {
-    var node: Node
-    let header: Envelope.Header
-    let key: EnvelopeKey
-    let echo: Envelope.Echo?
-    private let now = Instant(sinceBoot: .seconds(1))
+// MARK: - Seeds
 
-    init?() {
-      guard let own = InterfaceAddress("10.0.0.1/24"), let member = IPAddress("10.0.0.2"),
-        let vrid = VRID(rawValue: 12),
-        let virtual = InterfaceAddress("10.0.0.39/24"), let ownKey = PrivateKey(bytes: Array(1...32)),
-        let memberKey = PrivateKey(bytes: Array(2...33)), let secret = SharedSecret(memberKey, ownKey.publicKey)
-      else { return nil }
-      let family = FamilyConfiguration(
-        localAddress: own.address, peers: [Peer(node: "b", address: member)], addresses: [VirtualAddress(virtual)])
-      let voters = [Voter(node: "a", address: own.address), Voter(node: "b", address: member)]
-      let router = VirtualRouterConfiguration(
-        name: "r", vrid: vrid, priority: .standard, families: [family], majority: MajorityRule(voters: voters))
-      var memory = MemberMemory(privateKey: ownKey)
-      memory.publicKeys[member] = memberKey.publicKey
-      node = Node(name: "a", configurations: [router], memory: memory, seed: 1)
-      let interface = NetworkInterface(
-        index: 1, name: "eth0", hardwareAddress: nil, isUp: true, addresses: [HeldAddress(address: own, isOurs: false)])
-      let sent = node.handle(.start([interface]), at: now).flatMap { directive -> [OutgoingEnvelope] in
-        if case .sendEnvelopes(let envelopes) = directive { envelopes } else { [] }
+extension EnvelopeTarget {
+  private static var messages: [[UInt8]] {
+    [12, 13].compactMap(VRID.init(rawValue:)).flatMap { vrid in
+      var router = Hello.Router(
+        vrid: vrid, fitness: Fitness(priority: 255), healthyPriority: .standard, interval: .standard)
+      router.isHolder = true
+      router.handover = .toReceiver
+      router.cause = "a check"
+      router.addresses = [AddressDigest(Victim.virtual)]
+      let network = Hello.Network(digest: AddressDigest(Victim.virtual), silence: .seconds(1))
+      let hello = Hello(isQuestion: true, networks: [network], routers: [router])
+      let stamp = victim?.ballotStamp ?? Ballot.Stamp(run: 1, microseconds: 1)
+      let ballot = Ballot(
+        stamp: stamp, echo: stamp, flags: [.question, .ask], priority: .standard, promisedTo: Victim.member,
+        term: .seconds(4), list: 1)
+      return PeerMessage.bodies(of: hello) + [PeerMessage.body(of: RouterBallot(ballot, for: vrid))]
+    }
+  }
+
+  private static func status(withProblem kind: String) -> [UInt8] {
+    let text = """
+      version: "1" file_digest: "d" trackers { name: "t" detail: "x" }
+      problems { kind: "\(kind)" virtual_router: "r" address: "10.0.0.39" subject: "a" text: "x" advice: "y" }
+      problems { kind: "one_way" subject: "b" peer: "a" }
+      roles { virtual_router: "r" state: "active" priority: 9 began: 1 holder: "b" problem: "x" impact: IMPACT_OUTAGE }
+      roles { virtual_router: "q" state: "backup" holder: "c" }
+      moves { time: "\(Duration.wallClock.timestamp())" virtual_router: "r" from: "a" to: "b" silence_milliseconds: 9 }
+      moves { time: "\(time)" virtual_router: "r" cause: "x" is_served: false }
+      transitions { time: "\(time)" message: "x" virtual_router: "r" family: "ipv4" from: "backup" to: "active" }
+      """
+    do { return try WireStatus(textFormatString: text).encoded } catch { fatalError("\(error)") }
+  }
+
+  private static var list: [UInt8] {
+    let connection = ClientConnection(from: (Victim.member, 1), to: (Victim.virtual, 2))
+    let entries: [ListMessage.Entry] = [
+      .serves(Victim.virtual, .init(isHolder: true, nextHop: Victim.member)), .began(connection),
+      .reset(Victim.virtual), .complete, .abandoned(Victim.virtual),
+    ]
+    return ListMessage(stream: 0, wantedStream: 1, sequence: 0, validity: .seconds(1), entries: entries).encoded
+  }
+}
+
+// MARK: - The node
+
+/// A node that holds one virtual router, and votes in another one. The fuzzer plays its member `b`.
+private struct Victim {
+  static let own = IPAddress.v4(IPv4Address(rawValue: 0x0a00_0001))
+  static let member = IPAddress.v4(IPv4Address(rawValue: 0x0a00_0002))
+  static let virtual = IPAddress.v4(IPv4Address(rawValue: 0x0a00_0027))
+  private static let incarnation: UInt64 = 1
+  private static let file = """
+    cluster: c
+    nodes: [{name: a, address: 10.0.0.1}, {name: b, address: 10.0.0.2}, {name: c, address: 10.0.0.3}]
+    virtual_routers:
+      - {name: r, vrid: 12, addresses: [10.0.0.39/24], connections: keep}
+      - {name: q, vrid: 13, addresses: [10.0.0.40/24], when_cut_off: release}
+    """
+
+  private(set) var node: Node
+  /// What the member must echo to be believed.
+  private(set) var ballotStamp: Ballot.Stamp?
+  private var echo: PeerMessage.Echo?
+  private var connections: Connections
+  private let configuration: ClusterConfiguration
+  private let key: ClusterKey
+  private var now = Instant(sinceBoot: .seconds(1))
+  private var stamp = PeerMessage.Stamp(incarnation: 2, microseconds: 0)
+
+  init?() {
+    guard let configuration = ClusterFile.parse(text: Self.file, fileName: "f").configuration,
+      let key = ClusterKey(hexadecimal: String(repeating: "5a", count: 32)),
+      let address = InterfaceAddress(address: Self.own, prefixLength: 24)
+    else { return nil }
+    self.configuration = configuration
+    self.key = key
+    let routers = configuration.virtualRouters(for: configuration.nodes[0].name)
+    node = Node(name: "a", configurations: routers, keys: ClusterKeys(key), memory: .init(), seed: Self.incarnation)
+    connections = Connections(seed: 1, at: now)
+    let interface = NetworkInterface(
+      index: 2, name: "eth0", hardwareAddress: nil, isUp: true,
+      addresses: [HeldAddress(address: address, isOurs: false)])
+    handle(.start([interface]))
+    for envelope in run(for: .seconds(6)) {
+      let content = Envelope(envelope.bytes)?.open(with: EnvelopeKey(key, forStatesTo: Self.member))
+      guard let message = content.flatMap(PeerMessage.init(decoding:)) else { continue }
+      echo = PeerMessage.Echo(message.stamp)
+      ballotStamp = message.ballot?.content.stamp ?? ballotStamp
+    }
+  }
+
+  /// - Returns: The envelopes that the node sends.
+  @discardableResult
+  private mutating func handle(_ event: NodeEvent) -> [OutgoingEnvelope] {
+    var sent: [OutgoingEnvelope] = []
+    for directive in node.handle(event, at: now) {
+      switch directive {
+      case .sendEnvelopes(let envelopes): sent += envelopes
+      case .want(let wanted): sent += handle(.confirmed(KernelReport(number: wanted.number)))
+      case .connections(let event): connections.handle(event, at: now)
+      default: break
       }
-      echo = sent.first.flatMap { Envelope($0.bytes) }.map { Envelope.Echo($0.header.stamp) }
-      key = secret.key(from: member, to: own.address, in: .states)
-      header = Envelope.Header(
-        lane: .states, cluster: shortDigest(of: []), from: member, to: own.address, publicKey: memberKey.publicKey,
-        stamp: .init(run: 1, time: 1))
     }
+    return sent
+  }
 
-    mutating func deliver(_ bytes: [UInt8]) {
-      _ = node.handle(
-        .envelope(ReceivedEnvelope(bytes, from: .udp(header.sender, hopLimit: 255), interfaceIndex: 1)), at: now)
+  @discardableResult
+  mutating func run(for duration: Duration) -> [OutgoingEnvelope] {
+    let end = now + duration
+    var sent: [OutgoingEnvelope] = []
+    while let deadline = node.nextDeadline, deadline < end, now < end {
+      now = max(now + .milliseconds(1), deadline)
+      sent += handle(.deadline)
     }
+    _ = connections.work(at: now)
+    return sent
+  }
+
+  @discardableResult
+  mutating func deliver(_ bytes: [UInt8]) -> [OutgoingEnvelope] {
+    handle(.envelope(ReceivedEnvelope(bytes, from: .udp, interfaceIndex: 2)))
+  }
+
+  /// The body may have a stamp and an echo of its own, which then count.
+  mutating func deliver(sealing body: [UInt8]) {
+    stamp.microseconds += 1
+    let content = PeerMessage.encode(body, stamp: stamp, echo: echo)
+    deliver(Envelope.seal(content, from: Self.member, with: EnvelopeKey(key, forStatesTo: Self.own)))
+  }
+
+  /// The list is in the stream that the node asks for, unless it names another one.
+  mutating func deliver(list: [UInt8]) {
+    let memberKey = EnvelopeKey(key, forListsTo: Self.member, incarnation: stamp.incarnation)
+    let request = connections.work(at: now).envelopes.compactMap { Envelope($0.bytes)?.open(with: memberKey) }.last
+    let stream = request.flatMap(ListMessage.init(decoding:))?.wantedStream ?? 0
+    let start = ListMessage(stream: stream, wantedStream: 0, sequence: 0, validity: .zero, entries: [])
+    let ownKey = EnvelopeKey(key, forListsTo: Self.own, incarnation: Self.incarnation)
+    connections.handle(.envelope(Envelope.seal(start.encoded + list, from: Self.member, with: ownKey)), at: now)
+    _ = connections.work(at: now)
+  }
+
+  /// Does what the control server's thread does with the members' reports.
+  func showStatus() throws(Violation) {
+    let own = NodeStatus(
+      of: node, named: "a", in: configuration, version: "1", uptime: now.sinceBoot, trackers: [], followers: [],
+      absence: nil, isBrief: false, at: now)
+    let loop = MultiThreadedEventLoopGroup.singleton.any()
+    let logger = Logger(label: "fuzz") { _ in SwiftLogNoOpLogHandler() }
+    let watch = ClusterWatch(FittestDaemon(), eventLoop: loop, logger: logger)
+    let metrics = loop.submit {
+      let status = watch.assumeIsolated { $0.review(own) }
+      _ = try JSON.line(status) + JSON.line(watch.record)
+      return PrometheusMetrics.text(for: status)
+    }
+    let lines: [Substring]
+    do { lines = try metrics.wait().split(separator: "\n") } catch { throw Violation(description: "\(error)") }
+    try require(lines.allSatisfy { $0.hasPrefix("vipd_") || $0.hasPrefix("# ") }, "a text has broken the metrics")
   }
 }

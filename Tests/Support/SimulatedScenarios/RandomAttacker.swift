@@ -3,6 +3,7 @@
 
 import Failover
 import NetworkTypes
+import Peers
 import Simulator
 import VRRP
 
@@ -87,17 +88,12 @@ extension Simulation {
     reply(datagram, to: victim)
   }
 
-  /// A hello in the name of another member, sealed with the attacker's own key. The attacker knows all public keys, and echoes a stamp
-  /// that it has seen.
+  /// A hello in the name of another member, sealed with the attacker's own key. It may have a mark and a ticket
+  /// that the attacker has seen.
   private mutating func forgeHello(to victim: Int, _ attacker: inout RandomAttacker.State, on interface: Int) {
-    guard let members = hosts[victim].vipd?.members, !members.isEmpty,
-      let key = PrivateKey(bytes: (0..<32).map { _ in UInt8(attacker.random.below(256)) }),
-      let secret = SharedSecret(key, members.publicKey)
-    else { return }
+    guard let members = hosts[victim].vipd?.members, !members.isEmpty else { return }
     let member = members[attacker.random.below(members.count)]
-    let seen = attacker.envelopes.reversed().lazy.compactMap { Envelope($0)?.header }.first { header in
-      header.sender == member.ownAddress && header.receiver == member.address
-    }
+    let seen = attacker.envelopes.last { Envelope($0)?.receiver == member.ownAddress }
     func flag() -> Bool { attacker.random.happens(perMille: 500) }
     let routers = hosts[victim].configurations.map { configuration in
       let priority: Priority = flag() ? .least : .addressOwner
@@ -109,16 +105,17 @@ extension Simulation {
       report.addresses = configuration.addresses.map { AddressDigest($0.address.address) }
       return report
     }
-    let header = Envelope.Header(
-      lane: .states, cluster: shortDigest(of: []), from: member.address, to: member.ownAddress,
-      publicKey: key.publicKey,
-      stamp: Envelope.Stamp(run: attacker.random.next(), time: attacker.random.next()))
-    for records in Hello(isQuestion: flag(), routers: routers).envelopes() {
-      let content = Envelope.Content(echo: seen.map { Envelope.Echo($0.stamp) }, records)
-      let sealed = header.seal(content, with: secret.key(from: member.address, to: member.ownAddress, in: .states))
-      let origin: ReceivedEnvelope.Origin = flag() ? .ethernet(.unknownHost) : .udp(member.address, hopLimit: 255)
-      reply(
-        ReceivedEnvelope(flag() ? sealed : header.introduction, from: origin, interfaceIndex: interface), to: victim)
+    let key = EnvelopeKey(ClusterKey(using: &attacker.random), forStatesTo: member.ownAddress)
+    let stamp = PeerMessage.Stamp(incarnation: attacker.random.next(), microseconds: attacker.random.next())
+    for body in PeerMessage.bodies(of: Hello(isQuestion: flag(), routers: routers)) {
+      var sealed = Envelope.seal(PeerMessage.encode(body, stamp: stamp, echo: nil), from: member.address, with: key)
+      if let seen, flag() {
+        for start in [EnvelopeOffset.mark, EnvelopeOffset.ticket] {
+          sealed[start..<start + 4] = seen[start..<start + 4]
+        }
+      }
+      let origin: ReceivedEnvelope.Origin = flag() ? .ethernet(.unknownHost) : .udp
+      reply(ReceivedEnvelope(sealed, from: origin, interfaceIndex: interface), to: victim)
     }
   }
 }

@@ -2,6 +2,7 @@
 
 import Failover
 import NetworkTypes
+import Peers
 import VRRP
 
 package struct Host: Sendable {
@@ -27,7 +28,7 @@ package struct Host: Sendable {
   var isStopping = false
   /// Saved to files, so that they outlive vipd.
   var drain: Drain?
-  var memory: MemberMemory
+  var memory = MemberMemory()
   /// How often vipd was started.
   private var starts: UInt64 = 0
   /// vipd was started again before it had ended.
@@ -95,7 +96,6 @@ package struct Host: Sendable {
   init(_ node: SimulatedCluster.Node, number: Int, networks: [String]) {
     name = node.name
     self.number = number
-    memory = MemberMemory(privateKey: .simulated(host: number))
     configurations = node.virtualRouters
     addInterfaces(networks)
     learn(.linkLocal(ofHost: number), on: 1)
@@ -153,8 +153,9 @@ package struct Host: Sendable {
   /// vipd, before it starts.
   mutating func makeNode() -> Node {
     starts += 1
-    var random = SplitMix64(seed: memory.privateKey.bytes.reduce(starts) { $0 &* 31 &+ UInt64($1) })
-    return Node(name: name, configurations: configurations, memory: memory, seed: random.next())
+    var random = SplitMix64(seed: UInt64(number) << 32 + starts)
+    return Node(
+      name: name, configurations: configurations, keys: ClusterKeys(.simulated), memory: memory, seed: random.next())
   }
 }
 
@@ -234,12 +235,10 @@ struct Client: Sendable {
   }
 }
 
-extension PrivateKey {
-  fileprivate static func simulated(host: Int) -> PrivateKey {
-    var random = SplitMix64(seed: UInt64(host))
-    guard let key = PrivateKey(bytes: (0..<4).flatMap { _ in bigEndianBytes(of: random.next()) }) else {
-      preconditionFailure("32 bytes are a key")
-    }
-    return key
-  }
+extension ClusterKey {
+  /// That of all simulated hosts.
+  static let simulated = {
+    var random = SplitMix64(seed: 0)
+    return ClusterKey(using: &random)
+  }()
 }

@@ -2,6 +2,7 @@
 
 import Failover
 import NetworkTypes
+import Peers
 import VRRP
 
 // MARK: - Addresses
@@ -174,10 +175,12 @@ extension Simulation {
   }
 
   mutating func send(_ envelopes: [OutgoingEnvelope], from node: Int) {
+    // Opening each envelope would be slow.
+    let namesSuccessor = hosts[node].vipd?.routers.contains { $0.election.successor != nil } == true
     var last: [UInt8] = []
     for envelope in envelopes {
       send(envelope, from: node)
-      if envelope.bytes != last { note(envelope.bytes, from: node) }
+      if namesSuccessor, envelope.bytes != last { note(envelope.bytes, from: node) }
       last = envelope.bytes
     }
   }
@@ -188,8 +191,8 @@ extension Simulation {
     let origin: ReceivedEnvelope.Origin
     let receivers: [Int]
     switch envelope.path {
-    case .udp(let source, let destination):
-      origin = .udp(source, hopLimit: 255)
+    case .udp(_, let destination):
+      origin = .udp
       receivers = self.receivers(of: destination, except: node)
     case .ethernet(let source, let destination):
       origin = .ethernet(source)
@@ -209,10 +212,10 @@ extension Simulation {
 
   /// Requests to take over are part of the run's transcript; other hellos are not.
   private mutating func note(_ bytes: [UInt8], from node: Int) {
-    guard let envelope = Envelope(bytes), let receiver = owners[envelope.header.receiver],
-      let content = hosts[node].vipd?.members.openOwn(envelope)
+    guard let envelope = Envelope(bytes), let receiver = owners[envelope.receiver],
+      let content = envelope.open(with: EnvelopeKey(.simulated, forStatesTo: envelope.receiver))
     else { return }
-    for router in Hello(content.records)?.routers ?? [] where router.handover == .toReceiver {
+    for router in PeerMessage(decoding: content)?.hello?.routers ?? [] where router.handover == .toReceiver {
       trace.append(.named(hosts[node].name, successor: hosts[receiver].name, router.vrid))
     }
   }

@@ -151,6 +151,7 @@ struct ChannelTests {
       try cluster.start("n2")
       try await cluster.holder(is: "n2")
       let attacker = cluster.testbed.client
+      try attacker.writeKeys([ClusterKeyTests.otherKey])
       try attacker.perform(
         "ip address add 10.20.0.1/24 dev eth0", "ip address add 10.1.0.1/24 dev eth0", "mkdir -p /run/vipd")
       let path = try attacker.write(Self.edgeFile, toRun: "edge.yaml")

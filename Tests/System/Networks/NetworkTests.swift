@@ -3,6 +3,7 @@
 
 import Glibc
 import NetworkTypes
+import Peers
 import TestTraits
 import Testbed
 import Testing
@@ -195,7 +196,7 @@ struct NetworkTests {
     try await Cluster.with(text: Self.twoText, on: Self.two) { cluster in
       try await cluster.holder(of: "public", is: "edge1")
       let before = try cluster.testbed.nodes.map { try cluster.router("public", on: $0.name).transitions }
-      let flood = try Flood(from: cluster.testbed.client, Self.forgeries)
+      let flood = try Flood(from: cluster.testbed.client, Self.forgeries())
       try await Task.sleep(for: .seconds(3))
       try flood.stop()
       #expect(try cluster.testbed.nodes.map { try cluster.router("public", on: $0.name).transitions } == before)
@@ -206,7 +207,7 @@ struct NetworkTests {
       try await cluster.holder(of: "public", is: "edge2")
       // VRRP's own network fails too: the holder keeps the address, whatever this host claims.
       for node in ["edge2", "edge3"] { try cluster.testbed.cutLink(of: cluster[node], interface: "eth0") }
-      let again = try Flood(from: cluster.testbed.client, Self.forgeries)
+      let again = try Flood(from: cluster.testbed.client, Self.forgeries())
       try await Task.sleep(for: .seconds(2))
       try again.stop()
       #expect(cluster.testbed.holders(of: "203.0.113.9").map(\.name) == ["edge2"])
@@ -216,7 +217,7 @@ struct NetworkTests {
       try await Task.sleep(for: .seconds(2))
       let watch = try HolderWatch(cluster.testbed)
       let begin = Instant.now()
-      let last = try Flood(from: cluster.testbed.client, Self.forgeries)
+      let last = try Flood(from: cluster.testbed.client, Self.forgeries())
       try await Task.sleep(for: .milliseconds(500))
       try cluster.daemon("edge2").send(SIGKILL)
       try await cluster.wait(until: "edge3 has the address") {
@@ -229,20 +230,14 @@ struct NetworkTests {
   }
 
   /// Claims to the address, and advertisements and hellos in the name of each node.
-  private static var forgeries: [[UInt8]] {
-    guard let hardware = MACAddress(bytes: [2, 0, 0, 0, 0x66, 6]), let address = IPv4Address("203.0.113.9"),
-      let key = PrivateKey(bytes: Array(1...32))
+  private static func forgeries() throws -> [[UInt8]] {
+    guard let hardware = MACAddress(bytes: [2, 0, 0, 0, 0x66, 6]), let address = IPv4Address("203.0.113.9")
     else { return [] }
     let claim = GratuitousARP(address: address, hardwareAddress: hardware).frame
-    let nodes = (1...3).compactMap { IPAddress("10.20.0.\($0)") }
-    let hellos = nodes.flatMap { sender in
-      nodes.filter { $0 != sender }.map { receiver in
-        let header = Envelope.Header(
-          lane: .states, cluster: shortDigest(of: Array("edge".utf8)), from: sender, to: receiver,
-          publicKey: key.publicKey,
-          stamp: .init(run: 1, time: 1))
-        return MACAddress.broadcast.bytes + hardware.bytes + bigEndianBytes(of: EnvelopeCarrier.etherType)
-          + header.introduction
+    let nodes = (1...3).map { "10.20.0.\($0)" }
+    let hellos = try nodes.flatMap { sender in
+      try nodes.filter { $0 != sender }.map { receiver in
+        try StrangerTests.frame(StrangerTests.forgery(from: sender, to: receiver, key: ClusterKeyTests.otherKey))
       }
     }
     let advertisements = [(1, 2), (2, 3), (3, 2)].map { receiver, sender in

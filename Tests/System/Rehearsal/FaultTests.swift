@@ -127,7 +127,7 @@ struct FaultTests {
       } until: {
         try testbed.bootHost(node)
         #expect(node.holds("10.0.10.31") && !node.holds("10.0.10.39"))
-        #expect(SmallFile.names(in: node.runDirectory).isEmpty)
+        #expect(SmallFile.names(in: node.runDirectory) == ["keys"])
         try await node.startHTTPService()
       }
     }

@@ -41,7 +41,7 @@ struct PrivilegeTests {
     try await Cluster.with(file, services: false, daemons: false) { cluster in
       let node = cluster["n1"]
       try node.require("install", ["-d", "-m", "777", "/run/report"])
-      try addAccounts(to: node)
+      try node.addAccounts()
       try node.require("install", ["-g", "2006", "-m", "660", "/dev/null", "/run/docker.sock"])
       let daemon = try cluster.start("n1")
       try await cluster.wait(until: "n1 is Active, and its script has run") {
@@ -110,7 +110,7 @@ struct PrivilegeTests {
   func commands() async throws {
     try await Cluster.with(ClusterFile(trackers: [:]), services: false, daemons: false) { cluster in
       let node = cluster["n1"]
-      try addAccounts(to: node)
+      try node.addAccounts()
       let daemon = try cluster.start("n1")
       try await cluster.wait(until: "vipd responds") { (try? cluster.status("n1")) != nil }
       #expect(try node.run("stat", ["--format", "%U:%G %a", "/run/vipd/vipd.sock"]).output == "root:vipd 660\n")
@@ -130,21 +130,6 @@ struct PrivilegeTests {
       for line in ["warning control: alice may not reload", "notice control: bob asked to reload"] {
         #expect(daemon.log.contains(line), "\(daemon.log)")
       }
-    }
-  }
-
-  /// Adds accounts to a node: those of the package, and two people.
-  private func addAccounts(to node: TestbedNode) throws {
-    let accounts = [
-      "passwd": "vipd:x:2000:2000::/:/bin/false\nalice:x:2001:2001::/:/bin/sh\nbob:x:2002:2002::/:/bin/sh\n"
-        + "vipd-checks:x:2004:2004::/:/bin/false\nvipd-docker:x:2005:2005::/:/bin/false\n",
-      "group": "vipd:x:2000:\nalice:x:2001:\nbob:x:2002:\nvipd-admin:x:2003:bob\ndocker:x:2006:vipd\n",
-    ]
-    for (file, lines) in accounts {
-      // They come before the machine's own accounts, which may have the same names.
-      let result = try node.run(
-        "sh", ["-c", "cat - /etc/\(file) >/run/\(file) && mount --bind /run/\(file) /etc/\(file)"], input: lines)
-      try #require(result.status.isSuccess, "\(result.output)")
     }
   }
 

@@ -42,13 +42,6 @@ struct SigningTests {
       #expect(try cluster.status("n2").virtualRouters.allSatisfy { $0.discarded.values.allSatisfy { $0 == 0 } })
       #expect(
         try cluster["n1"].run(Programs.beside("vipctl"), ["status", "--details"]).output.contains("signs with key 2"))
-
-      // Without the secrets that it had learned.
-      try await cluster.stop("n1")
-      try cluster["n1"].require("rm", ["/run/vipd/state.json"])
-      try cluster.start("n1")
-      try await cluster.holder(is: "n1")
-      try await cluster.wait(until: "both report") { try cluster.status("n1").nodes?.allSatisfy(\.isCurrent) == true }
     }
   }
 }

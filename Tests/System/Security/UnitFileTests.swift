@@ -33,16 +33,16 @@ struct UnitFileTests {
         let node = cluster[name]
         let path = try node.write(cluster.fileText, toRun: "rehearsal/vipd.yaml")
         try node.require("install", ["-d", "/run/vipd"])
-        if let credentials { try node.write(credentials, toRun: "credentials/vrrp") }
+        if let credentials { try node.write(credentials, toRun: "keys/vrrp") }
         return try node.spawn(
-          Programs.beside("vipd"), ["--config", path, "--node", name, "--control", "/run/vipd/vipd.sock"],
-          environment: credentials == nil ? [:] : ["CREDENTIALS_DIRECTORY": "/run/credentials"])
+          Programs.beside("vipd"), ["--config", path, "--node", name, "--control", "/run/vipd/vipd.sock"])
       }
       let without = try start("n1", credentials: nil)
       #expect(try await without.wait() == .exited(78))
       #expect(
         without.log.contains(
-          "ingress: password: credential vrrp: there are no credentials (add LoadCredential=vrrp:PATH to vipd's unit"),
+          "ingress: password: credential vrrp: /run/keys/vrrp: no such file or directory (add LoadCredential=vrrp:PATH to vipd's unit"
+        ),
         "\(without.log)")
       for (name, secret) in [("n1", "s3cret\n"), ("n2", "s3cret"), ("n3", "another")] {
         _ = try start(name, credentials: secret)

@@ -103,6 +103,9 @@ struct PageReader {
   func prepare() async throws {
     for node in testbed.nodes {
       try doctor.makeConfigurationPrivate(on: node.name)
+      // A tutorial must tell its reader to make the key.
+      if environment != .vipd { try node.removeKey() }
+      if [.nginx, .keepalived].contains(environment) { try node.addAccounts() }
       try doctor.standIn("systemctl", on: node.name, Self.serviceManager)
       try doctor.standIn("apt-get", on: node.name, Self.packageManager)
       try doctor.standIn("scp", on: node.name, #"[ "$1" != -r ] || shift; echo "$1 $2" >>/run/copies"#)
@@ -249,6 +252,7 @@ struct PageReader {
         """
       try require(images, on: node.name)
     }
+    try require("docker secret rm vipd-key", on: "swarm1")
     try require("cp \(Repository.root)/Packaging/examples/traefik.yaml .", on: "swarm1")
   }
 }

@@ -24,6 +24,7 @@ final class SwarmHosts {
     if engines.isEmpty {
       first = address
       token = try engine.beginSwarm(at: address)
+      try run("echo \(TestbedKey.text) | docker secret create vipd-key -", on: name)
     } else {
       try engine.joinSwarm(of: first, token: token, at: address)
     }

@@ -12,7 +12,7 @@ struct SwarmServiceTests {
   private static let command = """
     docker service create --detach --name vipd --mode global --constraint node.role==manager --network host \
     --cap-add NET_ADMIN --mount type=bind,src=/var/run/docker.sock,dst=/var/run/docker.sock \
-    vipd --keep-connections 10.0.10.39/24
+    --secret vipd-key vipd --keep-connections 10.0.10.39/24
     """
 
   /// From the page about the service. They include the volume for the history.
@@ -34,6 +34,9 @@ struct SwarmServiceTests {
       #expect(
         page.contains("swarm: OK, clients are served  (as n2 sees it)") && page.contains("10.0.10.39  ingress  n1 "),
         "\(page)")
+      let theft =
+        "docker exec --user vipd-checks:vipd $(docker ps --quiet --filter 'name=^vipd\\.') cat /run/secrets/vipd-key"
+      #expect(try testbed["n2"].shell(theft).contains("Permission denied"))
       let history = try swarm.run(
         "docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl history --json", on: "n2")
       #expect(history.ranges(of: "\"cause\"").count <= 2, "one holder, and one move at most: \(history)")

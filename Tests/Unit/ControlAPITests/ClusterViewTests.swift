@@ -60,7 +60,8 @@ struct ClusterViewTests {
     if hasReported { reports["swarm3"] = Self.report(priority: 100, age: .seconds(40)) }
     let problems = ClusterView(status, reports: reports).summary.problems
     #expect(problems.map(\.kind) == [.plainVRRP])
-    #expect(problems.map(\.fix.advice) == ["if it runs vipd, allow UDP port 9112 between the nodes"])
+    #expect(
+      problems.map(\.fix.advice) == ["if it runs vipd with the cluster key, allow UDP port 9112 between the nodes"])
   }
 
   struct Case: Sendable, CustomTestStringConvertible {
@@ -174,7 +175,7 @@ struct ClusterViewTests {
       status: status(since: .seconds(1)),
       swarm2: report(priority: 250, state: .active, holder: "swarm2", age: .seconds(2)),
       problems: [
-        "swarm2: it stopped answering 2 s ago (check vipd, and the host, there; if both run, allow UDP port 9112 between the nodes)"
+        "swarm2: it stopped answering 2 s ago (check vipd, and the host, there; if vipd runs with the cluster key, allow UDP port 9112 between the nodes)"
       ], level: .warning),
     Situation(
       testDescription: "an old holder's next report follows", status: status(since: .milliseconds(300)),
@@ -189,7 +190,7 @@ struct ClusterViewTests {
     Situation(
       testDescription: "one of three nodes is dead", swarm3: report(priority: 100, age: .seconds(60)),
       problems: [
-        "swarm3: it stopped answering 1 min ago (check vipd, and the host, there; if both run, allow UDP port 9112 between the nodes)"
+        "swarm3: it stopped answering 1 min ago (check vipd, and the host, there; if vipd runs with the cluster key, allow UDP port 9112 between the nodes)"
       ], level: .warning),
     Situation(
       testDescription: "the holder has returned, and its first report follows",
@@ -244,7 +245,7 @@ struct ClusterViewTests {
       testDescription: "a node that never answered",
       status: changed(status()) { $0.peers[$0.peers.count - 1].sendsHellos = false }, swarm3: nil,
       problems: [
-        "swarm3: no message of vipd has arrived from there, so it is unknown whether it would take over (start vipd there; if it runs, allow UDP port 9112 between the nodes)"
+        "swarm3: no message of vipd has arrived from there, so it is unknown whether it would take over (start vipd there; if it runs with the cluster key, allow UDP port 9112 between the nodes)"
       ], level: .warning),
   ]
 
@@ -268,7 +269,7 @@ struct ClusterViewTests {
   func service(_ impact: Impact, _ expected: String) throws {
     var holder = Self.report(priority: 250, state: .active, holder: "swarm2", problem: "a check is down")
     holder.report.virtualRouters[0].impact = impact
-    holder.report = try #require(NodeReport(holder.report.records))
+    holder.report = try #require(NodeReport(decoding: holder.report.encoded))
     let reports = ["swarm2": holder, "swarm3": Self.report(priority: 100, holder: "swarm2")]
     let summary = ClusterView(Self.status(state: .backup, holder: "swarm2"), reports: reports).summary
     #expect("\(summary.level.rawValue), \(summary.service)" == expected)

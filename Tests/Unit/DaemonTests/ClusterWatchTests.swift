@@ -3,6 +3,7 @@
 import Logging
 import NIOCore
 import NIOPosix
+import Peers
 import TestTraits
 import Testing
 import TextOutput
@@ -33,21 +34,21 @@ final class ClusterWatchTests {
       time: "2026-01-01T00:00:0\(second).000Z", virtualRouter: "ingress", from: nil, to: "swarm2", cause: cause)
   }
 
-  private func report(_ transitions: [ControlEvent] = []) -> [Record] {
+  private func report(_ transitions: [ControlEvent] = []) -> [UInt8] {
     var report = NodeReport(status)
     report.transitions = transitions
-    return report.records
+    return report.encoded
   }
 
   /// - Returns: What this node knows of the peer afterwards.
   @discardableResult
-  private func receive(_ records: [Record], from peer: Int = 0) async -> NodeReport? {
+  private func receive(_ encoded: [UInt8], from peer: Int = 0) async -> NodeReport? {
     status.peers[peer].member = .init(
-      records: records, digest: shortDigest(of: records.bytes), age: .zero, clockOffset: 0)
+      encoded: encoded, digest: UInt64(truncatingIfNeeded: encoded.hashValue), age: .zero, clockOffset: 0)
     return await watch.complete(status).nodes?.first { $0.node == status.peers[peer].node }?.report
   }
 
-  @Test("A report of the next version, with unknown records and longer ones, says the same")
+  @Test("A report of the next version, with an unknown field, says the same")
   func newerVersion() throws {
     var report = NodeReport(status)
     report.health.problems = [Problem("a_new_kind", virtualRouter: "ingress", "it fails", advice: "mend it")]
@@ -55,8 +56,27 @@ final class ClusterWatchTests {
       ControlEvent(kind: .transition, message: "up", family: .ipv6, from: .backup, to: .active)
     ]
     report.moves = [Self.move(1)]
-    let newer = report.records.flatMap { [Record(.init(99), value: [1]), Record($0.kind, value: $0.value + [7, 7])] }
-    #expect(NodeReport(report.records) == report && NodeReport(newer) == report)
+    let unknownField: [UInt8] = [15 << 3, 1]
+    #expect(NodeReport(decoding: report.encoded + unknownField) == report)
+  }
+
+  @Test("A problem with a sender and no subject crashes nothing")
+  func senderWithoutSubject() async {
+    var problem = Problem(.oneWay, "lost")
+    problem.peer = "swarm1"
+    var report = NodeReport(status)
+    report.health.problems = [problem]
+    #expect(await receive(report.encoded)?.health.problems.map(\.text) == ["lost"])
+    #expect([problem].oneForEachCause == [])
+  }
+
+  @Test("A report that is too long loses its oldest moves, and stays readable")
+  func longReport() {
+    var report = NodeReport(status)
+    report.moves = (0..<1000).map { Self.move(1, cause: String(repeating: "x", count: 190) + "\($0)") }
+    let received = NodeReport(decoding: report.encoded)
+    #expect(report.encoded.count <= StatusPart.maxStatusSize)
+    #expect(received?.virtualRouters == report.virtualRouters && received?.moves?.last == report.moves?.last)
   }
 
   @Test("Each move is in the history once and in order, whichever nodes report it")
@@ -64,7 +84,7 @@ final class ClusterWatchTests {
     for (peer, seconds) in [(0, [1, 3]), (1, [1, 2, 3]), (0, [3, 4])] {
       var report = NodeReport(status)
       report.moves = seconds.map { Self.move($0) }
-      await receive(report.records, from: peer)
+      await receive(report.encoded, from: peer)
     }
     #expect(daemon.history.moves == (1...4).map { Self.move($0) })
   }
@@ -96,7 +116,7 @@ final class ClusterWatchTests {
     }
     odd.append(ControlEvent(kind: .transition, message: "odd", virtualRouter: "unknown"))
     report.transitions = odd + [Self.transition(1)]
-    let known = try #require(await receive(report.records))
+    let known = try #require(await receive(report.encoded))
     #expect(known.virtualRouters.map(\.name) == ["ingress"])
     #expect(known.virtualRouters[0].activeNode == nil && known.virtualRouters[0].began == nil)
     #expect(known.health.problems.map(\.text) == Array(repeating: String(repeating: "x", count: 200), count: 16))

@@ -8,6 +8,7 @@ import Glibc
 import HostTools
 import Logging
 import NetworkTypes
+import Repository
 import Synchronization
 import Testing
 import VRRP
@@ -280,7 +281,7 @@ final class Bench: Sendable {
     loop = try VRRPLoop()
     var logger = Logger(label: "bench") { _ in SwiftLogNoOpLogHandler() }
     logger.logLevel = .critical
-    let source = ClusterSource(file: file)
+    let source = ClusterSource(file: file, keyPaths: ["\(Repository.root)/Tests/Unit/DaemonTests/example-key"])
     let setup = NodeDriver.Setup(
       source: source, configuration: try LoadedConfiguration(source), node: NodeName("n1")!, version: "test",
       logger: logger, connect: { Self.startHelper($0, source) }, controlSocket: "/nonexistent", memory: memory,

@@ -12,25 +12,23 @@ import VRRP
 
 @Suite("Other versions on this host", .usesRealTime)
 struct OtherVersionTests {
-  private static let key = "[\((1...32).map(String.init).joined(separator: ","))]"
-
   private func read(_ text: String) -> (state: SavedState, losses: [String]) { SavedState.read(Array(text.utf8)[...]) }
 
   @Test("A state file with unknown properties, or without newer ones, loses nothing")
   func stateFile() {
     let (state, losses) = read(
-      #"{"node":"web1","new":[1],"drain":{"isForced":true,"new":1},"members":{"privateKey":\#(Self.key),"chosen":[12],"new":{}}}"#
+      #"{"node":"web1","new":[1],"drain":{"isForced":true,"new":1},"members":{"isComplete":true,"chosen":[12],"new":{}}}"#
     )
     #expect(losses == [])
     #expect(state.node == "web1" && state.drain?.isForced == true)
-    #expect(state.members?.privateKey.bytes == Array(1...32) && state.members?.chosen?.map(\.rawValue) == [12])
+    #expect(state.members?.isComplete == true && state.members?.chosen?.map(\.rawValue) == [12])
   }
 
   @Test("A part of the state file that cannot be read is reported, and the others stay")
   func damagedStateFile() {
-    let (state, losses) = read(#"{"node":"web1","drain":"soon","members":{"privateKey":\#(Self.key),"voters":7}}"#)
+    let (state, losses) = read(#"{"node":"web1","drain":"soon","members":{"isComplete":true,"voters":7}}"#)
     #expect(losses == ["a drain, which has now ended", "the lists of voters, which all nodes must confirm again"])
-    #expect(state.node == "web1" && state.members?.privateKey.bytes == Array(1...32))
+    #expect(state.node == "web1" && state.members?.isComplete == true)
     #expect(read(#"{"node":"we"#).losses.map { $0.hasPrefix("the file") } == [true])
   }
 

@@ -1,11 +1,12 @@
 // Real nodes that exchange only envelopes, on two networks where every host sees every frame. The attackers are real nodes too: they have
-// a member's cluster file, and another key or a stolen one.
+// a member's cluster file, and another key.
 
 import NetworkTypes
 import ProtocolFixtures
 import VRRP
 
 @testable import Failover
+@testable import Peers
 
 struct ChannelBench {
   /// The network of the first addresses, and the one of the virtual address. They are also the indices of the interfaces.
@@ -31,8 +32,7 @@ struct ChannelBench {
 
   /// Node `n1` has the highest priority.
   static func file(
-    of number: Int, among numbers: [Int] = [1, 2], cluster: String = "edge", every centiseconds: Int = 30,
-    signing: Signing? = nil
+    of number: Int, among numbers: [Int] = [1, 2], every centiseconds: Int = 30
   ) -> VirtualRouterConfiguration {
     var file = configuration(priority: UInt8(250 - 50 * number), every: centiseconds)
     file.families = [
@@ -41,27 +41,26 @@ struct ChannelBench {
         peers: numbers.filter { $0 != number }.map { Peer(node: "n\($0)", address: ip("10.0.0.\($0)")) },
         addresses: [VirtualAddress(InterfaceAddress("203.0.113.9/28")!, interface: "eth1")])
     ]
-    file.cluster = cluster
-    file.signing = signing
     return file
   }
 
   /// `n1` and `n2`, after they have met. `n1` is the holder.
-  static func pair(signing: Signing? = nil) -> ChannelBench {
+  static func pair() -> ChannelBench {
     var bench = ChannelBench()
-    for number in 1...2 { bench.start(file(of: number, signing: signing)) }
+    for number in 1...2 { bench.start(file(of: number)) }
     bench.run(for: .seconds(6))
     return bench
   }
 
   /// Adds a host.
   ///
-  /// - Parameter memory: Default: a new key.
+  /// - Parameter bootTime: by the host's own wall clock.
   mutating func start(
-    _ file: VirtualRouterConfiguration, memory: MemberMemory? = nil, wiring: [Int: Int] = [inner: inner, outer: outer]
+    _ file: VirtualRouterConfiguration, keys: ClusterKeys? = ClusterKeys(TestNode.key),
+    memory: MemberMemory = MemberMemory(), bootTime: Duration = .zero,
+    wiring: [Int: Int] = [inner: inner, outer: outer]
   ) {
     starts += 1
-    let memory = memory ?? MemberMemory(privateKey: PrivateKey(bytes: Array(repeating: UInt8(starts), count: 32))!)
     let number = file.families[0].localAddress.bytes[3]
     let interfaces = [(Self.inner, "10.0.0.\(number)/24"), (Self.outer, "203.0.113.\(number)/28")].map {
       index, address in
@@ -70,7 +69,8 @@ struct ChannelBench {
         hardwareAddress: MACAddress(bytes: [2, 0, 0, 0, UInt8(index), UInt8(starts)]),
         isUp: true, addresses: [HeldAddress(address: InterfaceAddress(address)!, isOurs: false)])
     }
-    let node = Node(name: "n\(number)", configurations: [file], memory: memory, seed: starts)
+    var node = Node(name: "n\(number)", configurations: [file], keys: keys, memory: memory, seed: starts)
+    node.setBootTime(bootTime)
     hosts.append(Host(node: node, memory: memory, wiring: wiring))
     tell(hosts.count - 1, .start(interfaces))
   }
@@ -111,7 +111,7 @@ struct ChannelBench {
     sent.append((host, envelope))
     let origin: ReceivedEnvelope.Origin =
       switch envelope.path {
-      case .udp(let source, _): .udp(source, hopLimit: 255)
+      case .udp: .udp
       case .ethernet(let source, _): .ethernet(source)
       }
     let bytes = rewrite(host, envelope.bytes)
@@ -130,9 +130,8 @@ struct ChannelBench {
 
   /// Whether a host takes another one for its first member.
   func believes(_ host: Int, _ other: Int) -> Bool {
-    member(of: host).map { $0.isCurrent(at: now) && $0.keys.pinned == hosts[other].memory.privateKey.publicKey }
-      ?? false
+    guard let member = member(of: host) else { return false }
+    // Each host's seed is its number, counted from 1.
+    return member.isAlive(at: now) && member.clock.incarnation == UInt64(other + 1)
   }
-
-  func problems(of host: Int) -> [String] { hosts[host].node?.members.problems(at: now).map(\.text) ?? [] }
 }

@@ -1,6 +1,7 @@
 // Three nodes exchange their lists in virtual time: what each keeps, forwards, and resets.
 
 import NetworkTypes
+import Peers
 import Simulator
 import Testing
 import VRRP
@@ -50,6 +51,16 @@ struct ConnectionsTests {
     cluster.tell(2, .tracked(connection(2), isOpen: true))
     cluster.run(for: .seconds(10))
     #expect(cluster.tickles.map(\.flags) == [.ack, .synAck] && cluster.rules[2].elsewhere == [connection(1): host(0)])
+  }
+
+  @Test("A flood of copied lists closes the kernel's filter for a while")
+  func copiedLists() throws {
+    var cluster = ListCluster(open: 1...3)
+    let copy = try #require(cluster.sent.last { receiver(of: $0) == 1 })
+    for _ in 0...500 { cluster.tell(1, .envelope(copy)) }
+    #expect(cluster.nodes[1]?.marks == [])
+    cluster.run(for: .seconds(2))
+    #expect(cluster.nodes[1]?.marks.count == 1)
   }
 
   @Test(arguments: ["dies", "is unhealthy", "cannot keep", "is not forwarded to"])
@@ -207,20 +218,15 @@ private func connection(_ port: Int) -> ClientConnection {
 
 private func settings(_ node: Int, _ keeping: ConnectionSettings.Keeping = .untilTheyEnd) -> ConnectionSettings {
   func hardware(_ node: Int) -> MACAddress { MACAddress(bytes: [2, 0, 0, 0, 0, UInt8(node)])! }
-  func key(_ from: Int, _ to: Int) -> EnvelopeKey {
-    SharedSecret(Signing.Key(id: 1, text: 0..<32)!).key(from: host(from), to: host(to), in: .connections)
-  }
+  func key(to node: Int) -> EnvelopeKey { EnvelopeKey(TestNode.key, forListsTo: host(node), incarnation: 1) }
   let own = HeldAddress(address: InterfaceAddress(address: host(node), prefixLength: 24)!, isOurs: false)
   return ConnectionSettings(
     addresses: [virtual: .init(interfaceIndex: 2, keeping: keeping)],
     partners: (0..<3).filter { $0 != node }.map {
       .init(
         node: "\($0)",
-        header: Envelope.Header(
-          lane: .connections, cluster: 0, from: host(node), to: host($0),
-          publicKey: TestNode.memory.privateKey.publicKey,
-          stamp: .init(run: 1, time: 0)), path: .ethernet(from: hardware(node), to: hardware($0)), interfaceIndex: 2,
-        sendingKey: key(node, $0), acceptedKeys: [key($0, node)])
+        ownAddress: host(node), interfaceIndex: 2, path: .ethernet(from: hardware(node), to: hardware($0)),
+        sealingKey: key(to: $0), openingKeys: [key(to: node)])
     },
     interfaces: [
       NetworkInterface(index: 2, name: "eth0", hardwareAddress: hardware(node), isUp: true, addresses: [own])
@@ -293,5 +299,5 @@ private struct ListCluster {
 }
 
 private func receiver(of envelope: [UInt8]) -> Int {
-  (0..<3).first { host($0) == Envelope(envelope)?.header.receiver } ?? 0
+  (0..<3).first { host($0) == Envelope(envelope)?.receiver } ?? 0
 }

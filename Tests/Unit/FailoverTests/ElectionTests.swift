@@ -2,6 +2,7 @@
 
 import Failover
 import NetworkTypes
+import Peers
 import ProtocolFixtures
 import Testing
 import VRRP

@@ -272,7 +272,7 @@ struct IsolationTests {
 
   @Test("A holder keeps the addresses if all members understand hellos, whatever unknown hosts claim")
   func keeps() throws {
-    var memory = TestNode.memory
+    var memory = MemberMemory()
     memory.isComplete = true
     var node = try resumed(memory)
     #expect(node.states == [.active])
@@ -288,7 +288,7 @@ struct IsolationTests {
     "If a member runs another VRRP implementation, or may do so, this node does not participate",
     arguments: [true, false])
   func leaves(isKnown: Bool) throws {
-    var memory = TestNode.memory
+    var memory = MemberMemory()
     memory.isComplete = isKnown
     if isKnown { memory.others = [primaryAddress(of: "low", .ipv4)] }
     let node = try resumed(memory)

@@ -2,6 +2,7 @@
 
 import Failover
 import NetworkTypes
+import Peers
 import ProtocolFixtures
 import VRRP
 
@@ -15,12 +16,12 @@ struct TestNode {
   var isHanging = false
 
   static let hardwareAddress = MACAddress(bytes: [2, 0, 0, 0, 0, 1])
-  static let memory = MemberMemory(privateKey: PrivateKey(bytes: Array(1...32))!)
+  static let key = ClusterKey(hexadecimal: String(repeating: "5a", count: 32))!
   static let own = [InterfaceAddress("10.0.0.2/24"), InterfaceAddress("fd00::2/64"), InterfaceAddress("fe80::2/64")]
 
   /// The node's own addresses are on both interfaces. A virtual router without an interface uses eth0.
-  init(_ configurations: [VirtualRouterConfiguration], memory: MemberMemory = Self.memory) {
-    node = Node(name: we, configurations: configurations, memory: memory, seed: 1 << 60)
+  init(_ configurations: [VirtualRouterConfiguration], memory: MemberMemory = MemberMemory()) {
+    node = Node(name: we, configurations: configurations, keys: ClusterKeys(Self.key), memory: memory, seed: 1 << 60)
     interfaces = [(1, "eth0"), (2, "eth1")].map { index, name in
       NetworkInterface(
         index: index, name: name, hardwareAddress: Self.hardwareAddress, isUp: true,

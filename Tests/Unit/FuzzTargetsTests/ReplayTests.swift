@@ -1,6 +1,7 @@
 // Runs each fuzz target with its seeds and kept inputs. `Tests/Tools/fuzz/run` generates new inputs.
 
 import FuzzTargets
+import Simulator
 import Testing
 
 // Serialized: a target blocks its thread, and the control server needs one too.
@@ -16,6 +17,17 @@ struct ReplayTests {
       } catch {
         Issue.record(error, "\(target.name): \(String(decoding: input, as: UTF8.self).debugDescription)")
       }
+    }
+  }
+
+  @Test("No changed message crashes a node, its summary, its history, or its metrics")
+  func changedMessages() throws {
+    var random = SplitMix64(seed: 1)
+    let seeds = EnvelopeTarget.seeds
+    for _ in 0..<400 {
+      var input = random.one(of: seeds)
+      for _ in 0...random.below(2) { input[random.below(input.count)] ^= 1 << random.below(8) }
+      try EnvelopeTarget.check(input)
     }
   }
 }

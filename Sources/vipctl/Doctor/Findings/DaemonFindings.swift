@@ -38,7 +38,7 @@ struct DaemonFindings: Sendable {
 
   /// Problems between two nodes, which both report.
   private static let mutual: [Problem.Kind] = [
-    .splitBrain, .oneWay, .addressConflict, .peerMismatch, .memberKey, .unheardNode,
+    .splitBrain, .oneWay, .addressConflict, .peerMismatch, .unheardNode,
   ]
 
   private func isElsewhere(_ problem: Problem) -> Bool { problem.node != nil && problem.node != status.node }
@@ -77,6 +77,9 @@ struct DaemonFindings: Sendable {
     case .silentNode, .stoppedNode, .plainVRRP:
       context.routers.contains(where: \.needsMajority)
         ? "if another node fails too, there may be no majority" : "it may not take over if the holder fails"
+    case .noKey, .wrongKey:
+      "the nodes cannot talk to each other, so moves are slower, and a broken standby goes unnoticed"
+    case .exposedSecret: "a user who has the key can move the addresses"
     case .label: "a service may lack an address that it has asked for"
     case .drainedNode: "it takes over only if no other node can"
     case .tracker: "a node with a failed health check takes over only if no healthy node can"
@@ -91,6 +94,8 @@ struct DaemonFindings: Sendable {
     case .tracker:
       context.configuration.trackers.first { $0.name.rawValue == problem.subject }.map(commands(toExamine:)) ?? []
     case .silentNode, .stoppedNode, .plainVRRP: [serviceCommand]
+    case .wrongKey: ["vipctl status --details"]
+    case .noKey, .exposedSecret: []
     case .label: ["docker service ls"]
     case .drainedNode: ["vipctl history"]
     case .severalHolders, .splitBrain: [Problem.showAdvertisements]

@@ -33,7 +33,7 @@ public struct Doctor: Sendable {
     var findings = [capabilities?.finding].compactMap(\.self)
     findings +=
       HostFindings.interfaces(of: context) + BondFindings(context: context).findings
-      + ScriptFindings(context: context).findings
+      + ScriptFindings(context: context).findings + SecretFindings(context: context).findings
     findings += await [HostFindings.keepalived(beside: context), HostFindings.stoppingClock(of: context)].compactMap(
       \.self)
     if let swarm { findings += SwarmFindings(facts: swarm, context: context).findings }

@@ -126,6 +126,7 @@ private func execute(
   // Programs inherit no variables from this process.
   let variables = [
     "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8",
+    "CREDENTIALS_DIRECTORY": TestbedKey.directory,
   ].merging(environment) { $1 }
   var words = ([program] + arguments).map { strdup($0) } + [nil]
   var settings = variables.map { strdup("\($0.key)=\($0.value)") } + [nil]

@@ -93,10 +93,11 @@ public final class TestbedNode: Sendable {
     return numbers.map { "p\(index)i\($0)g\(state.withLock { $0.generation })" }
   }
 
-  /// Creates the namespaces, with an empty `/run`. The interfaces are not connected yet.
+  /// Creates the namespaces, with only the key in `/run`. The interfaces are not connected yet.
   func powerOn() throws(TestbedError) {
     Files.remove(runDirectory)
     try Files.makeDirectory(runDirectory)
+    try writeKeys([TestbedKey.text])
     let namespaces = try Namespaces(hostName: name, runDirectory: runDirectory)
     state.withLock { state in
       state.namespaces = namespaces

@@ -4,35 +4,31 @@ import NetworkTypes
 import VRRP
 
 /// The other nodes of the cluster file, and the addresses at which this node talks to them.
-struct Roster: Sendable {
-  /// The digest of the cluster's name.
-  private(set) var cluster: UInt32 = 0
+package struct Roster: Sendable {
   private(set) var contacts: [Contact] = []
   /// This node's first address of each family.
   private(set) var ownAddresses: Set<IPAddress> = []
   private(set) var virtualAddresses: Set<IPAddress> = []
-  private(set) var signing: Signing?
-  /// The lowest TTL or hop limit that the file allows for a neighbor.
-  private(set) var minimumHopLimit: UInt8 = 255
 
   struct Contact: Sendable, Hashable {
     var node: String
     var address: IPAddress
     var ownAddress: IPAddress
+
+    func describes(_ member: Member) -> Bool {
+      member.isConfigured && self == Contact(node: member.node, address: member.address, ownAddress: member.ownAddress)
+    }
   }
 
-  /// Takes over a new file. A node that has left it keeps its keys, to tell the others so.
+  /// Takes over a new file. A node that has left it keeps its addresses, to tell the others so.
   ///
   /// - Parameter leaving: the virtual routers that the file no longer has, until they have released their addresses.
-  mutating func read(
+  package mutating func read(
     _ configurations: [VirtualRouterConfiguration], leaving: [VirtualRouterConfiguration], of name: String
   ) {
     let all = configurations + leaving
     contacts = []
-    guard let first = all.first else { return }
-    cluster = shortDigest(of: Array(first.cluster.utf8))
-    signing = first.signing
-    minimumHopLimit = all.map(\.minimumHopLimit).min() ?? 255
+    guard !all.isEmpty else { return }
     virtualAddresses = Set(all.flatMap(\.addresses).map(\.address.address))
     ownAddresses = Set(all.flatMap { $0.firstAddresses[name] ?? $0.families.map(\.localAddress) })
     for configuration in configurations {
@@ -61,7 +57,7 @@ extension Roster.Contact {
 }
 
 /// The interfaces on which envelopes travel.
-struct ChannelHost: Sendable {
+package struct ChannelHost: Sendable {
   private(set) var interfaces: [NetworkInterface] = []
   /// The interfaces for the virtual addresses, and the hardware address of each.
   private(set) var servedNetworks: [(interface: Int, source: MACAddress)] = []
@@ -69,7 +65,7 @@ struct ChannelHost: Sendable {
   init() {}
 
   /// - Parameter served: the indices of the interfaces for the virtual addresses.
-  init(_ interfaces: [NetworkInterface], served: [Int]) {
+  package init(_ interfaces: [NetworkInterface], served: [Int]) {
     self.interfaces = interfaces.filter { interface in interface.isUp && !interface.isLocalOnly }
     servedNetworks = self.interfaces.filter { served.contains($0.index) }.compactMap { interface in
       interface.hardwareAddress.map { source in (interface.index, source) }

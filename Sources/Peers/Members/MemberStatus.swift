@@ -1,38 +1,41 @@
-// The status that two nodes show each other for people. It never influences an election, so its records are not read here.
+// The status that two nodes show each other for people. It never influences an election, so it is not decoded here.
 //
 // A status may need many envelopes, and rarely changes. So each hello names the digest of the status that its sender has, and the other
 // node sends its own only while that differs.
 
 import NetworkTypes
-import VRRP
 
 package struct MemberStatus: Sendable {
   /// The member's latest complete status; empty if none has arrived.
-  package private(set) var records: [Record] = []
-  /// That of ``records``; 0 if none has arrived.
+  package private(set) var encoded: [UInt8] = []
+  /// That of ``encoded``; 0 if none has arrived.
   package private(set) var digest: UInt64 = 0
   /// The digest of this node's status that the member has.
   var known: UInt64 = 0
   /// The parts of a newer status, by their index.
-  private var parts: [UInt8: StatusPart] = [:]
+  private var parts: [Int: StatusPart] = [:]
   private var sent: (digest: UInt64, time: Instant)?
 
-  /// - Returns: Whether the part has completed a new status.
-  mutating func add(_ part: StatusPart) -> Bool {
-    guard part.digest != digest else { return false }
+  /// - Returns: Whether the parts have completed a new status.
+  mutating func add(_ parts: [StatusPart]) -> Bool {
+    let digestBefore = digest
+    for part in parts where part.digest != digest { add(part) }
+    return digest != digestBefore
+  }
+
+  private mutating func add(_ part: StatusPart) {
     if let other = parts.values.first, other.digest != part.digest || other.count != part.count { parts = [:] }
     parts[part.index] = part
-    guard parts.count == Int(part.count) else { return false }
-    records = [Record](reading: (0..<part.count).flatMap { index in parts[index]?.bytes ?? [] }[...])
+    guard parts.count == part.count else { return }
+    encoded = (0..<part.count).flatMap { index in parts[index]?.bytes ?? [] }
     digest = part.digest
     parts = [:]
-    return true
   }
 
   /// The parts of this node's status to send with a hello now: all if the member lacks them, but not twice within a hello's interval.
   mutating func takeDue(of own: [StatusPart], at now: Instant) -> [StatusPart] {
     guard let wanted = own.first?.digest, wanted != known else { return [] }
-    if let sent, sent.digest == wanted, now - sent.time < Timing.helloInterval - Timing.earliness {
+    if let sent, sent.digest == wanted, now - sent.time < PeerTiming.helloInterval - PeerTiming.earliness {
       return []
     }
     sent = (wanted, now)

@@ -1,0 +1,21 @@
+// How much a cluster file depends on the cluster key, without which the nodes cannot talk to each other.
+
+extension ClusterConfiguration {
+  public enum KeyNeed: Sendable, Hashable {
+    /// There is no other node.
+    case none
+    /// Plain VRRP is safe, but the nodes know nothing of each other's health.
+    case recommended
+    /// - Parameter setting: what is not safe with plain VRRP: `'units' of database`.
+    case required(setting: String)
+  }
+
+  public var keyNeed: KeyNeed {
+    guard nodes.count > 1 else { return .none }
+    for router in virtualRouters {
+      if router.needsMajority { return .required(setting: "'when_cut_off: release' of \(router.name)") }
+      if !router.units.isEmpty { return .required(setting: "'units' of \(router.name)") }
+    }
+    return .recommended
+  }
+}

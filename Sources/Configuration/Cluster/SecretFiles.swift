@@ -1,0 +1,23 @@
+// The secrets that a cluster file refers to, but does not contain.
+
+extension ClusterConfiguration {
+  /// The paths of the tokens for requests.
+  ///
+  /// - Parameter credentials: the directory with the credentials.
+  public func tokenFiles(credentials: String) -> [String] {
+    virtualRouters.flatMap(\.notify).compactMap(\.request?.secret).map { secret in
+      switch secret {
+      case .file(let path): path
+      case .credential(let name): "\(credentials)/\(name)"
+      }
+    }
+  }
+
+  /// The paths of the tokens, the signing keys, and the passwords.
+  public func secretFiles(credentials: String) -> [String] {
+    var paths = tokenFiles(credentials: credentials) + (signing?.files ?? [])
+    for case (_, .credential(let name)) in signing?.sources ?? [:] { paths.append("\(credentials)/\(name)") }
+    for case .credential(let name)? in virtualRouters.map(\.password) { paths.append("\(credentials)/\(name)") }
+    return paths
+  }
+}

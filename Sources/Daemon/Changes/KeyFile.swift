@@ -1,0 +1,104 @@
+// Reads the cluster key, at the start and at each reload.
+
+import Configuration
+import ControlAPI
+import Glibc
+import HostTools
+import Peers
+import Synchronization
+import TextOutput
+
+final class KeyFile: Sendable {
+  /// The first one that exists counts.
+  private let paths: [String]
+  /// The file of the last reading. If vipd was started as root, it may not be allowed to open that file again.
+  private let kept = Mutex<(path: String, descriptor: CInt)?>(nil)
+
+  struct Reading: Sendable {
+    /// Nil if there is no key file.
+    var keys: ClusterKeys?
+    /// For the log and the status.
+    var problem: Problem?
+  }
+
+  init(paths: [String] = KeyLocation.paths) { self.paths = paths }
+
+  deinit {
+    if let file = kept.withLock({ $0 }) { close(file.descriptor) }
+  }
+
+  /// May block.
+  ///
+  /// - Throws: If the file is not usable, or if there is none although the cluster file needs it.
+  func read(for need: ClusterConfiguration.KeyNeed) throws(ControlFailure) -> Reading {
+    for path in paths {
+      guard let (bytes, status) = try content(of: path) else { continue }
+      return Reading(keys: try Self.keys(in: bytes, at: path), problem: Self.exposure(of: status, at: path))
+    }
+    switch need {
+    case .none:
+      return Reading()
+    case .recommended:
+      let text = "there is no cluster key, so this node uses plain VRRP, and knows nothing of the other nodes' health"
+      return Reading(problem: Problem(.noKey, text, advice: KeyLocation.advice))
+    case .required(let setting):
+      throw ControlFailure("there is no cluster key, and \(setting) is not safe without it (\(KeyLocation.advice))")
+    }
+  }
+
+  /// Nil if there is no such file.
+  private func content(of path: String) throws(ControlFailure) -> (bytes: [UInt8], status: stat)? {
+    try kept.withLock { kept throws(ControlFailure) in
+      if let descriptor = SmallFile.openRegular(path) {
+        if let old = kept { close(old.descriptor) }
+        kept = (path, descriptor)
+      } else {
+        let code = errno
+        let isKept = kept?.path == path && code == EACCES
+        guard isKept || !Self.isAbsent(path, code) else { return nil }
+        guard isKept else { throw Self.unreadable(path, code) }
+      }
+      var status = stat()
+      guard let file = kept?.descriptor, fstat(file, &status) == 0, let bytes = SmallFile.head(of: file) else {
+        throw Self.unreadable(path, errno)
+      }
+      var present = stat()
+      let isReplaced = stat(path, &present) == 0 ? present.st_ino != status.st_ino : status.st_nlink == 0
+      guard !isReplaced else { throw Self.unreadable(path, EACCES) }
+      return (bytes, status)
+    }
+  }
+
+  /// A link that leads nowhere is a mistake, and not the absence of a key.
+  private static func isAbsent(_ path: String, _ code: CInt) -> Bool {
+    var link = stat()
+    return code == ENOENT && lstat(path, &link) != 0
+  }
+
+  private static func unreadable(_ path: String, _ code: CInt) -> ControlFailure {
+    let fix = code == EACCES ? KeyLocation.repair(path) : "it must be a regular file"
+    return ControlFailure("\(path): cannot read the cluster key: \(systemError(code)) (\(fix))")
+  }
+
+  private static func keys(in bytes: [UInt8], at path: String) throws(ControlFailure) -> ClusterKeys {
+    guard ClusterKeys.areSupported else {
+      throw ControlFailure(
+        "\(path): this host's OpenSSL lacks AES-SIV, as in FIPS mode (remove the key to use plain VRRP)")
+    }
+    do throws(ClusterKeys.InvalidText) {
+      return try ClusterKeys(text: String(decoding: bytes, as: UTF8.self))
+    } catch {
+      throw ControlFailure("\(path): \(error) (copy it from another node; `openssl rand -hex 32` makes a new key)")
+    }
+  }
+
+  /// A credential is protected by its directory. The group vipd has the check scripts, and people who read the status.
+  private static func exposure(of status: stat, at path: String) -> Problem? {
+    let isOpenToGroup = status.st_mode & S_IRWXG != 0 && status.st_gid != 0
+    let isOpenToAll = status.st_mode & S_IRWXO != 0
+    guard path == KeyLocation.standardPath, isOpenToGroup || isOpenToAll else { return nil }
+    return Problem(
+      .exposedSecret, subject: path, "other users can read the cluster key, and so can speak for any node",
+      advice: KeyLocation.repair(path) + ", and `vipctl reload`")
+  }
+}

@@ -1,0 +1,83 @@
+// The encrypted wrapper of all messages between vipd nodes. Channel.md is its reference.
+//
+//     mark (4 bytes), lane (1), reserved (1), length (2), ticket (4), sender (16), receiver (16)
+//     tag (16)
+//     encrypted: a message of peers.proto
+//
+// The cipher is AES-SIV (RFC 5297), which needs no nonce. A counter would repeat itself in a virtual machine that is
+// set back to a snapshot.
+
+import CLibssl
+import NetworkTypes
+
+/// An envelope whose header was read. Any host can have sent it, until ``open(with:)`` succeeds.
+package struct Envelope: Sendable {
+  /// That of the key with which it claims to be sealed.
+  package let mark: UInt32
+  /// The first addresses of both nodes in the cluster file.
+  package let sender: IPAddress
+  package let receiver: IPAddress
+  private let bytes: [UInt8]
+
+  private static let lengthField = 6..<8
+  private static let senderField = 12..<28
+  private static let receiverField = 28..<44
+  private static let headerSize = 44
+  private static let tagSize = 16
+  private static let overhead = headerSize + tagSize
+  /// The most bytes of content. The envelope then fits a UDP datagram on every IPv6 link. RFC 8200 §5
+  static let capacity = 1280 - 40 - 8 - overhead
+
+  /// The bytes of an envelope to the key's receiver.
+  ///
+  /// - Parameter content: not empty.
+  package static func seal(_ content: [UInt8], from sender: IPAddress, with key: EnvelopeKey, ticket: UInt32 = 0)
+    -> [UInt8]
+  {
+    var bytes = bigEndianBytes(of: key.mark)
+    bytes += [key.lane.rawValue, 0]
+    bytes += bigEndianBytes(of: UInt16(overhead + content.count))
+    bytes += bigEndianBytes(of: ticket)
+    bytes += sender.mappedBytes
+    bytes += key.receiver.mappedBytes
+    bytes += [UInt8](repeating: 0, count: tagSize)
+    bytes += content
+    let isSealed = vipd_aes_siv(true, key.cipherKey, &bytes, CInt(headerSize), CInt(overhead + content.count))
+    precondition(isSealed, "vipd takes no key unless AES-SIV is available")
+    return bytes
+  }
+
+  /// Nil unless the bytes begin with a whole envelope. A network card may have appended more.
+  package init?(_ received: [UInt8]) {
+    guard received.count > Self.overhead else { return nil }
+    let length = Int(UInt16(bigEndianBytes: received[Self.lengthField]))
+    guard length > Self.overhead, length <= received.count else { return nil }
+    mark = UInt32(bigEndianBytes: received.prefix(4))
+    sender = IPAddress(mappedBytes: received[Self.senderField])
+    receiver = IPAddress(mappedBytes: received[Self.receiverField])
+    bytes = Array(received[..<length])
+  }
+
+  /// The content; nil unless the envelope was sealed with this key, and has not been changed since.
+  package func open(with key: EnvelopeKey) -> [UInt8]? {
+    guard mark == key.mark, receiver == key.receiver else { return nil }
+    var opened = bytes
+    guard vipd_aes_siv(false, key.cipherKey, &opened, CInt(Self.headerSize), CInt(bytes.count)) else { return nil }
+    return Array(opened[Self.overhead...])
+  }
+}
+
+extension IPAddress {
+  /// 16 bytes, with IPv4 mapped into IPv6. RFC 4291 §2.5.5.2
+  var mappedBytes: [UInt8] { family == .ipv4 ? Self.mappedPrefix + bytes : bytes }
+
+  fileprivate init(mappedBytes bytes: ArraySlice<UInt8>) {
+    if bytes.starts(with: Self.mappedPrefix) {
+      self = .v4(IPv4Address(rawValue: UInt32(bigEndianBytes: bytes.suffix(4))))
+    } else {
+      self = .v6(IPv6Address(rawValue: UInt128(bigEndianBytes: bytes)))
+    }
+  }
+
+  private static let mappedPrefix: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]
+}

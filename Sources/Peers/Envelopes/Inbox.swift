@@ -1,0 +1,73 @@
+// Opens the envelopes that arrive in the lane for states, and tells the kernel which ones are worth passing.
+
+import NetworkTypes
+
+struct Inbox: Sendable {
+  /// The number of envelopes that no key has opened.
+  private(set) var rejected = 0
+  /// One for each cluster key and each of this node's first addresses.
+  private var keys: [EnvelopeKey] = []
+  /// A few envelopes with unknown marks pass the kernel, so that the status can name a member with another key.
+  private var unknownMarks = FloodGuard()
+  private var knownMarks = FloodGuard()
+  private(set) var isFilterStale = false
+
+  /// The seconds around the present one whose tickets pass. A sender knows this host's clock to within a second, and a
+  /// filter stays for up to two.
+  private static let ticketWindow = -2...4
+
+  enum Verdict {
+    /// Some host with this key has sealed it, at some time.
+    case authentic(Envelope, PeerMessage, ClusterKey)
+    /// It claims a key that this node does not have.
+    case unknownKey(Envelope)
+    case invalid
+  }
+
+  mutating func use(_ clusterKeys: ClusterKeys?, ownAddresses: Set<IPAddress>) {
+    keys = (clusterKeys?.all ?? []).flatMap { key in ownAddresses.map { EnvelopeKey(key, forStatesTo: $0) } }
+  }
+
+  mutating func open(_ received: ReceivedEnvelope, at now: Instant) -> Verdict {
+    let envelope = Envelope(received.bytes)
+    guard let key = keys.first(where: { $0.mark == received.mark }) else {
+      rejected += 1
+      if unknownMarks.count(received, at: now) { isFilterStale = true }
+      return envelope.map(Verdict.unknownKey) ?? .invalid
+    }
+    guard let envelope, let content = envelope.open(with: key), let message = PeerMessage(decoding: content) else {
+      rejected += 1
+      countUseless(received, at: now)
+      return .invalid
+    }
+    return .authentic(envelope, message, key.clusterKey)
+  }
+
+  /// Counts an envelope with a known mark that has brought nothing new, such as a replayed one.
+  mutating func countUseless(_ received: ReceivedEnvelope, at now: Instant) {
+    if knownMarks.count(received, at: now) { isFilterStale = true }
+  }
+
+  mutating func expireFloods(at now: Instant) {
+    if unknownMarks.expire(at: now) { isFilterStale = true }
+    if knownMarks.expire(at: now) { isFilterStale = true }
+  }
+
+  /// - Parameters:
+  ///   - interfaces: those with this node's first addresses.
+  ///   - wallClock: in seconds since 1970.
+  mutating func makeFilter(interfaces: [Int], wallClock: Int) -> EnvelopeFilter {
+    isFilterStale = false
+    var filter = EnvelopeFilter(marks: keys.map(\.mark).sorted())
+    guard !keys.isEmpty else { return filter }
+    let ownPaths = interfaces.flatMap { index in
+      EnvelopeCarrier.allCases.map { EnvelopePath($0, interfaceIndex: index) }
+    }
+    filter.openPaths = Set(ownPaths).subtracting(unknownMarks.floods.keys)
+    filter.requiredTickets = knownMarks.floods.mapValues { flood in
+      let present = keys.flatMap { key in Self.ticketWindow.map { key.ticket(at: wallClock + $0) } }
+      return Set(present).subtracting(flood.abusedTickets)
+    }
+    return filter
+  }
+}

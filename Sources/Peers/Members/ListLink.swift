@@ -1,0 +1,41 @@
+// The way to one member in the lane for connections. It is a plain value, because that lane has a thread of its own.
+
+import NetworkTypes
+
+package struct ListLink: Sendable, Hashable {
+  package let node: String
+  package let ownAddress: IPAddress
+  package let interfaceIndex: Int
+  private let path: OutgoingEnvelope.Path
+  private let sealingKey: EnvelopeKey
+  private let openingKeys: [EnvelopeKey]
+
+  package init(
+    node: String, ownAddress: IPAddress, interfaceIndex: Int, path: OutgoingEnvelope.Path, sealingKey: EnvelopeKey,
+    openingKeys: [EnvelopeKey]
+  ) {
+    self.node = node
+    self.ownAddress = ownAddress
+    self.interfaceIndex = interfaceIndex
+    self.path = path
+    self.sealingKey = sealingKey
+    self.openingKeys = openingKeys
+  }
+
+  /// The member's first address.
+  package var address: IPAddress { sealingKey.receiver }
+
+  /// What the kernel's filter must pass.
+  package var marks: [UInt32] { openingKeys.map(\.mark) }
+
+  package func seal(_ message: ListMessage) -> OutgoingEnvelope {
+    let bytes = Envelope.seal(message.encoded, from: ownAddress, with: sealingKey)
+    return OutgoingEnvelope(bytes, path, interfaceIndex: interfaceIndex)
+  }
+
+  /// Nil unless the envelope is from this member.
+  package func open(_ envelope: Envelope) -> ListMessage? {
+    guard envelope.sender == address, let content = openingKeys.compactMap(envelope.open).first else { return nil }
+    return ListMessage(decoding: content)
+  }
+}

@@ -1,0 +1,146 @@
+// What this node knows about another one: how to reach it, whether it is alive, and what it has said. ``Members`` has
+// all of them.
+
+import NetworkTypes
+
+/// Another node that the cluster file names. Or a host with the cluster key whose own file names this node: it gets
+/// answers, but what it says does not count.
+package struct Member: Sendable {
+  /// Its name in the file, or its address if the file does not name it.
+  package let node: String
+  /// Its first address in the file, and this node's.
+  package let address: IPAddress
+  package let ownAddress: IPAddress
+  /// Whether the file names it.
+  package private(set) var isConfigured: Bool
+  /// When the file stopped naming it; nil if it still does, or never did.
+  package private(set) var removed: Instant?
+  /// When this node learned of it.
+  package let appeared: Instant
+  /// Whether this node has ever talked to a vipd at its address. Otherwise it may run another VRRP implementation.
+  package internal(set) var runsVipd = false
+
+  // MARK: The channel
+
+  /// For the envelopes to it; nil while this node has no cluster key.
+  var sealingKey: EnvelopeKey?
+  var clock = MemberClock()
+  package internal(set) var paths = MemberPaths()
+  package internal(set) var status = MemberStatus()
+  /// Its last authentic envelope.
+  var lastEnvelope: (bytes: [UInt8], stamp: PeerMessage.Stamp)?
+  /// When this node sent the latest hello that the member has received.
+  package internal(set) var received: Instant?
+  /// When this node last answered one of its hellos.
+  var replied: Instant?
+  /// When its kernel last answered for its address, and when this node last asked.
+  package internal(set) var answered: Instant?
+  var probed: Instant?
+
+  // MARK: Its key, for people
+
+  /// The key of its latest hello.
+  var clusterKey: ClusterKey?
+  /// When an envelope in its name last had a key that this node lacks. Any host can send one.
+  var usedUnknownKey: Instant?
+  /// When it last said that it lacks this node's key.
+  var lackedOwnKey: Instant?
+
+  // MARK: What it says
+
+  /// By how many seconds its wall clock is ahead of this host's.
+  package private(set) var clockOffset = 0
+  /// What its wall clock showed when this host booted, as time since 1970. Setting this host's clock does not change that.
+  private(set) var clockAtOwnBoot: Duration?
+  /// Whether it was removed, and its hellos show that it has left all virtual routers.
+  package private(set) var hasLeft = false
+  package private(set) var linkLocal: IPAddress?
+  package private(set) var networks: [Hello.Network] = []
+  /// The ID of the key with which it signs advertisements; nil if it does not.
+  package private(set) var signingKey: UInt8?
+
+  /// - Parameter node: nil if the file does not name it.
+  init(node: String?, address: IPAddress, ownAddress: IPAddress, at now: Instant) {
+    self.node = node ?? address.description
+    self.address = address
+    self.ownAddress = ownAddress
+    isConfigured = node != nil
+    appeared = now
+  }
+
+  /// When it made its latest hello; nil if none has arrived.
+  package var heard: Instant? { clock.date }
+
+  /// Whether what it has said still counts. The election, the status, and the commands all use this answer.
+  package func isAlive(at now: Instant) -> Bool { heard.isWithinPeerTimeout(of: now) }
+
+  package func hasSpoken(since begin: Instant) -> Bool {
+    guard let heard else { return false }
+    return heard > begin
+  }
+
+  /// The interface with this node's first address; nil if it is missing or has no link.
+  package var interfaceIndex: Int? { paths.interfaceIndex }
+
+  /// That of the cluster key with which it seals; nil before the first contact.
+  package var fingerprint: String? { clusterKey?.fingerprint }
+
+  /// The carriers by which its envelopes arrive on the network of the first addresses.
+  package func carriers(at now: Instant) -> [EnvelopeCarrier] {
+    EnvelopeCarrier.allCases.filter(paths.incoming(at: now).contains)
+  }
+
+  /// Whether what it says about virtual routers counts. A node that was removed from the file holds the addresses until
+  /// it has read the file too. The others wait for that, but not for long.
+  package func counts(at now: Instant) -> Bool {
+    guard let removed else { return isConfigured }
+    return now - removed < PeerTiming.maxRollout
+  }
+
+  /// Whether one of the two nodes lacks the key with which the other one seals. For people only: an attacker can make a
+  /// dead member look like this.
+  package func hasKeyMismatch(at now: Instant) -> Bool {
+    let lacksOwnKey = lackedOwnKey.isWithinPeerTimeout(of: now) && !received.isWithinPeerTimeout(of: now)
+    return lacksOwnKey || usesUnknownKey(at: now)
+  }
+
+  func usesUnknownKey(at now: Instant) -> Bool { usedUnknownKey.isWithinPeerTimeout(of: now) && !isAlive(at: now) }
+
+  /// Whether its hellos arrive, but show that it receives none. It looks ready, and would miss a request to take over.
+  package func isDeaf(at now: Instant) -> Bool {
+    guard isAlive(at: now), let heard, let received else { return false }
+    return heard - received > PeerTiming.gracePeriod
+  }
+
+  /// Takes what its latest hello says about itself.
+  ///
+  /// - Parameter wallClock: this host's when the hello was made, in seconds since 1970.
+  mutating func update(from hello: Hello, made: Instant, wallClock: Int) {
+    runsVipd = true
+    clockOffset = Int(hello.clock) - wallClock
+    clockAtOwnBoot = .seconds(hello.clock) - made.sinceBoot
+    hasLeft = removed != nil && hello.routers.allSatisfy { $0.fitness.priority == 0 }
+    linkLocal = hello.linkLocal
+    signingKey = hello.signingKey
+    paths.outgoing = hello.carriers
+    status.known = hello.knownStatus
+    if isConfigured { networks = hello.networks }
+  }
+
+  /// After the file has stopped naming it.
+  func asUnknownHost(at now: Instant) -> Member {
+    var unknownHost = self
+    if isConfigured { unknownHost.removed = now }
+    unknownHost.isConfigured = false
+    unknownHost.networks = []
+    return unknownHost
+  }
+}
+
+extension Instant? {
+  /// False if there is no such time.
+  package func isWithinPeerTimeout(of now: Instant) -> Bool {
+    guard let self else { return false }
+    return now - self < PeerTiming.peerTimeout
+  }
+}

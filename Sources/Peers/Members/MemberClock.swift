@@ -1,0 +1,73 @@
+// Tells when a member made a message, by this node's clock. The nodes' wall clocks play no part.
+//
+// A message echoes a stamp of this node, so it was made after that one. If the member no longer receives this node, the
+// time since its previous message tells the rest. So a message that an attacker replays, or that has waited in a queue,
+// counts from its true time.
+
+import NetworkTypes
+
+/// Makes this node's stamps, and recognizes them in echoes.
+struct OwnClock: Sendable {
+  private var last: PeerMessage.Stamp
+
+  /// - Parameter incarnation: random.
+  init(incarnation: UInt64) { last = PeerMessage.Stamp(incarnation: incarnation, microseconds: 0) }
+
+  var incarnation: UInt64 { last.incarnation }
+
+  mutating func nextStamp(at now: Instant) -> PeerMessage.Stamp {
+    // Rounded up, so that the answer to a message never seems to be older than the message.
+    let microseconds = UInt64(clamping: (now.sinceBoot.attoseconds + 999_999_999_999) / 1_000_000_000_000)
+    last.microseconds = max(last.microseconds + 1, microseconds)
+    return last
+  }
+
+  /// When this clock made a stamp; nil if it did not.
+  func instant(of stamp: PeerMessage.Stamp, at now: Instant) -> Instant? {
+    guard stamp.incarnation == incarnation, stamp.microseconds <= last.microseconds else { return nil }
+    return min(now, Instant(sinceBoot: .microseconds(stamp.microseconds)))
+  }
+}
+
+struct MemberClock: Sendable {
+  /// The member's latest message, when it was made, and when it arrived.
+  private var latest: (stamp: PeerMessage.Stamp, date: Instant, arrival: Instant)?
+
+  /// When the member made its latest message, or somewhat earlier; nil if there was none.
+  var date: Instant? { latest?.date }
+
+  /// That of the member's latest message.
+  var incarnation: UInt64? { latest?.stamp.incarnation }
+
+  /// What this node's messages echo.
+  func echo(at now: Instant) -> PeerMessage.Echo? {
+    latest.map { latest in PeerMessage.Echo(latest.stamp, delay: now - latest.arrival) }
+  }
+
+  /// Takes an authentic message as the member's latest one, if it is.
+  ///
+  /// - Parameters:
+  ///   - echoed: when this node made the stamp that the message echoes; nil if it echoes none of this incarnation.
+  ///   - delay: how long the member had that stamp.
+  /// - Returns: When the message was made; nil if it may be older than the latest one.
+  mutating func advance(to stamp: PeerMessage.Stamp, echoed: Instant?, delay: Duration, at now: Instant) -> Instant? {
+    let byEcho = echoed.map { echoed in echoed + min(delay, now - echoed) }
+    let date: Instant
+    if let latest, stamp.incarnation == latest.stamp.incarnation, stamp.microseconds > latest.stamp.microseconds {
+      let byClock = latest.date + min(.microseconds(stamp.microseconds - latest.stamp.microseconds), now - latest.date)
+      date = max(byClock, byEcho ?? byClock)
+    } else if let echoed, let byEcho, isAfterLatest(echoed) {
+      // The first contact, a new incarnation, or a virtual machine that was set back to a snapshot.
+      date = byEcho
+    } else {
+      return nil
+    }
+    latest = (stamp, date, now)
+    return date
+  }
+
+  private func isAfterLatest(_ time: Instant) -> Bool {
+    guard let latest else { return true }
+    return time > latest.date
+  }
+}

@@ -1,0 +1,60 @@
+// Where a member's envelopes arrive, and where this node's frames to it go.
+
+import NetworkTypes
+
+package struct MemberPaths: Sendable {
+  /// The interface with this node's first address; nil if it is missing or has no link.
+  private(set) var interfaceIndex: Int?
+  /// The member's hardware address on that network.
+  var hardwareAddress: MACAddress?
+  /// The carriers by which it receives this node there, as its latest hello says.
+  var outgoing: Set<EnvelopeCarrier> = []
+  private var arrivals: [EnvelopePath: Arrival] = [:]
+
+  private struct Arrival {
+    var stamp: PeerMessage.Stamp
+    var origin: ReceivedEnvelope.Origin
+    var time: Instant
+  }
+
+  /// Also forgets the interfaces that this host no longer has.
+  mutating func use(_ interfaceIndex: Int?, among interfaces: [NetworkInterface]) {
+    self.interfaceIndex = interfaceIndex
+    arrivals = arrivals.filter { path, _ in interfaces.contains { $0.index == path.interfaceIndex } }
+  }
+
+  /// Records an authentic envelope of the member's present incarnation. Any host can replay one, so only the first copy
+  /// on each path counts.
+  ///
+  /// - Returns: Whether it was the first copy.
+  mutating func record(_ stamp: PeerMessage.Stamp, in received: ReceivedEnvelope, at now: Instant) -> Bool {
+    if let known = arrivals[received.path]?.stamp, known.incarnation == stamp.incarnation {
+      guard stamp.microseconds > known.microseconds else { return false }
+    }
+    arrivals[received.path] = Arrival(stamp: stamp, origin: received.origin, time: now)
+    return true
+  }
+
+  /// The carriers by which the member's envelopes arrive on the network of the first addresses.
+  func incoming(at now: Instant) -> Set<EnvelopeCarrier> {
+    Set(EnvelopeCarrier.allCases.filter { carrier in arrival(by: carrier).isWithinPeerTimeout(of: now) })
+  }
+
+  /// The member's hardware address on a network, as its frames show it.
+  package func hardwareAddress(on interface: Int) -> MACAddress? {
+    if interface == interfaceIndex { return hardwareAddress }
+    guard case .ethernet(let source)? = arrivals[EnvelopePath(.ethernet, interfaceIndex: interface)]?.origin else {
+      return nil
+    }
+    return source
+  }
+
+  /// Whether the member's host has this hardware address, on any network.
+  package func has(_ hardware: MACAddress) -> Bool {
+    hardwareAddress == hardware || arrivals.values.contains { arrival in arrival.origin == .ethernet(hardware) }
+  }
+
+  private func arrival(by carrier: EnvelopeCarrier) -> Instant? {
+    interfaceIndex.flatMap { index in arrivals[EnvelopePath(carrier, interfaceIndex: index)]?.time }
+  }
+}

@@ -1,0 +1,416 @@
+// The one type that knows the members: who they are, and how envelopes reach them. It seals all that this node sends to
+// them, and decides what to believe of what arrives:
+//
+// 1. An envelope counts only if a cluster key opens it. Its source address and its carrier prove nothing.
+// 2. A hello counts only if it is provably its sender's latest one. ``MemberClock`` has that proof.
+//
+// Without a cluster key, nothing is sent or opened, and each member looks like any other VRRP router.
+
+import NetworkTypes
+import TextOutput
+
+package struct Members: Sendable {
+  package private(set) var keys: ClusterKeys?
+  package private(set) var roster = Roster()
+  /// When this node asked the first question that no member has answered.
+  package private(set) var unansweredSince: Instant?
+  /// When the host booted, as time since 1970 by its present clock.
+  package var bootTime = Duration.zero
+
+  /// Those that the file names come first.
+  private var all: [Member] = []
+  private var host = ChannelHost()
+  private var clock: OwnClock
+  private var inbox = Inbox()
+  /// This node's own status.
+  private var status: [StatusPart] = []
+  private var changes = Changes()
+
+  /// What has changed since the last ``takeChanges(at:)``.
+  package struct Changes: Sendable {
+    /// Keys, interfaces, or paths: what the sockets, the state file, and the lane for connections depend on.
+    package var isChannelNew = false
+    /// Whether a member has appeared, or has sent another status.
+    package var isStatusNew = false
+    /// Nil if the kernel's filter can stay.
+    package var filter: EnvelopeFilter?
+  }
+
+  /// Hosts whose file names this node, although this node's file does not name them yet, or no longer.
+  private static let maxUnknownHosts = 8
+
+  /// - Parameter incarnation: random, and new at each start of vipd.
+  package init(keys: ClusterKeys?, incarnation: UInt64) {
+    self.keys = keys
+    clock = OwnClock(incarnation: incarnation)
+  }
+
+  /// The number of envelopes that no key has opened.
+  package var rejected: Int { inbox.rejected }
+
+  package var hasChanges: Bool { changes.isChannelNew || changes.isStatusNew || inbox.isFilterStale }
+
+  package mutating func takeChanges(at now: Instant) -> Changes {
+    if changes.isChannelNew || inbox.isFilterStale {
+      let interfaces = all.compactMap(\.interfaceIndex)
+      changes.filter = inbox.makeFilter(interfaces: interfaces, wallClock: wallClock(at: now))
+    }
+    return exchange(&changes, with: Changes())
+  }
+
+  /// In seconds since 1970.
+  private func wallClock(at time: Instant) -> Int { Int((bootTime + time.sinceBoot).components.seconds) }
+}
+
+extension Members: RandomAccessCollection {
+  package var startIndex: Int { 0 }
+  package var endIndex: Int { all.count }
+
+  package subscript(index: Int) -> Member { _read { yield all[index] } }
+}
+
+// MARK: - Who the members are
+
+extension Members {
+  /// Follows a change of the file or of the host's interfaces.
+  ///
+  /// - Parameter knownVipds: the first addresses at which an earlier vipd has met a vipd.
+  package mutating func update(to roster: Roster, on host: ChannelHost, knownVipds: Set<IPAddress>, at now: Instant) {
+    self.roster = roster
+    self.host = host
+    let configured = roster.contacts.map { contact in
+      if let known = all.first(where: contact.describes) { return known }
+      var member = Member(node: contact.node, address: contact.address, ownAddress: contact.ownAddress, at: now)
+      member.runsVipd = knownVipds.contains(contact.address)
+      return member
+    }
+    // A node that was removed from the file may not know it yet.
+    let others = all.filter { member in !configured.contains { $0.address == member.address } }
+    all = configured + others.suffix(Self.maxUnknownHosts).map { member in member.asUnknownHost(at: now) }
+    connectAll()
+  }
+
+  package mutating func use(_ keys: ClusterKeys?) {
+    self.keys = keys
+    connectAll()
+  }
+
+  /// Forgets unknown hosts that have fallen silent, and ends floods. Needed at least once a second.
+  package mutating func expire(at now: Instant) {
+    let countBefore = all.count
+    all.removeAll { member in
+      let lastSign = member.heard ?? member.removed ?? member.appeared
+      return !member.isConfigured && now - lastSign > PeerTiming.maxRollout
+    }
+    inbox.expireFloods(at: now)
+    // The lists of a removed member end by time.
+    if all.count != countBefore || all.contains(where: { $0.removed != nil }) { changes.isChannelNew = true }
+  }
+
+  /// Gives each member its key and its interface.
+  private mutating func connectAll() {
+    inbox.use(keys, ownAddresses: roster.ownAddresses.union(all.map(\.ownAddress)))
+    for index in all.indices {
+      let member = all[index]
+      all[index].sealingKey = keys.map { keys in EnvelopeKey(keys.sealing, forStatesTo: member.address) }
+      all[index].paths.use(host.interface(with: member.ownAddress)?.index, among: host.interfaces)
+      if keys == nil { all[index].runsVipd = false }
+    }
+    changes.isChannelNew = true
+  }
+
+  private func sender(of envelope: Envelope) -> Int? {
+    all.firstIndex { $0.address == envelope.sender && $0.ownAddress == envelope.receiver }
+  }
+
+  /// Makes an entry for a neighbor that has the key, so that it learns who the holder is while a new file is rolled out.
+  private mutating func addUnknownHost(from envelope: Envelope, at now: Instant) -> Int? {
+    guard host.isNeighbor(envelope.sender, of: envelope.receiver),
+      !roster.virtualAddresses.contains(envelope.sender),
+      !all.contains(where: { $0.address == envelope.sender }),
+      all.count(where: { !$0.isConfigured }) < Self.maxUnknownHosts
+    else { return nil }
+    all.append(Member(node: nil, address: envelope.sender, ownAddress: envelope.receiver, at: now))
+    connectAll()
+    return all.count - 1
+  }
+}
+
+// MARK: - Receiving
+
+/// What an authentic envelope means for the node.
+package struct Delivery: Sendable {
+  /// The index of its sender.
+  package let member: Int
+  package let content: Content
+
+  package enum Content: Sendable {
+    /// The member's latest hello, and when it was made.
+    case hello(Hello, made: Instant, hasOtherNetworks: Bool)
+    /// A question that may be old: one of the two nodes has started again, or it is replayed. The answer echoes this
+    /// stamp, and the member's answer to that proves that it is alive.
+    case unprovenQuestion(PeerMessage.Stamp)
+    /// `Majority` has its own proof that a ballot is the latest one.
+    case ballot(RouterBallot)
+    case outdated
+  }
+}
+
+extension Members {
+  /// - Returns: Nil if the envelope needs no reaction.
+  package mutating func receive(_ received: ReceivedEnvelope, at now: Instant) -> Delivery? {
+    // Most envelopes are the other carrier's copy of the one before.
+    for index in all.indices {
+      guard let last = all[index].lastEnvelope, last.bytes == received.bytes else { continue }
+      recordPath(of: received, last.stamp, from: index, at: now)
+      return nil
+    }
+    switch inbox.open(received, at: now) {
+    case .invalid:
+      return nil
+    case .unknownKey(let envelope):
+      if let index = sender(of: envelope) { all[index].usedUnknownKey = now }
+      return nil
+    case .authentic(let envelope, let message, let key):
+      guard let index = sender(of: envelope) ?? addUnknownHost(from: envelope, at: now) else {
+        inbox.countUseless(received, at: now)
+        return nil
+      }
+      let content = read(message, from: index, on: received.interfaceIndex, at: now)
+      if case .hello = content { all[index].clusterKey = key }
+      all[index].lastEnvelope = (received.bytes, message.stamp)
+      recordPath(of: received, message.stamp, from: index, at: now)
+      return Delivery(member: index, content: content)
+    }
+  }
+
+  private mutating func read(_ message: PeerMessage, from index: Int, on interface: Int, at now: Instant)
+    -> Delivery.Content
+  {
+    guard let hello = message.hello else { return message.ballot.map(Delivery.Content.ballot) ?? .outdated }
+    let isOnFirstNetwork = interface == all[index].interfaceIndex
+    let wasAlive = all[index].isAlive(at: now)
+    let isNewIncarnation = message.stamp.incarnation != all[index].clock.incarnation
+    // A member that lacks this node's key has no stamp to echo, so this cannot wait for a proof.
+    if hello.lacksKey { all[index].lackedOwnKey = now }
+
+    guard let made = date(message, from: index, at: now) else {
+      guard hello.isQuestion, isNewIncarnation || !wasAlive else { return .outdated }
+      if isOnFirstNetwork, !wasAlive { use(hello.hardwareAddress, of: index) }
+      return .unprovenQuestion(message.stamp)
+    }
+
+    unansweredSince = nil
+    if isOnFirstNetwork { use(hello.hardwareAddress, of: index) }
+    if isNewIncarnation { all[index].status.forgetSent() }
+    let isNewPartner = isNewIncarnation || !all[index].runsVipd
+    if isNewPartner || hello.carriers != all[index].paths.outgoing { changes.isChannelNew = true }
+    if all[index].isConfigured {
+      let hasNewStatus = all[index].status.add(message.statusParts)
+      if hasNewStatus || !wasAlive { changes.isStatusNew = true }
+    }
+    let networksBefore = all[index].networks.map(\.digest)
+    all[index].update(from: hello, made: made, wallClock: wallClock(at: made))
+    return .hello(hello, made: made, hasOtherNetworks: all[index].networks.map(\.digest) != networksBefore)
+  }
+
+  /// When the member made a message; nil if it may be older than its latest one.
+  private mutating func date(_ message: PeerMessage, from index: Int, at now: Instant) -> Instant? {
+    let echoed = message.echo.flatMap { echo in clock.instant(of: echo.stamp, at: now) }
+    let delay = message.echo?.delay ?? .zero
+    guard let made = all[index].clock.advance(to: message.stamp, echoed: echoed, delay: delay, at: now) else {
+      return nil
+    }
+    if let echoed { all[index].received = Swift.max(echoed, all[index].received ?? echoed) }
+    return made
+  }
+
+  private mutating func recordPath(
+    of received: ReceivedEnvelope, _ stamp: PeerMessage.Stamp, from index: Int, at now: Instant
+  ) {
+    let isOfPresentIncarnation = stamp.incarnation == all[index].clock.incarnation
+    let isFirstCopy = isOfPresentIncarnation && all[index].paths.record(stamp, in: received, at: now)
+    if !isFirstCopy { inbox.countUseless(received, at: now) }
+  }
+
+  /// What arrives at the sender of a hello. If it hears no member although another one is there, its interface only
+  /// counts what is dropped later.
+  package func hearing(of index: Int, in hello: Hello, at now: Instant) -> Hello.Hearing {
+    guard hello.hearing != .members else { return .members }
+    // If an admin has skipped a round of a key change, the member opens nothing, but still serves its clients.
+    guard all[index].clusterKey == keys?.sealing else { return .members }
+    let isAnotherThere = all.indices.contains { other in
+      other != index && all[other].isConfigured && all[other].received.isWithinPeerTimeout(of: now)
+    }
+    return isAnotherThere ? .nothing : hello.hearing
+  }
+}
+
+// MARK: - Hardware addresses
+
+extension Members {
+  /// The members whose hardware address this node should ask for now: those that are silent on the network of the
+  /// first addresses.
+  package mutating func takeDueProbes(at now: Instant) -> [Member] {
+    let silent = all.indices.filter { all[$0].paths.incoming(at: now).isEmpty }
+    return takeProbes(for: silent, distance: PeerTiming.helloInterval - PeerTiming.earliness, at: now)
+  }
+
+  /// The same for one member, whose envelope has just arrived.
+  package mutating func takeDueProbe(for index: Int, at now: Instant) -> [Member] {
+    guard all[index].paths.hardwareAddress == nil else { return [] }
+    return takeProbes(for: [index], distance: PeerTiming.minProbeDistance, at: now)
+  }
+
+  private mutating func takeProbes(for candidates: [Int], distance: Duration, at now: Instant) -> [Member] {
+    var due: [Member] = []
+    for index in candidates where all[index].interfaceIndex != nil {
+      if let last = all[index].probed, now - last < distance { continue }
+      all[index].probed = now
+      due.append(all[index])
+    }
+    return due
+  }
+
+  /// A member may have started while this node had no link.
+  package mutating func forgetProbes() {
+    for index in all.indices { all[index].probed = nil }
+  }
+
+  /// A host has answered for a member's first address. Any host can, so the member's own word counts more.
+  ///
+  /// - Returns: Whether frames to the member go elsewhere from now on.
+  package mutating func noteAnswer(from hardware: MACAddress, for index: Int, at now: Instant) -> Bool {
+    all[index].answered = now
+    guard all[index].paths.incoming(at: now).isEmpty, hardware != all[index].paths.hardwareAddress else { return false }
+    use(hardware, of: index)
+    return true
+  }
+
+  private mutating func use(_ hardware: MACAddress?, of index: Int) {
+    guard hardware != all[index].paths.hardwareAddress else { return }
+    all[index].paths.hardwareAddress = hardware
+    changes.isChannelNew = true
+  }
+}
+
+// MARK: - Sending
+
+extension Members {
+  /// Sets what members show about this node.
+  ///
+  /// - Parameter encoded: a `Status` of peers.proto.
+  /// - Returns: Whether it has changed.
+  package mutating func setStatus(_ encoded: [UInt8]) -> Bool {
+    let old = exchange(&status, with: StatusPart.all(of: encoded))
+    return old.first?.digest != status.first?.digest
+  }
+
+  /// All members get a question now.
+  package mutating func noteQuestions(at now: Instant) { unansweredSince = unansweredSince ?? now }
+
+  /// - Returns: When the member may get its answer; nil for now.
+  package mutating func takeAnswer(to index: Int, distance: Duration, at now: Instant) -> Instant? {
+    if let last = all[index].replied, now - last < distance { return last + distance }
+    all[index].replied = now
+    return nil
+  }
+
+  /// The copies of a hello for all carriers and networks, with this node's status if the member lacks it.
+  package mutating func envelopes(with hello: Hello, to index: Int, at now: Instant) -> [OutgoingEnvelope] {
+    let getsStatus = all[index].isConfigured && all[index].runsVipd
+    let parts = getsStatus ? all[index].status.takeDue(of: status, at: now) : []
+    let bodies = PeerMessage.bodies(of: completed(hello, for: index, at: now), status: parts)
+    return seal(bodies, echo: all[index].clock.echo(at: now), to: index, at: now)
+  }
+
+  /// The answer to a ``Delivery/Content/unprovenQuestion(_:)``.
+  package mutating func envelopes(with hello: Hello, answering stamp: PeerMessage.Stamp, of index: Int, at now: Instant)
+    -> [OutgoingEnvelope]
+  {
+    let bodies = PeerMessage.bodies(of: completed(hello, for: index, at: now))
+    return seal(bodies, echo: PeerMessage.Echo(stamp), to: index, at: now)
+  }
+
+  package mutating func envelopes(with ballot: RouterBallot, to index: Int, at now: Instant) -> [OutgoingEnvelope] {
+    seal([PeerMessage.body(of: ballot)], echo: nil, to: index, at: now)
+  }
+
+  /// The hello with what it says about the channel itself.
+  private func completed(_ hello: Hello, for index: Int, at now: Instant) -> Hello {
+    var hello = hello
+    hello.clock = UInt32(clamping: wallClock(at: now))
+    hello.carriers = all[index].paths.incoming(at: now)
+    hello.knownStatus = all[index].status.digest
+    hello.hardwareAddress = host.hardwareAddress(for: all[index].ownAddress)
+    hello.lacksKey = all[index].usesUnknownKey(at: now)
+    return hello
+  }
+
+  private mutating func seal(_ bodies: [[UInt8]], echo: PeerMessage.Echo?, to index: Int, at now: Instant)
+    -> [OutgoingEnvelope]
+  {
+    guard let key = all[index].sealingKey else { return [] }
+    let membersClock = (all[index].clockAtOwnBoot ?? bootTime) + now.sinceBoot
+    let ticket = key.ticket(at: Int(membersClock.components.seconds))
+    return bodies.flatMap { body in
+      let content = PeerMessage.encode(body, stamp: clock.nextStamp(at: now), echo: echo)
+      return copies(of: Envelope.seal(content, from: all[index].ownAddress, with: key, ticket: ticket), to: index)
+    }
+  }
+
+  /// Both carriers on the network of the first addresses. On the networks of the virtual addresses, the member may have
+  /// no address that this node knows, so it gets a broadcast.
+  private func copies(of bytes: [UInt8], to index: Int) -> [OutgoingEnvelope] {
+    var copies: [OutgoingEnvelope] = []
+    let own = all[index].interfaceIndex
+    if let own {
+      for carrier in EnvelopeCarrier.allCases {
+        if let path = path(to: index, by: carrier) { copies.append(OutgoingEnvelope(bytes, path, interfaceIndex: own)) }
+      }
+    }
+    for (interface, source) in host.servedNetworks where all[index].isConfigured && interface != own {
+      copies.append(OutgoingEnvelope(bytes, .ethernet(from: source, to: .broadcast), interfaceIndex: interface))
+    }
+    return copies
+  }
+
+  private func path(to index: Int, by carrier: EnvelopeCarrier) -> OutgoingEnvelope.Path? {
+    guard carrier == .ethernet else { return .udp(from: all[index].ownAddress, to: all[index].address) }
+    guard let source = host.hardwareAddress(for: all[index].ownAddress),
+      let destination = all[index].paths.hardwareAddress
+    else { return nil }
+    return .ethernet(from: source, to: destination)
+  }
+}
+
+// MARK: - For the sockets and the lane for connections
+
+extension Members {
+  /// Empty without a key or without members, so that such a node opens no port.
+  package var ports: [EnvelopePort] {
+    guard keys != nil else { return [] }
+    return all.map(\.ownAddress).uniqued.compactMap { address in
+      host.interface(with: address).map { interface in
+        EnvelopePort(family: address.family, vrfInterface: interface.isInVRF ? interface.index : nil)
+      }
+    }
+  }
+
+  /// The members with which lists of connections can be exchanged.
+  package func listLinks(at now: Instant) -> [ListLink] {
+    guard let keys else { return [] }
+    return all.indices.compactMap { index in
+      let member = all[index]
+      // Lists use one carrier, because a second copy would look like a restart.
+      let needsUDP = member.paths.outgoing == [.udp] || member.paths.hardwareAddress == nil
+      guard member.counts(at: now), member.runsVipd, let interfaceIndex = member.interfaceIndex,
+        let path = path(to: index, by: needsUDP ? .udp : .ethernet)
+      else { return nil }
+      return ListLink(
+        node: member.node, ownAddress: member.ownAddress, interfaceIndex: interfaceIndex, path: path,
+        sealingKey: EnvelopeKey(keys.sealing, forListsTo: member.address, incarnation: member.clock.incarnation ?? 0),
+        openingKeys: keys.all.map { EnvelopeKey($0, forListsTo: member.ownAddress, incarnation: clock.incarnation) })
+    }
+  }
+}

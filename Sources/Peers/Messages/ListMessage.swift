@@ -1,0 +1,133 @@
+// The message in which one node tells another which connections it serves. It fills one envelope in the lane for
+// connections.
+
+import NetworkTypes
+
+public struct ListMessage: Sendable, Hashable {
+  /// A stream is a whole list and then its changes. The receiver chooses its number, so old messages cannot be repeated.
+  public var stream: UInt64
+  /// The stream that the sender wants from the receiver.
+  public var wantedStream: UInt64
+  /// Counted from 0 in each stream.
+  public var sequence: UInt64
+  /// The connections are lost if the next message is this late.
+  public var validity: Duration
+  public var entries: [Entry]
+
+  public enum Entry: Sendable, Hashable {
+    case serves(IPAddress, Standing)
+    /// The connections to this address that have not ended are lost.
+    case abandoned(IPAddress)
+    /// The sender has reset the connections that the receiver had to this address.
+    case reset(IPAddress)
+    case began(ClientConnection)
+    case ended(ClientConnection)
+    /// The end of the whole list.
+    case complete
+  }
+
+  /// A node's part in one address.
+  public struct Standing: Sendable, Hashable {
+    /// False if it only keeps old connections.
+    public var isHolder: Bool
+    /// Its own address in that network; nil if it can neither keep nor forward connections.
+    public var nextHop: IPAddress?
+
+    public init(isHolder: Bool, nextHop: IPAddress?) {
+      self.isHolder = isHolder
+      self.nextHop = nextHop
+    }
+  }
+
+  /// This many fit into an envelope.
+  public static let maxEntries = 23
+
+  public init(stream: UInt64, wantedStream: UInt64, sequence: UInt64, validity: Duration, entries: [Entry]) {
+    self.stream = stream
+    self.wantedStream = wantedStream
+    self.sequence = sequence
+    self.validity = validity
+    self.entries = entries
+  }
+}
+
+// MARK: - On the wire
+
+extension ListMessage {
+  /// Nil if the bytes are not a list. Entries that are not valid are skipped.
+  package init?(decoding bytes: [UInt8]) {
+    guard let wire = try? WireList(serializedBytes: bytes) else { return nil }
+    self.init(
+      stream: wire.stream, wantedStream: wire.wantedStream, sequence: wire.sequence,
+      validity: .milliseconds(wire.validityMilliseconds), entries: wire.entries.compactMap(Entry.init))
+  }
+
+  package var encoded: [UInt8] {
+    var wire = WireList()
+    wire.stream = stream
+    wire.wantedStream = wantedStream
+    wire.sequence = sequence
+    wire.validityMilliseconds = validity.wireMilliseconds
+    wire.entries = entries.map(\.wire)
+    return wire.encoded
+  }
+}
+
+extension ListMessage.Entry {
+  fileprivate init?(_ wire: WireList.Entry) {
+    let entry: Self? =
+      switch wire.kind {
+      case .serves(let service)?: Self(service: service)
+      case .abandoned(let address)?: IPAddress(wire: address).map(Self.abandoned)
+      case .reset(let address)?: IPAddress(wire: address).map(Self.reset)
+      case .began(let connection)?: ClientConnection(connection).map(Self.began)
+      case .ended(let connection)?: ClientConnection(connection).map(Self.ended)
+      case .complete?: .complete
+      case nil: nil
+      }
+    guard let entry else { return nil }
+    self = entry
+  }
+
+  private init?(service: WireList.Service) {
+    guard let address = IPAddress(wire: service.address) else { return nil }
+    let hop = IPAddress(wire: service.nextHop)
+    let isUsable = hop?.isUnicast == true && hop?.family == address.family
+    self = .serves(address, ListMessage.Standing(isHolder: service.isHolder, nextHop: isUsable ? hop : nil))
+  }
+
+  fileprivate var wire: WireList.Entry {
+    var wire = WireList.Entry()
+    switch self {
+    case .serves(let address, let standing):
+      wire.serves.address = address.wire
+      wire.serves.isHolder = standing.isHolder
+      if let hop = standing.nextHop { wire.serves.nextHop = hop.wire }
+    case .abandoned(let address): wire.abandoned = address.wire
+    case .reset(let address): wire.reset = address.wire
+    case .began(let connection): wire.began = connection.wire
+    case .ended(let connection): wire.ended = connection.wire
+    case .complete: wire.complete = true
+    }
+    return wire
+  }
+}
+
+extension ClientConnection {
+  fileprivate init?(_ wire: WireList.Connection) {
+    guard let address = IPAddress(wire: wire.address), let port = UInt16(exactly: wire.port),
+      let client = IPAddress(wire: wire.client), let clientPort = UInt16(exactly: wire.clientPort),
+      client.family == address.family
+    else { return nil }
+    self.init(from: (client, clientPort), to: (address, port))
+  }
+
+  fileprivate var wire: WireList.Connection {
+    var wire = WireList.Connection()
+    wire.address = address.wire
+    wire.port = UInt32(port)
+    wire.client = client.wire
+    wire.clientPort = UInt32(clientPort)
+    return wire
+  }
+}

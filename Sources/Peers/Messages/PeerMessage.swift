@@ -1,0 +1,99 @@
+// The content of an envelope in the lane for states.
+//
+// The generated types allow any value in any field. They are read into types that cannot be wrong right here, and the
+// parts that are not valid are skipped.
+
+import SwiftProtobuf
+
+package struct PeerMessage: Sendable, Hashable {
+  package let stamp: Stamp
+  package let echo: Echo?
+  package let hello: Hello?
+  package let statusParts: [StatusPart]
+  package let ballot: RouterBallot?
+
+  /// When a message was made, by its sender's clock.
+  package struct Stamp: Sendable, Hashable {
+    /// Random, and new at each start of vipd.
+    package var incarnation: UInt64
+    /// Since boot. Each message of an incarnation has a higher number.
+    package var microseconds: UInt64
+
+    package init(incarnation: UInt64, microseconds: UInt64) {
+      self.incarnation = incarnation
+      self.microseconds = microseconds
+    }
+  }
+
+  /// The latest stamp that the sender has of the receiver. It proves that the message was made after that one.
+  package struct Echo: Sendable, Hashable {
+    package var stamp: Stamp
+    /// How long the sender has had it.
+    package var delay: Duration
+
+    package init(_ stamp: Stamp, delay: Duration = .zero) {
+      self.stamp = stamp
+      self.delay = delay
+    }
+  }
+
+  /// Nil if the bytes are not a message.
+  package init?(decoding bytes: [UInt8]) {
+    guard let wire = try? WireMessage(serializedBytes: bytes) else { return nil }
+    stamp = Stamp(wire.stamp)
+    echo = wire.hasEcho ? Echo(Stamp(wire.echo), delay: .microseconds(wire.echoDelayMicroseconds)) : nil
+    hello = wire.hasHello ? Hello(wire.hello, routers: wire.routers) : nil
+    statusParts = wire.statusParts.compactMap(StatusPart.init)
+    ballot = wire.hasBallot ? RouterBallot(wire.ballot) : nil
+  }
+}
+
+// MARK: - Writing
+// In Protocol Buffers, two encoded messages one after the other are one message with the fields of both. So each part
+// is encoded once, and its size is known before it gets a place in an envelope.
+
+extension PeerMessage {
+  /// What is left of an envelope beside the longest stamp and echo, in bytes.
+  private static let maxBodySize = Envelope.capacity - 55
+
+  /// A whole message, from one of the bodies below.
+  package static func encode(_ body: [UInt8], stamp: Stamp, echo: Echo?) -> [UInt8] {
+    var wire = WireMessage()
+    wire.stamp = stamp.wire
+    if let echo {
+      wire.echo = echo.stamp.wire
+      wire.echoDelayMicroseconds = UInt64(clamping: echo.delay.attoseconds / 1_000_000_000_000)
+    }
+    return wire.encoded + body
+  }
+
+  package static func body(of ballot: RouterBallot) -> [UInt8] { WireMessage.with { $0.ballot = ballot.wire }.encoded }
+
+  /// More than one if there are many virtual routers. Each is a valid hello, so losing one does not affect the others.
+  package static func bodies(of hello: Hello, status: [StatusPart] = []) -> [[UInt8]] {
+    let common = WireMessage.with { $0.hello = hello.wire }.encoded
+    let routers = hello.routers.map { router in WireMessage.with { $0.routers = [router.wire] }.encoded }
+    let statusParts = status.map { part in WireMessage.with { $0.statusParts = [part.wire] }.encoded }
+    var full: [[UInt8]] = []
+    var body = common
+    for part in routers + statusParts {
+      if body.count + part.count > maxBodySize {
+        full.append(body)
+        body = common
+      }
+      body += part
+    }
+    return full + [body]
+  }
+}
+
+extension PeerMessage.Stamp {
+  fileprivate init(_ wire: WireStamp) { self.init(incarnation: wire.incarnation, microseconds: wire.microseconds) }
+
+  var wire: WireStamp {
+    var wire = WireStamp()
+    wire.incarnation = incarnation
+    wire.microseconds = microseconds
+    return wire
+  }
+}

@@ -1,0 +1,43 @@
+// A piece of a node's encoded status, which may be longer than an envelope.
+
+import NetworkTypes
+import VRRP
+
+package struct StatusPart: Sendable, Hashable {
+  /// Of the whole status.
+  let digest: UInt64
+  /// Counted from 0, and less than ``count``.
+  let index: Int
+  let count: Int
+  let bytes: [UInt8]
+
+  /// Fits into an envelope beside a hello with the most networks.
+  private static let maxSize = 640
+  private static let maxCount = 128
+  /// In bytes. Members ignore a longer status.
+  package static let maxStatusSize = maxSize * maxCount
+
+  package static func all(of status: [UInt8]) -> [StatusPart] {
+    let digest = UInt64(bigEndianBytes: hmac(of: status, key: Array("vipd digest".utf8)).prefix(8))
+    let starts = Array(stride(from: 0, to: status.count, by: maxSize))
+    return starts.enumerated().map { index, start in
+      StatusPart(digest: digest, index: index, count: starts.count, bytes: Array(status[start...].prefix(maxSize)))
+    }
+  }
+}
+
+extension StatusPart {
+  init?(_ wire: WireStatusPart) {
+    guard wire.index < wire.count, wire.count <= Self.maxCount, wire.content.count <= Self.maxSize else { return nil }
+    self.init(digest: wire.digest, index: Int(wire.index), count: Int(wire.count), bytes: Array(wire.content))
+  }
+
+  var wire: WireStatusPart {
+    var wire = WireStatusPart()
+    wire.digest = digest
+    wire.index = UInt32(index)
+    wire.count = UInt32(count)
+    wire.content = bytes.wire
+    return wire
+  }
+}

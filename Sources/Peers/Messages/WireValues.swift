@@ -1,0 +1,37 @@
+// How vipd's basic values appear in the fields of peers.proto.
+
+import NetworkTypes
+import SwiftProtobuf
+
+import struct FoundationEssentials.Data
+
+extension SwiftProtobuf.Message {
+  package var encoded: [UInt8] {
+    do {
+      return try serializedBytes(partial: true)
+    } catch {
+      preconditionFailure("only a message of gigabytes cannot be encoded: \(error)")
+    }
+  }
+}
+
+extension Duration {
+  /// Rounded down. Longer times become 49 days.
+  package var wireMilliseconds: UInt32 { UInt32(clamping: attoseconds / 1_000_000_000_000_000) }
+}
+
+extension String {
+  /// On the wire, an empty text means none.
+  package var nonEmpty: String? { isEmpty ? nil : self }
+}
+
+extension [UInt8] {
+  var wire: Data { Data(self) }
+}
+
+extension IPAddress {
+  /// Nil unless there are 4 or 16 bytes.
+  init?(wire: Data) { self.init(bytes: [UInt8](wire)) }
+
+  var wire: Data { bytes.wire }
+}

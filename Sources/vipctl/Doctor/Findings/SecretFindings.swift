@@ -1,0 +1,57 @@
+// Whether this host has the cluster key, and whether check scripts can read a secret.
+
+import CLinux
+import Configuration
+import Glibc
+import HostTools
+import Synchronization
+import TextOutput
+
+struct SecretFindings {
+  let context: DoctorContext
+
+  var findings: [Problem] { [keyBeforeStart].compactMap(\.self) + exposedSecrets }
+
+  /// A running vipd knows better, because it may have the key as a credential.
+  private var keyBeforeStart: Problem? {
+    let need = context.configuration.keyNeed
+    guard context.status == nil, need != .none else { return nil }
+    guard let path = KeyLocation.paths.first(where: { access($0, F_OK) == 0 }) else {
+      var consequence = "vipd would use plain VRRP, and know nothing of the other nodes' health"
+      if case .required(let setting) = need { consequence = "vipd would not start, because of \(setting)" }
+      return Problem(
+        .noKey, .warning, KeyLocation.standardPath,
+        seen: "there is no cluster key, unless vipd gets it as a credential",
+        why: consequence, advice: KeyLocation.advice, fix: [])
+    }
+    guard canRead(path, as: "vipd") == false else { return nil }
+    return Problem(
+      .noKey, .error, path, seen: "the user vipd cannot read the cluster key", why: "vipd's unit would not start",
+      advice: KeyLocation.repair(path), fix: ["namei -l \(path.shellWord)"])
+  }
+
+  private var exposedSecrets: [Problem] {
+    let credentials = Terminal.variable("CREDENTIALS_DIRECTORY") ?? "/run/credentials/vipd.service"
+    let tokens = context.configuration.tokenFiles(credentials: credentials)
+    let secrets = KeyLocation.paths + context.configuration.secretFiles(credentials: credentials)
+    return secrets.uniqued.filter { canRead($0, as: "vipd-checks") == true }.map { path in
+      Problem(
+        .exposedSecret, .warning, path, seen: "the user vipd-checks may read this secret",
+        why: "each check script runs as that user",
+        advice: "give it the mode 600, and the owner \(tokens.contains(path) ? "vipd-requests" : "vipd")",
+        fix: ["namei -l \(path.shellWord)"])
+    }
+  }
+
+  /// Nil if there is no such user, or if the doctor is not root. All of vipd's processes are in the group vipd.
+  private func canRead(_ path: String, as user: String) -> Bool? {
+    guard let account = Account(named: user) else { return nil }
+    let groups = account.groups + [groupNumber("vipd") ?? account.group]
+    let result = Mutex<Bool?>(nil)
+    HostThread(named: "vipd-as-user") {
+      guard clinux_access_files_as(account.id, account.group, groups, groups.count) else { return }
+      result.withLock { $0 = SmallFile.head(path, limit: 1) != nil }
+    }?.join()
+    return result.withLock { $0 }
+  }
+}

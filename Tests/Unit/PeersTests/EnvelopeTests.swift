@@ -1,0 +1,165 @@
+// Envelopes and their messages on the wire: what is read is what was written, only the right key opens it, and what a newer version
+// adds is skipped.
+
+import NetworkTypes
+import Peers
+import ProtocolFixtures
+import Testing
+import VRRP
+
+@testable import Peers
+
+@Suite("Envelopes")
+struct EnvelopeTests {
+  private static let digits = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
+  private static let clusterKey = ClusterKey(hexadecimal: digits)!
+  private static let sender = ip("10.0.0.31")
+  private static let key = EnvelopeKey(clusterKey, forStatesTo: ip("10.0.0.32"))
+
+  private static func bytes(_ hexadecimal: String) -> [UInt8] {
+    let digits = hexadecimal.compactMap(\.hexDigitValue)
+    return stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] << 4 | digits[$0 + 1]) }
+  }
+
+  private static func hello(routers: Int = 1, addresses: Int = 1, networks: Int = 1) -> Hello {
+    var hello = Hello(
+      isQuestion: true,
+      networks: Array(
+        repeating: .init(digest: AddressDigest(ip("10.0.0.0")), silence: .milliseconds(1230)), count: networks),
+      routers: (1...routers).map { number in
+        var router = Hello.Router(
+          vrid: vrid(UInt8(number)), fitness: Fitness(priority: 80, loss: 20, failback: .later),
+          healthyPriority: priority(100), interval: every(30))
+        router.isHolder = !number.isMultiple(of: 2)
+        router.handover = .toReceiver
+        router.silence = .milliseconds(40)
+        router.namesReceiver = false
+        router.lacksAdvertisements = true
+        router.isOffer = true
+        router.cause = String(repeating: "x", count: addresses > 100 ? 120 : 1)
+        router.addresses = (0..<addresses).map { AddressDigest(.v4(IPv4Address(rawValue: UInt32($0)))) }
+        return router
+      })
+    hello.carriers = [.udp]
+    hello.clock = 2
+    hello.signingKey = 4
+    hello.lacksKey = true
+    hello.knownStatus = 3
+    hello.hardwareAddress = MACAddress(bytes: [2, 0, 0, 0, 0, 1])
+    hello.linkLocal = ip("fe80::31")
+    return hello
+  }
+
+  private static let ballot = RouterBallot(
+    Ballot(
+      stamp: .init(run: .max, microseconds: 2), echo: .init(run: 3, microseconds: 4), flags: [.ask, .removed],
+      priority: priority(100), promisedTo: ip("fd00::32"), term: .milliseconds(4250), list: 5), for: vrid(12))
+
+  private static let list = {
+    let connection = ClientConnection(from: (ip("10.0.0.7"), 4711), to: (ip("10.0.0.39"), 443))
+    let standing = ListMessage.Standing(isHolder: true, nextHop: ip("10.0.0.31"))
+    return ListMessage(
+      stream: 1, wantedStream: 2, sequence: 3, validity: .seconds(3),
+      entries: [
+        .serves(ip("10.0.0.39"), standing), .began(connection), .ended(connection), .abandoned(ip("10.0.0.39")),
+        .reset(ip("fd00::39")), .complete,
+      ])
+  }()
+
+  @Test("A key file has one key on each line, and the first one seals")
+  func keyFile() throws {
+    let other = String(repeating: "C3", count: 32)
+    let keys = try ClusterKeys(text: "\n \(Self.digits) \r\n\(other)")
+    #expect(keys.sealing == Self.clusterKey && keys.alsoAccepted.map(\.hexadecimal) == [other.lowercased()])
+  }
+
+  @Test(
+    "Any other text is refused, and not quoted",
+    arguments: [
+      "", "hex:\(digits)", "\(digits)0", "\(digits.dropLast())", "\(digits.dropLast())１", "\(digits) \(digits)",
+      String(repeating: digits + "\n", count: 9),
+    ])
+  func invalidKeyFile(text: String) {
+    let error = #expect(throws: ClusterKeys.InvalidText.self) { try ClusterKeys(text: text) }
+    #expect(error?.description.contains("0001") == false)
+  }
+
+  @Test("The bytes of an envelope never change, because other versions must read them")
+  func goldenEnvelope() throws {
+    let content = Array("hello".utf8)
+    let sealed = Envelope.seal(content, from: Self.sender, with: Self.key, ticket: Self.key.ticket(at: 1_800_000_000))
+    // Computed from the reference page, with another implementation of HKDF and AES-SIV.
+    let expected = """
+      51a65720 00 00 0041 6f19b0d5 00000000000000000000ffff0a00001f 00000000000000000000ffff0a000020
+      61d3c6cbe40d1b00458e8c066eb8d529 7cd3b6c53e
+      """
+    #expect(sealed == Self.bytes(expected) && Self.clusterKey.fingerprint == "3fd8261a")
+    let envelope = try #require(Envelope(sealed + [0, 0]), "a network card may pad it")
+    #expect(envelope.sender == Self.sender && envelope.open(with: Self.key) == content)
+  }
+
+  @Test("The numbers of a hello's fields never change")
+  func goldenHello() {
+    let expected = """
+      2237 0801 1801 2802 310300000000000000 3a06020000000001 4210fe800000000000000000000000000031
+           4a08 0d0000000a 10ce09 5004 5801
+      2a22 0801 1050 1864 2014 2801 3001 381e 4001 4801 5028 5a0400000000 620178 7001 880101
+      """
+    #expect(PeerMessage.bodies(of: Self.hello()) == [Self.bytes(expected)])
+  }
+
+  @Test("A change of any byte, a missing one, another receiver, or another lane, and the envelope does not open")
+  func damage() {
+    let sealed = Envelope.seal([1, 2, 3], from: Self.sender, with: Self.key)
+    for index in sealed.indices {
+      var damaged = sealed
+      damaged[index] ^= 1
+      #expect(Envelope(damaged)?.open(with: Self.key) == nil, "byte \(index)")
+      #expect(Envelope(Array(sealed[..<index])) == nil)
+    }
+    let others = [
+      EnvelopeKey(Self.clusterKey, forStatesTo: Self.sender),
+      EnvelopeKey(Self.clusterKey, forListsTo: Self.key.receiver, incarnation: 0),
+    ]
+    #expect(others.allSatisfy { $0.cipherKey != Self.key.cipherKey && Envelope(sealed)?.open(with: $0) == nil })
+  }
+
+  @Test("Each message is read as it was written, also with a field of a newer version", arguments: [[], [15 << 3, 1]])
+  func messages(newField: [UInt8]) {
+    let status = StatusPart.all(of: [1, 2, 3])
+    let stamp = PeerMessage.Stamp(incarnation: 1, microseconds: 2)
+    let echo = PeerMessage.Echo(.init(incarnation: 3, microseconds: 4), delay: .microseconds(5))
+    let body = PeerMessage.bodies(of: Self.hello(routers: 2), status: status)[0]
+    let message = PeerMessage(decoding: PeerMessage.encode(body, stamp: stamp, echo: echo) + newField)
+    #expect(message?.stamp == stamp && message?.echo == echo)
+    #expect(message?.hello == Self.hello(routers: 2) && message?.statusParts == status)
+    #expect(PeerMessage(decoding: PeerMessage.body(of: Self.ballot) + newField)?.ballot == Self.ballot)
+    #expect(ListMessage(decoding: Self.list.encoded + newField) == Self.list)
+  }
+
+  @Test("A router with an impossible value is skipped, and the others count")
+  func invalidRouter() throws {
+    var wire = try WireMessage(serializedBytes: PeerMessage.bodies(of: Self.hello(routers: 3))[0])
+    wire.routers[0].vrid = 257
+    wire.routers[2].intervalCentiseconds = 0
+    #expect(PeerMessage(decoding: wire.encoded)?.hello?.routers.map(\.vrid) == [vrid(2)])
+  }
+
+  @Test("The longest hello, status, and list fit into datagrams on every IPv6 link")
+  func sizes() {
+    let status = StatusPart.all(of: Array(repeating: 1, count: StatusPart.maxStatusSize))
+    let stamp = PeerMessage.Stamp(incarnation: .max, microseconds: .max)
+    let bodies = PeerMessage.bodies(of: Self.hello(routers: 255, addresses: 255, networks: 40), status: status)
+    let contents = bodies.map { PeerMessage.encode($0, stamp: stamp, echo: .init(stamp, delay: .seconds(Int.max))) }
+    let messages = contents.compactMap(PeerMessage.init(decoding:))
+    #expect(messages.compactMap(\.hello).flatMap(\.routers).map(\.vrid.rawValue) == Array(1...255))
+    #expect(messages.flatMap(\.statusParts) == status)
+
+    let connection = ClientConnection(from: (ip("fd00::7"), .max), to: (ip("fd00::39"), .max))
+    let list = ListMessage(
+      stream: .max, wantedStream: .max, sequence: .max, validity: .seconds(Int.max),
+      entries: Array(repeating: .began(connection), count: ListMessage.maxEntries))
+    #expect(
+      (contents + [list.encoded]).allSatisfy { Envelope.seal($0, from: Self.sender, with: Self.key).count <= 1232 })
+  }
+}
