@@ -260,8 +260,8 @@ extension Cluster {
   }
 
   /// A node sends its list before it updates its status.
-  func waitForList(of count: Int) async throws {
-    try await wait(until: "n1 lists \(count) connections") { try status("n1").connections?.open == count }
+  func waitForList(of count: Int, on node: String = "n1") async throws {
+    try await wait(until: "\(node) lists \(count) connections") { try status(node).connections?.open == count }
   }
 
   func waitForNoRules(on node: String) async throws {

@@ -25,15 +25,16 @@ struct StockKernelTests {
       #expect(old.map(\.server) == ["n1", "n1"] && new.map(\.server) == ["n2", "n2"])
       #expect((old + new).filter { !$0.isWhole }.isEmpty)
 
+      // The connections of the last 50 ms before a crash are in no list.
+      try await cluster.waitForList(of: new.count, on: "n2")
+
       // The next vipd recognizes the addresses by their mark.
       try cluster.daemon("n2").kill()
       try await cluster.daemon("n2").wait()
       let restarted = try cluster.start("n2")
       try await cluster.holder(is: "n2")
       #expect(restarted.log.contains("continues as the holder"))
-      try await cluster.wait(until: "n2 lists its connections") {
-        try cluster.status("n2").connections?.open == new.count
-      }
+      try await cluster.waitForList(of: new.count, on: "n2")
       #expect((old + new).filter { !$0.isWhole }.isEmpty)
 
       try cluster.testbed.killHost(cluster["n2"])
