@@ -119,6 +119,8 @@ extension ConnectionWorker {
     if nextCheck <= now { check(host, at: now) }
     if connections.needsDump(at: now) { dump(host, at: now) }
     perform(connections.work(at: now), host, at: now)
+    // A flood has begun or ended.
+    if let watched, watched.marks != connections.marks { watch(host, at: now) }
     if events.contains(.suspended) {
       host.prepareToEnd()
       nextCheck = now + Self.checkInterval

@@ -173,13 +173,7 @@ struct ChannelTests {
       try await cluster.holder(is: "n1")
       try await waitForReports(cluster, by: ["udp", "ethernet"])
       // The last byte of the sender's address.
-      let dump = try cluster.testbed.client.run(
-        "tcpdump", ["-c", "1", "-xx", "-i", "eth0", "ether proto 0x88b5 and ether[41] = 1"])
-      let digits = dump.output.matches(of: /0x[0-9a-f]{4}: +(.*)/).flatMap { $0.1.compactMap(\.hexDigitValue) }
-      var frame = stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] << 4 | digits[$0 + 1]) }
-      try #require(frame.count > 100, "\(dump.output)")
-      frame[6..<12] = [2, 0, 0, 0, 0x66, 6]
-      frame[frame.count - 1] ^= 1
+      let frame = try damagedCopy(matching: "ether[41] = 1", seenBy: cluster.testbed.client)
       let transitions = try cluster.router(on: "n2").transitions
       let before = try cluster.status("n2").strays?.unsigned ?? 0
       let flood = try Flood(from: cluster.testbed.client, [frame])
@@ -189,5 +183,43 @@ struct ChannelTests {
       #expect(read > 0 && read < sent / 4, "vipd has read \(read) of \(sent)")
       #expect(try cluster.router(on: "n2").transitions == transitions)
     }
+  }
+
+  @Test(
+    "A flood of a copied list of connections costs little CPU time, and lists arrive again afterwards",
+    .integration(.tools))
+  func copiedListFlood() async throws {
+    try await Cluster.with(ClusterFile().keepingConnections, services: false) { cluster in
+      try cluster["n1"].startEchoService()
+      try await cluster.holder(is: "n1")
+      // The lane, and the last byte of the sender's address.
+      let frame = try damagedCopy(matching: "ether[18] = 1 and ether[41] = 31", seenBy: cluster["n2"])
+      let before = try cluster.daemon("n2").timeOfAllThreads
+      let flood = try Flood(from: cluster.testbed.client, Array(repeating: frame, count: 16))
+      try await Task.sleep(for: .seconds(5))
+      let duration = try flood.stop().duration
+      #expect(try cluster.daemon("n2").timeOfAllThreads - before < duration / 5)
+
+      // The filter opens again after two seconds.
+      try await Task.sleep(for: .seconds(3))
+      let conversations = try cluster.testbed.client.converse(with: Cluster.address)
+      try cluster.command("drain", on: "n1")
+      try await cluster.wait(until: "n2 has the list of n1") {
+        try cluster.status("n2").connections?.oldElsewhere["n1"] == 1
+      }
+      #expect(conversations.map(\.isWhole) == [true])
+    }
+  }
+
+  /// The next frame between nodes that tcpdump's expression matches, from another source and with its last byte changed.
+  private func damagedCopy(matching expression: String, seenBy node: TestbedNode) throws -> [UInt8] {
+    let dump = try node.run(
+      "timeout", ["60", "tcpdump", "-c", "1", "-xx", "-i", "eth0", "ether proto 0x88b5 and \(expression)"])
+    let digits = dump.output.matches(of: /0x[0-9a-f]{4}: +(.*)/).flatMap { $0.1.compactMap(\.hexDigitValue) }
+    var frame = stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] << 4 | digits[$0 + 1]) }
+    try #require(frame.count > 74, "\(dump.output)")
+    frame[6..<12] = [2, 0, 0, 0, 0x66, 6]
+    frame[frame.count - 1] ^= 1
+    return frame
   }
 }

@@ -99,8 +99,15 @@ extension NodeProcess {
   public func resume() { send(SIGCONT) }
 
   /// CPU time of its first thread; nil if the kernel does not report it.
-  public var firstThreadTime: Duration? {
-    let path = "/proc/\(processIdentifier)/task/\(processIdentifier)/schedstat"
+  public var firstThreadTime: Duration? { time(ofThread: "\(processIdentifier)") }
+
+  /// CPU time of the threads that it has now.
+  public var timeOfAllThreads: Duration {
+    SmallFile.names(in: "/proc/\(processIdentifier)/task").compactMap(time(ofThread:)).reduce(.zero, +)
+  }
+
+  private func time(ofThread thread: String) -> Duration? {
+    let path = "/proc/\(processIdentifier)/task/\(thread)/schedstat"
     return SmallFile.text(path)?.split(separator: " ").first.flatMap { Int64($0) }.map { .nanoseconds($0) }
   }
 }
