@@ -135,7 +135,10 @@ let package = Package(
     pureModule("Sources/vipctl/Plan", ["Failover", "Configuration", "VRRP", "NetworkTypes"], settings: []),
     module(
       "Sources/vipctl/Doctor",
-      ["Configuration", "VRRP", "ControlAPI", "HealthChecks", "LinuxNetwork", "CLinux", subprocess, systemPackage]
+      [
+        "Configuration", "VRRP", "ControlAPI", "HealthChecks", "LinuxNetwork", "Peers", "CLinux", subprocess,
+        systemPackage,
+      ]
         + support),
 
     // MARK: What all of them use

@@ -17,25 +17,30 @@ enum Credentials {
   ///
   /// - Returns: A warning if the directory stays open.
   static func closeDirectory(for daemon: Privileges.Identity, cluster: ClusterConfiguration) throws(ControlFailure)
-    -> String?
+    -> Problem?
   {
-    var status = stat()
-    guard let directory, stat(directory, &status) == 0 else { return nil }
-    let isOpenToGroup = status.st_mode & S_IXGRP != 0 && status.st_gid == daemon.group
-    guard status.st_mode & S_IXOTH != 0 || isOpenToGroup else { return nil }
+    // Scripts have vipd's group.
+    func allowsScripts(_ path: String, others: mode_t, group: mode_t) -> Bool {
+      var status = stat()
+      guard stat(path, &status) == 0 else { return false }
+      return status.st_mode & (status.st_gid == daemon.group ? group : others) != 0
+    }
+    guard let directory, allowsScripts(directory, others: S_IXOTH, group: S_IXGRP) else { return nil }
     // If vipd and its scripts all run as nobody, no permission can separate them. That has a warning of its own.
     guard daemon.isChange, daemon.name == "vipd" else { return nil }
-    // Other services may need the directory too.
     let ownFiles = KeyLocation.paths + cluster.secretFiles(credentials: directory)
     let files = SmallFile.names(in: directory).map { name in "\(directory)/\(name)" }
-    guard files.contains(where: ownFiles.contains) else { return nil }
+    let exposed = files.first { ownFiles.contains($0) && allowsScripts($0, others: S_IROTH, group: S_IRGRP) }
+    guard let exposed else { return nil }
+    // Other services may need the directory too.
     let isShared = !files.allSatisfy(ownFiles.contains)
     let requests = try Privileges.identity(HelperKind.requests.name)
     if !isShared, chown(directory, daemon.user, requests.group) == 0, chmod(directory, 0o550) == 0 {
       return nil
     }
-    return
-      "\(directory): check scripts can enter it (give each secret there the mode 0400, and its reader as the owner)"
+    return Problem(
+      .exposedSecret, subject: exposed, "\(exposed): check scripts can read this secret",
+      advice: "give vipd a directory of its own for its credentials, and restart it")
   }
 
   /// Fills in the passwords and keys that the file only refers to.

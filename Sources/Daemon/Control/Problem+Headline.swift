@@ -42,7 +42,7 @@ extension Problem {
     case .peerMismatch: "\(node) receives advertisements that do not fit its cluster file"
     case .noKey: "\(node) has no cluster key"
     case .wrongKey: "\(node) has another cluster key"
-    case .exposedSecret: "other users on \(node) can read the cluster key"
+    case .exposedSecret: "other users on \(node) can read a secret of vipd"
     case .portInUse: "another program has vipd's UDP port on \(node)"
     default: "\(node) reports a problem of the kind \(kind.rawValue)"
     }

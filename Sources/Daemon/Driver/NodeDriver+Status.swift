@@ -97,7 +97,7 @@ private struct Snapshot: Sendable {
       LabelStatus(ranges: $0.ranges.map(\.description), problems: labels.problems)
     }
     status.connections = setup.connections?.status
-    if let keyProblem { status.health.problems.append(keyProblem) }
+    status.health.problems += [keyProblem, setup.exposedCredential].compactMap(\.self)
     status.health.problems += portProblems + keepalivedProblems + meshProblems + (status.connections?.problems ?? [])
     return status
   }

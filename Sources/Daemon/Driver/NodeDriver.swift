@@ -34,6 +34,8 @@ actor NodeDriver {
     var connections: ConnectionWorker?
     /// Nil if there is no watchdog.
     var watchdog: Watchdog?
+    /// Nil if no check script can read a credential.
+    var exposedCredential: Problem?
   }
 
   let setup: Setup

@@ -107,9 +107,9 @@ package final class Daemon: Sendable {
     let history = TransitionHistory(
       openFile("history.jsonl", beside: control.path, identity, "the history will be lost at the next restart")
     ) { logger.warning("\($0)") }
-    if let warning = try Credentials.closeDirectory(for: identity, cluster: file?.configuration ?? loaded.cluster) {
-      logger.warning("\(warning)")
-    }
+    let exposedCredential = try Credentials.closeDirectory(
+      for: identity, cluster: file?.configuration ?? loaded.cluster)
+    if let exposedCredential { logger.warning("\(exposedCredential)") }
     RealTime.request(logger)
     try Privileges.drop(to: identity)
     Confinement.apply(
@@ -127,7 +127,7 @@ package final class Daemon: Sendable {
         history: history,
         connections: try ConnectionWorker(
           cluster: "\(loaded.cluster.name)", lists: host.connectionLane, logger: logger),
-        watchdog: ServiceManager.watchdog),
+        watchdog: ServiceManager.watchdog, exposedCredential: exposedCredential),
       loop: loop, host: host)
     // The threads for addresses and connections keep real-time scheduling too. All others get normal scheduling.
     RealTime.keepToThisThread()

@@ -25,7 +25,8 @@ public struct MemberMemory: Codable, Sendable, Hashable {
 
 struct Memory: Sendable {
   private(set) var value: MemberMemory
-  /// The members whose hosts answer now, but from which no hello has ever come. One of them may be the best Backup.
+  /// The members whose hosts answer now, but from which no hello has ever come, and those with another key.
+  /// One of them may be the best Backup.
   private(set) var plainPeers: Set<String> = []
   /// Whether hellos can replace VRRP while its own network has no link: all members understand them.
   private(set) var allSendHellos = false
@@ -67,6 +68,7 @@ struct Memory: Sendable {
     }
     let before = (plainPeers, allSendHellos)
     plainPeers = Set(others.filter { now - ($0.answered ?? now) < PeerTiming.peerTimeout }.map(\.node))
+    plainPeers.formUnion(named.filter { $0.hasKeyMismatch(at: now) }.map(\.node))
     let isKnown = value.isComplete || named.isEmpty || named.contains(where: \.runsVipd)
     let canTalk = members.keys != nil || named.isEmpty
     let hasPlainPeer = !others.isEmpty || named.contains { value.others.contains($0.address) }

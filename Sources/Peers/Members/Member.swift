@@ -37,7 +37,7 @@ package struct Member: Sendable {
   package internal(set) var answered: Instant?
   var probed: Instant?
 
-  // MARK: Its key, for people
+  // MARK: Its key
 
   /// The key of its latest hello.
   var clusterKey: ClusterKey?
@@ -97,8 +97,8 @@ package struct Member: Sendable {
     return now - removed < PeerTiming.maxRollout
   }
 
-  /// Whether one of the two nodes lacks the key with which the other one seals. For people only: an attacker can make a
-  /// dead member look like this.
+  /// Whether one of the two nodes lacks the key with which the other one seals. An attacker can make a dead member
+  /// look like this, so it may only cause a warning, or a fallback to plain VRRP.
   package func hasKeyMismatch(at now: Instant) -> Bool {
     let lacksOwnKey = lackedOwnKey.isWithinPeerTimeout(of: now) && !received.isWithinPeerTimeout(of: now)
     return lacksOwnKey || usesUnknownKey(at: now)

@@ -22,7 +22,7 @@ public struct Hello: Sendable, Hashable {
   public var linkLocal: IPAddress?
   /// The ID of the key with which the sender signs advertisements; nil if it does not. Only for people.
   public var signingKey: UInt8?
-  /// Whether the receiver's envelopes arrive with a cluster key that the sender does not have. Only for people.
+  /// Whether the receiver's envelopes arrive with a cluster key that the sender does not have.
   public var lacksKey = false
   /// At most ``maxNetworks``.
   public var networks: [Network]

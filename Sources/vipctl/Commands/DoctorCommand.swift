@@ -55,8 +55,8 @@ struct DoctorCommand: AsyncParsableCommand {
     let path = config ?? status?.configuration?.file ?? ClusterFile.standardPath
     let found = silence + (try await examine(path, status))
     // Docker's published ports listen on all addresses, and need no ip_nonlocal_bind.
-    let isInImage = KeyLocation.isInImage
-    let findings = isInImage ? found.filter { $0.kind != .nonlocalBind }.map { $0.inContainer(file: path) } : found
+    let findings =
+      KeyLocation.isInImage ? found.filter { $0.kind != .nonlocalBind }.map { $0.inContainer(file: path) } : found
     let page = DoctorPage(
       findings: findings, file: path, hasDaemon: status != nil, width: Terminal.columns, style: color.style)
     Terminal.write(json ? try JSON.document(findings) : page.text)

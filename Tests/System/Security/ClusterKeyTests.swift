@@ -83,6 +83,33 @@ struct ClusterKeyTests {
     }
   }
 
+  @Test("If the best standby gets a wrong key, a drain leaves the move to VRRP, and does not name a worse node")
+  func successorWithWrongKey() async throws {
+    var file = ClusterFile(interval: "1s")
+    file.priorities = [250, 240, 20]
+    try await Cluster.with(file, services: false) { cluster in
+      try await cluster.holder(is: "n1")
+      try cluster["n2"].writeKeys([Self.otherKey])
+      try cluster.command("reload", on: "n2")
+      try await cluster.wait(until: "n1 knows") { try cluster.daemon("n1").log.contains("its cluster key differs") }
+      let transitions = try cluster.router(on: "n3").transitions
+      try cluster.command("drain", on: "n1")
+      try await cluster.holder(is: "n2")
+      #expect(try cluster.router(on: "n3").transitions == transitions)
+    }
+  }
+
+  @Test("An open directory of credentials that others use too is not changed, but reported")
+  func sharedCredentials() async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      try cluster["n1"].addAccounts()
+      try cluster["n1"].perform("cd \(TestbedKey.directory)", "chmod 755 .", "chmod 444 vipd-key", "touch foreign")
+      try cluster.start("n1")
+      try await cluster.waitForProblems([.exposedSecret], on: "n1")
+      #expect(try cluster["n1"].shell("stat --format %U%a \(TestbedKey.directory)") == "root755\n")
+    }
+  }
+
   @Test("The key is changed node by node without a move, also in quorum mode, and is never saved or shown")
   func rotation() async throws {
     try await Cluster.with(ClusterFile(more: ["when_cut_off: release"]), daemons: false) { cluster in
@@ -131,6 +158,7 @@ struct ClusterKeyTests {
       try await cluster.waitForProblems([.exposedSecret], on: "n1")
       #expect(try cluster.doctor.examine("n1", ["--listen", "0"])["exposed_secret"].count == 1)
       try node.perform("echo oops >>/etc/vipd/key")
+      #expect(try cluster.doctor.examine("n1", ["--listen", "0"])["no_key"].map(\.severity) == [.error])
       #expect(try vipctl("reload", on: node).output.contains("/etc/vipd/key: line 2 is not a key"))
       #expect(try cluster.status("n1").fingerprint != nil)
     }

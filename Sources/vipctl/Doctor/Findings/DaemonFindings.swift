@@ -119,7 +119,8 @@ struct DaemonFindings: Sendable {
       return Problem(
         .notReloaded, .error, configuration.file, seen: "vipd rejected it at the last reload: \(rejection)",
         why: "vipd keeps the previous configuration, and may not start again",
-        advice: "correct the file, and run `vipctl reload`", fix: ["vipctl check \(configuration.file.shellWord)"])
+        advice: "correct what the message names, and run `vipctl reload`",
+        fix: ["vipctl check \(configuration.file.shellWord)"])
     }
     guard configuration.file == context.file.path, configuration.digest != context.file.digest else { return nil }
     return Problem(

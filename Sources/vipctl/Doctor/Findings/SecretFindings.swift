@@ -4,19 +4,34 @@ import CLinux
 import Configuration
 import Glibc
 import HostTools
+import Peers
 import Synchronization
 import TextOutput
 
 struct SecretFindings {
   let context: DoctorContext
 
-  var findings: [Problem] { [keyBeforeStart].compactMap(\.self) + exposedSecrets }
+  var findings: [Problem] { [keyBeforeStart, damagedKey].compactMap(\.self) + exposedSecrets }
+
+  private var keyPath: String? { KeyLocation.paths.first { access($0, F_OK) == 0 } }
+
+  private var damagedKey: Problem? {
+    guard let path = keyPath, let bytes = SmallFile.head(path) else { return nil }
+    do throws(ClusterKeys.InvalidText) {
+      _ = try ClusterKeys(text: String(decoding: bytes, as: UTF8.self))
+      return nil
+    } catch {
+      return Problem(
+        .noKey, .error, path, seen: error.description, why: "vipd can neither reload nor start with this key file",
+        advice: "copy it from another node", fix: [])
+    }
+  }
 
   /// A running vipd knows better, because it may have the key as a credential.
   private var keyBeforeStart: Problem? {
     let need = context.configuration.keyNeed
     guard context.status == nil, need != .none else { return nil }
-    guard let path = KeyLocation.paths.first(where: { access($0, F_OK) == 0 }) else {
+    guard let path = keyPath else {
       var consequence = "vipd would use plain VRRP, and know nothing of the other nodes' health"
       if case .required(let setting) = need { consequence = "vipd would not start, because of \(setting)" }
       return Problem(
