@@ -5,7 +5,8 @@ import Testing
 
 @testable import compare
 
-@Suite("What clients see, beside keepalived", .runsClusters)
+/// The clients have real timeouts, and would count the load of other tests as failures. So this suite runs alone.
+@Suite("What clients see, beside keepalived", .needsRoot, .usesRealTime)
 struct ComparisonTests {
   private func play(_ name: String, with contender: Contender) async throws -> Outcome {
     try await Run(subject: Case(name: name), contender: contender, phase: .zero).play()
