@@ -14,19 +14,8 @@ package struct EnvelopeKey: Sendable, Hashable, CustomStringConvertible {
   package let mark: UInt32
   private let ticketKey: [UInt8]
 
-  /// For the lane for states.
-  package init(_ key: ClusterKey, forStatesTo receiver: IPAddress) {
-    self.init(key, lane: .states, receiver: receiver, incarnation: 0)
-  }
-
-  /// For the lane for connections. Any neighbor can attract the envelopes to a dead node by answering ARP, so their mark
-  /// ends with the receiver's incarnation.
-  package init(_ key: ClusterKey, forListsTo receiver: IPAddress, incarnation: UInt64) {
-    self.init(key, lane: .connections, receiver: receiver, incarnation: incarnation)
-  }
-
-  private init(_ key: ClusterKey, lane: EnvelopeLane, receiver: IPAddress, incarnation: UInt64) {
-    let material = key.derive(100, for: [lane.rawValue] + receiver.mappedBytes + bigEndianBytes(of: incarnation))
+  package init(_ key: ClusterKey, lane: EnvelopeLane, to receiver: IPAddress) {
+    let material = key.derive(100, for: [lane.rawValue] + receiver.mappedBytes)
     self.lane = lane
     self.receiver = receiver
     clusterKey = key

@@ -25,7 +25,7 @@ struct Inbox: Sendable {
   }
 
   mutating func use(_ clusterKeys: ClusterKeys?, ownAddresses: Set<IPAddress>) {
-    keys = (clusterKeys?.all ?? []).flatMap { key in ownAddresses.map { EnvelopeKey(key, forStatesTo: $0) } }
+    keys = (clusterKeys?.all ?? []).flatMap { key in ownAddresses.map { EnvelopeKey(key, lane: .states, to: $0) } }
   }
 
   mutating func open(_ received: ReceivedEnvelope, at now: Instant) -> Verdict {

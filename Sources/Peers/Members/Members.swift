@@ -112,7 +112,7 @@ extension Members {
     inbox.use(keys, ownAddresses: roster.ownAddresses.union(all.map(\.ownAddress)))
     for index in all.indices {
       let member = all[index]
-      all[index].sealingKey = keys.map { keys in EnvelopeKey(keys.sealing, forStatesTo: member.address) }
+      all[index].sealingKey = keys.map { keys in EnvelopeKey(keys.sealing, lane: .states, to: member.address) }
       all[index].paths.use(host.interface(with: member.ownAddress)?.index, among: host.interfaces)
       if keys == nil { all[index].runsVipd = false }
     }
@@ -203,8 +203,8 @@ extension Members {
     unansweredSince = nil
     if isOnFirstNetwork { use(hello.hardwareAddress, of: index) }
     if isNewIncarnation { all[index].status.forgetSent() }
-    let isNewPartner = isNewIncarnation || !all[index].runsVipd
-    if isNewPartner || hello.carriers != all[index].paths.outgoing { changes.isChannelNew = true }
+    let isFirstContact = !all[index].runsVipd
+    if isFirstContact || hello.carriers != all[index].paths.outgoing { changes.isChannelNew = true }
     if all[index].isConfigured {
       let hasNewStatus = all[index].status.add(message.statusParts)
       if hasNewStatus || !wasAlive { changes.isStatusNew = true }
@@ -409,8 +409,8 @@ extension Members {
       else { return nil }
       return ListLink(
         node: member.node, ownAddress: member.ownAddress, interfaceIndex: interfaceIndex, path: path,
-        sealingKey: EnvelopeKey(keys.sealing, forListsTo: member.address, incarnation: member.clock.incarnation ?? 0),
-        openingKeys: keys.all.map { EnvelopeKey($0, forListsTo: member.ownAddress, incarnation: clock.incarnation) })
+        sealingKey: EnvelopeKey(keys.sealing, lane: .connections, to: member.address),
+        openingKeys: keys.all.map { EnvelopeKey($0, lane: .connections, to: member.ownAddress) })
     }
   }
 }

@@ -119,7 +119,6 @@ private struct Victim {
   static let own = IPAddress.v4(IPv4Address(rawValue: 0x0a00_0001))
   static let member = IPAddress.v4(IPv4Address(rawValue: 0x0a00_0002))
   static let virtual = IPAddress.v4(IPv4Address(rawValue: 0x0a00_0027))
-  private static let incarnation: UInt64 = 1
   private static let file = """
     cluster: c
     nodes: [{name: a, address: 10.0.0.1}, {name: b, address: 10.0.0.2}, {name: c, address: 10.0.0.3}]
@@ -146,14 +145,14 @@ private struct Victim {
     self.configuration = configuration
     self.key = key
     let routers = configuration.virtualRouters(for: configuration.nodes[0].name)
-    node = Node(name: "a", configurations: routers, keys: ClusterKeys(key), memory: .init(), seed: Self.incarnation)
+    node = Node(name: "a", configurations: routers, keys: ClusterKeys(key), memory: .init(), seed: 1)
     connections = Connections(seed: 1, at: now)
     let interface = NetworkInterface(
       index: 2, name: "eth0", hardwareAddress: nil, isUp: true,
       addresses: [HeldAddress(address: address, isOurs: false)])
     handle(.start([interface]))
     for envelope in run(for: .seconds(6)) {
-      let content = Envelope(envelope.bytes)?.open(with: EnvelopeKey(key, forStatesTo: Self.member))
+      let content = Envelope(envelope.bytes)?.open(with: EnvelopeKey(key, lane: .states, to: Self.member))
       guard let message = content.flatMap(PeerMessage.init(decoding:)) else { continue }
       echo = PeerMessage.Echo(message.stamp)
       ballotStamp = message.ballot?.content.stamp ?? ballotStamp
@@ -196,16 +195,16 @@ private struct Victim {
   mutating func deliver(sealing body: [UInt8]) {
     stamp.microseconds += 1
     let content = PeerMessage.encode(body, stamp: stamp, echo: echo)
-    deliver(Envelope.seal(content, from: Self.member, with: EnvelopeKey(key, forStatesTo: Self.own)))
+    deliver(Envelope.seal(content, from: Self.member, with: EnvelopeKey(key, lane: .states, to: Self.own)))
   }
 
   /// The list is in the stream that the node asks for, unless it names another one.
   mutating func deliver(list: [UInt8]) {
-    let memberKey = EnvelopeKey(key, forListsTo: Self.member, incarnation: stamp.incarnation)
+    let memberKey = EnvelopeKey(key, lane: .connections, to: Self.member)
     let request = connections.work(at: now).envelopes.compactMap { Envelope($0.bytes)?.open(with: memberKey) }.last
     let stream = request.flatMap(ListMessage.init(decoding:))?.wantedStream ?? 0
     let start = ListMessage(stream: stream, wantedStream: 0, sequence: 0, validity: .zero, entries: [])
-    let ownKey = EnvelopeKey(key, forListsTo: Self.own, incarnation: Self.incarnation)
+    let ownKey = EnvelopeKey(key, lane: .connections, to: Self.own)
     connections.handle(.envelope(Envelope.seal(start.encoded + list, from: Self.member, with: ownKey)), at: now)
     _ = connections.work(at: now)
   }

@@ -24,7 +24,8 @@ struct StrangerTests {
     router.isHolder = true
     let body = PeerMessage.bodies(of: Hello(isQuestion: true, routers: [router]))[0]
     let content = PeerMessage.encode(body, stamp: .init(incarnation: 1, microseconds: 1), echo: nil)
-    let sealingKey = try EnvelopeKey(#require(ClusterKey(hexadecimal: key)), forStatesTo: #require(IPAddress(receiver)))
+    let sealingKey = try EnvelopeKey(
+      #require(ClusterKey(hexadecimal: key)), lane: .states, to: #require(IPAddress(receiver)))
     let ticket = sealingKey.ticket(at: Int(Duration.wallClock.components.seconds))
     return try Envelope.seal(content, from: #require(IPAddress(sender)), with: sealingKey, ticket: ticket)
   }

@@ -218,7 +218,7 @@ private func connection(_ port: Int) -> ClientConnection {
 
 private func settings(_ node: Int, _ keeping: ConnectionSettings.Keeping = .untilTheyEnd) -> ConnectionSettings {
   func hardware(_ node: Int) -> MACAddress { MACAddress(bytes: [2, 0, 0, 0, 0, UInt8(node)])! }
-  func key(to node: Int) -> EnvelopeKey { EnvelopeKey(TestNode.key, forListsTo: host(node), incarnation: 1) }
+  func key(to node: Int) -> EnvelopeKey { EnvelopeKey(TestNode.key, lane: .connections, to: host(node)) }
   let own = HeldAddress(address: InterfaceAddress(address: host(node), prefixLength: 24)!, isOurs: false)
   return ConnectionSettings(
     addresses: [virtual: .init(interfaceIndex: 2, keeping: keeping)],

@@ -14,7 +14,7 @@ struct EnvelopeTests {
   private static let digits = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
   private static let clusterKey = ClusterKey(hexadecimal: digits)!
   private static let sender = ip("10.0.0.31")
-  private static let key = EnvelopeKey(clusterKey, forStatesTo: ip("10.0.0.32"))
+  private static let key = EnvelopeKey(clusterKey, lane: .states, to: ip("10.0.0.32"))
 
   private static func bytes(_ hexadecimal: String) -> [UInt8] {
     let digits = hexadecimal.compactMap(\.hexDigitValue)
@@ -90,8 +90,8 @@ struct EnvelopeTests {
     let sealed = Envelope.seal(content, from: Self.sender, with: Self.key, ticket: Self.key.ticket(at: 1_800_000_000))
     // Computed from the reference page, with another implementation of HKDF and AES-SIV.
     let expected = """
-      51a65720 00 00 0041 6f19b0d5 00000000000000000000ffff0a00001f 00000000000000000000ffff0a000020
-      61d3c6cbe40d1b00458e8c066eb8d529 7cd3b6c53e
+      bd8e89a5 00 00 0041 5a982ed4 00000000000000000000ffff0a00001f 00000000000000000000ffff0a000020
+      469da4716cb5667d351a450220a612f6 270bd1e8b1
       """
     #expect(sealed == Self.bytes(expected) && Self.clusterKey.fingerprint == "3fd8261a")
     let envelope = try #require(Envelope(sealed + [0, 0]), "a network card may pad it")
@@ -118,8 +118,8 @@ struct EnvelopeTests {
       #expect(Envelope(Array(sealed[..<index])) == nil)
     }
     let others = [
-      EnvelopeKey(Self.clusterKey, forStatesTo: Self.sender),
-      EnvelopeKey(Self.clusterKey, forListsTo: Self.key.receiver, incarnation: 0),
+      EnvelopeKey(Self.clusterKey, lane: .states, to: Self.sender),
+      EnvelopeKey(Self.clusterKey, lane: .connections, to: Self.key.receiver),
     ]
     #expect(others.allSatisfy { $0.cipherKey != Self.key.cipherKey && Envelope(sealed)?.open(with: $0) == nil })
   }
