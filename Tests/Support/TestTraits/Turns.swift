@@ -34,7 +34,7 @@ package struct UsesRealTime: SuiteTrait, TestScoping {
 
 package struct RunsClusters: TestTrait, SuiteTrait, TestScoping {
   /// Two cores are enough for the default.
-  private static let slots = Slots(count: max(1, Terminal.variable("VIPD_MAX_CLUSTERS").flatMap { Int($0) } ?? 14))
+  private static let slots = Slots(count: max(1, Terminal.variable("VIPD_MAX_CLUSTERS").flatMap { Int($0) } ?? 11))
 
   package var isRecursive: Bool { true }
 
