@@ -10,7 +10,8 @@ import Testing
 
 @testable import Testbed
 
-@Suite("The program rehearse", .runsClusters)
+/// A rehearsal sends a thousand requests a second, so only one runs at a time.
+@Suite("The program rehearse", .runsClusters, .serialized)
 struct RehearseCommandTests {
   static let cluster = """
     cluster: rehearsed

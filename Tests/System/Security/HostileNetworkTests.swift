@@ -9,7 +9,8 @@ import Testbed
 import Testing
 import TextOutput
 
-@Suite("A flood of forged packets", .runsClusters, .printsDaemonLogs)
+/// A flood takes a core of its own, and would starve other tests. So these have the machine to themselves.
+@Suite("A flood of forged packets", .needsRoot, .usesRealTime, .serialized, .printsDaemonLogs)
 struct HostileNetworkTests {
   private static let file = ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"])
   /// n1's hardware address. The test bed assigns them in order.
