@@ -103,6 +103,7 @@ let package = Package(
     pureModule(
       "Sources/Peers", ["VRRP", "NetworkTypes", "TextOutput", "CLibssl", protobuf], exclude: ["Messages/peers.proto"]),
     pureModule("Sources/Failover", ["Peers", "VRRP", "NetworkTypes", "TextOutput"]),
+    pureModule("Sources/Connections", ["Failover", "Peers", "VRRP", "NetworkTypes"]),
     module("Sources/Configuration", ["VRRP", "NetworkTypes", "TextOutput", "CLibyaml"], settings: optimized),
 
     // MARK: The host
@@ -113,11 +114,13 @@ let package = Package(
     module("Sources/LinuxNetwork", ["HostTools", "NetworkTypes", "CLibnl", "CLinux"], settings: optimized),
 
     // MARK: The programs
-    module("Sources/ControlAPI", ["Failover", "Peers", "Configuration", "VRRP", "NetworkTypes", "TextOutput"]),
+    module(
+      "Sources/ControlAPI", ["Failover", "Connections", "Peers", "Configuration", "VRRP", "NetworkTypes", "TextOutput"]),
     module(
       "Sources/Daemon",
       [
-        "Failover", "Peers", "VRRP", "Configuration", "ControlAPI", "HealthChecks", "LinuxNetwork", "CLibcap", "CLinux",
+        "Failover", "Connections", "Peers", "VRRP", "Configuration", "ControlAPI", "HealthChecks", "LinuxNetwork",
+        "CLibcap", "CLinux",
         logging,
       ]
         + support + nio, resources: [.embedInCode("Control/LivePage.html")]),
@@ -127,12 +130,11 @@ let package = Package(
     program(
       "Sources/vipctl",
       [
-        "ControlAPI", "Plan", "Convert", "Configuration", "Doctor", "Peers", "VRRP", "HealthChecks",
+        "ControlAPI", "Convert", "Configuration", "Doctor", "Peers", "VRRP", "HealthChecks",
         "HTTPClient",
         "CLinux", argumentParser,
-      ] + support, exclude: ["Convert", "Doctor", "Plan"], linker: standalone),
+      ] + support, exclude: ["Convert", "Doctor"], linker: standalone),
     pureModule("Sources/vipctl/Convert", ["Configuration", "VRRP", "NetworkTypes", "TextOutput"], settings: []),
-    pureModule("Sources/vipctl/Plan", ["Failover", "Configuration", "VRRP", "NetworkTypes"], settings: []),
     module(
       "Sources/vipctl/Doctor",
       [
@@ -158,7 +160,8 @@ let package = Package(
     tests("VRRPTests", ["ProtocolFixtures", "Simulator", "VRRP", "NetworkTypes"]),
     tests("PeersTests", ["Peers", "ProtocolFixtures", "VRRP", "NetworkTypes"]),
     tests(
-      "FailoverTests", ["Failover", "Peers", "Simulator", "ProtocolFixtures", "VRRP", "NetworkTypes", "TextOutput"]),
+      "FailoverTests",
+      ["Failover", "Connections", "Peers", "Simulator", "ProtocolFixtures", "VRRP", "NetworkTypes", "TextOutput"]),
     tests("ConfigurationTests", ["Configuration", "VRRP", "NetworkTypes", "TextOutput"], exclude: ["Fixtures"]),
     tests("ConvertTests", ["Convert", "Configuration", "VRRP", "NetworkTypes"]),
     tests("ControlAPITests", ["ControlAPI", "VRRP", "TextOutput"]),
@@ -178,11 +181,11 @@ let package = Package(
     // MARK: Tests of whole clusters
     tests(
       "SimulationTests", in: "Tests/Simulation",
-      ["SimulatedScenarios", "Simulator", "Plan", "Failover", "Peers", "Configuration", "VRRP", "NetworkTypes"],
+      ["SimulatedScenarios", "Simulator", "Failover", "Peers", "Configuration", "VRRP", "NetworkTypes"],
       exclude: ["Scenarios"]),
     tests(
       "SystemTests", in: "Tests/System",
-      ["Testbed", "rehearse", "compare", "Configuration", "Plan", "Peers", "VRRP", "ControlAPI"] + support),
+      ["Testbed", "rehearse", "compare", "Configuration", "Peers", "VRRP", "ControlAPI"] + support),
     tests("PackageTests", in: "Tests/Packages", ["Testbed", "ControlAPI", "VRRP", "TextOutput"], exclude: ["image"]),
 
     // MARK: What tests and tools share
@@ -192,7 +195,7 @@ let package = Package(
     pureModule(
       "Tests/Support/Simulator",
       [
-        "Failover", "Peers", "Plan", "Configuration", "VRRP", "NetworkTypes",
+        "Failover", "Peers", "Configuration", "VRRP", "NetworkTypes",
         .product(name: "HeapModule", package: "swift-collections"),
       ]),
     // Simulated runs that chance draws: the tests look at some, `explore` at any number.
@@ -204,7 +207,10 @@ let package = Package(
     // What must hold for any input from outside.
     module(
       "Tests/Support/FuzzTargets",
-      ["VRRP", "Failover", "Peers", "NetworkTypes", "Configuration", "Daemon", "ControlAPI", "TextOutput", logging]
+      [
+        "VRRP", "Failover", "Connections", "Peers", "NetworkTypes", "Configuration", "Daemon", "ControlAPI",
+        "TextOutput", logging,
+      ]
         + nio,
       exclude: ["Corpus"]),
     module("Tests/Support/Repository"),
@@ -220,7 +226,8 @@ let package = Package(
     // MARK: Tools, which are not installed
     program(
       "Tests/Tools/rehearse",
-      ["Testbed", "Plan", "Configuration", "ControlAPI", "Repository", "CLinux", argumentParser] + support),
+      ["Testbed", "Failover", "Peers", "VRRP", "Configuration", "ControlAPI", "Repository", "CLinux", argumentParser]
+        + support),
     program("Tests/Tools/stub", ["Testbed"], linker: standalone),
     program(
       "Tests/Tools/compare", ["Testbed", "Simulator", "Repository", "CLinux", "CTestTools", argumentParser] + support,

@@ -22,9 +22,9 @@ virtual_routers:
   - name: web
     vrid: 20
     addresses: [192.168.20.10/24]
-    interval: 500ms
     track: [nginx, site]
     connections: keep               # open connections outlive a planned move
+    interval: 300ms                 # a dead host is replaced within a second. Use it only with `connections: keep`
     # After a reboot, web1 must be healthy for 30 s before it takes the address back. Until then nginx can fill its caches, and a
     # host in a boot loop does not cause outages.
     preempt: {after: 30s}

@@ -22,3 +22,4 @@ virtual_routers:
     addresses: [192.168.20.39/24]      # the address in the DNS record; do not configure it on any host
     track: [proxy, swarm]
     connections: keep               # open connections outlive a planned move. Right for a web proxy, wrong for a database
+    interval: 300ms                 # a dead host is replaced within a second. Use it only with `connections: keep`

@@ -7,7 +7,8 @@ version: "3.8"
 services:
   vipd:
     image: vipd
-    command: ["--labels", "192.168.20.50-192.168.20.99/24"]    # addresses of your network that no host uses
+    # The range has addresses of your network that no host uses. The short interval needs `vipd.connections: keep` below.
+    command: ["--labels", "192.168.20.50-192.168.20.99/24", "--interval", "300ms"]
     networks: [hostnet]
     cap_add: [NET_ADMIN]
     secrets: [vipd-key]                                        # the cluster key

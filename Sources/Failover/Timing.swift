@@ -19,36 +19,45 @@ package enum Timing {
 
   /// A member that receives a question answers within this time, also on a busy host.
   static let answerTime = Duration.milliseconds(150)
-  /// A holder names another successor if the first one has answered neither its hello nor the repetition.
-  static let successorTime = helloRepetition + .milliseconds(50)
   /// A request to take over that has waited longer in a queue is out of date: the holder repeats it with each hello.
   static let longestRequest = PeerTiming.helloInterval
-  /// A holder that leaves waits at most this long for a successor. Docker kills a container after 10 s.
-  static let longestHandover = Duration.seconds(8)
   /// How long a node that has yielded tells a member so, if the member does not confirm it.
   static let longestFarewell = Duration.seconds(10)
-
-  /// How long a holder that leaves waits for a router without vipd: any Skew_Time, and 20 ms for its advertisement to arrive.
-  static func handoverTime(_ version: VRRPVersion, at interval: AdvertisementInterval) -> Duration {
-    min(version.longestSkewTime(at: interval) + .milliseconds(20), longestHandover)
-  }
 
   /// Between two answers to other Active Routers, so that forged advertisements cannot make this node flood its peers.
   static func leastReplyDistance(at interval: AdvertisementInterval) -> Duration {
     min(interval.duration / 10, .milliseconds(10))
   }
 
-  /// With `connections: keep`, a holder that was silent holds back its resets for this time, until the lists of its stand-in have arrived.
-  static let listExchange = Duration.milliseconds(500)
-  /// Between two such times. Otherwise a lasting split brain would keep this host from telling clients of lost connections.
-  static let leastListExchangeDistance = Duration.seconds(2)
+  // MARK: The handover
+
+  /// For the successor's answer in steps 1 and 3. One whose kernel hangs gives up by itself before that.
+  static let handoverStepTimeout = maxInstallationTime + .milliseconds(500)
+  /// The same for step 1 if the holder must leave: time for a hello, its repetition, and the answer.
+  static let urgentReadinessTimeout = Duration.milliseconds(500)
+  /// A holder waits at most this long after it has sent priority 0. Docker kills a container after 10 s.
+  static let maxReleaseTime = Duration.seconds(8)
+  /// With `connections: keep`, an old holder serves for at least this time: an intercontinental handshake and a request.
+  package static let connectionOverlap = Duration.seconds(1)
+
+  /// How long any VRRP router may need to take over, with 20 ms for its advertisement to arrive. RFC 9568 §6.4.2
+  static func plainTakeoverTimeout(_ parameters: VirtualRouter.Parameters, afterPriority priority: UInt8) -> Duration {
+    let skewTime = parameters.version.longestSkewTime(at: parameters.interval) + .milliseconds(20)
+    return priority == 0 ? min(skewTime, maxReleaseTime) : parameters.interval.duration * 3 + skewTime + answerTime
+  }
+
+  /// The wait after an aborted handover. It doubles, because each attempt interrupts the holder's units.
+  static func handoverBackoff(after previous: Duration?) -> Duration {
+    min(max((previous ?? .zero) * 2, .seconds(30)), .seconds(3600))
+  }
 
   // MARK: Fitness
 
   /// How long a node passes on an admin's `vipctl move`. By then, the member is Active, or cannot be.
   static let offer = Duration.seconds(3)
-  /// A chosen node that was stopped in order gets the addresses back if it is healthy again within this time.
-  static let longestRestart = Duration.seconds(600)
+  /// For this time after its units have failed, a node is the last resort. If they fail on all nodes, those take turns.
+  static let unitFailurePenalty = Duration.seconds(60)
+  static let maxUnitFailurePenalty = Duration.seconds(3600)
   /// A holder waits at least this long for the host's own address, which DHCP clients remove and add again. Hellos bridge the gap.
   static let ownAddressGap = Duration.milliseconds(300)
   /// A network is silent if nothing has arrived during two reviews, which may each be early.
@@ -58,10 +67,12 @@ package enum Timing {
 
   // MARK: Leases
 
-  /// On a busy host, a renewal may wait for more than half a second until other programs have changed the network.
-  package static let shortestLease = Duration.seconds(2)
+  /// It ends when a peer takes over at the default interval. Leases.md has the measurements of 2, 3, and 4 s.
+  package static let minLease = Duration.seconds(3)
+  /// For the kernel to install the addresses. On a busy host, that may wait for more than half a second.
+  static let maxInstallationTime = Duration.seconds(2)
   /// The least time between two renewals. Each one makes the kernel check all addresses that have a lease.
-  static let renewal = shortestLease / 4
+  static let renewal = Duration.milliseconds(500)
   /// A renewal that is performed within this time gets the whole lease. The kernel counts whole seconds.
   static let renewalSlack = Duration.milliseconds(900)
   /// How long the kernel may keep an address after its lifetime, if another address changed shortly before (measured for both families;
@@ -78,11 +89,11 @@ package enum Timing {
   /// The same after another host has had it. That host may sleep, or be slow.
   static let vacancyProof = Duration.seconds(10)
 
-  /// The lease of an address. If possible, it has ended before the peer with the highest priority takes over. At intervals below a second
+  /// The lease of an address. If possible, it has ended before the peer with the highest priority takes over. At intervals up to a second
   /// that is not possible, and the peers wait: see `HolderProbe`.
   package static func lease(_ version: VRRPVersion, at interval: AdvertisementInterval) -> Duration {
     let rest = version.activeDownInterval(of: .addressOwner, at: interval) - kernelTardiness
-    return max(shortestLease, .seconds(rest.components.seconds))
+    return max(minLease, .seconds(rest.components.seconds))
   }
 
   /// When the kernel of a holder whose vipd no longer runs removes the addresses, counted from its last advertisement. The last renewal may
@@ -109,14 +120,16 @@ package enum Timing {
 extension VirtualRouterConfiguration {
   /// How long the kernel keeps a virtual address that is not renewed; nil for no limit.
   public var lease: Duration? { settings.isLeased ? Timing.lease(settings.version, at: interval) : nil }
-}
 
-extension VirtualRouterConfiguration {
-  /// The longest silence after which a holder keeps the addresses. A majority waits for the old holder anyway.
-  public var longestPause: Duration { majority == nil ? settings.provisionalTime : .zero }
+  /// After this time without an advertisement, the lease has ended, and the best peer may have taken over.
+  var maxAbsence: Duration {
+    let bestPeer = families[0].peers.lazy.compactMap(\.healthyPriority).max() ?? .addressOwner
+    return max(settings.version.activeDownInterval(of: bestPeer, at: interval), lease ?? .zero)
+  }
 
-  /// Whether a Backup can take over before ``longestPause`` is over.
-  var hasProvisionalTakeovers: Bool {
-    longestPause > settings.version.activeDownInterval(of: .addressOwner, at: interval)
+  /// By then, a handover to one successor has succeeded or failed.
+  package var maxHandoverTime: Duration {
+    let steps = Timing.handoverStepTimeout * 2 + Timing.plainTakeoverTimeout(parameters, afterPriority: 1)
+    return steps + maxUnitStopTime + (majority?.term ?? .zero)
   }
 }

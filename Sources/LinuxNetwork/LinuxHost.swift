@@ -436,7 +436,10 @@ extension LinuxHost {
   public func nextEnvelope(from descriptor: CInt?) -> ReceivedEnvelope? { envelopes.receive(from: descriptor) }
 
   /// Errors are ignored, because states are repeated.
-  public func send(_ envelope: OutgoingEnvelope) { envelopes.send(envelope) }
+  ///
+  /// - Returns: False if this host's firewall has refused it.
+  @discardableResult
+  public func send(_ envelope: OutgoingEnvelope) -> Bool { envelopes.send(envelope) }
 
   /// Takes the UDP port for both lanes, unless they have it.
   ///

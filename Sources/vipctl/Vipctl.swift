@@ -32,7 +32,7 @@ struct Vipctl: AsyncParsableCommand {
       CommandGroup(
         name: "Cluster file",
         subcommands: [
-          CheckCommand.self, PlanCommand.self, ExplainCommand.self, ConvertCommand.self,
+          CheckCommand.self, ExplainCommand.self, ConvertCommand.self,
         ]),
     ],
     defaultSubcommand: StatusCommand.self)

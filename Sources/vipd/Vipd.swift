@@ -35,7 +35,7 @@ struct Vipd: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "With addresses or --labels: the time between two advertisements (default: 300ms). A longer one tolerates longer pauses of a host.",
+      "With addresses or --labels: the time between two advertisements (default: 1s). Use a shorter one only if connections are kept.",
       valueName: "time"))
   var interval: String?
 

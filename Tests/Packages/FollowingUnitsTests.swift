@@ -37,8 +37,9 @@ struct FollowingUnitsTests {
     }
     try one.must("rm", "/broken")
     let two = try await boot(testbed["n2"])
-    try two.must("systemctl", "start", "vipd")
+    // Before that, n1 would hand over.
     try await runs(on: one)
+    try two.must("systemctl", "start", "vipd")
     try one.must("pkill", "-f", "sleep infinity")
     try await wait(for: "the crash", on: one) { try one.journal().contains("db.service has failed") }
     try await runs(on: one)

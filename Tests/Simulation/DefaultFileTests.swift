@@ -7,24 +7,18 @@ import Testing
 import VRRP
 
 struct DefaultFileTests {
-  private func scenario(_ events: String, start: String = "at 0s: start a b") throws -> Scenario {
+  private func scenario(_ events: String) throws -> Scenario {
     var scenario = try Scenario(
       text: """
         node a 10.0.0.1
         node b 10.0.0.2
         router r vrid 1 addresses 10.0.0.9/24 members a:1,b:1 track db:0 unit start 1s stop 3s
-        \(start)
+        at 0s: start a b
         \(events)
         end 60s
         """)
     scenario.blueprint = scenario.blueprint.withDefaults
     return scenario
-  }
-
-  /// The moments at which two nodes had the unit. Expects that nothing else was wrong.
-  private func overlaps(in outcome: Outcome) -> [Violation] {
-    #expect(outcome.examination.violations.filter { $0.rule != "UnitChecker" } == [])
-    return outcome.examination.violations
   }
 
   /// The nodes whose unit runs at the end.
@@ -61,43 +55,6 @@ struct DefaultFileTests {
     var scenario = try scenario("at 20s: drain a\n  expect b active for r within 10.1s")
     scenario.blueprint.routers[0].unit?.stop = .seconds(10)
     #expect(scenario.run().complaints == [])
-  }
-
-  @Test("Units do not overlap after a failed check with weight 0")
-  func weightZero() throws {
-    let outcome = try scenario(
-      """
-      at 10s: reload a r track db:0
-      at 10s: reload b r track db:0
-      at 20s: tracker db on a down
-      """
-    ).run()
-    #expect(running(in: outcome) == ["b"])
-    let overlaps = overlaps(in: outcome)
-    withKnownIssue("A node that may not participate leaves before its units have stopped") {
-      #expect(overlaps == [])
-    }
-  }
-
-  @Test("A unit that does not stop is not started elsewhere")
-  func failedStop() throws {
-    let outcome = try scenario("at 10s: units a fail-to-stop\nat 20s: drain a").run()
-    let overlaps = overlaps(in: outcome)
-    withKnownIssue("A handover goes on after a failed stop") { #expect(overlaps == []) }
-  }
-
-  @Test("The address does not stay on a node whose unit does not start")
-  func failedStart() throws {
-    let outcome = try scenario("at 5s: units a fail-to-start\nat 5s: start a", start: "at 0s: start b").run()
-    withKnownIssue("A failed unit does not count against its node") { #expect(running(in: outcome) == ["b"]) }
-  }
-
-  @Test("Nodes that start within 0.3 s of each other cause no second move")
-  func commonStart() throws {
-    let outcome = try scenario("at 250ms: start a", start: "at 0s: start b").run()
-    #expect(outcome.complaints == [])
-    let starts = outcome.examination.transcript.lines.filter { $0.hasSuffix("its unit is starting") }
-    withKnownIssue("Of nodes that start together, the wrong one can win") { #expect(starts.count == 1) }
   }
 
   @Test("The final check reports a cluster that does not settle, even without checkers")

@@ -7,16 +7,7 @@ import Testing
 
 struct ExplorationTests {
   @Test(arguments: 1...120 as ClosedRange<UInt64>)
-  func exploration(seed: UInt64) {
-    let scenario = ScenarioGenerator.scenario(seed: seed)
-    withKnownIssue("Units overlap after a failed check with weight 0") {
-      check(scenario)
-    } when: {
-      seed == 1
-    } matching: { issue in
-      issue.comments.contains { $0.rawValue.contains("violates [\"UnitChecker\"]") }
-    }
-  }
+  func exploration(seed: UInt64) { check(ScenarioGenerator.scenario(seed: seed)) }
 
   @Test(arguments: regressions)
   func regression(seed: UInt64) { check(ScenarioGenerator.baseScenario(seed: seed, .tuned)) }

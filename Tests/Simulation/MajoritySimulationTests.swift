@@ -11,7 +11,7 @@ struct MajoritySimulationTests {
     [.cut(from: "n1", to: "n2", nil), .cut(from: "n1", to: "n3", nil)],
     [.cut(from: "n2", to: "n1", nil), .cut(from: "n3", to: "n1", nil)],
   ]
-  private static let intervals = [AdvertisementInterval.standard, .oneSecond]
+  private static let intervals = [given(AdvertisementInterval(centiseconds: 30)), .oneSecond]
 
   @Test("A failed holder is replaced within 5 s, also with a witness", arguments: failures, intervals)
   func failure(_ events: [ExternalEvent], _ interval: AdvertisementInterval) {

@@ -46,6 +46,7 @@ extension CheckReport {
     [
       "holder": failover.holder.name.rawValue, "priority": failover.holder.priority.rawValue,
       "next": failover.next?.name.rawValue, "next_priority": failover.next?.priority.rawValue,
+      "dead_host_seconds": failover.maxFailoverTime?.inSeconds,
       "trackers": trackers.filter { failover.tracks($0.tracker) }.map { tracked -> JSONObject in
         [
           "name": tracked.tracker.rawValue, "weight": tracked.weight, "computed": tracked.isAutomatic,

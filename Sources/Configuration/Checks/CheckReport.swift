@@ -55,7 +55,7 @@ struct ClusterSummary {
   private var leftovers: [String] {
     let routers = cluster.virtualRouters
     // Priorities alone may be an admin's choice.
-    guard routers.contains(where: { $0.version == .v2 || $0.interval == .oneSecond }) else { return [] }
+    guard routers.contains(where: { $0.version == .v2 || $0.chosenInterval == .oneSecond }) else { return [] }
     let hasWeights = routers.flatMap(\.trackers).contains { !$0.isAutomatic && $0.weight != 0 }
     // With equal priorities, or in another order, the addresses would move.
     let hasPriorities =
@@ -64,8 +64,7 @@ struct ClusterSummary {
     let lines = [
       routers.contains { $0.version == .v2 } ? "`version: 2` and `password`" : nil,
       routers.contains { $0.transport == .multicast } ? "`transport: multicast`" : nil,
-      routers.contains { $0.interval == .oneSecond }
-        ? "`interval: 1s`: a dead host is then replaced in 0.9 s, not in 3 s or more" : nil,
+      routers.contains { $0.chosenInterval == .oneSecond } ? "`interval: 1s`, which is the default" : nil,
       hasPriorities
         ? "each `priority`\(hasWeights ? ", and each `weight` but 0" : ""): the order of the nodes is enough" : nil,
     ]
@@ -103,6 +102,13 @@ struct ClusterSummary {
         "  held only while \(cluster.nodes.count / 2 + 1) of \(cluster.nodes.count) nodes agree; a dead holder is replaced after about \(term.inWords)",
         "  connections are not kept when the addresses move",
       ]
+    } else if !router.trackers.contains(where: \.isPrimary) {
+      lines += deadHost(in: cases)
+    }
+    if router.interval < .oneSecond, !router.keepsConnections, !router.needsMajority {
+      let pause = (router.interval.duration * 2).inWords
+      lines.append("  note: a pause of more than \(pause) can move the addresses, and break open connections")
+      lines.append("    for a web proxy, add `connections: keep`; otherwise remove `interval`")
     }
     if router.trackers.isEmpty {
       lines.append("  no trackers: the addresses move only if the host dies, its link fails, or vipd stops")
@@ -111,6 +117,11 @@ struct ClusterSummary {
       lines += effects(of: tracker, router.trackers.contains(where: \.isPrimary) ? [] : cases)
     }
     return lines.joined(separator: "\n")
+  }
+
+  private func deadHost(in cases: [FailoverCase]) -> [String] {
+    guard let first = cases.first, let next = first.next, let time = first.maxFailoverTime else { return [] }
+    return ["  if \(first.holder.name) dies, \(next.name) takes over within \(time.inWords)"]
   }
 
   private func addresses(of router: ClusterConfiguration.VirtualRouter) -> String {

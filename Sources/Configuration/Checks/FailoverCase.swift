@@ -1,6 +1,5 @@
-// Which node holds a virtual router's addresses next, and which failed trackers move them there. `vipctl check` uses this to find
-// weights that are too small, and `vipctl plan` uses it to explain why the addresses stay. It has no times: the simulator
-// predicts those.
+// Which node holds a virtual router's addresses next, and which failed trackers move them there. `vipctl check` prints
+// this, and uses it to find weights that are too small.
 
 import NetworkTypes
 import VRRP
@@ -24,6 +23,14 @@ public struct FailoverCase: Sendable, Hashable {
     fileprivate let address: IPAddress
 
     public static func < (lhs: Self, rhs: Self) -> Bool { (lhs.priority, lhs.address) < (rhs.priority, rhs.address) }
+  }
+
+  /// The longest time from the death of the holder's host until the next node takes over; nil for the last node.
+  ///
+  /// That is Active_Down_Interval (RFC 9568 §6.1). In quorum mode, the votes for the dead holder must expire too.
+  public var maxFailoverTime: Duration? {
+    guard let next else { return nil }
+    return max(router.version.activeDownInterval(of: next.priority, at: router.interval), router.term ?? .zero)
   }
 
   /// Whether the holder has this tracker.

@@ -27,6 +27,7 @@ extension ClusterConfiguration {
         password: router.password?.text,
         routes: router.routes.map(router.withSource),
         followTimeout: router.notify.isEmpty && router.units.isEmpty ? nil : router.timeout,
+        maxUnitStopTime: router.timeout * router.units.count,
         signing: signing?.signing(interval: router.interval),
         majority: majority,
         firstAddresses: firstAddresses(in: router)

@@ -46,7 +46,7 @@ extension ClusterConfiguration {
 
     /// By default, a dead host is replaced within a second. VRRPv2 supports only whole seconds.
     public var interval: AdvertisementInterval {
-      get { chosenInterval ?? (settings.version == .v2 ? .oneSecond : .standard) }
+      get { chosenInterval ?? .oneSecond }
       set { chosenInterval = newValue }
     }
 

@@ -88,6 +88,9 @@ struct Mapping<Target: Sendable>: Sendable {
 
   private func hint(for word: String, nearest: String?) -> String {
     if word == "one_way" { return "remove it: a holder now always yields to a node that does not receive it" }
+    if word == "provisional_for" {
+      return "remove it: each takeover is final, and a longer 'interval' tolerates longer pauses"
+    }
     if let nearest { return "did you mean '\(nearest)'?" }
     let names = keys.map(\.name)
     if let ours = keywordHints[word.lowercased()], names.contains(ours) { return "use '\(ours)'" }

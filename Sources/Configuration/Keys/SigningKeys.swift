@@ -29,7 +29,7 @@ public struct SigningEntry: Sendable, Hashable {
   /// `enforce, key 1`
   public var summary: String { "\(Self.modes.write(mode)), key \(active ?? sources.keys.first ?? 0)" }
 
-  /// Nil if the active key has not been loaded, as in `vipctl plan`.
+  /// Nil if the active key has not been loaded.
   func signing(interval: AdvertisementInterval) -> Signing? {
     let keys = sources.sorted { $0.key < $1.key }.compactMap { id, source in
       if case .text(let text) = source { Signing.Key(id: UInt8(id), text: text) } else { nil }

@@ -24,12 +24,7 @@ extension ClusterConfiguration.VirtualRouter {
       Key(
         "interval", \.chosenInterval, .optional(intervalFormat), example: "1s",
         "Time from one advertisement to the next, `10ms` to `40.95s`. After a bit more than three of them without an "
-          + "advertisement, another node takes over. Default: `300ms`, or `1s` with `version: 2`."),
-      Key(
-        "provisional_for", \.settings.provisionalTime, .duration(.zero ... .seconds(60)), example: "5s",
-        "A holder that has been silent for less than this time gets the addresses back. Until then, the node that has taken over "
-          + "serves new clients, but resets no connection and starts no unit or program. Default: `3s`. `0s`: each takeover is final "
-          + "at once, as it always is with `when_cut_off: release`."),
+          + "advertisement, another node takes over. Default: `1s`. Use a shorter one only with `connections: keep`."),
       Key(
         "track", \.trackers, .list(of: trackerFormat, mayBeEmpty: true), example: "[docker, proxy]",
         "The trackers that count for this virtual router."),

@@ -24,7 +24,7 @@ extension ClusterConfiguration.Labels {
       ),
       Key(
         "interval", \.interval, .optional(ClusterConfiguration.VirtualRouter.intervalFormat), example: "1s",
-        "The advertisement interval of these addresses. Default: `300ms`."),
+        "The advertisement interval of these addresses. Default: `1s`."),
     ])
 
   private static let rangeFormat = Format<AddressRange>.text("a range of addresses for hosts") { _ in

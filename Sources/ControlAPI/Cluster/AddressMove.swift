@@ -34,7 +34,7 @@ extension AddressMove {
     // In whole milliseconds, as the other nodes get it.
     let silence = move.silence.map { Seconds(wrappedValue: .milliseconds(Int($0 / .milliseconds(1)))) }
     self.init(
-      time: (Duration.wallClock - move.age).timestamp(), virtualRouter: move.virtualRouter, from: move.from,
+      time: Duration.wallClock.timestamp(), virtualRouter: move.virtualRouter, from: move.from,
       to: move.to,
       cause: move.cause, silence: silence)
     shorten()

@@ -1,6 +1,5 @@
 // Combines this node's status with the reports of the others into one view of the cluster, and judges it. Pure.
 
-import Failover
 import NetworkTypes
 import Peers
 import TextOutput
@@ -34,19 +33,11 @@ package struct ClusterView {
   package let nodes: [ClusterNodeStatus]
   private let status: NodeStatus
   private let reports: [String: KnownReport]
-  private let addresses: [String: IPAddress]
   private let routers: [String]
 
   package init(_ status: NodeStatus, reports: [String: KnownReport]) {
-    var addresses: [String: IPAddress] = [:]
-    var names = [status.node]
-    for peer in status.peers where addresses[peer.node] == nil {
-      addresses[peer.node] = IPAddress(peer.address)
-      names.append(peer.node)
-    }
-    addresses[status.node] = status.addresses?.first.flatMap { IPAddress($0) }
+    var names = ([status.node] + status.peers.map(\.node)).uniqued
     if let order = status.nodeNames { names = order.filter(names.contains) }
-    self.addresses = addresses
     self.status = status
     var all = reports
     let since = status.virtualRouters.map { ($0.name, $0.since) }
@@ -115,7 +106,7 @@ extension ClusterView {
       return summary
     }
     let backups = members.filter { $0.role.state == .backup && !holders.contains($0.node) && !isSilent($0.node) }
-    guard let next = next(among: backups) else {
+    guard let next = backups.first(where: { $0.node == own.first?.successor }) else {
       summary.reason = status.peers.isEmpty ? "this is the only node" : absence(besides: holder, in: router)
       return summary
     }
@@ -148,16 +139,6 @@ extension ClusterView {
     return active.filter { $0.node == newest.node || $0.known.age + Self.reportDelay < newest.since }.map(\.node)
   }
 
-  /// The one that the holder would name if it left now.
-  private func next(among backups: [Member]) -> Member? {
-    let candidates = backups.map { member in
-      Candidate(
-        address: addresses[member.node] ?? .v4(IPv4Address(rawValue: 0)),
-        fitness: Fitness(priority: UInt8(clamping: member.role.effectivePriority)))
-    }
-    return successor(of: .absent, among: candidates).flatMap(candidates.firstIndex).map { backups[$0] }
-  }
-
   /// Why no other node can take over.
   private func absence(besides holder: String, in router: String) -> String {
     let others = nodes.map(\.node).filter { $0 != holder }
@@ -168,7 +149,7 @@ extension ClusterView {
     let reasons = others.compactMap { node in
       isSilent(node) ? "\(node) does not answer" : member(node, in: router)?.role.problem.map { "\(node): \($0)" }
     }
-    return reasons.isEmpty ? "no other node participates" : reasons.joined(separator: "; ")
+    return reasons.isEmpty ? "none participates" : reasons.joined(separator: "; ")
   }
 
   /// For the address of a service, which most nodes cannot hold for the same reason: `n2 and n3: no healthy container`.
@@ -257,8 +238,7 @@ extension ClusterView {
       return [problem(.severalPrimaries, .critical, text, advice: "check the database's replication now")]
     }
     if let role = member(holder, in: summary.virtualRouter)?.role, role.impact == .outage, let cause = role.problem {
-      let rest =
-        summary.isReady && summary.next != nil ? "its weight is too small to move it" : "no other node is better"
+      let rest = summary.isReady && summary.next != nil ? reasonToStay(of: role) : "no other node is better"
       return [problem(.unhealthyHolder, .critical, "\(holder) holds it, but \(cause); \(rest)")]
     }
     // A node's own problems are listed with the node.
@@ -268,6 +248,13 @@ extension ClusterView {
     var unready = problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")
     unready.subject = next
     return [unready]
+  }
+
+  /// Why an unhealthy holder still has the addresses, although its successor is ready.
+  private func reasonToStay(of role: NodeReport.Role) -> String {
+    let standbys = nodes.compactMap { member($0.node, in: role.name)?.role }.filter { $0.state == .backup }
+    let isOutranked = standbys.contains { $0.effectivePriority > role.effectivePriority }
+    return isOutranked ? "its handover has not finished" : "its weight is too small to move it"
   }
 
   /// `db2 is`; nil if only the holder passes the check for the primary. In a switchover, two checks may pass for a moment.

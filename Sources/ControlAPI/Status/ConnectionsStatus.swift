@@ -1,6 +1,6 @@
 // The connections of clients, in the status of a node.
 
-import Failover
+import Connections
 import NetworkTypes
 import TextOutput
 

@@ -81,7 +81,8 @@ private struct StatusReport {
       name: configuration.name, family: family.family, vrid: Int(configuration.advertisedVRID.rawValue),
       interface: speaking ?? family.interface, state: router.role,
       since: now - statistics.since, priority: Int(configuration.priority.rawValue),
-      effectivePriority: Int(router.participation.priority.rawValue),
+      effectivePriority: Int(
+        router.isActive ? router.participation.fitness.priority : router.participation.priority.rawValue),
       reason: isBrief ? "" : MessageFormatter(configuration: configuration, now: now).standing(of: router),
       activeRouter: activeRouter(of: router, family),
       addresses: isBrief ? [] : family.addresses.map { status(of: $0, router) },
@@ -93,10 +94,11 @@ private struct StatusReport {
       interval: configuration.interval.duration, protocolVersion: Int(configuration.version.rawValue),
       announcementsSent: traffic.announcements, addressesLost: router.troubles.losses,
       conflicts: router.splitBrain.count, problem: problem?.text, impact: problem?.impact,
-      isChosen: router.participation.isChosen ? true : nil, isCutOff: router.blocker?.isCutOff,
+      isChosen: router.participation.isPinned ? true : nil, isCutOff: router.blocker?.isCutOff,
       oneWayLinks: links.map { OneWayLinkStatus($0) }, settings: isBrief ? nil : configuration.settings.lines,
       majority: router.quorum.map { MajorityStatus($0.majority, at: now) },
-      primaryTracker: configuration.trackers.first(where: \.isPrimary)?.tracker, service: configuration.service)
+      primaryTracker: configuration.trackers.first(where: \.isPrimary)?.tracker, service: configuration.service,
+      successor: router.nextHolder(at: now))
   }
 
   /// Why this node is not fit to hold the addresses; nil if it is. A failed tracker matters only to the virtual routers that use it.
@@ -112,7 +114,7 @@ private struct StatusReport {
     }
     // The election lets a holder keep its rank until its first check is over.
     let isUnchecked = failed.contains { tracker in tracker.pending == true }
-    guard !router.participation.isFit || isUnchecked, !failed.isEmpty else {
+    guard !router.participation.fitness.isHealthy || isUnchecked, !failed.isEmpty else {
       return router.blocker.map { ($0.sentence, .outage) }
     }
     let impacts = failed.map(\.impact)

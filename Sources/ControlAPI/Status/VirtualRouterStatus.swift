@@ -85,10 +85,12 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var primaryTracker: String?
   /// The service whose label has made it; nil for one of the cluster file.
   public var service: String?
+  /// The node that takes over next, as the holder says; nil if it knows none.
+  public var successor: String?
 
   enum CodingKeys: String, CodingKey {
     case name, family, vrid, interface, state, priority, reason, addresses, transitions, discarded, adjustments,
-      conflicts, problem, impact, settings, majority, service
+      conflicts, problem, impact, settings, majority, service, successor
     case isChosen = "chosen"
     case isCutOff = "cut_off"
     case primaryTracker = "primary_tracker"

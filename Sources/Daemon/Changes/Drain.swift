@@ -3,6 +3,7 @@
 // happens to the host and its clock, or with `vipctl resume`, or, if it has no time, with the host's next boot.
 
 import Configuration
+import Connections
 import ControlAPI
 import Dispatch
 import Failover
@@ -29,6 +30,8 @@ struct DrainOrder: Codable, Sendable, Hashable {
     end = request.duration.map { now + $0 }
   }
 
+  func drain(at now: Instant) -> Drain { Drain(isForced: isForced, end: end(at: now)) }
+
   /// - Returns: When it ends; nil if it has no time.
   func end(at now: Instant) -> Instant? {
     if let end { return end }
@@ -38,13 +41,6 @@ struct DrainOrder: Codable, Sendable, Hashable {
 }
 
 extension NodeDriver {
-  /// How often a drain checks whether another node has taken over.
-  private static let pollInterval = Duration.milliseconds(5)
-  /// How long `vipctl drain` waits for another node to take over: a router without vipd needs Active_Down_Interval.
-  private func takeoverTimeout(of held: [VirtualRouterConfiguration]) -> Duration {
-    min((held.map(\.interval.duration).max() ?? .zero) * 4 + .milliseconds(500), .seconds(10))
-  }
-
   func drain(_ request: DrainRequest) async throws(ControlFailure) -> String {
     if request.waits, let cause = await obstacleToWaiting() {
       throw ControlFailure(
@@ -53,37 +49,22 @@ extension NodeDriver {
     guard !isStopping else { throw ControlFailure("vipd is stopping") }
     if !request.isForced, let obstacle = checks.drainObstacle {
       throw ControlFailure(
-        "\(obstacle); `vipctl status` says why, and `vipctl drain --force` gives up the addresses anyway")
+        "\(setup.node) was not drained: \(obstacle); `vipctl status` says why, and `vipctl drain --force` gives up the addresses anyway"
+      )
     }
-    await stopAllUnits()
     let begin = Instant.now()
     let held = node.routers.filter(\.isActive).map(\.configuration)
-    saved.drain = DrainOrder(request, at: begin)
+    let earlierDrain = exchange(&saved.drain, with: DrainOrder(request, at: begin))
     async let saveWarning = saveDrain()
     logger.notice("draining\(request.duration.map { " for \($0.inWords)" } ?? "")")
     publish(.daemon, "drained by an admin\(request.duration.map { " for \($0.inWords)" } ?? "")")
     applyDrain(at: begin)
-    while held.contains(where: { checks.expectsSuccessor(in: $0.vrid) }),
-      Instant.now() - begin < takeoverTimeout(of: held)
-    {
-      try? await Task.sleep(for: Self.pollInterval)
-    }
-    // With a majority, the successor takes over only after this node has released the addresses.
-    for router in held {
-      while let term = router.majority?.term,
-        Instant.now() - begin < takeoverTimeout(of: held) + (node.routers.isActive(router.vrid) ? .zero : term),
-        !checks.hasSuccessor(in: router.vrid, since: begin)
-      {
-        try? await Task.sleep(for: Self.pollInterval)
-      }
+    if let failure = await failureToHandOver(held, since: begin) {
+      // An admin may have resumed the node meanwhile.
+      if saved.drain != nil { undoDrain(restoring: earlierDrain, because: failure) }
+      throw ControlFailure("\(setup.node) was not drained: \(failure)\(await saveDrain())")
     }
     await worker.finish()
-    let kept = held.filter { node.routers.isActive($0.vrid) }
-    guard kept.isEmpty else {
-      throw ControlFailure(
-        "\(names(kept)): no other node took over, keeping the addresses until one does"
-          + " (`vipctl drain --force` releases them now)\(await saveWarning)")
-    }
     let deserted = held.filter { !checks.hasSuccessor(in: $0.vrid, since: begin) }
     guard deserted.isEmpty else {
       throw ControlFailure(
@@ -95,6 +76,43 @@ extension NodeDriver {
     let takesNone = request.isForced || configuration.labels == nil && node.routers.allSatisfy(\.isWitness)
     let rest = takesNone ? "it takes no address" : "it takes an address only if no other node can"
     return "\(setup.node) is drained \(end): \(handover), and \(rest)\(leftoverWarning)\(await saveWarning)"
+  }
+
+  /// Waits until this node has left these virtual routers, and returns nil then.
+  private func failureToHandOver(_ held: [VirtualRouterConfiguration], since begin: Instant) async -> String? {
+    repeat {
+      if let failure = handoverFailure(in: held, since: begin) { return failure }
+      try? await Task.sleep(for: Self.pollInterval)
+    } while held.contains { checks.isHandingOver($0.vrid) || awaitsVotes(in: $0, since: begin) }
+    let kept = held.filter { node.routers.isActive($0.vrid) }
+    guard !kept.isEmpty else { return saved.drain?.isForced == true ? nil : await failureOfSuccessors(in: held) }
+    return handoverFailure(in: kept, since: begin) ?? "\(names(kept)): no other node took over"
+  }
+
+  /// Waits until the successors have started their units, and returns nil then.
+  private func failureOfSuccessors(in routers: [VirtualRouterConfiguration]) async -> String? {
+    for router in routers where router.maxUnitStopTime > .zero {
+      let end = Instant.now() + router.maxHandoverTime
+      while .now() < end, let successor = checks.startingHolder(of: router.vrid) {
+        guard successor.isHealthy else { return "\(names([router])): its units did not start on \(successor.node)" }
+        try? await Task.sleep(for: Self.pollInterval)
+      }
+    }
+    return nil
+  }
+
+  /// In quorum mode, the successor takes over only after this node has released the addresses.
+  private func awaitsVotes(in configuration: VirtualRouterConfiguration, since begin: Instant) -> Bool {
+    guard let term = configuration.majority?.term, let router = node.routers[configuration.vrid], !router.isActive
+    else { return false }
+    return .now() < router.statistics.since + term && !checks.hasSuccessor(in: router.vrid, since: begin)
+  }
+
+  private func undoDrain(restoring earlier: DrainOrder?, because failure: String) {
+    endDrain("the drain has failed: \(failure)")
+    saved.drain = earlier
+    handle(.drainFailed(restoring: earlier?.drain(at: .now())))
+    rearm()
   }
 
   private var leftoverWarning: String {
@@ -120,7 +138,7 @@ extension NodeDriver {
       return "--wait needs \(key)"
     }
     if let problem = setup.connections?.status.problem { return "its connections would break: \(problem)" }
-    guard let scope = node.connectionSettings?.scope, !scope.addresses.isEmpty else { return nil }
+    guard let scope = connectionObserver.settings?.scope, !scope.addresses.isEmpty else { return nil }
     let survey = await withCheckedContinuation { continuation in
       DispatchQueue.global().async { continuation.resume(returning: Result { try UnkeptConnections(in: scope) }) }
     }
@@ -131,8 +149,8 @@ extension NodeDriver {
   }
 
   func resume() async -> String {
-    let moved = node.routers.filter(\.participation.isChosen).map(\.configuration)
-    guard saved.drain != nil || !moved.isEmpty else {
+    let moved = node.routers.filter(\.participation.isPinned).map(\.configuration)
+    guard saved.drain != nil || !moved.isEmpty || node.routers.contains(where: \.hooks.haveUnitsFailed) else {
       let elsewhere = checks.chosenNode.map { " (an admin has moved addresses to \($0): run this there)" } ?? ""
       return "\(setup.node) was not drained\(elsewhere)"
     }
@@ -162,7 +180,7 @@ extension NodeDriver {
 
   private func applyDrain(at now: Instant) {
     guard let order = saved.drain else { return }
-    handle(.drain(Drain(isForced: order.isForced, end: order.end(at: now))), at: now)
+    handle(.drain(order.drain(at: now)), at: now)
     rearm()
   }
 

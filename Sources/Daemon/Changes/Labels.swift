@@ -94,7 +94,7 @@ extension NodeDriver {
     switch result {
     case .labels(let report): take(report)
     case .failed(let cause): labels.failure = cause
-    case .tracker, .followed, .swarm, .mesh: break
+    case .tracker, .followed, .unitFailed, .swarm, .mesh: break
     }
     events.wakeListeners()
     rearm()

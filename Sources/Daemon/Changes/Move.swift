@@ -9,6 +9,9 @@ import TextOutput
 import VRRP
 
 extension NodeDriver {
+  /// How often a command looks whether its handovers are over.
+  static let pollInterval = Duration.milliseconds(5)
+
   func move(_ wanted: [String], to successor: String) async throws(ControlFailure) -> String {
     let begin = Instant.now()
     let moving = try virtualRouters(wanted, for: successor)
@@ -17,11 +20,12 @@ extension NodeDriver {
     handle(.move(Set(moving.map(\.vrid)), to: successor), at: begin)
     rearm()
     while case let left = moving.filter({ !checks.isHolder(successor, of: $0.vrid) }), !left.isEmpty {
-      guard Instant.now() - begin < longestMove(of: moving) else {
+      if let failure = handoverFailure(in: left, since: begin) { throw ControlFailure(failure) }
+      guard left.contains(where: { Instant.now() - begin < $0.maxHandoverTime }) else {
         throw ControlFailure(
           "\(names(left)): \(successor) did not take over (`vipctl status` on \(successor) says why)")
       }
-      try? await Task.sleep(for: .milliseconds(5))
+      try? await Task.sleep(for: Self.pollInterval)
     }
     await worker.finish()
     return "\(successor) holds \(names(moving)) until it fails, or until `vipctl resume` on \(successor)"
@@ -58,15 +62,14 @@ extension NodeDriver {
     return isMember && !checks.lacksContainer(successor, in: router.vrid)
   }
 
-  /// A holder without vipd is replaced after Active_Down_Interval. And the units must stop.
-  private func longestMove(of moving: [VirtualRouterConfiguration]) -> Duration {
-    let units = configuration.virtualRouters.filter { entry in
-      !entry.units.isEmpty && moving.contains { $0.vrid == entry.vrid }
+  /// Why the handover of one of these virtual routers has failed since then; nil if none has.
+  func handoverFailure(in routers: [VirtualRouterConfiguration], since begin: Instant) -> String? {
+    for router in routers {
+      guard var cause = checks.handoverFailure(in: router.vrid, since: begin) else { continue }
+      if let lastStopFailure, lastStopFailure.time >= begin { cause = lastStopFailure.cause }
+      return "\(names([router])) stays where it is: \(cause)"
     }
-    let intervals = moving.map(\.interval.duration)
-    return min((intervals.max() ?? .zero) * 4 + .milliseconds(500), .seconds(10))
-      + (units.map(\.timeout).max() ?? .zero)
-      + (moving.compactMap(\.majority?.term).max() ?? .zero)
+    return nil
   }
 
   /// For messages.

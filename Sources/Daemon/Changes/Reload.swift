@@ -66,7 +66,6 @@ extension NodeDriver {
       let loaded = try await readFile().get()
       try examine(labelTable(for: loaded.cluster).cluster)
       await checkTrackers(of: loaded.cluster)
-      await stopAllUnits(except: loaded.cluster.virtualRouters(for: setup.node).map(\.vrid))
       guard !isStopping else { throw stopping }
       // Again, because the host may have changed in the meantime.
       try examine(labelTable(for: loaded.cluster).cluster)

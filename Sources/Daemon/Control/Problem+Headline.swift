@@ -18,7 +18,6 @@ extension Problem {
     case .stoppedNode: "vipd is stopped on \(node)"
     case .plainVRRP: "no message of vipd arrives from \(node)"
     case .unheardNode: "\(subject ?? "another node") receives no message of vipd from \(node)"
-    case .provisional: "\(node) holds \(address) provisionally"
     case .label: "a service's label vipd.address is refused"
     case .clockSkew: "the clock of \(node) differs from another node's"
     case .drainedNode: "\(node) is drained"

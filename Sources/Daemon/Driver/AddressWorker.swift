@@ -4,6 +4,7 @@
 // may itself wait for CPU time: renewing an address then took up to half a second. VRRP must not wait for that.
 
 import CLinux
+import Connections
 import Failover
 import Glibc
 import HostTools
@@ -42,13 +43,16 @@ actor AddressWorker {
     var countsTraffic = false
     var isEmpty = true
 
+    mutating func add(_ event: Connections.Event) {
+      isEmpty = false
+      if case .settings(let settings) = event { connectionSettings = settings } else { connectionMoves.append(event) }
+    }
+
     mutating func add(_ directive: Directive) {
       isEmpty = false
       switch directive {
       case .want(let new): wanted = new
       case .announce(let vrid, let all): announcements[vrid] = all
-      case .connections(.settings(let settings)): connectionSettings = settings
-      case .connections(let event): connectionMoves.append(event)
       case .join(let wanted, let sampled): groups = (wanted, sampled)
       case .countTraffic: countsTraffic = true
       default: preconditionFailure("\(directive) is for the VRRP thread")
@@ -86,9 +90,10 @@ actor AddressWorker {
 // MARK: - From any thread
 
 extension AddressWorker {
-  nonisolated func perform(_ directives: [Directive]) {
+  nonisolated func perform(_ directives: [Directive], after events: [Connections.Event]) {
     let mustWake = mailbox.withLock { mailbox in
       let wasEmpty = mailbox.isEmpty
+      for event in events { mailbox.add(event) }
       for directive in directives { mailbox.add(directive) }
       return wasEmpty
     }

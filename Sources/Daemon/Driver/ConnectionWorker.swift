@@ -1,9 +1,9 @@
 // Connects `Connections`, which makes the decisions, with the kernel, on a thread of its own. If that thread fails or hangs,
 // addresses move without their connections.
 
+import Connections
 import ControlAPI
 import Dispatch
-import Failover
 import HostTools
 import LinuxNetwork
 import Logging
@@ -26,9 +26,6 @@ actor ConnectionWorker {
   /// As of the last check; nil while no connections are tracked.
   private var trackingTable: (entries: Int, limit: Int)?
   private var nextCheck = Instant.now()
-  /// The families in which the rules that hold back resets were tried.
-  private var triedFamilies: Set<IPFamily> = []
-  private var hasWarnedOfResets = false
 
   private struct Shared {
     var status = ConnectionsStatus()
@@ -96,7 +93,6 @@ extension ConnectionWorker {
   private func report(_ failure: HostNetworkFailure, after events: [Connections.Event]) {
     let now = Instant.now()
     for case .settings(let settings) in events { connections.handle(.settings(settings), at: now) }
-    if !connections.provisionalFamilies.isEmpty { warnOfResets(failure) }
     publish(
       ConnectionsStatus(connections.summary, failure: connections.scope.addresses.isEmpty ? nil : failure, at: now))
     loop.onDeadline { self.step() }
@@ -112,10 +108,7 @@ extension ConnectionWorker {
     readChanges(host, at: now)
     for event in events { connections.handle(event, at: now) }
     if watched == nil { start(host, at: now) }
-    if !events.isEmpty {
-      watch(host, at: now)
-      tryPausingResets(on: host)
-    }
+    if !events.isEmpty { watch(host, at: now) }
     if nextCheck <= now { check(host, at: now) }
     if connections.needsDump(at: now) { dump(host, at: now) }
     perform(connections.work(at: now), host, at: now)
@@ -158,19 +151,6 @@ extension ConnectionWorker {
     nextCheck = now
   }
 
-  private func tryPausingResets(on host: ConnectionHost) {
-    for family in connections.provisionalFamilies where triedFamilies.insert(family).inserted {
-      do throws(HostNetworkFailure) { try host.tryPausingResets(in: family) } catch { warnOfResets(error) }
-    }
-  }
-
-  private func warnOfResets(_ failure: HostNetworkFailure) {
-    guard !exchange(&hasWarnedOfResets, with: true) else { return }
-    logger.warning(
-      "if this node takes over from a holder that is only paused, busy connections break: \(failure.subject): \(failure.cause) (install nftables, and restart vipd)"
-    )
-  }
-
   private func check(_ host: ConnectionHost, at now: Instant) {
     nextCheck = now + Self.checkInterval
     trackingTable = connections.scope.addresses.isEmpty ? nil : host.trackingTable
@@ -194,7 +174,7 @@ extension ConnectionWorker {
 
   private func perform(_ work: Connections.Work, _ host: ConnectionHost, at now: Instant) {
     if let pauses = work.resetPauses {
-      do throws(HostNetworkFailure) { try host.pauseResets(pauses) } catch { warnOfResets(error) }
+      attempt { () throws(HostNetworkFailure) in try host.pauseResets(pauses) }
     }
     for envelope in work.envelopes { host.lists.send(envelope) }
     if let rules = work.rules {

@@ -18,7 +18,9 @@ protocol HostNetwork: AnyObject, Sendable {
   func sendFrame(_ frame: [UInt8], interfaceIndex: Int) throws(HostNetworkFailure)
 
   /// Errors are ignored, because states are repeated.
-  func send(_ envelope: OutgoingEnvelope)
+  ///
+  /// - Returns: False if this host's firewall has refused it.
+  func send(_ envelope: OutgoingEnvelope) -> Bool
 
   // MARK: On the VRRP thread
 

@@ -5,6 +5,7 @@
 // `AddressWorker` does everything that may have to wait for the kernel, on a separate thread.
 
 import Configuration
+import Connections
 import ControlAPI
 import Failover
 import Glibc
@@ -49,6 +50,10 @@ actor NodeDriver {
 
   /// Makes all decisions.
   var node: Node
+  private(set) var connectionObserver = NodeObserver()
+  /// What the node was last told about this host's firewall.
+  private var isUDPRefused = false
+  private var refusedMembers: Set<IPAddress> = []
 
   // The current file, with the virtual routers of labels.
   var configuration: ClusterConfiguration
@@ -67,6 +72,8 @@ actor NodeDriver {
   private(set) var helpers: [HelperKind: HelperLink] = [:]
   /// By the virtual router's name.
   var followers: [String: Followers] = [:]
+  /// Why a unit last did not stop, for the command that has asked for the handover.
+  var lastStopFailure: (cause: String, time: Instant)?
   var nextFollowerReview: Instant? = .now()
   /// Whether virtual routers without any transition have been given their role.
   var hasToldAllRoles = false
@@ -167,11 +174,9 @@ extension NodeDriver {
     logger.notice("stopping: \(reason)")
     publish(.daemon, "vipd is stopping: \(reason)")
     trackers.cancel()
-    guard followers.values.contains(where: \.mustStop) else { return leave() }
-    Task {
-      await stopAllUnits()
-      leave()
-    }
+    handle(.stop)
+    stopFaultedFollowers()
+    rearm()
   }
 
   /// Ends without a release, as in a crash, but with whole leases and with the connections kept. No other node takes over before the
@@ -181,9 +186,6 @@ extension NodeDriver {
     guard !isStopping else { return }
     guard node.routers.allSatisfy({ router in !router.isActive || router.configuration.lease != nil }) else {
       return stop(because: "a restart, and addresses without a lease cannot wait for it")
-    }
-    guard !node.routers.contains(where: { router in router.isActive && router.mayBeSecondHolder }) else {
-      return stop(because: "a restart, and another node may hold the addresses too")
     }
     Task {
       // The next vipd knows only its own file, so it would not stop the units and remove the routes of this one's. And the helpers
@@ -198,17 +200,16 @@ extension NodeDriver {
 
   private func leaveToSuccessor() {
     guard !isStopping else { return }
+    // The next vipd would start the units again, perhaps beside those of the successor.
+    guard node.routers.allSatisfy({ $0.election.phase.handover == nil }) else {
+      stop(because: "a restart during a handover")
+      return
+    }
     logger.notice("ending for a restart; the addresses stay until their lease ends")
     handle(.refresh)
     (isStopping, isRestarting) = (true, true)
     trackers.cancel()
     endWorker()
-  }
-
-  private func leave() {
-    handle(.stop)
-    stopFaultedFollowers()
-    rearm()
   }
 
   /// Sets the loop's timer to the next deadline, or ends the loop if this node has stopped and its last programs have run.
@@ -245,11 +246,22 @@ extension NodeDriver {
     if configuration.signing != nil { readClock() }
     let directives = node.handle(event, at: now)
     guard !directives.isEmpty else { return }
-    var waiting: [Directive] = []
-    for directive in directives where !directive.isReport { perform(directive, &waiting, at: now) }
-    if !waiting.isEmpty { worker.perform(waiting) }
+    let connectionEvents = connectionObserver.events(for: directives, of: node, at: now)
+    var effects = Effects()
+    for directive in directives where !directive.isReport { perform(directive, &effects, at: now) }
+    if !effects.forWorker.isEmpty || !connectionEvents.isEmpty {
+      worker.perform(effects.forWorker, after: connectionEvents)
+    }
     // Reports come last. If hundreds of addresses move together, writing the reports takes as long as moving them.
-    for directive in directives where directive.isReport { perform(directive, &waiting, at: now) }
+    for directive in directives where directive.isReport { perform(directive, &effects, at: now) }
+    for result in effects.results { handle(result) }
+  }
+
+  /// What is left to do after the directives of one event.
+  private struct Effects {
+    var forWorker: [Directive] = []
+    /// They may cause new directives, which must not overtake these.
+    var results: [NodeEvent] = []
   }
 
   private func datagramsArrived(on descriptor: CInt) {
@@ -365,19 +377,19 @@ extension NodeDriver {
 // MARK: - Directives
 
 extension NodeDriver {
-  /// - Parameter waiting: collects the directives for the worker, in order.
-  private func perform(_ directive: Directive, _ waiting: inout [Directive], at now: Instant) {
+  private func perform(_ directive: Directive, _ effects: inout Effects, at now: Instant) {
     switch directive {
     case .send(let transmission):
-      if let failure = host.send(transmission) { handle(failure, at: now) }
-    case .sendEnvelopes(let envelopes): for envelope in envelopes { host.send(envelope) }
+      if let failure = host.send(transmission) { effects.results.append(failure) }
+    case .sendEnvelopes(let envelopes): if let change = send(envelopes) { effects.results.append(change) }
     case .listen(let filter, let ports):
       if listening?.filter != filter || listening?.ports != ports { listen(filter, ports, at: now) }
     case .membersChanged: events.wakeListeners()
     case .want(let wanted):
-      waiting.append(directive)
+      effects.forWorker.append(directive)
       for holding in wanted.holdings where holding.isStrict { limitFollowers(of: holding.vrid) }
-    case .announce, .join, .countTraffic, .connections: waiting.append(directive)
+    case .announce, .join, .countTraffic: effects.forWorker.append(directive)
+    case .settingsChanged, .contested: break
     case .filter(let filter): attempt(at: now) { () throws(HostNetworkFailure) in try host.setReceptionFilter(filter) }
     case .watch(let addresses):
       attempt(at: now) { () throws(HostNetworkFailure) in try host.watchNeighbors(for: addresses) }
@@ -399,10 +411,23 @@ extension NodeDriver {
       events.wakeListeners()
     case .repeatPrograms(let vrid, let reason): repeatPrograms(of: vrid, reason: reason)
     case .stopUnits(let vrid): stopUnits(of: vrid)
+    case .startUnits(let vrid): startUnits(of: vrid)
     case .log(let message): logger.log(level: Logger.Level(message.level), "\(message.text)")
     case .publish(let notice):
       publish(notice.topic == .peer ? .peer : .address, notice.text, virtualRouter: notice.virtualRouter)
     }
+  }
+
+  /// - Returns: An event if the firewall has begun or ceased to refuse the datagrams to all members.
+  private func send(_ envelopes: [OutgoingEnvelope]) -> NodeEvent? {
+    let wasRefused = isUDPRefused
+    for envelope in envelopes {
+      let passedFirewall = host.send(envelope)
+      guard case .udp(_, let member) = envelope.path else { continue }
+      if passedFirewall { refusedMembers.remove(member) } else { refusedMembers.insert(member) }
+    }
+    isUDPRefused = !refusedMembers.isEmpty && node.members.allSatisfy { refusedMembers.contains($0.address) }
+    return isUDPRefused == wasRefused ? nil : .udpRefused(isUDPRefused)
   }
 
   /// Without the port, frames still work. Each review tries again.
@@ -427,12 +452,9 @@ extension NodeDriver {
   }
 
   private func tell(_ transition: Transition, _ configuration: VirtualRouterConfiguration, at now: Instant) {
-    var message =
+    let message =
       "\(configuration.name): \(transition.from) → \(transition.to): "
       + cause(of: transition, in: configuration, at: now)
-    if let provisional = node.routers[configuration.vrid]?.election.provisional {
-      message += "; " + MessageFormatter(configuration: configuration, now: now).text(for: provisional)
-    }
     logger.notice("\(message)")
     for family in configuration.families {
       let event = ControlEvent(

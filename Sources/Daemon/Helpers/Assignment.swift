@@ -21,6 +21,7 @@ struct Assignment: Sendable {
     case start(String)
     case stop(String)
 
+    var isProgram: Bool { if case .program = self { true } else { false } }
     var isStart: Bool { if case .start = self { true } else { false } }
   }
 

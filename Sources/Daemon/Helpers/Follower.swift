@@ -63,15 +63,20 @@ final class Follower: Sendable {
     if !assignment.order.isDone { await complete(assignment.steps, of: assignment, &pause) }
     guard isCurrent else { return }
     assignment.report(.followed)
+    var hasCrashed = false
     while !assignment.startedUnits.isEmpty, await wait(Self.watchInterval) {
       let failure = await run(assignment.order.isHolding) { await assignment.failedUnit().map(StepFailure.init) }
       guard isCurrent else { return }
-      assignment.report(failure.map { .failed($0.cause) } ?? .followed)
-      if failure == nil {
+      guard let failure else {
+        assignment.report(.followed)
+        hasCrashed = false
         pause = Self.pauses.lowerBound
-      } else if await backOff(&pause) {
-        await complete(assignment.startedUnits.map { .start($0) }, of: assignment, &pause)
+        continue
       }
+      // After a single crash, a restart on this host is faster than a move.
+      assignment.report(hasCrashed ? .unitFailed(failure.cause) : .failed(failure.cause))
+      hasCrashed = true
+      if await backOff(&pause) { await complete(assignment.startedUnits.map { .start($0) }, of: assignment, &pause) }
     }
   }
 
@@ -92,7 +97,8 @@ final class Follower: Sendable {
         }
       }
       guard isCurrent, !failed.isEmpty else { return }
-      assignment.report(.failed(causes.prefix(4).map(\.cause).joined(separator: "; ")))
+      let text = causes.prefix(4).map(\.cause).joined(separator: "; ")
+      assignment.report(failed.allSatisfy(\.isProgram) ? .failed(text) : .unitFailed(text))
       open = failed
     } while await backOff(&pause, atLeast: causes.map(\.retryAfter).min() ?? .zero)
   }

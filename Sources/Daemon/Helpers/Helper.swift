@@ -22,7 +22,6 @@ package struct Helper {
   private var refused: [String: JobMessage<Job>] = [:]
   /// When vipd last sent something.
   private var heard = Instant.now()
-  private var hasVipdEnded = false
   /// The followers that were stopped because vipd did not run.
   private var abandoned: Set<String> = []
   /// For followers that need a majority: when their Active role ends.
@@ -156,9 +155,7 @@ extension Helper {
   private func isExpired(_ id: String) -> Bool {
     guard let assignment = followers[id]?.assignment, let lease = assignment.order.lease else { return false }
     if assignment.router.needsMajority { return limits[id].map { $0 <= .now() } ?? true }
-    // A vipd that only stands still may return as the holder.
-    let patience = hasVipdEnded ? lease : max(lease, assignment.router.provisionalTime)
-    return .now() - heard > patience + .milliseconds(500)
+    return .now() - heard > lease + .milliseconds(500)
   }
 
   /// vipd runs. If it has lost the addresses meanwhile, the new role arrives before the next heartbeat.
@@ -177,7 +174,6 @@ extension Helper {
 
   /// vipd has ended. If it is started again within the lease, its new helper continues, and nothing stops.
   private mutating func finish() {
-    hasVipdEnded = true
     tasks.values.forEach(end)
     while hasWork, !hasSuccessor {
       ServiceManager.notify("WATCHDOG=1")

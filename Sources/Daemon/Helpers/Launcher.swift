@@ -5,10 +5,14 @@ import CLinux
 import ControlAPI
 import Glibc
 import HostTools
+import Synchronization
 import TextOutput
 
 struct Launcher {
   private static let socketType = CInt(SOCK_SEQPACKET.rawValue | SOCK_CLOEXEC.rawValue)
+
+  /// Whether the launcher has died, so that vipd ends with an error.
+  static let isLost = Atomic(false)
 
   private let program: String
   private let allowsRoot: Bool
@@ -46,12 +50,30 @@ struct Launcher {
   }
 
   private static func ask(_ launcher: CInt, for kind: HelperKind) -> CInt? {
+    guard isRunning(launcher) else {
+      stopDaemon()
+      return nil
+    }
     var ends: [CInt] = [0, 0]
     guard socketpair(AF_UNIX, socketType, 0, &ends) == 0 else { return nil }
     // If this fails, the connection is closed, as by a helper that has ended.
     clinux_send_descriptor(launcher, UInt8(HelperKind.allCases.firstIndex(of: kind) ?? 0), ends[1])
     close(ends[1])
     return ends[0]
+  }
+
+  /// The launcher never writes, so any event on its socket is its end.
+  private static func isRunning(_ launcher: CInt) -> Bool {
+    var watched = pollfd(fd: launcher, events: Int16(POLLIN), revents: 0)
+    return poll(&watched, 1, 0) <= 0
+  }
+
+  /// vipd has dropped the rights that a new launcher would need. So it hands over, and its supervisor starts it again.
+  private static func stopDaemon() {
+    guard !isLost.exchange(true, ordering: .relaxed) else { return }
+    LogOutput.shared.write(
+      .critical, "vipd-launcher has ended, so no check or hook can run; vipd stops (start it again)")
+    kill(getpid(), SIGTERM)
   }
 }
 

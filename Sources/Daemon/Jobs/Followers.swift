@@ -1,5 +1,5 @@
-// Tells the helpers each virtual router's present role, and keeps what they report about its programs and units. A failover never waits
-// for them. A planned move waits until the units have stopped.
+// Tells the helpers each virtual router's present role, and keeps what they report about its programs and units. The election
+// decides when units stop and start.
 
 import Configuration
 import ControlAPI
@@ -21,22 +21,30 @@ struct Followers: Sendable {
   var failedSince: Instant?
   /// Whether a planned move began before all had succeeded.
   var wasInterrupted = false
-  /// When the units start again, if the addresses are still here. Nil unless they have stopped for a move.
-  var leavingEnd: Instant?
 
   enum Progress: Sendable, Hashable {
     case running, done
-    case failed(String)
+    case failed(String, isOfUnit: Bool)
   }
 
   var isRunning: Bool { progress.values.contains(.running) }
   var isDone: Bool { progress.values.allSatisfy { $0 == .done } }
   var haveStopped: Bool { order.role != .active && isDone }
-  /// Whether a planned move must wait. A unit that fails to stop does not keep the addresses here.
-  var mustStop: Bool { hasUnits && order.role == .active && (!order.isLeaving || progress[.root] == .running) }
+
+  var units: UnitsState {
+    guard hasUnits else { return .stopped }
+    switch progress[.root] {
+    case .running: return .running
+    case .done, nil: return order.isHolding ? .running : .stopped
+    case .failed(_, isOfUnit: true): return order.isHolding ? .failedToStart : .failedToStop
+    // No program runs in a handover, so the helper itself has failed, and the units may still run.
+    case .failed where order.isLeaving: return .failedToStop
+    case .failed: return order.isHolding ? .running : .stopped
+    }
+  }
 
   func status(of name: String, at now: Instant) -> FollowerStatus {
-    let failures = HelperKind.allCases.compactMap { if case .failed(let text) = progress[$0] { text } else { nil } }
+    let failures = HelperKind.allCases.compactMap { if case .failed(let text, _) = progress[$0] { text } else { nil } }
     return FollowerStatus(
       name, role: order.isLeaving ? "leaving" : order.role.rawValue, isDone: isDone,
       since: now - (failedSince ?? since),
@@ -79,7 +87,7 @@ extension NodeDriver {
     }
     for entry in configuration.virtualRouters where entry.hasFollowers || followers[entry.name.rawValue] != nil {
       guard isMeant(entry), followers[entry.name.rawValue]?.order.digest != entry.followerDigest,
-        let state = node.routers[entry.vrid]?.followedRole,
+        let state = node.routers[entry.vrid]?.hooks.role,
         let router = node.routers[entry.vrid]?.configuration
       else { continue }
       follow(router, from: state, to: state, reason: reason)
@@ -102,9 +110,9 @@ extension NodeDriver {
       virtualRouter: router.name, digest: digest, node: name.rawValue,
       role: .init(to, isStopping: isStopping || entry == nil), from: from,
       priority: Int((node.routers[router.vrid]?.participation.priority ?? router.priority).rawValue), reason: reason,
-      peer: peer,
+      peer: peer, isLeaving: to == .active && node.routers[router.vrid]?.hooks.areUnitsSuspended == true,
       lease: router.lease, controlSocket: setup.controlSocket)
-    var new = Followers(vrid: router.vrid, order: order, hasUnits: entry?.units.isEmpty == false, progress: [:])
+    var new = Followers(vrid: router.vrid, order: order, hasUnits: router.maxUnitStopTime > .zero, progress: [:])
     for kind in helpers { new.progress[kind] = .running }
     followers[router.name] = new
     limitFollowers(of: router.vrid)
@@ -149,17 +157,23 @@ extension NodeDriver {
 
 extension NodeDriver {
   private func record(_ result: Job.Result, of name: String, from kind: HelperKind) {
-    let new: Followers.Progress = if case .failed(let cause) = result { .failed(printable(cause)) } else { .done }
+    let new: Followers.Progress =
+      switch result {
+      case .failed(let cause): .failed(printable(cause), isOfUnit: false)
+      case .unitFailed(let cause): .failed(printable(cause), isOfUnit: true)
+      default: .done
+      }
     guard let old = followers[name], old.progress[kind] != new else { return }
     followers[name]?.progress[kind] = new
     if old.isDone { followers[name]?.failedSince = .now() }
-    if case .failed(let cause) = new {
+    if case .failed(let cause, _) = new {
       logger.warning("\(name): \(cause)")
       publish(.hook, "\(name): \(cause)", virtualRouter: name)
     } else if old.progress[kind] != .running {
       logger.notice("\(name): what had failed has succeeded")
       publish(.hook, "\(name): what had failed has succeeded", virtualRouter: name)
     }
+    if case .failed(let cause, _) = new, followers[name]?.units == .failedToStop { lastStopFailure = (cause, .now()) }
     reportProgress(of: name)
     rearm()
   }
@@ -168,7 +182,7 @@ extension NodeDriver {
     guard let followers = followers[name], node.routers[followers.vrid]?.configuration.name == name else { return }
     var progress = FollowerProgress()
     progress.areUnfinished = followers.order.role == .active && (!followers.isDone || followers.wasInterrupted)
-    progress.mustStop = followers.mustStop
+    progress.units = followers.units
     progress.haveStopped = followers.haveStopped
     handle(.followers(followers.vrid, progress))
   }
@@ -187,13 +201,7 @@ extension NodeDriver {
       let isGone = followers.order.role == .stop || node.routers[followers.vrid]?.configuration.name != name
       // The programs of a removed virtual router may be gone too, so this has an end.
       let isOver = followers.isDone || isStopping || now - followers.since > .seconds(600)
-      if isGone, isOver, !followers.isRunning {
-        endFollowers(of: name)
-      } else if let end = followers.leavingEnd, end <= now, !isStopping,
-        let router = node.routers[followers.vrid]?.configuration
-      {
-        follow(router, from: .active, to: .active, reason: "no other node has taken over")
-      }
+      if isGone, isOver, !followers.isRunning { endFollowers(of: name) }
     }
     nextFollowerReview = followers.isEmpty && hasToldAllRoles ? nil : now + .milliseconds(500)
   }
@@ -201,29 +209,25 @@ extension NodeDriver {
   var areProgramsRunning: Bool { followers.values.contains(where: \.isRunning) }
 }
 
-// MARK: - Planned moves
+// MARK: - Handovers
 
 extension NodeDriver {
-  /// Stops the units. They start again if the addresses stay, and this is not called again.
   func stopUnits(of vrid: VRID) {
-    guard let router = node.routers[vrid]?.configuration, var leaving = followers[router.name], leaving.hasUnits,
-      leaving.order.role == .active
-    else { return }
-    leaving.leavingEnd = .now() + router.interval.duration * 2 + .seconds(3)
-    guard !leaving.order.isLeaving else { return followers[router.name] = leaving }
-    logger.notice("\(router.name): stopping its units before the addresses move")
+    guard let name = node.routers[vrid]?.configuration.name, var leaving = followers[name] else { return }
+    logger.notice("\(name): stopping its units before the addresses move")
     leaving.wasInterrupted = !leaving.isDone
-    (leaving.order.isLeaving, leaving.order.isDone, leaving.since, leaving.failedSince) = (true, false, .now(), nil)
-    followers[router.name] = leaving
-    for kind in leaving.progress.keys { send(router.name, to: kind) }
+    leaving.order.isLeaving = true
+    leaving.order.isDone = false
+    leaving.since = .now()
+    leaving.failedSince = nil
+    followers[name] = leaving
+    for kind in leaving.progress.keys { send(name, to: kind) }
   }
 
-  /// Returns when the units of all virtual routers have stopped.
-  func stopAllUnits(except kept: [VRID] = []) async {
-    while followers.values.contains(where: { $0.mustStop && !kept.contains($0.vrid) }) {
-      for vrid in followers.values.map(\.vrid) where !kept.contains(vrid) { stopUnits(of: vrid) }
-      try? await Task.sleep(for: .milliseconds(10))
-    }
+  func startUnits(of vrid: VRID) {
+    guard let router = node.routers[vrid]?.configuration else { return }
+    logger.notice("\(router.name): the addresses stay here, so its units start again")
+    follow(router, from: .active, to: .active, reason: "no other node has taken over")
   }
 }
 

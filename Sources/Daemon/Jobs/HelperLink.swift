@@ -39,6 +39,14 @@ final class HelperLink: Sendable {
     /// Whether the present helper has reported a result.
     var isAnswered = false
     var isUrgent = false
+    /// See ``HelperLink/start(_:_:isUrgent:timeout:report:)``, in whole seconds.
+    var timeout: Int?
+
+    /// Set while a check passes, so that a silent helper would hide its failure.
+    var maxSilence: Int? {
+      guard case .tracker(_, wasUp: true, _) = message.content else { return nil }
+      return timeout
+    }
   }
 
   init(_ kind: HelperKind, logger: Logger, connect: @escaping Connect) {
@@ -49,12 +57,18 @@ final class HelperLink: Sendable {
 
   /// Starts or replaces a job. `report` is called on the link's thread.
   ///
-  /// - Parameter isUrgent: whether the next holder starts after a certain time, whatever has become of this job.
-  func start(_ id: String, _ job: Job, isUrgent: Bool = false, report: @escaping @Sendable (Job.Result) -> Void) {
+  /// - Parameters:
+  ///   - isUrgent: whether the next holder starts after a certain time, whatever has become of this job.
+  ///   - timeout: of a health check: it fails if no helper has spoken for this time, but not before 3 s.
+  func start(
+    _ id: String, _ job: Job, isUrgent: Bool = false, timeout: Duration? = nil,
+    report: @escaping @Sendable (Job.Result) -> Void
+  ) {
     state.withLock { state in
       state.serial += 1
       let message = JobMessage(id: id, serial: state.serial, content: job)
-      state.jobs[id] = Entry(message: message, report: report, isUrgent: isUrgent)
+      let seconds = timeout.map { max(Int(($0 / .seconds(1)).rounded(.up)), 3) }
+      state.jobs[id] = Entry(message: message, report: report, isUrgent: isUrgent, timeout: seconds)
       // A follower's limit must be known before its role, even if a newer limit replaces the one that waits.
       state.channel?.send(message, isFirst: message.isLimit)
       if !state.hasThread { state.hasThread = HostThread(named: "to-\(kind.name)") { self.run() } != nil }
@@ -84,8 +98,22 @@ final class HelperLink: Sendable {
 // MARK: - The thread
 
 extension HelperLink {
+  /// Seconds, counted across helpers.
+  private struct Outage {
+    /// Since a helper has last run for a while.
+    var length = 0
+    /// Since any helper has last sent a heartbeat.
+    var silence = 0
+  }
+
+  /// A helper that hangs is replaced a second before a check would fail for it, so that the service can still pass.
+  private var maxSilenceOfHelper: Int {
+    let limits = state.withLock { $0.jobs.values.compactMap(\.maxSilence) }
+    return limits.reduce(Self.longestSilence.running) { min($0, $1 - 1) }
+  }
+
   private func run() {
-    var outage = 0
+    var outage = Outage()
     while isNeeded() {
       let end = Instant.now() + .seconds(1)
       if let socket = connect(kind) { serve(Channel(socket), &outage) }
@@ -106,12 +134,12 @@ extension HelperLink {
   }
 
   /// Returns when the helper has ended, hangs, or has no jobs.
-  private func serve(_ channel: Channel, _ outage: inout Int) {
+  private func serve(_ channel: Channel, _ outage: inout Outage) {
     use(channel)
     defer { use(nil) }
     var (silence, urgentSilence, heartbeats) = (0, 0, 0)
     var next = Instant.now() + .seconds(1)
-    while silence < (heartbeats == 0 ? Self.longestSilence.starting : Self.longestSilence.running) {
+    while silence < (heartbeats == 0 ? Self.longestSilence.starting : maxSilenceOfHelper) {
       // Only followers of a majority have limits.
       let mayBecomeUrgent = state.withLock { state in state.jobs.values.contains(where: \.message.isLimit) }
       switch channel.receive(until: mayBecomeUrgent ? min(next, .now() + Self.urgentHeartbeat) : next) {
@@ -120,7 +148,10 @@ extension HelperLink {
       case .heartbeat:
         (silence, urgentSilence, heartbeats) = (0, 0, heartbeats + 1)
         // A helper that always ends soon after its start does not work either.
-        if heartbeats > 2 { outage = 0 }
+        if heartbeats > 2 { outage.length = 0 }
+        outage.silence = 0
+        next = .now() + .seconds(1)
+        if state.withLock({ $0.jobs.isEmpty }) { return }
       case .timeout:
         let isUrgent = state.withLock { state in state.jobs.values.contains { $0.isUrgent && !$0.isAnswered } }
         urgentSilence = isUrgent && heartbeats > 0 ? urgentSilence + 1 : 0
@@ -159,17 +190,20 @@ extension HelperLink {
   }
 
   /// Counts one more second. The first one may have been shorter.
-  private func count(_ outage: inout Int) {
-    outage += 1
-    guard outage > Self.longestOutage + 1 else { return }
-    for entry in state.withLock({ $0.jobs.values }) where !entry.isAnswered {
+  private func count(_ outage: inout Outage) {
+    outage.length += 1
+    outage.silence += 1
+    for entry in state.withLock({ $0.jobs.values }) {
+      let hasTimedOut = outage.silence >= entry.maxSilence ?? .max
+      let hasNoHelper = outage.length > Self.longestOutage + 1 && !entry.isAnswered
+      guard hasTimedOut || hasNoHelper else { continue }
       entry.report(
         .failed("the process \(kind.name) does not answer (vipd's log says why)"))
     }
   }
 
-  private func warn(_ cause: String, _ outage: Int) {
-    guard outage <= Self.longestOutage, state.withLock({ !$0.jobs.isEmpty }) else { return }
+  private func warn(_ cause: String, _ outage: Outage) {
+    guard outage.length <= Self.longestOutage, state.withLock({ !$0.jobs.isEmpty }) else { return }
     logger.warning("\(kind.name): \(cause); starting it again")
   }
 }

@@ -65,6 +65,8 @@ enum Job: Codable, Sendable {
     case labels(LabelReport)
     /// It is tried again.
     case failed(String)
+    /// The same, and a unit is not in the wanted state.
+    case unitFailed(String)
   }
 
   /// The job for the next helper, if this one ends now.

@@ -100,7 +100,7 @@ extension NodeDriver {
     guard !task.isAssigned || mesh != task.mesh else { return task }
     if mesh?.name != task.mesh?.name { tell(check, isThrough: mesh) }
     let job = Job.tracker(digest: check.digest, wasUp: task.lastReport?.isUp, mesh: mesh)
-    task.helper.start("\(generation)", job) { [loop] result in
+    task.helper.start("\(generation)", job, timeout: check.timeToFailIfHanging) { [loop] result in
       guard let report = TrackerReport(result, of: check) else { return }
       // The loop keeps the reports in order; separate tasks might not.
       loop.execute { self.assumeIsolated { $0.take(report, generation) } }
@@ -208,6 +208,17 @@ extension NodeDriver {
   }
 }
 
+extension ClusterConfiguration.Tracker {
+  /// From its last success until it is down, if the service hangs. Nil for a kind that does not ask the service.
+  fileprivate var timeToFailIfHanging: Duration? {
+    switch kind {
+    // A single timeout never counts.
+    case .script, .http, .tcp, .docker, .swarm: max(interval, timeout) * fall + timeout * 2
+    case .process, .unit, .file, .interface: nil
+    }
+  }
+}
+
 extension TrackerReport {
   fileprivate init?(_ result: Job.Result, of tracker: ClusterConfiguration.Tracker) {
     switch result {
@@ -219,7 +230,7 @@ extension TrackerReport {
     case .failed(let cause):
       self.init(pending: tracker)
       (isUp, detail) = (false, cause)
-    case .followed, .swarm, .mesh, .labels: return nil
+    case .followed, .unitFailed, .swarm, .mesh, .labels: return nil
     }
   }
 }

@@ -39,7 +39,7 @@ extension SavedState {
     var losses: [String] = []
 
     private enum Key: CodingKey { case node, boot, drain, members, meshServices, labels }
-    private enum MemberKey: CodingKey { case vipds, others, isComplete, chosen, wasStopped, voters }
+    private enum MemberKey: CodingKey { case vipds, others, isComplete, chosen, voters }
 
     init(from decoder: any Decoder) throws {
       let file = try decoder.container(keyedBy: Key.self)
@@ -58,7 +58,6 @@ extension SavedState {
       memory.others = read(.others, in: members, "the members without vipd") ?? []
       memory.isComplete = read(.isComplete, in: members, "whether all members were seen") ?? false
       memory.chosen = read(.chosen, in: members, "a `vipctl move` to this node")
-      memory.wasStopped = read(.wasStopped, in: members, "whether vipd was stopped in order")
       memory.voters = read(.voters, in: members, "the lists of voters, which all nodes must confirm again")
       state.members = memory
     }

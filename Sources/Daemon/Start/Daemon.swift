@@ -154,7 +154,7 @@ package final class Daemon: Sendable {
     ServiceManager.notify("STOPPING=1")
     if driver.assumeIsolated({ $0.isRestarting }) { finishForRestart(parts) } else { finish(parts) }
     withExtendedLifetime(parts.lock) {}
-    return 0
+    return Launcher.isLost.load(ordering: .relaxed) ? 71 : 0
   }
 
   private func finish(_ parts: Parts) {

@@ -239,15 +239,15 @@ package struct AddressClaims: Sendable {
         })
       else { return }
       // This node may have stood still, and the claim is its successor's.
-      routers[index].update(&outbox, at: now)
+      routers[index].handle(.wakeUp, &outbox, at: now)
       let router = routers[index]
       // Right after a takeover, it may be the predecessor's last announcement.
       guard router.isActive, now - router.statistics.since > Timing.claimBurst else { return }
       let member = members.first { $0.paths.has(claim.hardwareAddress) }.flatMap { router.members[$0.node] }
         .flatMap { $0.isAlive(at: now) ? $0 : nil }
       // The successor's announcement may overtake its advertisement.
-      if let member, router.election.isLeaving || router.election.successor == member.address { return }
-      routers[index].defend(&outbox, at: now)
+      if member != nil, router.election.phase.handover?.isTransferring == true { return }
+      routers[index].handle(.addressConflict, &outbox, at: now)
       // Its vipd is Active too, which is reported as a split brain.
       if let member, member.isActive || member.report.hasYielded || router.splitBrain.present != nil { return }
       claim.virtualRouter = router.configuration.name

@@ -26,6 +26,11 @@ package struct HostInterfaces: Sendable {
     return host != interfaces
   }
 
+  /// The name of another interface on which an admin has put this address.
+  package func foreignCopy(of address: IPAddress, besides index: Int) -> String? {
+    present.foreignCopy(of: address, besides: index)
+  }
+
   func interface(_ index: Int) -> NetworkInterface? { interfaces.first { $0.index == index } }
 
   /// Like ``resolve(_:virtual:)``, for the configurations of a new file.

@@ -70,16 +70,7 @@ struct Leases: Sendable {
   /// While the kernel has the addresses, this node serves, and a successor would only be a second holder.
   private var stallTime: Instant? {
     guard let since = unconfirmedSince, !areStalled else { return nil }
-    let installation = held.isSubset(of: confirmed) ? nil : since + Timing.shortestLease
+    let installation = held.isSubset(of: confirmed) ? nil : since + Timing.maxInstallationTime
     return earliest(confirmedEnd, installation).map { max($0, since + Timing.leastConfirmationTime) }
-  }
-}
-
-extension Instant? {
-  /// Clears this deadline if it is due, and returns whether it was.
-  mutating func takeIfDue(at now: Instant) -> Bool {
-    guard let deadline = self, deadline <= now else { return false }
-    self = nil
-    return true
   }
 }

@@ -188,7 +188,7 @@ extension VirtualAddress {
 
 extension NetworkInterface {
   /// The host's own address whose network contains `address`. If there are several, the one with the smallest network.
-  func hostAddress(covering address: IPAddress) -> InterfaceAddress? {
+  package func hostAddress(covering address: IPAddress) -> InterfaceAddress? {
     addresses.filter { !$0.isOurs && $0.address.address != address && $0.address.network(contains: address) }
       .map(\.address).max { $0.prefixLength < $1.prefixLength }
   }

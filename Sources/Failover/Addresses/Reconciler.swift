@@ -91,6 +91,9 @@ public struct Reconciler: Sendable {
     served = served.filter { places.contains($0) || present.has($0) }.union(places.filter { present[$0] != nil })
     let vrids = Set(wanted.holdings.map(\.vrid))
     leases = leases.filter { vrid, _ in vrids.contains(vrid) }
+    for holding in wanted.holdings where holding.places.allSatisfy({ present[$0] != nil }) {
+      report.installed.insert(holding.vrid)
+    }
     report.leaseEnd = leases.values.compactMap(\.expiry).min()
     if !sourceInterfaces.isEmpty, places.contains(where: isSource) { report.isComplete = false }
     return report

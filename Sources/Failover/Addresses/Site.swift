@@ -9,8 +9,8 @@ package struct Site: Sendable {
   /// Why there are no usable interfaces now.
   private(set) var displacement: Blocker?
   /// The virtual addresses as the kernel gets them; empty without usable interfaces.
-  private(set) var places: [AddressPlacement] = []
-  /// Until when a holder waits for its link, or for the host's own address, from which it sends VRRP. DHCP clients and `nmcli up` remove that
+  package private(set) var places: [AddressPlacement] = []
+  /// Until when a holder waits for the host's own address, from which it sends VRRP. DHCP clients and `nmcli up` remove that
   /// address and add it again. Without it, the holder has no virtual addresses, because the host would use them as source addresses.
   private(set) var deadline: Instant?
 
@@ -19,32 +19,22 @@ package struct Site: Sendable {
     /// An interface was deleted and created again, with this name. The addresses on the old one are gone.
     case replaced(String)
     case ownAddressReturned
-    case linkReturned
     /// A bridge or a bond may change it when its ports change.
     case hardwareAddress
   }
 
   var blocker: Blocker? { deadline == nil ? displacement : nil }
 
-  /// Set while a holder keeps the addresses on an interface without link.
-  var lostLink: Blocker? { deadline != nil && !places.isEmpty ? displacement : nil }
-
   /// Why VRRP can be neither sent nor received, although the addresses have their interfaces.
   package var vrrpFailure: Blocker? { displacement == nil ? placement?.vrrpFailure : nil }
 
-  mutating func review(at now: Instant) { if deadline.takeIfDue(at: now) { places = [] } }
+  mutating func stopWaiting() { deadline = nil }
 
-  /// - Parameter linkPatience: how long a holder waits for its link.
   mutating func move(
     to result: Result<Placement, Blocker>, for configuration: VirtualRouterConfiguration, isHolder: Bool,
-    linkPatience: Duration, at now: Instant
+    at now: Instant
   ) -> Change? {
-    let hasAllAddresses = Set(places.map(\.address)) == Set(configuration.addresses.map(\.address))
     switch result {
-    case .failure(.interfaceDown(let name))
-    where isHolder && linkPatience > .zero && hasAllAddresses:
-      (displacement, deadline) = (.interfaceDown(name), deadline ?? now + linkPatience)
-      return nil
     case .failure(let blocker):
       let gapEnd = displacement == nil ? now + max(configuration.interval.duration, Timing.ownAddressGap) : deadline
       deadline = isHolder && blocker.isAboutOwnAddress ? gapEnd : nil
@@ -52,11 +42,10 @@ package struct Site: Sendable {
       return nil
     case .success(let new):
       defer { (placement, displacement, deadline) = (new, nil, nil) }
-      let hadLostLink = lostLink != nil
       places = configuration.addresses.compactMap { address in new.carrying[address].map(address.placed) }
       guard let old = placement else { return nil }
       if let name = new.replacedInterface(since: old) { return .replaced(name) }
-      if deadline != nil { return hadLostLink ? .linkReturned : .ownAddressReturned }
+      if deadline != nil { return .ownAddressReturned }
       let isSameHardware = new.carrying.allSatisfy { address, interface in
         old.carrying[address].map { $0.hardwareAddress == interface.hardwareAddress } ?? true
       }

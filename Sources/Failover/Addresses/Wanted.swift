@@ -38,6 +38,8 @@ public struct KernelReport: Sendable, Hashable {
   public var leaseEnd: Instant?
   /// False if the kernel still has an address that is not wanted, or uses one as its source.
   public var isComplete = true
+  /// The virtual routers whose addresses the kernel has.
+  public var installed: Set<VRID> = []
   /// Only for virtual routers with routes, and those for which something was installed.
   public var outcomes: [VRID: Outcome] = [:]
   /// Addresses that an earlier vipd had left behind.

@@ -26,7 +26,11 @@ package struct CommandChecks {
         return "\(address) would change from \(old) to \(configuration.name), and two nodes could hold it meanwhile"
           + " (first remove it from the file and reload all nodes, then add it to \(configuration.name) and reload them again; a restart is no safer)"
       }
-      guard let router = node.routers[configuration.vrid], router.blocker == nil else { continue }
+      guard let router = node.routers[configuration.vrid] else { continue }
+      if let conflict = conflictWithUnits(of: router, configuration) {
+        return "\(router.configuration.name): \(conflict)"
+      }
+      guard router.blocker == nil else { continue }
       do throws(Blocker) {
         _ = try Placement(of: configuration, on: node.host.interfaces)
       } catch {
@@ -34,6 +38,14 @@ package struct CommandChecks {
       }
     }
     return nil
+  }
+
+  /// Why a new configuration would let another node start the units before they have stopped here.
+  private func conflictWithUnits(of router: Router, _ new: VirtualRouterConfiguration) -> String? {
+    let old = router.configuration
+    let losesTrackOfUnits = new.name != old.name || new.maxUnitStopTime != old.maxUnitStopTime
+    guard router.election.phase.handover?.step == .stoppingUnits, losesTrackOfUnits else { return nil }
+    return "its units are stopping for a handover (reload again when that is over)"
   }
 
   /// An address that belongs to another virtual router now, and the name of that one. The nodes read a file one after another, so
@@ -54,37 +66,52 @@ package struct CommandChecks {
 
   // MARK: drain
 
-  /// Why this node should not hand over its addresses: all other nodes are unhealthy, so clients would reach a failed service. Nil if
-  /// one is healthy, or does not say, as another VRRP implementation.
+  /// Why this node should not hand over its addresses; nil if each virtual router has a successor that is healthy, or
+  /// that does not say, as another VRRP implementation.
   package var drainObstacle: String? {
-    let obstacles = node.routers.filter(\.isActive).compactMap { router -> String? in
-      let peers = node.members.filter { mayHold($0, in: router) }
-      let unhealthy = peers.compactMap { member in
-        state(of: member, in: router).flatMap { $0.report.fitness.priority > 0 ? weakness(of: $0) : nil }
-      }
-      let silent = peers.count { $0.runsVipd && !$0.isAlive(at: now) }
-      guard !unhealthy.isEmpty, unhealthy.count + silent == peers.count else { return nil }
-      return "\(router.configuration.name): no other node is healthy (\(unhealthy.joined(separator: ", ")))"
+    let obstacles = node.routers.filter(\.isActive).compactMap { router in
+      drainObstacle(in: router).map { "\(router.configuration.name): \($0)" }
     }
     return obstacles.isEmpty ? nil : obstacles.joined(separator: "; ")
   }
 
-  /// Whether a holder has a successor that is about to take over, or may have one that it cannot name.
-  package func expectsSuccessor(in vrid: VRID) -> Bool {
-    guard let router = node.routers[vrid], router.isActive else { return false }
-    return router.election.isLeaving
-      || router.election.hasStandby(among: router.members.states.filter { $0.report.fitness.priority > 1 }, at: now)
-      || node.members.contains {
-        mayHold($0, in: router) && !$0.isAlive(at: now)
-          && $0.answered.map { now - $0 < PeerTiming.peerTimeout } ?? !$0.runsVipd
-      }
+  private func drainObstacle(in router: Router) -> String? {
+    var drained = Fitness(.least, of: router.configuration.healthyPriority)
+    drained.isHealthy = false
+    let peers = node.members.filter { mayHold($0, in: router) }
+    let weaknesses = peers.compactMap { weakness(of: $0, in: router) }
+    let details = weaknesses.isEmpty ? "" : " (\(weaknesses.joined(separator: ", ")))"
+    switch router.election.chooseSuccessor(for: drained, at: now) {
+    case .plainVRRP: return nil
+    case .member(let address):
+      let isHealthy = router.members.states.current(address, at: now)?.report.fitness.isHealthy == true
+      return isHealthy ? nil : "its successor is not healthy\(details)"
+    case nil: return "no other node can take over\(details)"
+    }
+  }
+
+  package func isHandingOver(_ vrid: VRID) -> Bool { node.routers[vrid]?.election.phase.handover != nil }
+
+  /// The other node that holds the addresses, as long as its units and programs have not succeeded.
+  package func startingHolder(of vrid: VRID) -> (node: String, isHealthy: Bool)? {
+    let holders = node.routers[vrid]?.members.states.filter { $0.isActive && $0.isAlive(at: now) }
+    guard let holder = holders?.first(where: \.report.isUnfinished) else { return nil }
+    return (holder.node, holder.report.fitness.isHealthy)
+  }
+
+  /// Why a handover has been aborted since then, or cannot go on; nil if none has.
+  package func handoverFailure(in vrid: VRID, since begin: Instant) -> String? {
+    guard let router = node.routers[vrid] else { return nil }
+    if router.isStuckOnUnits { return router.sentence(for: .unitsDoNotStop, of: .plainVRRP) }
+    guard let abort = router.statistics.lastAbort, abort.time >= begin else { return nil }
+    return router.sentence(for: abort.obstacle, of: abort.successor)
   }
 
   /// Whether another node has become the holder.
   package func hasSuccessor(in vrid: VRID, since begin: Instant) -> Bool {
     guard let router = node.routers[vrid] else { return false }
     return router.configuration.families.flatMap(\.peers).contains { peer in
-      if isHolder(peer.node, of: vrid) { return true }
+      if router.members[peer.node]?.isAlive(at: now) == true { return isHolder(peer.node, of: vrid) }
       guard let heard = router.advertiser.sender(at: peer.address)?.heard, heard.last >= begin else { return false }
       return heard.advertisement.priority != .releasing
     }
@@ -103,16 +130,15 @@ package struct CommandChecks {
       return "a node with priority 254 or 255 would take it back (use lower ones in the cluster file)"
     }
     if lacksContainer(successor, in: vrid) { return "\(successor) has no healthy container of the service" }
-    if successor == name { return router.participation.isFit ? nil : router.trouble ?? "\(name) is not healthy" }
+    if successor == name {
+      return router.participation.fitness.isHealthy ? nil : router.trouble ?? "\(name) is not healthy"
+    }
     guard let member = node.members.first(where: { $0.node == successor }), mayHold(member, in: router) else {
       return "\(successor) is not one of the nodes that can hold it"
     }
     guard node.members.keys != nil else { return "without the cluster key, this node cannot ask \(successor)" }
     guard !member.hasKeyMismatch(at: now) else { return "\(successor) has another cluster key" }
-    guard let state = state(of: member, in: router) else {
-      return "\(successor) does not answer, or runs another VRRP implementation"
-    }
-    return weakness(of: state)
+    return weakness(of: member, in: router)
   }
 
   /// Whether a label has made this virtual router, and a node says that it does not participate.
@@ -124,14 +150,15 @@ package struct CommandChecks {
   /// Whether a node holds the addresses, as far as this node knows.
   package func isHolder(_ name: String, of vrid: VRID) -> Bool {
     guard let router = node.routers[vrid] else { return false }
-    return name == router.nodeName
-      ? router.isActive : !router.isActive && router.members[name].map { $0.isActive && $0.isAlive(at: now) } == true
+    if name == router.nodeName { return router.kernel == .installed }
+    guard !router.isActive, let member = router.members[name], member.isAlive(at: now) else { return false }
+    return member.isActive && !member.report.isInstalling
   }
 
   /// Another node that an admin has chosen.
   package var chosenNode: String? {
     node.routers.lazy.compactMap { router in
-      router.election.holder.flatMap { router.isChosen($0) ? router.node(at: $0.address) : nil }
+      router.election.holder.flatMap { router.isPinned(to: $0) ? router.node(at: $0.address) : nil }
     }.first
   }
 
@@ -155,14 +182,11 @@ package struct CommandChecks {
 
   // MARK: Members
 
-  private func state(of member: Member, in router: Router) -> MemberState? {
-    router.members[member.node].flatMap { $0.isAlive(at: now) ? $0 : nil }
-  }
-
-  private func weakness(of member: MemberState) -> String? {
-    let (priority, healthy) = (member.report.fitness.priority, member.report.healthyPriority)
-    guard priority < healthy.rawValue else { return nil }
-    return "\(member.node) is drained or unhealthy"
+  private func weakness(of member: Member, in router: Router) -> String? {
+    guard let state = router.members[member.node], state.isAlive(at: now) else {
+      return "\(member.node) does not answer" + (member.runsVipd ? "" : ", or runs another VRRP implementation")
+    }
+    return state.report.fitness.isHealthy ? nil : "\(member.node) is drained or unhealthy"
   }
 
   /// Whether the file lets a member hold the addresses. A witness has no priority.

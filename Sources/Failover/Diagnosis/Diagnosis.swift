@@ -19,11 +19,12 @@ package struct Diagnosis {
     guard !router.hasLeft else { return [] }
     guard !router.isWitness else { return votingProblems(of: router) }
     var problems: [Problem] = []
-    switch router.site.lostLink ?? router.blocker {
+    switch router.blocker {
     // A drain and a failed check are problems of the whole node. Being a replica is none, and neither is a start.
     case nil, .drained?, .trackerDown?, .unhealthy?, .notPrimary?, .trackerUnchecked?: break
     case let blocker?: problems.append(blocker.problem)
     }
+    problems += handoverProblems(of: router)
     if let failure = router.site.vrrpFailure {
       problems.append(Problem(.blocked, "\(failure.sentence), so VRRP can be neither sent nor received"))
     }
@@ -36,6 +37,19 @@ package struct Diagnosis {
     // An address that the kernel rejected is already reported as the blocker.
     if case .addressesRefused? = router.blocker { addresses.removeAll { $0.kind == .missingAddress } }
     return problems + addresses + votingProblems(of: router)
+  }
+
+  private func handoverProblems(of router: Router) -> [Problem] {
+    var problems: [Problem] = []
+    if router.hooks.haveUnitsFailed, router.blocker != .unitFailed, !router.isActive {
+      let text = "a unit did not start here, so the addresses return only if their holder fails"
+      problems.append(Problem(.failedFollower, text, advice: "after the repair, run `vipctl resume` there"))
+    }
+    if router.isStuckOnUnits {
+      let text = "it cannot hand over, because a unit does not stop"
+      problems.append(Problem(.failedFollower, text, advice: "stop the unit by hand, or power the host off"))
+    }
+    return problems
   }
 
   private func votingProblems(of router: Router) -> [Problem] {
@@ -153,7 +167,7 @@ package struct Diagnosis {
     // If advertisements are lost too, that is the better description.
     let deafness = links.isEmpty ? deafMembers : []
     let claims = node.claims.sorted(node.members).map(\.claim.problem)
-    return silence + provisionalTakeovers + conflicts + links + deafness + mismatches + claims + failedDetections
+    return silence + conflicts + links + deafness + mismatches + claims + failedDetections
   }
 
   /// A member with another key is deaf too, but no firewall is at fault.
@@ -164,15 +178,6 @@ package struct Diagnosis {
         .unheardNode, subject: member.node,
         "\(member.node) receives no message of this node's vipd, so `vipctl move` cannot reach it",
         advice: "allow UDP port \(EnvelopeCarrier.udpPort) on \(member.node)")
-    }
-  }
-
-  private var provisionalTakeovers: [Problem] {
-    node.routers.flatMap { router in
-      guard router.isActive, let provisional = router.election.provisional else { return [Problem]() }
-      let old = router.name(of: provisional.predecessor)
-      let text = "it serves provisionally, in case \(old) returns; resets, units, and programs wait"
-      return named([Problem(.provisional, text)], after: router)
     }
   }
 

@@ -1,56 +1,52 @@
-// One virtual router on one node: the RFC's state machine, and the rules that vipd adds. No other code starts or ends a role.
+// One virtual router on one node: the state machine of RFC 9568, and the rules that vipd adds. No other code starts or
+// ends a role. It is a value without a clock or I/O. Architecture.md names the scenario that fails without each rule.
 //
-// 1. A member's "I hold them" counts as its advertisement. Neither counts if that member receives nothing: it serves no client.
-// 2. The holder names its successor, which takes over at once (leadership transfer, as in Raft). So a Backup preempts only a holder that
-//    cannot name it: another VRRP implementation, or an unhealthy one that does not receive this node.
-// 3. A holder yields to another one that does not receive it, because that one will never yield; but only if that one can serve as well.
-// 4. A Backup does not take over while a silent holder's kernel still serves the addresses, or without a majority that it needs.
-// 5. A holder that leaves serves until another node is Active.
-// 6. A holder gives up when its right has ended: it has lost its majority, or has stood still for too long.
-// 7. A takeover after silence is provisional: if the old holder returns in time, it keeps the addresses.
+// A member is another vipd that sends hellos on the channel. A plain peer speaks only VRRP. A node's `Fitness` says
+// how well it would serve. A failed check lowers its priority. A drain or a unit that does not start makes it 1.
+// A stop, a lost link, or a failed check with weight 0 makes it 0.
 //
-// A value without a clock or I/O. Architecture.md explains it with a picture.
+// 1. A member's hello that says "I hold the addresses" counts as its advertisement.
+// 2. A holder that receives nothing is ignored, because it serves no client.
+// 3. The holder hands over, in the four steps below. So a standby preempts only a holder that cannot ask it.
+// 4. A holder yields to another one that does not receive it, if that one can serve as well.
+//    The other one would never yield.
+// 5. A standby does not take over while a silent holder's kernel still answers for the addresses.
+// 6. Standbys that know no holder count the silence from the same moment, so that the best one wins.
+// 7. A holder that has stood still for longer than its lease becomes a standby.
+// 8. A vipd that finds its addresses in the kernel at its start continues as the holder.
+// 9. In quorum mode, a node holds the addresses only while it has the votes.
 
 import NetworkTypes
 import Peers
 import VRRP
 
 package struct Election: Sendable {
-  /// What the rest of the node contributes. The election does not ask why.
-  package struct Conditions: Sendable {
-    package var fitness = Fitness.absent
-    /// Why the priority is 0.
-    package var blocker = Blocker.stopped
-    /// Whether the priority is an admin's choice. Only for the reason of a transition.
-    package var isChosen = false
-    /// False if the file requires a majority, and this node has none.
-    package var hasQuorum = true
-    /// The members that can get a majority as soon as this node has released its own.
-    package var electable: [IPAddress] = []
-    /// Whether units must stop before this node names a successor.
-    package var areUnitsRunning = false
-    /// The highest priority among the peers that may run another VRRP implementation.
-    package var bestPlainPeer: UInt8 = 0
-    /// After this time without an advertisement, the lease has ended, and another node may have taken over.
-    package var longestAbsence = Duration.seconds(3)
-    /// A takeover is provisional until the old holder has been silent for this time.
-    package var longestPause = Duration.zero
+  package enum Event: Sendable {
+    /// Only the conditions may have changed.
+    case conditions
+    /// ``Election/deadline(_:)`` may be due. All packets that have arrived were handled before.
+    case timer(HolderProbe.Permission)
+    /// It has passed all receive checks.
+    case advertisement(Sighting)
+    /// The conditions have this state of the member already.
+    case hello(MemberState)
+    /// vipd has started, and the kernel still has the addresses.
+    case resume
+    /// The parameters of a new file. A holder advertises at once.
+    case parameters(VirtualRouter.Parameters)
+    /// Leave now, without a handover. The next event starts afresh.
+    case interrupt(Blocker)
   }
-
-  /// Rule 4: what `HolderProbe` has found out about a silent holder.
-  package enum Permission: Sendable { case wait, byTimer, atOnce }
 
   package enum Action: Sendable, Hashable {
     case advertise(AdvertisedPriority)
-    /// After this node has yielded: one more advertisement, to the winner, which then announces the addresses again (FSM-12).
-    case farewell(to: IPAddress)
+    /// After this node has yielded: one more advertisement, to the winner, which then announces the addresses again.
+    case farewell(Priority, to: IPAddress)
     case announce
     /// Another Active Router may have announced the addresses.
     case announceAgain
-    case stopUnits
-    case askMembers
-    /// The provisional takeover has become final.
-    case confirm
+    /// A handover was aborted, and this node stays the holder.
+    case aborted(Successor, Obstacle)
     /// Always last.
     case transition(Transition)
   }
@@ -63,424 +59,630 @@ package struct Election: Sendable {
     package var healthyPriority: Priority
 
     package init(_ router: ActiveRouter, interval: AdvertisementInterval, healthyPriority: Priority) {
-      (self.router, self.interval, self.healthyPriority) = (router, interval, healthyPriority)
+      self.router = router
+      self.interval = interval
+      self.healthyPriority = healthyPriority
     }
   }
 
-  package var conditions = Conditions()
+  package private(set) var phase = Phase.inactive(.stopped, successor: nil)
+  /// The RFC's state machine.
   package private(set) var router: VirtualRouter
-  /// Active while this node wants the addresses. That is the only output that concerns the kernel, and the reconciler makes it true.
-  package private(set) var role = StateName.initialize
-  /// The other holder that this node follows, preempts, or has handed over to.
-  package private(set) var holder: ActiveRouter?
-  /// Set while this node would be Active if it had a majority: why.
-  package private(set) var candidacy: Transition.Reason?
-  package private(set) var provisional: Provisional?
-  /// The member that this holder asks to take over.
-  package private(set) var successor: IPAddress?
-  /// Whether this holder names no successor, because a router without vipd may be a better one.
-  package private(set) var leavesItToVRRP = false
-  package private(set) var lastAdvertisement = Instant(sinceBoot: .zero)
+  /// Those of the latest event.
+  package private(set) var conditions = ElectionConditions()
 
-  /// The last holder, after it has said that it is none any longer.
-  private var formerHolder: ActiveRouter?
-  private var isPreempting = false
-  private var activeSince = Instant(sinceBoot: .zero)
-  private var lastReply: Instant?
-  /// Rule 5: when this node next looks whether it should still wait.
-  private var handoverEnd: Instant?
-  /// When each member was named that has not confirmed it yet.
-  private var unanswered: [IPAddress: Instant] = [:]
-  /// Of the next transition to Backup or Active.
-  private var reason = Transition.Reason.startup
+  /// What the present event has caused: the actions, and the reason if it ends in another role.
   private var actions: [Action] = []
+  private var reason = Transition.Reason.startup
 
   package init(_ router: VirtualRouter) { self.router = router }
 
-  /// Whether this node has sent priority 0, and waits for a successor.
-  package var isLeaving: Bool { handoverEnd != nil }
-
-  /// What this node advertises, and tells the members.
-  package var fitness: Fitness {
-    var fitness = conditions.fitness
-    fitness.priority = min(fitness.priority, provisional?.priority ?? .max)
-    return fitness
-  }
-
-  /// When ``update(_:permission:at:)`` is due.
-  package func deadline(_ permission: Permission) -> Instant? {
-    let isHeldBack = role == .backup && (permission == .wait || candidacy != nil && holder == nil)
-    let answerEnd = successor.flatMap { unanswered[$0] }.map { $0 + Timing.successorTime }
-    return earliest(isHeldBack ? nil : router.deadline, handoverEnd, answerEnd, isActive ? provisional?.deadline : nil)
-  }
-
-  /// Since when a Backup has heard no holder; nil if its timer runs for another reason.
-  var silence: (since: Instant, interval: AdvertisementInterval)? {
-    guard case .backup(let timer, let interval) = router.state, !isPreempting, holder?.priority != .releasing,
-      candidacy == nil
-    else { return nil }
-    return (timer - router.parameters.version.activeDownInterval(of: router.priority, at: interval), interval)
-  }
-
-  // MARK: - Events
-
-  /// Call this after each change of the conditions, and at the deadline. Calling it more often does no harm.
-  package mutating func update(_ members: [MemberState], permission: Permission, at now: Instant) -> [Action] {
+  /// Handles an event that happened at `now`. Returns what the caller must do, in order.
+  package mutating func handle(_ event: Event, under conditions: ElectionConditions, at now: Instant) -> [Action] {
+    let oldRole = phase.role
+    self.conditions = conditions
     giveUpIfOverdue(at: now)
-    if let priority = Priority(rawValue: fitness.priority) {
-      participate(with: priority, at: now)
-      fireTimer(permission, members, at: now)
-    } else {
-      leave(members, at: now)
+    joinOrLeave(at: now)
+
+    switch event {
+    case .conditions: break
+    case .timer(let permission): fireTimers(permission, at: now)
+    case .advertisement(let sighting): receive(sighting, at: now)
+    case .hello(let member): receive(member, at: now)
+    case .resume: if phase.role == .backup { takeOver(because: .resumption, at: now) }
+    case .parameters(let parameters): adopt(parameters, at: now)
+    case .interrupt(let blocker): becomeInactive(because: blocker, at: now)
     }
-    return finish(members, at: now)
-  }
 
-  /// An advertisement has passed all receive checks.
-  package mutating func receive(_ sighting: Sighting, _ members: [MemberState], at now: Instant) -> [Action] {
-    giveUpIfOverdue(at: now)
-    let wasActive = isActive
-    consider(sighting, from: members.current(sighting.router.address, at: now), at: now)
-    if wasActive, !isActive { actions.append(.farewell(to: sighting.router.address)) }
-    return finish(members, at: now)
-  }
-
-  /// A member's hello has arrived. `members` has it already.
-  package mutating func receive(_ member: MemberState, _ members: [MemberState], at now: Instant) -> [Action] {
-    giveUpIfOverdue(at: now)
-    if member.report.isHolder {
-      consider(holder: member, among: members, at: now)
-    } else if let known = holder, known.address == member.address, known.priority != .releasing,
-      known.heard < member.time
-    {
-      (holder, formerHolder, isPreempting) = (nil, known, false)
-    }
-    if isActive, member.report.hasYielded { actions.append(.announceAgain) }
-    return finish(members, at: now)
-  }
-
-  /// This node was the holder until vipd restarted, and the kernel still has the addresses.
-  package mutating func resume(_ members: [MemberState], at now: Instant) -> [Action] {
-    guard let priority = Priority(rawValue: conditions.fitness.priority) else { return [] }
-    participate(with: priority, at: now)
-    takeOver(because: .resumption, [], at: now)
-    return finish(members, at: now)
-  }
-
-  /// Takes the parameters of a new file, and advertises now if this node is Active.
-  package mutating func refresh(_ new: VirtualRouter.Parameters, at now: Instant) -> [Action] {
-    let old = router.parameters
-    // A Backup's timer counts in its own interval if it follows no router, or if version 2 has discarded other intervals (RX-11).
-    let isTimerOld = new.version != old.version || new.interval != old.interval && (holder == nil || new.version == .v2)
-    router.parameters = new
-    if isTimerOld, role == .backup { restart(at: now) }
-    if isActive { run(.timer, at: now) }
+    if case .awaitingQuorum(let reason, _) = phase { takeOver(because: reason, at: now) }
+    advanceHandover(at: now)
+    publishFitness(at: now)
+    if phase.role != oldRole { actions.append(.transition(Transition(from: oldRole, to: phase.role, reason: reason))) }
     return actions.takeAll()
   }
 
-  // MARK: - This node
+  /// When ``Event/timer(_:)`` is due.
+  package func deadline(_ permission: HolderProbe.Permission) -> Instant? {
+    switch phase {
+    case .inactive: nil
+    case .standby: permission == .wait ? nil : router.deadline
+    case .awaitingQuorum(_, let known): known.router == nil ? nil : router.deadline
+    case .holding(let tenure): earliest(router.deadline, tenure.backoff?.end)
+    case .handingOver(_, let handover): earliest(router.deadline, handover.deadline)
+    }
+  }
 
-  private var isActive: Bool { if case .active = router.state { true } else { false } }
+  private mutating func fireTimers(_ permission: HolderProbe.Permission, at now: Instant) {
+    if let known = phase.knownHolder {
+      // Rule 5
+      let hasExpired = permission == .byTimer && router.deadline.isDue(at: now)
+      guard hasExpired || permission == .atOnce else { return }
+      if !phase.awaitsQuorum { takeOver(because: reasonToReplace(known), at: now) }
+      phase.learn(.nobody)
+      return
+    }
+    if router.deadline.isDue(at: now) { run(.timer, at: now) }
+    phase.updateTenure { tenure in _ = tenure.backoff?.end.takeIfDue(at: now) }
+    if let handover = phase.handover, handover.deadline.isDue(at: now) {
+      fail(handover, because: handover.isTransferring ? .noTakeover : .notReady, at: now)
+    }
+  }
+}
 
-  private mutating func participate(with priority: Priority, at now: Instant) {
-    let isNews = isActive && router.priority != priority
+// MARK: - Beginning and ending a role
+
+extension Election {
+  /// A node participates while its priority is above 0. A holder leaves through a handover instead.
+  private mutating func joinOrLeave(at now: Instant) {
+    guard phase.tenure == nil else { return }
+    guard let priority = Priority(rawValue: conditions.fitness.priority) else {
+      if phase.role == .backup { becomeInactive(because: blocker, at: now) }
+      return
+    }
     router.priority = priority
-    if router.state == .initialize {
-      (reason, handoverEnd) = (priority == .addressOwner ? .addressOwner : .startup, nil)
-      restart(at: now)
-      // It was about to leave, and still has the addresses.
-      if role == .active { takeOver(because: .resumption, [], at: now) }
-    } else if isNews {
-      run(.timer, at: now)
+    if case .inactive = phase { becomeStandby(.nobody, because: .startup, at: now) }
+  }
+
+  /// Rule 9
+  private mutating func takeOver(because reason: Transition.Reason, at now: Instant) {
+    guard conditions.hasQuorum else {
+      phase = .awaitingQuorum(reason, phase.knownHolder ?? .nobody)
+      return
     }
-  }
-
-  private mutating func fireTimer(_ permission: Permission, _ members: [MemberState], at now: Instant) {
-    let isDue = router.deadline.map { $0 <= now } ?? false
-    if isActive {
-      if isDue { run(.timer, at: now) }
-    } else if permission == .atOnce || isDue && permission == .byTimer {
-      takeOver(because: candidacy ?? expectation, members, at: now)
-      holder = nil
-    } else if let candidacy {
-      takeOver(because: candidacy, members, at: now)
-    }
-  }
-
-  /// Why Active_Down_Timer runs.
-  private var expectation: Transition.Reason {
-    guard let holder else { return formerHolder.map(Transition.Reason.silence) ?? .noAdvertisement }
-    return holder.priority == .releasing || isPreempting ? replacement(of: holder) : .silence(holder)
-  }
-
-  private func replacement(of holder: ActiveRouter) -> Transition.Reason {
-    if holder.priority == .releasing { return .released(holder) }
-    return conditions.isChosen ? .moved(holder) : .preemption(holder)
-  }
-
-  /// Rule 4
-  private mutating func takeOver(because reason: Transition.Reason, _ members: [MemberState], at now: Instant) {
-    guard conditions.hasQuorum else { return candidacy = reason }
-    if reason != .resumption { provisional = provisionalTakeover(because: reason, members, at: now) }
-    router.priority = Priority(rawValue: fitness.priority) ?? router.priority
     self.reason = reason
+    phase = .holding(Tenure(since: now, publishedFitness: conditions.fitness, lastAdvertisement: now))
+    router.priority = Priority(rawValue: advertisedFitness.priority) ?? router.priority
     run(.takeOver, at: now)
   }
 
-  /// Rule 5
-  private mutating func leave(_ members: [MemberState], at now: Instant) {
-    if isActive { handoverEnd = now + Timing.handoverTime(router.parameters.version, at: router.parameters.interval) }
-    if router.state != .initialize { run(.shutdown, at: now) }
-    guard let end = handoverEnd, end <= now else { return }
-    // A vipd that has ended could not remove the addresses when a slow member takes over after all.
-    let mayWait = conditions.blocker == .stopped && now - lastAdvertisement < Timing.longestHandover
-    handoverEnd = mayWait && hasStandby(among: members, at: now) ? now + Timing.answerTime : nil
-  }
-
-  /// Rule 6
+  /// Rules 7 and 9
   private mutating func giveUpIfOverdue(at now: Instant) {
-    if !conditions.hasQuorum { handoverEnd = nil }
-    guard isActive else { return }
+    guard let tenure = phase.tenure else { return }
+    let absence = now - tenure.lastAdvertisement
     if !conditions.hasQuorum {
-      reason = .noMajority
-      restart(at: now)
-    } else if now - lastAdvertisement >= max(conditions.longestAbsence, conditions.longestPause) {
-      reason = .absence(now - lastAdvertisement)
-      run(.yield, at: now)
+      run(.shutdown, at: now)
+      stepDown(for: nil, because: .noMajority, at: now)
+    } else if isAdvertising, absence >= conditions.maxAbsence {
+      stepDown(for: nil, because: .absence(absence), at: now)
     }
   }
 
-  /// Rule 7. The successor of a provisional holder waits for the same old holder.
-  private func provisionalTakeover(because reason: Transition.Reason, _ members: [MemberState], at now: Instant)
-    -> Provisional?
-  {
-    let pause = conditions.longestPause
-    let standIn = members.first { member in member.address == reason.otherRouter?.address }
-    if let standIn, case let end = standIn.time + standIn.report.provisionalRest, now < end,
-      standIn.report.isProvisional
-    {
-      return Provisional(replacing: nil, among: members, silentSince: end - pause, longestPause: pause, at: now)
-    }
-    switch reason {
-    case .silence where holder != nil || formerHolder == nil, .noAdvertisement:
-      let since = holder?.heard ?? silence?.since ?? now
-      return Provisional(replacing: holder, among: members, silentSince: since, longestPause: pause, at: now)
-    default: return nil
-    }
-  }
-
-  private mutating func reviewProvisional(_ members: [MemberState], at now: Instant) {
-    // A holder that leaves may stay after all.
-    guard isActive else { return provisional = isLeaving ? provisional : nil }
-    if provisional?.takeQuestion(at: now) == true { actions.append(.askMembers) }
-    guard provisional?.isOver(members, at: now) == true else { return }
-    provisional = nil
-    if let priority = Priority(rawValue: fitness.priority) { participate(with: priority, at: now) }
-    actions.append(.confirm)
-  }
-
-  // MARK: - Other holders
-
-  /// Rules 1 to 3
-  private mutating func consider(holder member: MemberState, among members: [MemberState], at now: Instant) {
-    let priority = AdvertisedPriority(fieldValue: member.report.fitness.priority)
-    let heard = priority == .releasing ? now : member.time - member.report.silence
-    let other = ActiveRouter(address: member.address, priority: priority, heard: heard)
-    let sighting = Sighting(other, interval: member.report.interval, healthyPriority: member.report.healthyPriority)
-    if isActive {
-      // It may not know yet that this node is Active.
-      guard member.time > activeSince else { return }
-      if mustYield(to: member) { return yield(to: other, because: .unheard(other), at: now) }
-    }
-    consider(sighting, from: member, at: now)
-    guard role == .backup, member.report.handover == .toReceiver, now - member.time < Timing.longestRequest else {
+  /// Ends this node's time as the holder, and releases the addresses.
+  private mutating func stepDown(for successor: ActiveRouter?, because reason: Transition.Reason, at now: Instant) {
+    run(.yield, at: now)
+    guard let priority = Priority(rawValue: conditions.fitness.priority) else {
+      becomeInactive(because: blocker, successor: successor, at: now)
       return
     }
-    // Beside a second holder, this node would only be a third one.
-    let isContested = members.contains {
-      $0.address != member.address && $0.isActive && $0.isAlive(at: now) && !$0.seemsDeaf
-    }
-    if !isContested || member.report.isProvisional, conditions.fitness.shouldReplace(member.report.fitness) {
-      takeOver(because: replacement(of: other), members, at: now)
+    router.priority = priority
+    becomeStandby(successor.map(KnownHolder.following) ?? .nobody, because: reason, at: now)
+  }
+
+  private mutating func becomeStandby(_ known: KnownHolder, because reason: Transition.Reason, at now: Instant) {
+    self.reason = reason
+    phase = .standby(known)
+    run(.startup, at: now)
+    // Priority 255 starts as the Active Router. RFC 9568 §6.4.1
+    if isAdvertising { takeOver(because: .addressOwner, at: now) }
+  }
+
+  private mutating func becomeInactive(because blocker: Blocker, successor: ActiveRouter? = nil, at now: Instant) {
+    run(.shutdown, at: now)
+    reason = .blocker(blocker)
+    phase = .inactive(blocker, successor: successor)
+  }
+
+  private mutating func adopt(_ new: VirtualRouter.Parameters, at now: Instant) {
+    let old = exchange(&router.parameters, with: new)
+    if isAdvertising { run(.timer, at: now) }
+
+    // Version 2 discards advertisements with another interval (RX-11). Version 3 counts in the holder's interval.
+    let countsInOwnInterval = holder == nil || new.version == .v2
+    let hasNewInterval = countsInOwnInterval && new.interval != old.interval
+    guard phase.role == .backup, hasNewInterval || new.version != old.version else { return }
+    run(.shutdown, at: now)
+    becomeStandby(.nobody, because: .startup, at: now)
+  }
+
+  private func reasonToReplace(_ known: KnownHolder) -> Transition.Reason {
+    switch known {
+    case .nobody: .noAdvertisement
+    case .following(let holder), .resigned(let holder): .silence(holder)
+    case .releasing(let holder): .released(holder)
+    case .preempting(let holder): conditions.isPinned ? .moved(holder) : .preemption(holder)
     }
   }
 
-  /// Rule 3
-  private func mustYield(to member: MemberState) -> Bool {
-    let missesThisNode = !member.report.isProvisional && member.hasMissedAll(since: max(activeSince, member.roleSince))
-    let staysActive = !member.report.namesReceiver || missesThisNode
+  private var blocker: Blocker { conditions.blocker ?? .stopped }
+}
+
+// MARK: - The handover (rule 3)
+//
+// There is one handover, for a drain, a move, a stop, a failback, and each fault that the holder knows of:
+//
+// 1. The successor answers that it is ready.
+// 2. The holder stops its units.
+// 3. The holder advertises its present priority. The successor takes over, and its kernel confirms the addresses.
+// 4. The holder releases the addresses, and the successor starts its units.
+//
+// A plain peer cannot answer. It skips step 1, and its advertisement counts as the confirmation.
+
+extension Election {
+  /// Begins a handover if there is a successor, and takes each step whose condition is met.
+  private mutating func advanceHandover(at now: Instant) {
+    guard phase.tenure != nil else { return }
+    if phase.handover == nil { beginHandover(at: now) }
+    if !conditions.canServe {
+      reason = .blocker(blocker)
+      phase.updateHandover { $0.keepsAddresses = false }
+    }
+    // Its link is back, for example. No other node may start the units, so it is the only one that can serve.
+    let isStuck = phase.handover?.step == .stoppingUnits && conditions.units == .failedToStop
+    if isStuck, phase.role == .initialize, conditions.fitness.priority > 0 {
+      run(.yield, at: now)
+      takeOver(because: .noAdvertisement, at: now)
+    }
+    while let handover = phase.handover {
+      takeStep(of: handover, at: now)
+      let isWaiting = phase.handover?.step == handover.step && phase.handover?.successor == handover.successor
+      if isWaiting { return }
+    }
+  }
+
+  private mutating func beginHandover(at now: Instant) {
+    let motive = motive(at: now)
+    if let backoff = phase.tenure?.backoff, backoff.motive != motive { phase.updateTenure { $0.backoff = nil } }
+    guard let tenure = phase.tenure, !phase.isBackingOff, let successor = motive?.successor else { return }
+    phase = .handingOver(tenure, Handover(successor: successor, step: firstStep(with: successor, at: now)))
+  }
+
+  private mutating func takeStep(of handover: Handover, at now: Instant) {
+    // Until the successor is told to take over, the holder can change its mind.
+    if !handover.isTransferring {
+      let best = chooseSuccessor(for: leavingFitness, except: handover.passedOver, at: now)
+      guard best == handover.successor else {
+        if let best { turn(to: best, at: now) } else { endWithoutSuccessor(at: now) }
+        return
+      }
+    }
+    switch handover.step {
+    case .asking(let since, _): awaitReadiness(in: handover, since: since, at: now)
+    case .stoppingUnits: awaitUnits(in: handover, at: now)
+    case .transferring(let since, _): awaitTakeover(in: handover, since: since, at: now)
+    }
+  }
+
+  /// Step 1. A holder that has had to drop the addresses has no service left to protect, and does not wait.
+  private mutating func awaitReadiness(in handover: Handover, since: Instant, at now: Instant) {
+    if let member = conditions.state(of: handover.successor, at: now), handover.keepsAddresses {
+      guard member.report.isReady, member.hasConfirmed(since) else { return }
+    }
+    phase.updateHandover { handover in
+      handover.step = .stoppingUnits
+      handover.stopsUnits = true
+    }
+  }
+
+  /// Step 2. A unit that does not stop may be a mounted disk, so no other node may start it. A holder that must leave
+  /// stays in this step while the stop is tried again. Only a vipd that ends goes on, because its lease would end anyway.
+  private mutating func awaitUnits(in handover: Handover, at now: Instant) {
+    switch conditions.units {
+    case .running, .failedToStart: break
+    case .failedToStop where !conditions.isStopping:
+      if !mustLeave(for: handover.successor, at: now) { abort(handover, because: .unitsDoNotStop, at: now) }
+    case .stopped, .failedToStop:
+      let end = now + takeoverTimeout(of: handover.successor)
+      phase.updateHandover { $0.step = .transferring(since: now, until: end) }
+      publishFitness(at: now)
+    }
+  }
+
+  /// Step 3, as long as no other holder has been seen. ``meetInTransfer(_:from:at:)`` completes it.
+  private mutating func awaitTakeover(in handover: Handover, since: Instant, at now: Instant) {
+    let member = conditions.state(of: handover.successor, at: now)
+    let knowsOfRequest = member?.hasConfirmed(since) == true
+
+    // Rule 9: a successor gets the votes only after this node has released the addresses.
+    let electable = conditions.electable.first { ($0 == member?.address && knowsOfRequest) || !isAdvertising }
+    if let electable {
+      let priority = conditions.members.current(electable, at: now)?.report.fitness.priority ?? 1
+      let successor = ActiveRouter(address: electable, priority: AdvertisedPriority(fieldValue: priority), heard: now)
+      stepDown(for: successor, because: .superseded(successor), at: now)
+      return
+    }
+
+    if let member, knowsOfRequest, !member.isActive, !member.report.fitness.shouldReplace(advertisedFitness) {
+      fail(handover, because: .noTakeover, at: now)
+      return
+    }
+
+    // A member that was told to take over may have started its units, so a holder that serves waits for its answer.
+    let hasRecovered = conditions.fitness.priority > phase.tenure?.publishedFitness.priority ?? 0
+    let awaitsMember = handover.successor != .plainVRRP && handover.keepsAddresses
+    if hasRecovered, !awaitsMember { endWithoutSuccessor(at: now) }
+  }
+
+  /// Step 4. A member's advertisement does not show that its kernel has the addresses, but its hello does.
+  private mutating func meetInTransfer(_ sighting: Sighting, from member: MemberState?, at now: Instant) {
+    let other = sighting.router
+    guard other.priority != .releasing else { return }
+    // Its vipd has stopped a moment ago, and keepalived runs there now.
+    let isReplaced = phase.handover?.successor == .plainVRRP && member?.report.fitness.priority == 0
+    if let member, !isReplaced, !member.isActive || member.report.isInstalling { return }
+
+    if !isAdvertising || phase.handover?.successor == .member(other.address) {
+      stepDown(for: other, because: .superseded(other), at: now)
+      run(sighting.event(preemptMode: false), at: now)
+    } else {
+      contest(sighting, at: now)
+    }
+  }
+
+  /// The successor has failed in step 1 or 3. A holder that must leave goes on with the next candidate. So does each
+  /// holder after plain VRRP, which was only a guess. A drain, a move, or a failback is aborted.
+  private mutating func fail(_ handover: Handover, because obstacle: Obstacle, at now: Instant) {
+    let passedOver = handover.passedOver.union([handover.successor])
+    let goesOn = handover.successor == .plainVRRP || mustLeave(for: handover.successor, at: now)
+    if goesOn, let next = chooseSuccessor(for: leavingFitness, except: passedOver, at: now) {
+      phase.updateHandover { $0.passedOver = passedOver }
+      turn(to: next, at: now)
+    } else {
+      abort(handover, because: obstacle, at: now)
+    }
+  }
+
+  /// The same handover is tried again after a backoff, if its motive lasts. `vipctl` takes back a drain or a move.
+  private mutating func abort(_ handover: Handover, because obstacle: Obstacle, at now: Instant) {
+    endWithoutSuccessor(at: now)
+    guard let tenure = phase.tenure else { return }
+    publishFitness(at: now)
+    // A question alone costs clients nothing.
+    let length = handover.stopsUnits ? Timing.handoverBackoff(after: tenure.backoff?.length) : PeerTiming.helloInterval
+    let backoff = HandoverBackoff(
+      motive: motive(at: now), failed: handover.successor, obstacle: obstacle, length: length, end: now + length)
+    phase.updateTenure { $0.backoff = backoff }
+    actions.append(.aborted(handover.successor, obstacle))
+  }
+
+  /// A holder stays and starts its units again, unless it has priority 0 or has dropped the addresses.
+  private mutating func endWithoutSuccessor(at now: Instant) {
+    guard let tenure = phase.tenure, leavingFitness.priority > 0 else {
+      run(.shutdown, at: now)
+      stepDown(for: nil, because: .startup, at: now)
+      return
+    }
+    if phase.handover?.isTransferring == true { actions.append(.announceAgain) }
+    phase = .holding(tenure)
+  }
+
+  private mutating func turn(to successor: Successor, at now: Instant) {
+    let step = firstStep(with: successor, at: now)
+    phase.updateHandover { handover in
+      handover.successor = successor
+      handover.step = step
+    }
+  }
+
+  private func firstStep(with successor: Successor, at now: Instant) -> Handover.Step {
+    let timeout = mustLeave(for: successor, at: now) ? Timing.urgentReadinessTimeout : Timing.handoverStepTimeout
+    return .asking(since: now, until: now + timeout)
+  }
+
+  private func takeoverTimeout(of successor: Successor) -> Duration {
+    guard successor == .plainVRRP else { return Timing.handoverStepTimeout }
+    return Timing.plainTakeoverTimeout(router.parameters, afterPriority: leavingFitness.priority)
+  }
+
+  /// True for a stop, a forced drain, and a fault. False for a drain, a move, and a failback.
+  private func mustLeave(for successor: Successor, at now: Instant) -> Bool {
+    if leavingFitness.priority == 0 { return true }
+    if conditions.blocker == .drained(isForced: false) { return false }
+    guard let member = conditions.state(of: successor, at: now), member.report.fitness.priority > 0 else {
+      return !conditions.fitness.isHealthy
+    }
+    return member.report.fitness.isHealthier(than: conditions.fitness)
+  }
+
+  /// A holder that has dropped the addresses accepts any successor.
+  private var leavingFitness: Fitness { phase.handover?.keepsAddresses == false ? .absent : conditions.fitness }
+
+  /// To whom this holder would hand over if it had this fitness; nil if it would stay.
+  func chooseSuccessor(for fitness: Fitness, except passedOver: Set<Successor> = [], at now: Instant) -> Successor? {
+    let candidates = conditions.candidates(at: now).filter { !passedOver.contains(.member($0.address)) }
+    let bestMember = successor(of: fitness, among: candidates)
+
+    // A plain peer learns of a handover only from a priority that falls.
+    let priorityFalls = fitness.priority < phase.tenure?.publishedFitness.priority ?? 0
+    let isPlainPeerBest = priorityFalls && conditions.bestPlainPeer > (bestMember?.fitness ?? fitness).priority
+    let isLastChance = bestMember == nil && fitness.priority == 0
+    if isPlainPeerBest || isLastChance, !passedOver.contains(.plainVRRP) { return .plainVRRP }
+    return bestMember.map { .member($0.address) }
+  }
+
+  private func motive(at now: Instant) -> HandoverBackoff.Motive? {
+    guard let successor = chooseSuccessor(for: conditions.fitness, at: now) else { return nil }
+    return HandoverBackoff.Motive(
+      ownPriority: conditions.fitness.priority, successor: successor,
+      successorsPriority: conditions.state(of: successor, at: now)?.report.fitness.priority)
+  }
+
+  /// Brings a holder's advertisements up to date. In a handover, the priority falls only with step 3, and never rises.
+  private mutating func publishFitness(at now: Instant) {
+    guard var fitness = phase.tenure?.publishedFitness else { return }
+    if let handover = phase.handover {
+      if handover.isTransferring, leavingFitness.priority < fitness.priority { fitness = leavingFitness }
+      // Without the addresses, it must not win against a node that has them.
+      if !handover.keepsAddresses { fitness.priority = min(fitness.priority, 1) }
+    } else {
+      fitness = conditions.fitness
+    }
+    phase.updateTenure { $0.publishedFitness = fitness }
+
+    guard let priority = Priority(rawValue: advertisedFitness.priority) else {
+      run(.shutdown, at: now)
+      return
+    }
+    let oldPriority = exchange(&router.priority, with: priority)
+    if !isAdvertising {
+      run(.startup, at: now)
+      run(.takeOver, at: now)
+    } else if priority != oldPriority {
+      run(.timer, at: now)
+    }
+  }
+}
+
+// MARK: - What other nodes say
+
+extension Election {
+  private mutating func receive(_ sighting: Sighting, at now: Instant) {
+    let wasAdvertising = isAdvertising
+    let losingPriority = router.priority
+    consider(sighting, from: conditions.members.current(sighting.router.address, at: now), at: now)
+    if wasAdvertising, phase.role == .backup { actions.append(.farewell(losingPriority, to: sighting.router.address)) }
+  }
+
+  private mutating func receive(_ member: MemberState, at now: Instant) {
+    if member.report.isHolder {
+      receive(fromHolder: member, at: now)
+    } else {
+      receive(fromStandby: member, at: now)
+    }
+    if isAdvertising, member.report.hasYielded { actions.append(.announceAgain) }
+  }
+
+  /// Rules 1, 3, and 4
+  private mutating func receive(fromHolder member: MemberState, at now: Instant) {
+    let sighting = member.sighting(at: now)
+    if let tenure = phase.tenure, isAdvertising {
+      // It may not know yet that this node is Active.
+      guard member.time > tenure.since else { return }
+      if mustYield(to: member, holdingSince: tenure.since) {
+        stepDown(for: sighting.router, because: .unheard(sighting.router), at: now)
+        return
+      }
+    }
+    consider(sighting, from: member, at: now)
+
+    guard phase.role == .backup, acceptsRequest(of: member, at: now) else { return }
+    let predecessor: KnownHolder = member.isActive ? .preempting(sighting.router) : .releasing(sighting.router)
+    takeOver(because: reasonToReplace(predecessor), at: now)
+  }
+
+  private mutating func receive(fromStandby member: MemberState, at now: Instant) {
+    switch phase.knownHolder {
+    case .following(let holder), .preempting(let holder):
+      if holder.address == member.address, holder.heard < member.time { acceptResignation(of: holder, at: now) }
+    case .nobody: shareSilence(of: member, at: now)
+    case .releasing, .resigned, nil: break
+    }
+  }
+
+  /// The holder says that it is none any longer, for example when its link is back. While rule 6 applies, it may win again
+  /// and keep its connections. After that, its word counts as the priority 0 that it could not send.
+  private mutating func acceptResignation(of holder: ActiveRouter, at now: Instant) {
+    guard let silence, now - silence.since >= silence.interval.duration * 2 else {
+      phase.learn(.resigned(holder))
+      return
+    }
+    run(.advertisement(.releasing, silence.interval, sender: holder.address, preemptMode: false), at: now)
+    phase.learn(.releasing(ActiveRouter(address: holder.address, priority: .releasing, heard: now)))
+  }
+
+  /// Rule 6. Otherwise a worse node that has started a moment earlier would win, and a failback would follow.
+  ///
+  /// After two intervals, that node is about to take over, and this one would have no time left for rule 5. A node whose
+  /// link flaps should not win at all.
+  private mutating func shareSilence(of member: MemberState, at now: Instant) {
+    let isBetter = conditions.fitness.priority > member.report.fitness.priority && !conditions.isFlapping
+    guard isBetter, router.priority != .addressOwner, member.report.silence > .zero, let own = silence else { return }
+    let begin = member.time - member.report.silence
+    guard begin < own.since, now - begin < own.interval.duration * 2 else { return }
+    run(.shutdown, at: now)
+    run(.startup, at: begin)
+  }
+
+  /// Step 3 of a handover, on the successor. Beside a second holder, this node would only be a third one.
+  private func acceptsRequest(of holder: MemberState, at now: Instant) -> Bool {
+    guard holder.report.request == .takeOver, now - holder.time < Timing.longestRequest else { return false }
+    let others = conditions.members.filter { $0.address != holder.address && $0.isAlive(at: now) }
+    let isContested = others.contains { $0.isActive && !$0.seemsDeaf }
+    return !isContested && conditions.fitness.shouldReplace(holder.report.fitness)
+  }
+
+  /// Rule 4. A member with a higher priority needs no rule: it wins by the RFC.
+  private func mustYield(to member: MemberState, holdingSince since: Instant) -> Bool {
     let theirs = member.report.fitness
-    let servesClients = member.hearing == .members && !conditions.fitness.rescues(from: theirs)
-    return member.isActive && staysActive && servesClients && theirs.priority <= router.priority.rawValue
-      && router.priority != .addressOwner
+    let wouldLose = member.isActive && theirs.priority <= router.priority.rawValue
+    guard wouldLose, router.priority != .addressOwner else { return false }
+    let missesThisNode = !member.report.namesReceiver || member.hasMissedAll(since: max(since, member.roleSince))
+    let servesAsWell = member.hearing == .members && !conditions.fitness.rescues(from: theirs)
+    return missesThisNode && servesAsWell
   }
 
   private mutating func consider(_ sighting: Sighting, from member: MemberState?, at now: Instant) {
+    // Rule 2. A holder may doubt sooner than a standby, because it only stays.
+    let isDeaf = isAdvertising ? member?.seemsDeaf : member?.isDeaf
+    if isDeaf == true, sighting.router.priority != .releasing {
+      if isAdvertising { actions.append(.announceAgain) }
+      return
+    }
+    switch phase {
+    case .inactive: break
+    case .standby(let known), .awaitingQuorum(_, let known): follow(sighting, from: member, after: known)
+    case .handingOver(_, let handover) where handover.isTransferring || !isAdvertising:
+      meetInTransfer(sighting, from: member, at: now)
+    case .holding, .handingOver:
+      // The predecessor advertises until it has this node's confirmation.
+      if member?.report.request != .takeOver { contest(sighting, at: now) }
+    }
+  }
+
+  /// A standby receives an Active Router. RFC 9568 §6.4.2
+  private mutating func follow(_ sighting: Sighting, from member: MemberState?, after known: KnownHolder) {
+    guard case .backup(let oldTimer, let interval) = router.state else { return }
     let other = sighting.router
-    // Rule 1. A holder may doubt sooner than a Backup, because it only stays.
-    if let member, other.priority != .releasing, isActive ? member.seemsDeaf : member.isDeaf {
-      if isActive { actions.append(.announceAgain) }
-      return
-    }
-    let preemptMode = preempts(other, healthyPriority: sighting.healthyPriority, member)
-    let event = VirtualRouter.Event.advertisement(
-      other.priority, sighting.interval, sender: other.address, preemptMode: preemptMode)
-    switch router.state {
-    case .initialize:
-      if isLeaving, other.priority != .releasing { (holder, handoverEnd) = (other, nil) }
-    case .backup(_, let interval):
-      follow(other, event, every: interval, isNamed: member?.report.handover == .toReceiver)
-    case .active:
-      // The predecessor's last advertisements may arrive after its request.
-      if member?.report.handover != .toReceiver { contest(other, event, at: now) }
-    }
-  }
+    let preemptMode = preempts(sighting, member)
+    let isPreempted = preemptMode && other.priority.fieldValue < router.priority.rawValue
+    guard known.isSuperseded(by: other, isPreempted: isPreempted, memory: interval.duration * 3) else { return }
 
-  /// Rule 2: Preempt_Mode, for one holder.
-  private func preempts(_ other: ActiveRouter, healthyPriority: Priority, _ member: MemberState?) -> Bool {
-    guard case .contending(let priority) = other.priority else { return false }
-    let own = conditions.fitness
-    guard let member else { return own.shouldReplace(Fitness(priority, of: healthyPriority)) }
-    let theirs = member.report.fitness
-    return member.report.handover == .byVRRP
-      ? own.shouldReplace(theirs) : !member.receivesThisNode && own.rescues(from: theirs)
-  }
-
-  private mutating func follow(
-    _ other: ActiveRouter, _ event: VirtualRouter.Event, every interval: AdvertisementInterval, isNamed: Bool
-  ) {
-    let known = holder.flatMap { holder in other.heard - holder.heard < interval.duration * 3 ? holder : nil }
-    let followsAnother =
-      known.map { $0.address != other.address && $0.priority != .releasing && !isPreempting } ?? false
-    var next = router
-    _ = next.handle(event, at: other.heard)
+    var updated = router
+    _ = updated.handle(sighting.event(preemptMode: preemptMode), at: other.heard)
     if other.priority == .releasing {
-      // While a partition heals, the end of a third holder must not start an election. Nor does a repetition restart Skew_Time.
-      if followsAnother || known?.address == other.address && known?.priority == .releasing { return }
-      (router, holder) = (next, other)
-    } else if case .advertisement(.contending(let theirs), _, _, preemptMode: true) = event, theirs < router.priority {
-      if !followsAnother { (holder, isPreempting) = (other, true) }
-    } else if known.map({ $0.heard <= other.heard || $0.priority == .releasing && $0.address != other.address }) ?? true
-    {
+      router = updated
+      phase.learn(.releasing(other))
+    } else if isPreempted {
+      phase.learn(.preempting(other))
+    } else {
       // A hello tells of an advertisement in the past. That must not shorten the timer of a node that has just started.
-      if holder != nil || earliest(next.deadline, router.deadline) == router.deadline { router = next }
-      (holder, isPreempting) = (other, false)
-      if !isNamed { candidacy = nil }
+      if known.router != nil || !updated.deadline.isDue(at: oldTimer) { router = updated }
+      let isAsked = member?.report.request == .takeOver
+      if isAsked { phase.learn(.following(other)) } else { phase = .standby(.following(other)) }
     }
   }
 
-  private mutating func contest(_ other: ActiveRouter, _ event: VirtualRouter.Event, at now: Instant) {
-    let reply = router.handle(event, at: now)
-    guard isActive else { return (holder, reason) = (other, .superseded(other)) }
-    actions.append(.announceAgain)
-    guard lastReply.map({ now - $0 >= Timing.leastReplyDistance(at: router.parameters.interval) }) ?? true else {
+  /// Preempt_Mode, for one holder. By rule 3, a member is preempted only if it is unhealthy and cannot hear this node.
+  private func preempts(_ sighting: Sighting, _ member: MemberState?) -> Bool {
+    guard case .contending(let priority) = sighting.router.priority else { return false }
+    guard let member else { return conditions.fitness.shouldReplace(Fitness(priority, of: sighting.healthyPriority)) }
+    return !member.receivesThisNode && conditions.fitness.rescues(from: member.report.fitness)
+  }
+
+  /// Two Active Routers meet, and the higher priority wins. RFC 9568 §6.4.3
+  private mutating func contest(_ sighting: Sighting, at now: Instant) {
+    let reply = router.handle(sighting.event(preemptMode: false), at: now)
+    guard isAdvertising else {
+      stepDown(for: sighting.router, because: .superseded(sighting.router), at: now)
       return
     }
-    lastReply = now
+    actions.append(.announceAgain)
+    let minDistance = Timing.leastReplyDistance(at: router.parameters.interval)
+    if let lastReply = phase.tenure?.lastReply, now - lastReply < minDistance { return }
+    phase.updateTenure { $0.lastReply = now }
     perform(reply, at: now)
   }
+}
 
-  private mutating func yield(to other: ActiveRouter, because reason: Transition.Reason, at now: Instant) {
-    run(.yield, at: now)
-    (holder, handoverEnd, self.reason) = (other, nil, reason)
+// MARK: - What others read
+
+extension Election {
+  /// The other holder that this node follows, preempts, or has handed over to.
+  package var holder: ActiveRouter? {
+    if case .inactive(_, let successor) = phase { return successor }
+    return phase.knownHolder?.router
   }
 
-  // MARK: - The successor
-
-  /// What this holder tells a member.
-  package func handover(to member: MemberState) -> Hello.Handover {
-    if leavesItToVRRP { return .byVRRP }
-    return successor == member.address ? .toReceiver : member.hasSameFile ? .none : .afterReload
+  /// What this node advertises, and tells the members.
+  package var advertisedFitness: Fitness {
+    guard var fitness = phase.tenure?.publishedFitness else { return conditions.fitness }
+    fitness.priority = min(fitness.priority, conditions.maxAdvertisedPriority)
+    return fitness
   }
 
-  /// Whether any member would take over if this node left.
-  package func hasStandby(among members: [MemberState], at now: Instant) -> Bool {
-    Failover.successor(of: .absent, among: members.filter { $0.isStandby(at: now) }.map(\.candidate)) != nil
+  /// What this holder asks of a member.
+  package func request(to member: IPAddress) -> Hello.Request {
+    guard let handover = phase.handover, handover.successor == .member(member) else { return .none }
+    return handover.isTransferring ? .takeOver : .prepare
   }
 
-  /// Rule 2
-  private mutating func nameSuccessor(among members: [MemberState], at now: Instant) {
-    let isAnyBetter = members.indices.contains { members[$0].report.fitness.priority > conditions.fitness.priority }
-    guard isActive || isLeaving, isAnyBetter else {
-      if !unanswered.isEmpty { unanswered = [:] }
-      return (successor, leavesItToVRRP) = (nil, false)
+  /// Since when a standby has heard no holder; nil if its timer runs for another reason.
+  var silence: (since: Instant, interval: AdvertisementInterval)? {
+    guard case .standby(let known) = phase, case .backup(let timer, let interval) = router.state else { return nil }
+    switch known {
+    case .preempting, .releasing: return nil
+    case .nobody, .following, .resigned:
+      return (timer - router.parameters.version.activeDownInterval(of: router.priority, at: interval), interval)
     }
-    for member in members where unanswered[member.address].map(member.hasConfirmed) == true {
-      unanswered[member.address] = nil
-    }
-    let reachable = members.filter { member in
-      let isOverdue = unanswered[member.address].map { now - $0 >= Timing.successorTime } ?? false
-      return member.isStandby(at: now) && member.receivesThisNode && !isOverdue && (member.isConfigured || isLeaving)
-    }
-    var best = Failover.successor(of: conditions.fitness, among: reachable.map(\.candidate))
-    // The old holder may return, and then a failback would have been a second move.
-    if provisional != nil, best?.fitness.rescues(from: conditions.fitness) == false { best = nil }
-    leavesItToVRRP = best.map { $0.fitness.priority < conditions.bestPlainPeer } ?? false
-    if best != nil, isActive, conditions.areUnitsRunning {
-      actions.append(.stopUnits)
-      best = nil
-    }
-    let named = leavesItToVRRP ? nil : best?.address
-    if let named, named != successor, unanswered[named] == nil { unanswered[named] = now }
-    successor = named
   }
+}
 
-  /// With a majority, the successor can take over only after this node has released the addresses. It must know by then that it is named.
-  private mutating func releaseMajority(_ members: [MemberState], at now: Instant) {
-    guard let next = conditions.electable.first(where: { $0 == successor && unanswered[$0] == nil || isLeaving }) else {
-      return
-    }
-    let priority = AdvertisedPriority(fieldValue: members.current(next, at: now)?.report.fitness.priority ?? 1)
-    let other = ActiveRouter(address: next, priority: priority, heard: now)
-    yield(to: other, because: .superseded(other), at: now)
-    successor = nil
-  }
+// MARK: - The RFC's state machine
 
-  // MARK: - The state machine
+extension Election {
+  /// False on a holder that has sent priority 0, and waits for a successor.
+  private var isAdvertising: Bool { router.state.name == .active }
 
   private mutating func run(_ event: VirtualRouter.Event, at now: Instant) {
-    let before = router.state.name
     perform(router.handle(event, at: now), at: now)
-    guard router.state.name != before else { return }
-    (holder, formerHolder, isPreempting, candidacy) = (nil, nil, false, nil)
-    if isActive { activeSince = now }
-  }
-
-  private mutating func restart(at now: Instant) {
-    run(.shutdown, at: now)
-    run(.startup, at: now)
   }
 
   private mutating func perform(_ new: [VirtualRouter.Action], at now: Instant) {
     for action in new {
       switch action {
       case .advertise(let priority):
-        lastAdvertisement = now
+        phase.updateTenure { $0.lastAdvertisement = now }
         actions.append(.advertise(priority))
       case .announce: actions.append(.announce)
       }
     }
   }
+}
 
-  /// Comes last in each event.
-  private mutating func finish(_ members: [MemberState], at now: Instant) -> [Action] {
-    reviewProvisional(members, at: now)
-    nameSuccessor(among: members, at: now)
-    releaseMajority(members, at: now)
-    let new = isLeaving && role == .active && conditions.blocker.leavesTime ? .active : router.state.name
-    if new != role {
-      let cause = new == .initialize ? .blocker(conditions.blocker) : reason
-      actions.append(.transition(Transition(from: role, to: new, reason: cause)))
-      role = new
-    }
-    return actions.takeAll()
+extension Election.Sighting {
+  fileprivate func event(preemptMode: Bool) -> VirtualRouter.Event {
+    .advertisement(router.priority, interval, sender: router.address, preemptMode: preemptMode)
   }
 }
 
-extension Array {
-  /// Leaves the array empty.
-  mutating func takeAll() -> Self {
-    defer { self = [] }
-    return self
+extension KnownHolder {
+  /// Whether a sighting replaces what a standby knows.
+  ///
+  /// - Parameters:
+  ///   - isPreempted: whether the standby would preempt `other`.
+  ///   - memory: after this time without an advertisement, the known router no longer counts.
+  fileprivate func isSuperseded(by other: ActiveRouter, isPreempted: Bool, memory: Duration) -> Bool {
+    guard let known = router, other.heard - known.heard < memory else { return true }
+    let isSameRouter = known.address == other.address
+    let startsElection = isPreempted || other.priority == .releasing
+    // A hello can describe an advertisement that is older than the last one received.
+    let isNewer = other.heard >= known.heard
+    switch self {
+    // While a partition heals, the loser's last advertisements must not start an election.
+    case .following where startsElection: return isSameRouter
+    case .releasing where !isSameRouter: return true
+    // A repeated priority 0 does not restart Skew_Time.
+    case .releasing where other.priority == .releasing: return false
+    default: return startsElection || isNewer
+    }
   }
 }

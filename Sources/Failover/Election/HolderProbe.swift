@@ -12,7 +12,17 @@ import NetworkTypes
 import Peers
 import VRRP
 
-struct HolderProbe: Sendable {
+package struct HolderProbe: Sendable {
+  /// Whether a standby may take over from a silent holder.
+  package enum Permission: Sendable {
+    /// The holder's kernel still answers for the addresses, or has not been asked yet.
+    case wait
+    /// Nothing answers, so Active_Down_Timer decides.
+    case byTimer
+    /// The holder's host answers, but its lease has ended.
+    case atOnce
+  }
+
   /// When the holder last advertised, or when this node began to wait for one.
   let since: Instant
   private let interval: AdvertisementInterval
@@ -47,10 +57,16 @@ struct HolderProbe: Sendable {
     nextQuestion = isLeased ? min(nextHello, leaseEnd.lowerBound) : nextHello
   }
 
+  /// Whether this probe is about that silence. Hellos tell the time of an advertisement in whole milliseconds.
+  func concerns(silenceSince begin: Instant?) -> Bool {
+    guard let begin else { return false }
+    return since <= begin && begin - since < .milliseconds(2)
+  }
+
   /// No question is due before this time.
   static func earliestQuestion(after since: Instant, _ interval: AdvertisementInterval) -> Instant {
     min(
-      firstHello(after: since, interval), since + max(Timing.shortestLease - Timing.renewal, interval.duration * 3 / 2))
+      firstHello(after: since, interval), since + max(Timing.minLease - Timing.renewal, interval.duration * 3 / 2))
   }
 
   /// All Backups ask in the last interval before the first one could take over.
@@ -59,7 +75,7 @@ struct HolderProbe: Sendable {
   }
 
   /// - Parameter skewTime: this node's, which orders the Backups as always.
-  func permission(skewTime: Duration, at now: Instant) -> Election.Permission {
+  func permission(skewTime: Duration, at now: Instant) -> Permission {
     if let vacancy { return vacancy <= now ? .atOnce : .wait }
     return patienceEnd.map { $0 + skewTime <= now } == true ? .byTimer : .wait
   }

@@ -13,7 +13,7 @@ package struct MemberState: Sendable {
   package var time: Instant
   /// Since when this node has heard it without a gap, and so could have answered it.
   package var since: Instant
-  /// The same as a holder, or as none.
+  /// Since when this node has heard it in its present role, without a gap.
   package var roleSince: Instant
   /// When this node sent the latest hello that the member had received by then; nil if there was none.
   package var confirmed: Instant?
@@ -38,8 +38,12 @@ package struct MemberState: Sendable {
   /// Whether it is the holder, and does not leave.
   var isActive: Bool { report.isHolder && report.fitness.priority > 0 }
 
-  /// Whether it is the holder, and has started its units and programs.
-  var isRival: Bool { isActive && !report.isProvisional }
+  /// The advertisement that a holder's hello stands for.
+  func sighting(at now: Instant) -> Election.Sighting {
+    let priority = AdvertisedPriority(fieldValue: report.fitness.priority)
+    let router = ActiveRouter(address: address, priority: priority, heard: isActive ? time - report.silence : now)
+    return Election.Sighting(router, interval: report.interval, healthyPriority: report.healthyPriority)
+  }
 
   /// Whether it has received what this node sent at this time, or something later. Envelopes have their times in microseconds.
   func hasConfirmed(_ time: Instant) -> Bool { confirmed.map { $0 + .microseconds(1) > time } ?? false }

@@ -15,8 +15,6 @@ public struct MemberMemory: Codable, Sendable, Hashable {
   public var isComplete = false
   /// The virtual routers for which an admin has chosen this node.
   public var chosen: Set<VRID>?
-  /// Whether vipd was stopped in order, and did not fail. Only kept for `chosen`.
-  public var wasStopped: Bool?
   /// For virtual routers with `when_cut_off: release`.
   public var voters: [VRID: VoterLists]?
 
@@ -54,13 +52,9 @@ struct Memory: Sendable {
     if voters != value.voters ?? [:] { change { $0.voters = voters } }
   }
 
-  mutating func remember(wasStopped: Bool) {
-    change { $0.wasStopped = wasStopped && $0.chosen?.isEmpty == false ? true : nil }
-  }
-
   /// - Parameter linkedSince: since when VRRP's own network has had link.
   /// - Returns: Whether ``plainPeers`` or ``allSendHellos`` has changed.
-  mutating func review(_ members: Members, linkedSince: Instant?, at now: Instant) -> Bool {
+  mutating func review(_ members: Members, on host: HostInterfaces, linkedSince: Instant?, at now: Instant) -> Bool {
     let named = members.filter(\.isConfigured)
     let others = named.filter { !$0.runsVipd && $0.answered != nil }
     if let linkedSince, now - linkedSince >= Timing.acquaintance {
@@ -69,6 +63,8 @@ struct Memory: Sendable {
     let before = (plainPeers, allSendHellos)
     plainPeers = Set(others.filter { now - ($0.answered ?? now) < PeerTiming.peerTimeout }.map(\.node))
     plainPeers.formUnion(named.filter { $0.hasKeyMismatch(at: now) }.map(\.node))
+    // A host behind a router cannot answer, so it may be there.
+    plainPeers.formUnion(named.filter { !$0.runsVipd && !host.isNeighbor($0) }.map(\.node))
     let isKnown = value.isComplete || named.isEmpty || named.contains(where: \.runsVipd)
     let canTalk = members.keys != nil || named.isEmpty
     let hasPlainPeer = !others.isEmpty || named.contains { value.others.contains($0.address) }

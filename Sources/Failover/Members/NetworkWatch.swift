@@ -16,6 +16,8 @@ struct NetworkWatch: Sendable {
   private var carriers: [Int: (digests: Set<AddressDigest>, since: Instant)] = [:]
   /// When something was last received on each interface.
   private var traffic: [Int: Instant] = [:]
+  /// The interfaces on which vipd itself has received a packet since VRRP's network has had link.
+  private var contacts: Set<Int> = []
   private var counters: [Int: UInt64] = [:]
   /// Since when nothing seems to arrive on an interface, although members receive something in its networks.
   private var suspects: [Int: Instant] = [:]
@@ -24,7 +26,7 @@ struct NetworkWatch: Sendable {
   /// Call this when the virtual routers have found their interfaces.
   ///
   /// - Returns: Whether VRRP's network has just got its link.
-  mutating func update(_ routers: Routers, at now: Instant) -> Bool {
+  mutating func update(_ routers: [RouterSetup], at now: Instant) -> Bool {
     var digests: [Int: Set<AddressDigest>] = [:]
     reported = []
     for router in routers where !router.isRemoved {
@@ -44,6 +46,7 @@ struct NetworkWatch: Sendable {
       new[entry.key] = (entry.value, carriers[entry.key]?.since ?? now)
     }
     let hasLink = routers.contains { $0.site.displacement == nil && $0.site.placement?.speaking.isEmpty == false }
+    if linkedSince == nil { contacts = [] }
     defer { linkedSince = hasLink ? linkedSince ?? now : nil }
     return hasLink && linkedSince == nil
   }
@@ -52,26 +55,22 @@ struct NetworkWatch: Sendable {
 
   /// - Returns: Whether it is the first packet on this interface since VRRP's network has had link.
   mutating func noteTraffic(on interface: Int, at now: Instant) -> Bool {
-    guard let before = traffic.updateValue(now, forKey: interface) else { return true }
-    return linkedSince.map { before < $0 } ?? false
+    traffic[interface] = now
+    return contacts.insert(interface).inserted
   }
 
   /// Takes the kernel's counters of received packets.
-  ///
-  /// - Returns: As ``noteTraffic(on:at:)``.
-  mutating func count(_ new: [Int: UInt64], at now: Instant) -> Bool {
-    let busy = new.filter { interface, count in counters[interface].map { $0 != count } ?? false }.keys
-    counters = new
+  mutating func count(_ new: [Int: UInt64], at now: Instant) {
     traffic = traffic.filter { interface, _ in new[interface] != nil }
-    return busy.count { noteTraffic(on: $0, at: now) } > 0
+    contacts.formIntersection(new.keys)
+    for (interface, count) in new where count != counters[interface, default: count] { traffic[interface] = now }
+    counters = new
   }
 
-  /// Whether nothing has arrived on the interfaces that VRRP uses since they have had link.
-  func hasReceivedNothing(on placement: Placement?) -> Bool {
+  /// Whether no other host has been heard on the interfaces that VRRP uses since they have had link.
+  func hasHeardNobody(on placement: Placement?) -> Bool {
     guard let speaking = placement?.speaking.values, !speaking.isEmpty else { return false }
-    return speaking.allSatisfy { interface in
-      traffic[interface.index].map { last in linkedSince.map { last < $0 } ?? true } ?? true
-    }
+    return !speaking.contains { contacts.contains($0.index) }
   }
 
   /// - Parameter unansweredSince: since when no member has answered this node's questions.
@@ -118,7 +117,7 @@ struct NetworkWatch: Sendable {
   }
 
   /// Why this node should hold the addresses only if no other one can; nil if all their networks work.
-  func failure(of router: Router) -> String? {
+  func failure(of router: RouterSetup) -> String? {
     guard let placement = router.site.placement, !placement.missing.isEmpty || !silent.isEmpty else { return nil }
     for address in router.configuration.addresses {
       if let blocker = placement.missing[address] { return "\(address.address): \(blocker.sentence)" }

@@ -41,7 +41,7 @@ extension Router {
         continue
       }
       if isActive && member.report.lacksAdvertisements
-        || member.isRival && (!member.receivesThisNode || hasYielded(to: member))
+        || member.isActive && (!member.receivesThisNode || hasYielded(to: member))
       {
         links.append(OneWayLink(from: nodeName, to: member.node, cause: .unknown))
       }

@@ -16,6 +16,8 @@ extension Blocker {
 
   private var advice: String? {
     switch self {
+    case .firewall: "`vipctl doctor` there"
+    case .unitFailed: "vipd's log there says why; after the repair, run `vipctl resume` there"
     case .addressOnLoopback: "use its address on the network"
     case .peersElsewhere: "use addresses of one network, or set 'minimum_ttl'"
     case .linkLocalMissing(let name): "see net.ipv6.conf.\(name).disable_ipv6 and addr_gen_mode"
@@ -49,7 +51,9 @@ extension Blocker {
     case .networkFailed(let cause): "\(cause), so it holds the addresses only if no other node can"
     case .addressesRefused(let cause): cause
     case .leaseNotRenewed: "vipd's thread for addresses hangs, so no lease is renewed"
-    case .addressesRemoved(let cause): "\(cause), so it holds them only if no other node can"
+    case .firewall:
+      "this host's firewall refuses all of vipd's IP packets, so it holds the addresses only if no other node can"
+    case .unitFailed: "a unit does not start here, so it holds the addresses only if no other node can"
     case .trackerDown(let tracker): "tracker \(tracker) is down, and its weight is 0: this node does not participate"
     case .notPrimary(let tracker): "not the primary, according to \(tracker)"
     case .unhealthy(let tracker):

@@ -54,16 +54,13 @@ public struct MessageFormatter {
     let failure = router.site.vrrpFailure.map { failure in
       "; \(failure.sentence), so VRRP can be neither sent nor received: the nodes use hellos on the other networks instead"
     }
-    let isBlind = router.isActive && router.participation.isBlind
-    let blindness =
-      isBlind ? "; nothing had arrived when it took over, so it advertises priority 1 until the nodes have met" : ""
-    let provisional = router.election.provisional.map { "; " + text(for: $0) } ?? ""
-    return protocolStanding(of: router) + provisional + blindness + (failure ?? "")
-  }
-
-  package func text(for provisional: Provisional) -> String {
-    let old = configuration.peer(at: provisional.predecessor)?.node ?? provisional.predecessor.description
-    return "provisional for \(max(.zero, provisional.end - now).inWords), in case \(old) returns"
+    var text = protocolStanding(of: router)
+    if router.isActive, router.participation.probation.end != nil {
+      let priority = router.election.advertisedFitness.priority
+      text += "; no other host had answered when it took over, so it advertises priority \(priority) for now"
+    }
+    if router.election.phase.handover?.step == .stoppingUnits { text += "; it hands over when its units have stopped" }
+    return text + (failure ?? "")
   }
 
   private func protocolStanding(of router: Router) -> String {
@@ -72,7 +69,7 @@ public struct MessageFormatter {
     case .backup: return router.blocker?.sentence ?? backupStanding(router)
     case .active:
       let problem = router.blocker.map { "; " + $0.sentence } ?? failedTrackers(router.participation.health)
-      if router.participation.isChosen {
+      if router.participation.isPinned {
         return "an admin has moved the addresses here (until `vipctl resume`)\(problem)"
       }
       // Times in the message are relative to the transition.
@@ -90,7 +87,7 @@ public struct MessageFormatter {
 
   private func backupStanding(_ router: Router) -> String {
     let ours = "this node has \(arithmetic(of: router.participation.health))"
-    if router.election.candidacy != nil, let majority = router.quorum?.majority {
+    if router.election.phase.awaitsQuorum, let majority = router.quorum?.majority {
       return "waits for a majority: \(majority.obstacle(at: now))"
     }
     if router.isOccupied { return "another host answers for the address" }
@@ -100,23 +97,31 @@ public struct MessageFormatter {
     }
     let holder = name(of: active.address)
     guard case .contending(let theirs) = active.priority else { return "\(holder) released the role; \(ours)" }
-    if router.isChosen(active) { return "an admin has moved the addresses to \(holder) (until `vipctl resume` there)" }
-    let prospect = prospect(router, beside: active, theirs).map { ", " + $0 } ?? ""
+    if router.isPinned(to: active) {
+      return "an admin has moved the addresses to \(holder) (until `vipctl resume` there)"
+    }
+    let prospect = prospect(router, beside: active).map { ", " + $0 } ?? ""
     return "\(holder) is Active with priority \(theirs); \(ours)\(prospect)"
   }
 
-  /// When a Backup takes over from a holder of lower priority, or why it does not. The holder asks the same function.
-  private func prospect(_ router: Router, beside holder: ActiveRouter, _ priority: Priority) -> String? {
+  /// When a Backup takes over from a holder of lower priority, or why it does not, as the holder says.
+  private func prospect(_ router: Router, beside holder: ActiveRouter) -> String? {
+    guard router.participation.fitness.priority > holder.priority.fieldValue else { return nil }
     let member = router.members.states.current(holder.address, at: now)
-    let theirs =
-      member?.report.fitness
-      ?? Fitness(priority, of: configuration.peer(at: holder.address)?.healthyPriority ?? priority)
-    let obstacle = router.participation.fitness.obstacle(toReplacing: theirs)
-    if obstacle != .priority, let member, !member.receivesThisNode || router.hasYielded(to: member) {
+    if let member, !member.receivesThisNode || router.hasYielded(to: member) {
       return "but \(name(of: holder.address)) does not receive this node's hellos"
+    }
+    guard let obstacle = router.succession(at: now)[router.primaryAddress] else {
+      return "so this node takes over shortly"
     }
     switch obstacle {
     case .priority: return nil
+    case .betterNode: return "but a better node comes first"
+    case .otherFile: return "but waits until both have the same cluster file"
+    case .oneWayLink: return "but this node has missed the holder's hellos"
+    case .notReady, .unitsDoNotStop, .noTakeover:
+      return "but the last handover was aborted: \(router.sentence(for: obstacle, of: .member(router.primaryAddress)))"
+    case .noFailback where router.hooks.haveUnitsFailed: return "but a unit did not start here (until `vipctl resume`)"
     case .ineligible:
       return router.quorum?.isElectable == false
         ? "but cannot get a majority now" : "but some nodes' cluster files do not name this node yet"
@@ -130,15 +135,7 @@ public struct MessageFormatter {
       let cause = failures > 1 ? "has failed \(failures) times, so it " : ""
       let rest = max(.zero, (router.participation.dampingEnd ?? now) - now)
       return "but \(cause)must stay healthy for another \(rest.inWords) before it takes over from a healthy node"
-    case nil: break
     }
-    guard let member else { return "so this node takes over shortly" }
-    if member.report.handover == .afterReload { return "but waits until both have the same cluster file" }
-    let own = Candidate(
-      address: router.election.router.parameters.primaryAddress, fitness: router.participation.fitness)
-    let others = router.members.states.filter { $0.isStandby(at: now) }.map(\.candidate)
-    return successor(of: theirs, among: others + [own]) == own
-      ? "so this node takes over shortly" : "but a better node comes first"
   }
 
   /// `80 (200 − 120 docker)`, or only the number.

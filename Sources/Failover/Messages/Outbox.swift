@@ -6,7 +6,7 @@ import VRRP
 
 struct Outbox: Sendable {
   struct FollowUps: OptionSet, Sendable {
-    let rawValue: UInt8
+    let rawValue: UInt16
 
     /// Tell the members about a change.
     static let hellos = FollowUps(rawValue: 1 << 0)
@@ -22,13 +22,17 @@ struct Outbox: Sendable {
     static let renewal = FollowUps(rawValue: 1 << 5)
     /// The same, with new leases in any case.
     static let fullLeases = FollowUps(rawValue: 1 << 6)
-    /// The settings for connections, or an admin's choices, may have changed.
+    /// The node's settings, or an admin's pins, may have changed.
     static let settings = FollowUps(rawValue: 1 << 7)
+    /// Send a hello to the member whose hello is being handled.
+    static let response = FollowUps(rawValue: 1 << 8)
   }
 
   private var directives: [Directive] = []
   /// They come after the wanted addresses.
   private var announcements: [Directive] = []
+  /// Those of the virtual router that is being handled. The node seals them.
+  private var ballots: [(ballot: Ballot, voter: IPAddress)] = []
   private var followUps: FollowUps = []
   private var limiter = LogRateLimiter<String>()
   /// For messages that received packets cause: one limit for each member, and one that all unknown hosts share.
@@ -44,6 +48,10 @@ struct Outbox: Sendable {
   }
 
   mutating func send(_ envelopes: [OutgoingEnvelope]) { if !envelopes.isEmpty { add(.sendEnvelopes(envelopes)) } }
+
+  mutating func cast(_ ballot: Ballot, to voter: IPAddress) { ballots.append((ballot, voter)) }
+
+  mutating func takeBallots() -> [(ballot: Ballot, voter: IPAddress)] { ballots.takeAll() }
 
   mutating func request(_ more: FollowUps) { followUps.formUnion(more) }
 
@@ -88,4 +96,9 @@ struct Outbox: Sendable {
     log(level, text)
     publish(topic, text, about: virtualRouter)
   }
+}
+
+extension Array {
+  /// Leaves the array empty.
+  mutating func takeAll() -> Self { exchange(&self, with: []) }
 }

@@ -11,8 +11,10 @@ public enum Directive: Sendable, Hashable {
   case want(Wanted)
   /// For the reconciler, after the wanted addresses.
   case announce(VRID, [Announcement])
-  /// Pass this to ``Connections``, before the changes of addresses that follow.
-  case connections(Connections.Event)
+  /// For observers: the file, the trackers, the host's interfaces, or the paths to the members may have changed.
+  case settingsChanged
+  /// For observers: another host may have served the addresses of this holder.
+  case contested(VRID)
 
   /// Which VRRP packets the kernel lets through.
   case filter(ReceptionFilter)
@@ -36,14 +38,16 @@ public enum Directive: Sendable, Hashable {
   case drainEnded
 
   case transition(Transition, of: VirtualRouterConfiguration)
-  /// Give programs and units a new role. That waits until a takeover is final.
+  /// Give programs and units a new role. The Active role waits until the kernel has the addresses.
   case follow(Transition, of: VirtualRouterConfiguration)
   /// Add this to the history of the cluster.
   case moved(Move)
   /// Run the programs of the Active role once more.
   case repeatPrograms(VRID, reason: String)
-  /// A member should take over. Repeated as long as that is so.
+  /// Step 2 of a handover. Answered by ``NodeEvent/followers(_:_:)``.
   case stopUnits(VRID)
+  /// The handover was aborted.
+  case startUnits(VRID)
   case log(Message)
   case publish(Notice)
 }
@@ -88,7 +92,7 @@ extension Directive {
   /// Whether it only informs people and programs.
   public var isReport: Bool {
     switch self {
-    case .transition, .follow, .moved, .repeatPrograms, .stopUnits, .log, .publish: true
+    case .transition, .follow, .moved, .repeatPrograms, .stopUnits, .startUnits, .log, .publish: true
     default: false
     }
   }

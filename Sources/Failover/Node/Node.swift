@@ -16,8 +16,6 @@ public struct Node: Sendable {
   package private(set) var members: Members
   package private(set) var reception = Reception()
   package private(set) var claims = AddressClaims()
-  /// What ``Connections`` was last told.
-  package private(set) var connectionSettings: ConnectionSettings?
   private(set) var leases = Leases()
   private var networks = NetworkWatch()
   private var hellos = HelloSchedule()
@@ -48,12 +46,11 @@ public struct Node: Sendable {
     switch event {
     case .start(let interfaces): start(interfaces, at: now)
     case .stop:
-      memory.remember(wasStopped: true)
       conditions.isStarted = false
       settleAll(at: now)
     case .deadline: serveDeadlines(at: now)
     case .refresh:
-      for index in routers.indices { routers[index].refresh(&outbox, at: now) }
+      for index in routers.indices { pass(.refresh, to: index, at: now) }
       outbox.request(.fullLeases)
 
     case .datagram(let datagram): receive(datagram, at: now)
@@ -63,7 +60,7 @@ public struct Node: Sendable {
       reception.discard(datagram, message, &routers, host, &outbox, at: now)
     case .envelope(let envelope): receive(envelope, at: now)
     case .frame(let frame): receive(frame, at: now)
-    case .traffic(let counters): if networks.count(counters, at: now) { settleAll(at: now) }
+    case .traffic(let counters): networks.count(counters, at: now)
     case .interfaces(let interfaces): see(interfaces, at: now)
 
     case .tracker(let name, let result):
@@ -73,14 +70,18 @@ public struct Node: Sendable {
     case .file(let configurations, let trackers): if conditions.isStarted { apply(configurations, trackers, at: now) }
     case .drain(let drain):
       conditions.drain = drain
-      for index in routers.indices where conditions.isStarted { routers[index].endChoice() }
+      // A drain keeps a pin until the addresses have left, because it may fail.
+      for index in routers.indices where drain == nil { pass(.resume, to: index, at: now) }
+      settleAll(at: now)
+    case .drainFailed(let earlier):
+      conditions.drain = earlier
       settleAll(at: now)
     case .move(let vrids, let node):
       for index in routers.indices where vrids.contains(routers[index].vrid) {
-        routers[index].move(to: node, &outbox, at: now)
+        pass(.move(to: node), to: index, at: now)
       }
     case .forget(let node):
-      for index in routers.voting { routers[index].forget(voter: node, at: now) }
+      for index in routers.voting { pass(.forget(voter: node), to: index, at: now) }
       rememberVoters()
     case .status(let encoded): if members.setStatus(encoded) { hellos.send(at: now) }
     case .keys(let keys):
@@ -89,12 +90,15 @@ public struct Node: Sendable {
 
     case .confirmed(let report): note(report, at: now)
     case .followers(let vrid, let progress):
-      if let index = routers.index(of: vrid) { routers[index].note(progress, &outbox, at: now) }
+      if let index = routers.index(of: vrid) { pass(.hooks(progress), to: index, at: now) }
     case .notJoined(let failures): if reception.noteJoined(except: failures, at: now) { settleAll(at: now) }
     case .notSent(let vrid, let family, let reason, let isFiltered, let isTotal):
       outbox.logOccasionally(reason, at: now)
       let problem = Problem(isFiltered ? .firewall : .notSent, "cannot send advertisements: \(reason)")
-      if let index = routers.index(of: vrid) { routers[index].noteSendFailure(problem, in: family, isTotal: isTotal) }
+      if let index = routers.index(of: vrid) { pass(.notSent(problem, family, isTotal: isTotal), to: index, at: now) }
+    case .udpRefused(let isRefused):
+      conditions.isUDPRefused = isRefused
+      settleAll(at: now)
     }
     followUp(at: now)
     return outbox.takeDirectives()
@@ -142,24 +146,11 @@ public struct Node: Sendable {
 
   private mutating func start(_ interfaces: [NetworkInterface], at now: Instant) {
     host.see(interfaces)
-    routers = Routers(host.resolveFile(configurations, virtual: []).map { Router($0, conditions, since: now) })
-    reception.setFilter(for: configurations, &outbox)
+    let file = host.resolveFile(configurations, virtual: [])
     conditions.isStarted = true
-    place(at: now)
-    for index in routers.indices {
-      let vrid = routers[index].vrid
-      let hasAddresses = routers[index].site.places.contains { host.present.has($0) && host.present.isLeased($0) }
-      routers[index].updateQuorum(saved: memory.value.voters?[vrid], hasAddresses: hasAddresses, at: now)
-      // A node that has failed is no longer the chosen one.
-      if memory.value.chosen?.contains(vrid) == true, hasAddresses || memory.value.wasStopped == true {
-        routers[index].restoreChoice(at: now)
-      }
-      if hasAddresses { routers[index].resume(in: surroundings(of: index, isResuming: true), &outbox, at: now) }
-    }
-    memory.remember(wasStopped: false)
-    rememberVoters()
+    reception.setFilter(for: file, &outbox)
+    setUp(Routers().matching(file, conditions, at: now), isStart: true, at: now)
     for text in Diagnosis(of: self, at: now).unknownLeftovers { outbox.log(.warning, text) }
-    settleAll(at: now)
     reviewAddresses(at: now)
   }
 
@@ -173,8 +164,6 @@ public struct Node: Sendable {
   ) {
     conditions.note(trackers)
     reconfigure(to: host.resolveFile(file, virtual: routers.virtualLinkLocals), at: now)
-    place(at: now)
-    settleAll(at: now)
     reviewAddresses(at: now)
     outbox.request(.hellos)
   }
@@ -182,39 +171,55 @@ public struct Node: Sendable {
   /// After a change of the host's interfaces, or of the members' networks.
   private mutating func relocate(at now: Instant) {
     let resolved = host.resolve(configurations, virtual: routers.virtualLinkLocals)
-    if resolved != configurations { reconfigure(to: resolved, at: now) }
-    place(at: now)
-    settleAll(at: now)
+    if resolved == configurations {
+      setUp(routers.map { ($0, $0.setup) }, at: now)
+    } else {
+      reconfigure(to: resolved, at: now)
+    }
     outbox.request(.wanted)
   }
 
   private mutating func reconfigure(to new: [VirtualRouterConfiguration], at now: Instant) {
     // The filter comes first: if the kernel dropped the packets of a new virtual router's peers, this node would become a second holder.
     reception.setFilter(for: new + routers.map(\.configuration), evenIfSame: true, &outbox)
-    routers.reconfigure(to: new, conditions, &outbox, at: now)
-    for index in routers.indices {
-      routers[index].updateQuorum(saved: memory.value.voters?[routers[index].vrid], at: now)
-    }
-    rememberVoters()
+    setUp(routers.matching(new, conditions, at: now), at: now)
     reception.setFilter(for: routers.map(\.configuration), &outbox)
     conditions.keepTrackers(Set(routers.flatMap(\.configuration.trackers).map(\.tracker)))
   }
 
-  /// Finds the interfaces of each virtual router, and the members there.
-  private mutating func place(at now: Instant) {
-    let isCutOff = networks.served.allSatisfy { index in host.interface(index)?.isUp != true }
-    for index in routers.indices {
-      let result = Result { () throws(Blocker) in
-        try Placement(of: routers[index].configuration, on: host, virtual: routers.virtualLinkLocals, members: members)
+  /// Finds the interfaces of each virtual router and the members there, and then tells each one all of that at once.
+  private mutating func setUp(_ pairs: [(router: Router, setup: RouterSetup)], isStart: Bool = false, at now: Instant) {
+    let linkLocals = pairs.map(\.setup.configuration).linkLocals
+    let setups = pairs.map { router, setup in
+      var setup = setup
+      let configuration = setup.configuration
+      let placement = Result { () throws(Blocker) in
+        try Placement(of: configuration, on: host, virtual: linkLocals, members: members)
       }
-      let isPaused = isCutOff && routers[index].site.places.allSatisfy(host.present.has)
-      routers[index].place(result, isPaused: isPaused, &outbox, at: now)
+      setup.siteChange = setup.site.move(to: placement, for: configuration, isHolder: router.isActive, at: now)
+      setup.savedVoters = memory.value.voters?[configuration.vrid]
+      guard isStart else { return setup }
+      setup.hasLeasedAddresses = setup.site.places.contains { host.present.has($0) && host.present.isLeased($0) }
+      setup.wasPinned = memory.value.chosen?.contains(configuration.vrid) == true
+      return setup
     }
-    reception.joinGroups(of: routers, &outbox)
-    if networks.update(routers, at: now) { members.forgetProbes() }
+    reception.joinGroups(of: setups, &outbox)
+    findMembers(of: setups, at: now)
 
+    var updated = pairs.map(\.router)
+    for (index, setup) in setups.enumerated() {
+      let isWaiting = updated[index].role == .initialize && !setup.hasLeasedAddresses
+      updated[index].handle(.setup(setup, surroundings(of: setup, isWaiting: isWaiting)), &outbox, at: now)
+    }
+    routers = Routers(updated)
+    rememberVoters()
+  }
+
+  private mutating func findMembers(of setups: [RouterSetup], at now: Instant) {
+    if networks.update(setups, at: now) { members.forgetProbes() }
     var roster = members.roster
-    roster.read(configurations, leaving: routers.filter(\.isRemoved).map(\.configuration), of: conditions.name)
+    let file = setups.filter { !$0.isRemoved }.map(\.configuration)
+    roster.read(file, leaving: setups.filter(\.isRemoved).map(\.configuration), of: conditions.name)
     let unreachable = Set(members.filter { $0.interfaceIndex == nil }.map(\.node))
     members.update(
       to: roster, on: ChannelHost(host.interfaces, served: networks.served), knownVipds: memory.value.vipds, at: now)
@@ -223,7 +228,7 @@ public struct Node: Sendable {
       outbox.request([.hellos, .questions])
     }
     hellos.setRunning(!members.isEmpty, at: now)
-    _ = memory.review(members, linkedSince: networks.linkedSince, at: now)
+    _ = memory.review(members, on: host, linkedSince: networks.linkedSince, at: now)
   }
 
   /// The kernel's addresses may no longer be the wanted ones.
@@ -240,43 +245,56 @@ public struct Node: Sendable {
     for address in report.leftovers {
       outbox.log(.warning, "removing \(address): left over from a vipd that did not exit cleanly")
     }
-    for (vrid, outcome) in report.outcomes.sorted(by: { $0.key < $1.key }) {
-      if let index = routers.index(of: vrid) { routers[index].note(outcome, &outbox, at: now) }
+    for index in routers.indices {
+      let vrid = routers[index].vrid
+      guard routers[index].awaitsKernel || report.outcomes[vrid] != nil else { continue }
+      pass(.kernel(report.outcomes[vrid], hasAddresses: report.installed.contains(vrid)), to: index, at: now)
     }
     if leases.areStalled != wereStalled { settleAll(at: now) }
   }
 
   // MARK: - The virtual routers
 
-  private mutating func settleAll(at now: Instant) {
-    for index in routers.indices { routers[index].settle(in: surroundings(of: index), &outbox, at: now) }
+  private mutating func pass(_ event: RouterEvent, to index: Int, at now: Instant) {
+    routers[index].handle(event, &outbox, at: now)
+    for (ballot, voter) in outbox.takeBallots() {
+      guard let member = members.firstIndex(where: { routers[index].quorum?.voter($0) == voter }) else { continue }
+      outbox.send(members.envelopes(with: RouterBallot(ballot, for: routers[index].vrid), to: member, at: now))
+    }
   }
 
-  private func surroundings(of index: Int, isResuming: Bool = false) -> Router.Surroundings {
-    let router = routers[index]
-    let withoutVRRP = memory.allSendHellos ? nil : router.site.vrrpFailure
-    return Router.Surroundings(
+  private mutating func settleAll(at now: Instant) {
+    for index in routers.indices { pass(.surroundings(surroundings(of: index)), to: index, at: now) }
+  }
+
+  private func surroundings(of index: Int) -> Surroundings {
+    surroundings(of: routers[index].setup, isWaiting: routers[index].role == .initialize)
+  }
+
+  /// - Parameter isWaiting: whether the virtual router does not participate yet.
+  private func surroundings(of setup: RouterSetup, isWaiting: Bool) -> Surroundings {
+    let withoutVRRP = memory.allSendHellos ? nil : setup.site.vrrpFailure
+    let stall: Blocker? = leases.areStalled ? .leaseNotRenewed : nil
+    return Surroundings(
       conditions: conditions,
-      obstacle: withoutVRRP ?? reception.obstacle(for: router, mayWait: !isResuming)
-        ?? (leases.areStalled ? .leaseNotRenewed : nil),
-      networkFailure: networks.failure(of: router),
-      hasReceivedNothing: networks.hasReceivedNothing(on: router.site.placement)
-        && members.contains(where: host.isNeighbor),
+      obstacle: withoutVRRP ?? reception.obstacle(for: setup, mayWait: isWaiting) ?? stall,
+      networkFailure: networks.failure(of: setup),
+      hasHeardNobody: networks.hasHeardNobody(on: setup.site.placement) && members.contains(where: host.isNeighbor),
       plainPeers: memory.plainPeers)
   }
 
   /// Comes first in each event: a holder may not have run for a while, and must not renew what it has lost.
   private mutating func endExpiredRights(at now: Instant) {
     guard leases.areOverdue(at: now) || !routers.voting.isEmpty else { return }
-    for index in routers.indices where routers[index].isActive && routers[index].deadline.map({ $0 <= now }) == true {
-      routers[index].update(&outbox, at: now)
+    for index in routers.indices where routers[index].isActive && routers[index].deadline.isDue(at: now) {
+      pass(.wakeUp, to: index, at: now)
     }
   }
 
   private mutating func serveDeadlines(at now: Instant) {
     for index in routers.due(at: now) {
       if routers[index].mustAsk(at: now) { askForHolder(of: index, at: now) }
-      routers[index].serveDeadline(&outbox, at: now)
+      pass(.deadline, to: index, at: now)
     }
     if let end = conditions.drain?.end, end <= now {
       conditions.drain = nil
@@ -294,8 +312,11 @@ public struct Node: Sendable {
     let suspects = routers[index].suspects(among: members, at: now)
     // The answers for all virtual routers must stay below the limit for frames.
     let pause = max(Timing.leaseProbe, .milliseconds(2) * routers.count)
-    routers[index].ask(hostAnswer: suspects.compactMap(\.answered).max(), pause: pause, &outbox, at: now)
-    if claims.isPaused { return routers[index].noteAnswer(suspects: suspects, isCertain: true, at: now) }
+    pass(.probeSent(hostAnswer: suspects.compactMap(\.answered).max(), pause: pause), to: index, at: now)
+    guard !claims.isPaused else {
+      pass(.probeAnswered(suspects: suspects, isAssumed: true), to: index, at: now)
+      return
+    }
     // The hosts' own addresses come first: an answer for a virtual address counts only after that.
     let addresses =
       suspects.compactMap(host.watchedAddress) + routers[index].site.questions(for: routers[index].configuration)
@@ -312,7 +333,7 @@ public struct Node: Sendable {
     noteTraffic(on: datagram.interfaceIndex, at: now)
     do throws(DiscardedMessage) {
       let accepted = try Reception.check(datagram, for: routers, clock: conditions.bootTime + now.sinceBoot)
-      routers[accepted.index].receive(accepted, &outbox, at: now)
+      pass(.advertisement(accepted), to: accepted.index, at: now)
     } catch {
       reception.discard(datagram, error, &routers, host, &outbox, at: now)
     }
@@ -326,7 +347,8 @@ public struct Node: Sendable {
     case .member(let index, let hardwareAddress):
       if members.noteAnswer(from: hardwareAddress, for: index, at: now) { outbox.request([.hellos, .questions]) }
     case .answer(let index):
-      routers[index].noteAnswer(suspects: routers[index].suspects(among: members, at: now), at: now)
+      let suspects = routers[index].suspects(among: members, at: now)
+      pass(.probeAnswered(suspects: suspects, isAssumed: false), to: index, at: now)
     case .conflict(let claim, let interface): claims.handle(claim, on: interface, &routers, members, &outbox, at: now)
     case nil: break
     }
@@ -341,7 +363,9 @@ public struct Node: Sendable {
       hellos.setRunning(true, at: now)
     }
     // A member that has just been heard for the first time runs vipd.
-    if members.hasChanges, memory.review(members, linkedSince: networks.linkedSince, at: now) { settleAll(at: now) }
+    if members.hasChanges, memory.review(members, on: host, linkedSince: networks.linkedSince, at: now) {
+      settleAll(at: now)
+    }
     switch delivery.content {
     case .hello(let hello, let made, let hasOtherNetworks):
       if hasOtherNetworks { relocate(at: now) }
@@ -354,23 +378,20 @@ public struct Node: Sendable {
 
   private mutating func receive(_ hello: Hello, made time: Instant, from member: Int, at now: Instant) {
     if hello.routers.contains(where: \.hasYielded) { claims.forget(of: members[member]) }
-    var needsAnswer = hello.isQuestion
     if members[member].counts(at: now) {
       let origin = RouterMembers.Origin(
         member: members[member], time: time, hearing: members.hearing(of: member, in: hello, at: now))
       for report in hello.routers {
         guard let index = routers.index(of: report, in: hello) else { continue }
-        if routers[index].receive(report, from: origin, &outbox, at: now) { needsAnswer = true }
+        pass(.hello(report, origin), to: index, at: now)
       }
     }
-    if needsAnswer { answer(member, at: now) }
+    if outbox.take(.response) || hello.isQuestion { answer(member, at: now) }
   }
 
   private mutating func receive(_ ballot: RouterBallot, from member: Int, at now: Instant) {
     guard let index = routers.index(of: ballot.vrid) else { return }
-    if let answer = routers[index].receive(ballot.content, from: members[member], &outbox, at: now) {
-      outbox.send(members.envelopes(with: RouterBallot(answer, for: ballot.vrid), to: member, at: now))
-    }
+    pass(.ballot(ballot.content, from: members[member]), to: index, at: now)
     if routers[index].quorum?.majority.lists != memory.value.voters?[ballot.vrid] { rememberVoters() }
   }
 
@@ -419,22 +440,13 @@ public struct Node: Sendable {
   private mutating func review(at now: Instant) {
     members.expire(at: now)
     probe(members.takeDueProbes(at: now))
-    let arePeersNew = memory.review(members, linkedSince: networks.linkedSince, at: now)
+    let arePeersNew = memory.review(members, on: host, linkedSince: networks.linkedSince, at: now)
     if networks.review(members, &outbox, at: now) || arePeersNew { settleAll(at: now) }
-    for index in routers.indices { routers[index].review(members, &outbox, at: now) }
+    for index in routers.indices { pass(.tick(members), to: index, at: now) }
   }
 
   private mutating func probe(_ silent: [Member]) {
     AddressClaims.ask(for: silent.compactMap(host.watchedAddress), routers, members, host, &outbox)
-  }
-
-  private mutating func sendBallots(at now: Instant) {
-    for index in routers.voting {
-      for (ballot, voter) in routers[index].ballots(isKernelSettled: leases.areSettled, &outbox, at: now) {
-        guard let member = members.firstIndex(where: { routers[index].quorum?.voter($0) == voter }) else { continue }
-        outbox.send(members.envelopes(with: RouterBallot(ballot, for: routers[index].vrid), to: member, at: now))
-      }
-    }
   }
 
   private mutating func rememberVoters() {
@@ -450,7 +462,8 @@ public struct Node: Sendable {
   private mutating func followUp(at now: Instant) {
     // A ballot may say that the addresses are gone only after the kernel has confirmed that.
     tellReconciler(at: now)
-    sendBallots(at: now)
+    for index in routers.voting { pass(.voting(isKernelSettled: leases.areSettled), to: index, at: now) }
+    tellReconciler(at: now)
     hellos.note(&outbox, at: now)
     if let kind = hellos.take(at: now) {
       review(at: now)
@@ -462,7 +475,7 @@ public struct Node: Sendable {
     }
     if routers.forgetRemoved() { reception.setFilter(for: routers.map(\.configuration), &outbox) }
     if members.hasChanges { publishMembers(at: now) }
-    if outbox.take(.settings), conditions.isStarted { publishSettings(at: now) }
+    if outbox.take(.settings), conditions.isStarted { publishSettings() }
     if let value = memory.takeChange() { outbox.add(.remember(value)) }
   }
 
@@ -482,11 +495,8 @@ public struct Node: Sendable {
     memory.remember(vipdsAmong: members)
   }
 
-  private mutating func publishSettings(at now: Instant) {
-    memory.remember(chosen: Set(routers.indices.filter { routers[$0].participation.isChosen }.map { routers[$0].vrid }))
-    let settings = ConnectionSettings(routers, members, host, conditions, at: now)
-    guard settings != connectionSettings else { return }
-    connectionSettings = settings
-    outbox.addFirst(.connections(.settings(settings)))
+  private mutating func publishSettings() {
+    memory.remember(chosen: Set(routers.indices.filter { routers[$0].participation.isPinned }.map { routers[$0].vrid }))
+    outbox.addFirst(.settingsChanged)
   }
 }

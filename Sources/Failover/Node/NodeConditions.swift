@@ -11,6 +11,8 @@ package struct NodeConditions: Sendable {
   /// When the host booted, as time since 1970 by its present clock. Only signatures and the status depend on it.
   var bootTime = Duration.zero
   var isStarted = false
+  /// Whether this host's firewall refuses the UDP datagrams to the members.
+  var isUDPRefused = false
   package internal(set) var drain: Drain?
   /// Those that were not checked yet are missing.
   package private(set) var trackers: [String: TrackerResult] = [:]
@@ -23,7 +25,7 @@ package struct NodeConditions: Sendable {
   mutating func keepTrackers(_ names: Set<String>) { trackers = trackers.filter { name, _ in names.contains(name) } }
 
   /// Whether a virtual router's trackers are expected to fail: the node is drained, or its service is being stopped.
-  func isInMaintenance(for configuration: VirtualRouterConfiguration) -> Bool {
+  package func isInMaintenance(for configuration: VirtualRouterConfiguration) -> Bool {
     drain != nil || configuration.trackers.contains { trackers[$0.tracker]?.isStopping == true }
   }
 
@@ -31,8 +33,19 @@ package struct NodeConditions: Sendable {
     configuration.trackers.allSatisfy { trackers[$0.tracker] != nil }
   }
 
+  /// A tracker without a result counts as down, so that a node which has just started does not take over. On the holder
+  /// it counts as up: otherwise the addresses would leave, and return a moment later.
+  func effectivePriority(in configuration: VirtualRouterConfiguration, isHolder: Bool) -> EffectivePriority {
+    var dynamicWeights: [String: Int] = [:]
+    for tracked in configuration.trackers { dynamicWeights[tracked.tracker] = trackers[tracked.tracker]?.weight }
+    return EffectivePriority(
+      of: configuration.priority, weights: configuration.trackers,
+      releasesWhenUnhealthy: configuration.releasesWhenUnhealthy, dynamicWeights: dynamicWeights,
+      isUp: { tracker in trackers[tracker]?.isUp ?? (isHolder ? true : nil) })
+  }
+
   /// The names of a virtual router's trackers that are down.
-  func failedTrackers(of configuration: VirtualRouterConfiguration) -> [String] {
+  package func failedTrackers(of configuration: VirtualRouterConfiguration) -> [String] {
     configuration.trackers.map(\.tracker).filter { trackers[$0]?.isUp == false }
   }
 }

@@ -33,6 +33,8 @@ public enum NodeEvent: Sendable {
   case file([VirtualRouterConfiguration], trackers: [String: TrackerResult] = [:])
   /// An admin drains this node, or wants it to participate like the others again (nil).
   case drain(Drain?)
+  /// A drain is taken back. Unlike an admin's resume, that changes nothing else.
+  case drainFailed(restoring: Drain?)
   /// An admin wants these virtual routers on the node with this name.
   case move(Set<VRID>, to: String)
   /// An admin declares that the node with this name is gone, and will not confirm a list of voters.
@@ -47,6 +49,8 @@ public enum NodeEvent: Sendable {
   case followers(VRID, FollowerProgress)
   /// - Parameter isTotal: whether no copy left this host.
   case notSent(VRID, IPFamily, reason: String, isFiltered: Bool = false, isTotal: Bool)
+  /// This host's firewall has begun or ceased to refuse the UDP datagrams of ``Directive/sendEnvelopes(_:)``.
+  case udpRefused(Bool)
   /// Follows each ``Directive/join(_:sampled:)``.
   case notJoined([GroupMembership: String])
 }

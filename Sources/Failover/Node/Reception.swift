@@ -119,7 +119,7 @@ package struct Reception: Sendable {
   // MARK: Multicast groups
 
   /// Joins the groups of multicast virtual routers on the interfaces that they use, and leaves all others.
-  mutating func joinGroups(of routers: Routers, _ outbox: inout Outbox) {
+  mutating func joinGroups(of routers: [RouterSetup], _ outbox: inout Outbox) {
     func memberships(_ transport: Transport) -> Set<GroupMembership> {
       Set(
         routers.filter { $0.site.displacement == nil && $0.configuration.transport == transport }.flatMap(
@@ -145,12 +145,12 @@ package struct Reception: Sendable {
 
   /// A node that cannot receive advertisements must not participate: it would become a second holder.
   ///
-  /// - Parameter mayWait: false for a holder that continues after a restart.
-  func obstacle(for router: Router, mayWait: Bool) -> Blocker? {
+  /// - Parameter mayWait: false if it participates already, or continues as the holder after a restart.
+  func obstacle(for router: RouterSetup, mayWait: Bool) -> Blocker? {
     guard router.configuration.transport == .multicast else { return nil }
     let memberships = router.site.memberships
     if let reason = memberships.lazy.compactMap({ failures[$0] }).first { return .groupJoinFailed(reason) }
-    let isPending = mayWait && router.role == .initialize && !pendingGroups.isDisjoint(with: memberships)
+    let isPending = mayWait && !pendingGroups.isDisjoint(with: memberships)
     return isPending ? .groupJoinFailed("the kernel has not joined the group yet") : nil
   }
 }

@@ -1,7 +1,7 @@
 // Writes each move of the addresses into the history, once, on the node that knows it.
 //
 // That is the node that takes over, with the cause that its predecessor gave. If the new holder cannot know of a move, because it has been
-// Active all the time or does not run vipd, the node that yields records it. A provisional takeover is a move only when it has become final.
+// Active all the time or does not run vipd, the node that yields records it.
 
 import NetworkTypes
 import TextOutput
@@ -18,8 +18,6 @@ public struct Move: Sendable, Hashable {
   public var cause: String
   /// Set if the entry is no move, but tells of a silence of this length. `from` and `to` are both the holder then.
   public var silence: Duration?
-  /// How long ago it happened.
-  public var age = Duration.zero
 }
 
 struct MoveRecorder: Sendable {
@@ -27,51 +25,22 @@ struct MoveRecorder: Sendable {
   private var standbys: Set<String> = []
   /// For how long this node did not run, if it has stepped back because of that, and has not found a holder since.
   private var standstill: Duration?
-  private var pending: PendingMove?
-
-  /// A provisional takeover.
-  private struct PendingMove {
-    var move: Move
-    var provisional: Provisional
-    var time: Instant
-    /// Whether no other node answered, so that this one was probably cut off.
-    var wasAlone: Bool
-  }
 
   var awaitsHolder: Bool { standstill != nil }
 
   mutating func noteStandby(_ node: String) { if !standbys.contains(node) { standbys.insert(node) } }
 
   /// - Parameter router: after the transition.
-  mutating func moves(for transition: Transition, of router: Router, at now: Instant) -> [Move] {
+  mutating func move(for transition: Transition, of router: Router, at now: Instant) -> Move? {
     defer { standbys = [] }
     if case .absence(let duration) = transition.reason { standstill = duration }
-    guard transition.to == .active else {
-      guard transition.from == .active else { return [] }
-      return pending == nil
-        ? [release(transition, of: router, at: now)].compactMap(\.self) : withdrawal(transition, of: router, at: now)
-    }
+    if transition.from == .active { return release(transition, of: router, at: now) }
     // If this node has found no other holder after its pause, nothing has moved.
-    guard standstill == nil || transition.reason != .noAdvertisement,
-      let cause = router.cause(ofTakeover: transition.reason, at: now)
-    else { return [] }
+    let isBackAfterPause = standstill != nil && transition.reason == .noAdvertisement
+    guard transition.to == .active, !isBackAfterPause, let cause = router.cause(ofTakeover: transition.reason, at: now)
+    else { return nil }
     let from = transition.reason.otherRouter.map { router.name(of: $0.address) }
-    var move = Move(virtualRouter: router.configuration.name, from: from, to: router.nodeName, cause: cause)
-    guard let provisional = router.election.provisional else { return [move] }
-    if let standIn = transition.reason.otherRouter, standIn.address != provisional.predecessor {
-      let old = router.name(of: provisional.predecessor)
-      (move.from, move.cause) = (old, "\(old) stopped answering")
-    }
-    let wasAlone = router.hasMissedAllAnswers(since: provisional.silentSince, at: now)
-    pending = PendingMove(move: move, provisional: provisional, time: now, wasAlone: wasAlone)
-    return []
-  }
-
-  /// Call this when a provisional takeover has become final.
-  mutating func confirm(at now: Instant) -> Move? {
-    guard var pending = pending.take() else { return nil }
-    pending.move.age = now - pending.time
-    return pending.move
+    return Move(virtualRouter: router.configuration.name, from: from, to: router.nodeName, cause: cause)
   }
 
   /// Only the node that stood still knows for how long. It says so when it has found the holder.
@@ -82,23 +51,6 @@ struct MoveRecorder: Sendable {
     return Move(virtualRouter: router.configuration.name, from: holder, to: holder, cause: cause, silence: duration)
   }
 
-  /// The end of a takeover that has not become final.
-  private mutating func withdrawal(_ transition: Transition, of router: Router, at now: Instant) -> [Move] {
-    guard let taken = pending else { return [] }
-    defer { pending = nil }
-    if let holder = router.election.holder, holder.address == taken.provisional.predecessor {
-      let (old, own, silence) = (router.name(of: holder.address), router.nodeName, now - taken.provisional.silentSince)
-      let cause =
-        taken.wasAlone
-        ? "\(own) heard no other node for \(silence.inWords); \(old) kept the address"
-        : "\(old) was silent for \(silence.inWords); \(own) served meanwhile"
-      return [Move(virtualRouter: taken.move.virtualRouter, from: old, to: old, cause: cause, silence: silence)]
-    }
-    // Another node is provisional now, and records what becomes of that.
-    guard router.election.holder == nil, !taken.wasAlone else { return [] }
-    return [confirm(at: now), release(transition, of: router, at: now)].compactMap(\.self)
-  }
-
   private func release(_ transition: Transition, of router: Router, at now: Instant) -> Move? {
     let (name, own) = (router.configuration.name, router.nodeName)
     if let holder = router.election.holder {
@@ -106,10 +58,14 @@ struct MoveRecorder: Sendable {
       guard !standbys.contains(node) else { return nil }
       return Move(virtualRouter: name, from: own, to: node, cause: router.trouble ?? router.preference(for: holder))
     }
+    // This node has failed in step 3 of a handover, and its predecessor has never released the addresses.
+    if let predecessor = router.members.states.first(where: { $0.report.request == .takeOver && $0.isAlive(at: now) }) {
+      return router.trouble.map { Move(virtualRouter: name, from: own, to: predecessor.node, cause: $0) }
+    }
     // A node that is cut off cannot know whether another one takes over. Nor does it know yet whether a router without vipd will.
-    guard case .blocker(let blocker) = transition.reason, !blocker.isCutOff, router.site.lostLink == nil,
+    guard case .blocker(let blocker) = transition.reason, !blocker.isCutOff,
       !router.isLeftToLease,
-      !router.election.hasStandby(among: router.members.states, at: now),
+      !router.hasStandby(at: now),
       blocker.leavesTime || router.election.conditions.bestPlainPeer == 0
     else { return nil }
     return router.trouble.map { Move(virtualRouter: name, from: own, to: nil, cause: $0) }
@@ -130,6 +86,8 @@ extension Router {
     case .removed where configuration.service != nil:
       return "its service was removed or scaled to 0, or its label changed"
     case .removed, .reconfigured: return "the cluster file of \(nodeName) changed"
+    case .unitFailed: return "a unit did not start on \(nodeName)"
+    case .firewall: return "the firewall of \(nodeName) refuses its packets"
     case .interfaceDown(let interface): return "\(interface) of \(nodeName) lost its link"
     case .notPrimary(let tracker):
       return "\(nodeName) is no longer the primary" + (conditions.trackers[tracker]?.detail.map { ": \($0)" } ?? "")
@@ -176,7 +134,8 @@ extension Router {
     switch statistics.takeover {
     case .silence(let predecessor) where predecessor.address == holder.address:
       return "\(node) had kept it, and \(nodeName) hears it again"
-    case .noAdvertisement where members[node] != nil || participation.isBlind, .silence where members[node] != nil:
+    case .noAdvertisement where members[node] != nil || participation.probation.end != nil,
+      .silence where members[node] != nil:
       return "\(node) held it too, and \(nodeName) had not heard it"
     default: return "\(node) is ready, and has the higher priority"
     }

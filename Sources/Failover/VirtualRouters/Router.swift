@@ -1,10 +1,10 @@
-// One virtual router on this node. It gives its `Election` the conditions and the events, and turns the election's actions into directives.
+// One virtual router on this node. It has one entry, `handle`, which always does the same four things in order:
 //
-//   Participation ─ Fitness ─┐                    ┌─▶ Advertiser: advertisements
-//   RouterMembers ───────────┼─▶ Election ─▶ role ─┼─▶ holding: addresses and routes, for the reconciler
-//   HolderProbe, Quorum ─────┘                    └─▶ report: for the members
+//   1. store the input    2. assess health      3. run the election    4. derive the outputs
+//      members, site,        Participation         Election               advertisements, hellos,
+//      probe, quorum         ─▶ Fitness            ─▶ Phase               hooks, the next deadline
 //
-// It decides nothing about roles itself.
+// It decides nothing about roles itself. RouterViews.swift has what others read of it.
 
 import NetworkTypes
 import Peers
@@ -12,53 +12,55 @@ import TextOutput
 import VRRP
 
 package struct Router: Sendable {
+  // MARK: Inputs
+
   package private(set) var configuration: VirtualRouterConfiguration
-  /// Set when the file no longer has this virtual router, or no longer has this node in it. It is deleted after it has released the addresses.
+  /// Set when the file no longer has this virtual router, or this node in it. It is deleted after its handover.
   package private(set) var isRemoved = false
-  package private(set) var election: Election
-  package private(set) var participation: Participation
-  package private(set) var members = RouterMembers()
   package private(set) var site = Site()
+  package private(set) var members = RouterMembers()
   package private(set) var troubles = AddressTroubles()
-  package private(set) var advertiser = Advertiser()
-  /// Nil unless the holder needs a majority.
+  /// Nil unless the holder needs a quorum.
   package private(set) var quorum: Quorum?
+  private(set) var surroundings: Surroundings
+  private(set) var probe: HolderProbe?
+  private(set) var kernel = KernelState.idle
+  /// Whether the firewall has refused an advertisement, and has not opened since.
+  private var isVRRPRefused = false
+  /// The member that an admin on this node wants to take over.
+  private(set) var pinRequest: (node: String, end: Instant)?
+
+  // MARK: Decisions
+
+  package private(set) var participation: Participation
+  package private(set) var election: Election
+
+  // MARK: Outputs
+
+  package private(set) var advertiser = Advertiser()
+  package private(set) var hooks = Hooks()
   package private(set) var splitBrain = SplitBrain()
   package private(set) var statistics: Statistics
-  /// The earliest of all parts.
+  /// The earliest of all timers.
   private(set) var deadline: Instant?
-  /// Whether vipd has stopped without a successor, so that the kernel serves until the lease ends. If all vipd are restarted together, this
-  /// one continues then.
-  var isLeftToLease: Bool { lastLeaseEnd != nil }
-
-  private var surroundings: Surroundings
-  private var lastStanding = Participation.Standing()
-  private var probe: HolderProbe?
   private var announcements: AnnouncementSchedule?
-  private(set) var followers = FollowerRuns()
   private var moves = MoveRecorder()
   private var linkReports = LinkReports()
-  /// The member that an admin on this node wants to take over.
-  private var offer: (node: String, end: Instant)?
-  /// What the members were last told.
-  private var told: Summary?
-  private var lastYield: Instant?
-  private var lastLeaseEnd: Instant?
-  /// Until when this host's kernel refuses no connection to the addresses.
-  private var resetsResume: Instant?
+  private var lastNews: News?
   /// vipd does not end before this time: handshakes finish, and voters learn that this node has left.
-  private var lingerEnd: Instant?
+  private(set) var lingerEnd: Instant?
 
-  /// What the rest of the node knows.
-  struct Surroundings: Sendable {
-    var conditions: NodeConditions
-    /// Why this node can neither receive advertisements nor do without them, or cannot keep addresses.
-    var obstacle: Blocker?
-    /// Why a network of the addresses does not work.
-    var networkFailure: String?
-    var hasReceivedNothing = false
-    /// The members that may run another VRRP implementation.
-    var plainPeers: Set<String> = []
+  /// What this node has asked of its kernel, for steps 1 and 3 of a handover.
+  enum KernelState: Equatable {
+    case idle
+    /// The holder has asked whether this node is ready. It is as soon as the reconciler answers.
+    case checking
+    case ready
+    case installing
+    case installed
+    /// vipd has stopped without a successor, and the kernel serves until this time. If all nodes are restarted together,
+    /// this one continues then.
+    case leftToLease(end: Instant)
   }
 
   package struct Statistics: Sendable {
@@ -68,14 +70,10 @@ package struct Router: Sendable {
     package var lastTransition: Transition?
     /// Why it last became Active.
     var takeover: Transition.Reason?
-  }
-
-  private struct Summary: Equatable {
-    var fitness: Fitness
-    var isHolder: Bool
-    var isProvisional: Bool
-    var successor: IPAddress?
-    var leavesItToVRRP: Bool
+    /// When it left the addresses to another router; nil while it is Active.
+    package var lastYield: Instant?
+    /// The last handover that was aborted, by this node or by another holder.
+    var lastAbort: (successor: Successor, obstacle: Obstacle, time: Instant)?
   }
 
   init(_ configuration: VirtualRouterConfiguration, _ conditions: NodeConditions, since now: Instant) {
@@ -86,568 +84,199 @@ package struct Router: Sendable {
     surroundings = Surroundings(conditions: conditions)
   }
 
-  package var vrid: VRID { configuration.vrid }
-  package var role: StateName { election.role }
-  package var isActive: Bool { election.role == .active }
-  /// The role of its programs and units.
-  package var followedRole: StateName { followers.role }
-  package var blocker: Blocker? { participation.blocker }
-  package var isWitness: Bool { configuration.majority?.isWitness == true }
-  /// Whether it was removed from the file and has released its addresses. It may still serve connections.
-  package var hasLeft: Bool { isRemoved && role == .initialize }
-  /// Whether it neither participates nor has a move to finish.
-  var isIdle: Bool {
-    role == .initialize && !election.isLeaving && lingerEnd == nil && quorum?.majority.hasReleased != false
-  }
-  var conditions: NodeConditions { surroundings.conditions }
-  var nodeName: String { surroundings.conditions.name }
-
-  /// The name of the node that sends from this address; nil if it is not known.
-  package func node(at address: IPAddress) -> String? { members.node(at: address, in: configuration) }
-
-  func name(of address: IPAddress) -> String { node(at: address) ?? address.description }
-
-  func isPeer(_ node: String) -> Bool { configuration.families[0].peers.contains { $0.node == node } }
-}
-
-// MARK: - The election
-
-extension Router {
-  /// Call this after each change of the node or of the host.
-  mutating func settle(in surroundings: Surroundings, _ outbox: inout Outbox, at now: Instant) {
-    self.surroundings = surroundings
-    assess(&outbox, at: now)
-    update(&outbox, at: now)
-  }
-
-  /// Call this at the start, if the kernel still has the addresses of the previous vipd: no other node takes over before their lease ends.
-  mutating func resume(in surroundings: Surroundings, _ outbox: inout Outbox, at now: Instant) {
-    self.surroundings = surroundings
-    assess(isHolder: true, &outbox, at: now)
-    perform(election.resume(members.states, at: now), &outbox, at: now)
-    if isActive { outbox.log(.notice, "\(configuration.name): continues as the holder") }
-  }
-
-  /// Call this at the deadline, after ``ask(hostAnswer:pause:_:at:)``.
-  mutating func serveDeadline(_ outbox: inout Outbox, at now: Instant) {
-    if let due = earliest(participation.deadline, site.deadline, troubles.deadline), due <= now {
-      site.review(at: now)
-      troubles.review(at: now)
-      assess(&outbox, at: now)
-    }
-    _ = lingerEnd.takeIfDue(at: now)
-    endSplitBrain(&outbox, at: now)
-    update(&outbox, thenDoesChores: true, at: now)
-  }
-
-  /// Once a second: what members have said grows old.
-  mutating func review(_ all: Members, _ outbox: inout Outbox, at now: Instant) {
-    members.review(configuration, at: now)
-    linkReports.report(oneWayLinks(among: all, at: now), of: configuration, on: nodeName, &outbox, at: now)
-    guard standing(at: now) != lastStanding, role != .initialize else { return }
-    assess(&outbox, at: now)
-    update(&outbox, at: now)
-  }
-
-  /// Advertises now, so that the next vipd has time to start.
-  mutating func refresh(_ outbox: inout Outbox, at now: Instant) {
-    update(&outbox, at: now)
-    perform(election.refresh(configuration.parameters, at: now), &outbox, at: now)
-  }
-
-  mutating func update(_ outbox: inout Outbox, thenDoesChores: Bool = false, at now: Instant) {
-    readQuorum(at: now)
-    let actions = election.update(members.states, permission: permission(at: now), at: now)
-    if thenDoesChores, isActive { doChores(&outbox, at: now) }
-    perform(actions, &outbox, at: now)
-  }
-
-  /// - Parameter interruption: a reason to leave the election for a moment.
-  private mutating func assess(
-    isHolder: Bool = false, interruption: Blocker? = nil, _ outbox: inout Outbox, at now: Instant
-  ) {
-    let ofFile: Blocker? = isRemoved ? .removed : isWitness ? .witness : nil
-    let ofHost =
-      site.blocker ?? surroundings.obstacle ?? troubles.blocker
-      ?? surroundings.networkFailure.map(Blocker.networkFailed)
-    lastStanding = standing(at: now)
-    let situation = Participation.Situation(
-      blocker: interruption ?? ofFile ?? ofHost, isHolder: isHolder || isActive, standing: lastStanding,
-      hasReceivedNothing: surroundings.hasReceivedNothing)
-    participation.assess(configuration, conditions, situation, at: now)
-    outbox.request(.settings)
-
-    election.conditions.fitness = participation.fitness
-    election.conditions.blocker =
-      blocker.flatMap { conditions.isStarted || !$0.leavesTime && !$0.isLastResort ? $0 : nil } ?? .stopped
-    election.conditions.isChosen = participation.isChosen
-    election.conditions.areUnitsRunning = followers.progress.mustStop
-    let earliestTakeover = configuration.version.activeDownInterval(of: .addressOwner, at: configuration.interval)
-    election.conditions.longestAbsence = max(earliestTakeover, configuration.lease ?? .zero)
-    election.conditions.longestPause = configuration.longestPause
-    // Units and votes need a successor that waits for them.
-    let mayLeaveItToVRRP = configuration.followTimeout == nil && configuration.majority == nil
-    let plain = configuration.families[0].peers.filter { mayLeaveItToVRRP && surroundings.plainPeers.contains($0.node) }
-    election.conditions.bestPlainPeer = plain.compactMap(\.healthyPriority).max()?.rawValue ?? 0
-    readQuorum(at: now)
-  }
-
-  private func standing(at now: Instant) -> Participation.Standing {
-    Participation.Standing(
-      isEligible: quorum?.isElectable != false && members.allNameThisNode(at: now),
-      isHeardByAll: memberThatMissesThisNode(at: now) == nil)
-  }
-
-  private mutating func perform(_ actions: [Election.Action], _ outbox: inout Outbox, at now: Instant) {
-    for action in actions {
-      switch action {
-      case .advertise(let priority):
-        advertise(priority, &outbox, at: now)
-        if configuration.isLeased { outbox.request(.renewal) }
-      case .farewell(let winner): advertise(.contending(election.router.priority), only: winner, &outbox, at: now)
-      case .announce:
-        announcements = AnnouncementSchedule(announcedAt: now)
-        announce(&outbox)
-      case .announceAgain:
-        awaitLists(&outbox, at: now)
-        if announcements?.conflict(at: now) == true { announce(&outbox) }
-      case .askMembers:
-        outbox.request([.hellos, .questions])
-        if let end = election.provisional?.end, end != resetsResume { holdBackResets(until: end, &outbox) }
-      case .confirm:
-        if let move = moves.confirm(at: now) { outbox.add(.moved(move)) }
-        if let takeover = followers.confirm() { outbox.add(.follow(takeover, of: configuration)) }
-        beginForGood(&outbox, at: now)
-      case .stopUnits: outbox.add(.stopUnits(vrid))
-      case .transition(let transition):
-        record(transition, &outbox, at: now)
-        // Fitness depends on the role.
-        assess(&outbox, at: now)
-        return update(&outbox, at: now)
-      }
-    }
-    if participation.isRestored, let holder = election.holder, holder.priority != .releasing {
-      participation.compareChoice(holderIsChosen: isChosen(holder))
-      assess(&outbox, at: now)
-      return update(&outbox, at: now)
-    }
-    if moves.awaitsHolder {
-      var recorder = moves
-      if let entry = recorder.noteHolder(of: self) { outbox.add(.moved(entry)) }
-      moves = recorder
-    }
-    tellMembers(&outbox)
-    updateDeadline(at: now)
-  }
-
-  private mutating func record(_ transition: Transition, _ outbox: inout Outbox, at now: Instant) {
-    (statistics.since, statistics.lastTransition) = (now, transition)
-    statistics.transitions += 1
-    let followed = followers.follow(transition, isProvisional: election.provisional != nil)
-    if isActive {
-      (statistics.takeover, lastYield, lingerEnd) = (transition.reason, nil, nil)
-      if let predecessor = transition.reason.otherRouter { inheritConnections(from: predecessor.address, &outbox) }
-      if let end = election.provisional?.end {
-        holdBackResets(until: end, &outbox)
-      } else {
-        beginForGood(&outbox, at: now)
-      }
-    } else if transition.from == .active {
-      release(because: transition.reason, &outbox, at: now)
-    }
-    if transition.from == .active || isActive { outbox.request(.wanted) }
-    outbox.add(.transition(transition, of: configuration))
-    if let followed { outbox.add(.follow(followed, of: configuration)) }
-    var recorder = moves
-    for move in recorder.moves(for: transition, of: self, at: now) { outbox.add(.moved(move)) }
-    moves = recorder
-  }
-
-  /// The takeover is final.
-  private mutating func beginForGood(_ outbox: inout Outbox, at now: Instant) {
-    if let end = resetsResume, now < end { holdBackResets(until: now, &outbox) }
-    if members.states.contains(where: { $0.report.isUnfinished && now - $0.time < Timing.longestFarewell }) {
-      followers.scheduleRepetitions(configuration, at: now)
-    }
-  }
-
-  private mutating func release(because reason: Transition.Reason, _ outbox: inout Outbox, at now: Instant) {
-    announcements = nil
-    if election.holder != nil {
-      lastYield = now
-      if case .unheard = reason { return }
-      guard configuration.keepsConnections else { return }
-      lingerEnd = now + Connections.overlap
-      outbox.add(.connections(.willHandOver(configuration.addresses.map(\.address.address))))
-    } else if reason == .blocker(.stopped), configuration.isLeased, quorum == nil, !mayBeSecondHolder,
-      !election.hasStandby(among: members.states, at: now),
-      Timing.handoverTime(configuration.version, at: configuration.interval) < Timing.longestHandover
-    {
-      // A member that starts now waits only as long as its own interval requires.
-      lastLeaseEnd = now + Timing.shortestLease + Timing.renewalSlack
-    }
-  }
-
-  /// Then nothing must stay behind for a vipd that ends.
-  package var mayBeSecondHolder: Bool { followers.haveSkippedTakeover || site.lostLink != nil }
-
-  private mutating func doChores(_ outbox: inout Outbox, at now: Instant) {
-    if announcements?.isDue(at: now) == true { announce(&outbox) }
-    guard followers.takeRepetition(at: now), followers.role == .active else { return }
-    outbox.add(
-      .repeatPrograms(
-        vrid, reason: "another node was Active too: running again, so that this node's changes apply last"))
-  }
-
-  private mutating func updateDeadline(at now: Instant) {
-    var question: Instant?
-    if let silence = election.silence {
-      if let known = probe, !Self.isSameSilence(known.since, silence.since) { probe = nil }
-      question =
-        probe?.deadline(skewTime: election.router.skewTime(silence.interval), at: now)
-        ?? HolderProbe.earliestQuestion(after: silence.since, silence.interval)
-    } else {
-      probe = nil
-    }
-    deadline = earliest(
-      election.deadline(permission(at: now)), question, participation.deadline, site.deadline, troubles.deadline,
-      announcements?.next,
-      followers.deadline, splitBrain.present?.end, lingerEnd, quorum?.deadline)
-  }
-}
-
-// MARK: - Advertisements
-
-extension Router {
-  mutating func receive(_ accepted: Reception.Accepted, _ outbox: inout Outbox, at now: Instant) {
-    let received = accepted.received
-    if advertiser.record(accepted, configuration, at: now) { reportMismatches(of: received, &outbox, at: now) }
-    guard members.isPeer(received.source, received.advertisement, in: configuration) else { return }
+  mutating func handle(_ event: RouterEvent, _ outbox: inout Outbox, at now: Instant) {
     let wasActive = isActive
-    let sighting = members.sighting(of: received, in: configuration, holder: election.holder, at: now)
-    readQuorum(at: now)
-    perform(election.receive(sighting, members.states, at: now), &outbox, at: now)
-    guard wasActive, isActive, case .contending(let priority) = received.advertisement.priority else { return }
-    // An advertisement does not say whether its sender is only provisional. A member's hello does.
-    guard members.states.first(where: { $0.address == sighting.router.address })?.isRival ?? true else { return }
-    if followers.countCompetitor() { followers.scheduleRepetitions(configuration, at: now) }
-    noteSplitBrain(with: received.source, priority, &outbox, at: now)
+    var input = store(event, &outbox, at: now)
+    // Health depends on the role, so a new role is assessed too.
+    while true {
+      let oldRole = role
+      let conditions = assessHealth(before: input, at: now)
+      perform(election.handle(input, under: conditions, at: now), &outbox, at: now)
+      if role == oldRole { break }
+      input = .conditions
+    }
+    if wasActive { reactAsHolder(to: event, &outbox, at: now) }
+    deriveOutputs(&outbox, at: now)
   }
 
+  /// Only counts the packet. Any host can send such packets, so they must stay cheap.
   mutating func discard(_ datagram: ReceivedDatagram, for reason: DiscardReason, at now: Instant) {
     advertiser.recordDiscarded(datagram, for: reason, configuration, at: now)
   }
 
-  mutating func noteSendFailure(_ problem: Problem, in family: IPFamily, isTotal: Bool) {
-    advertiser.noteFailure(problem, in: family, isTotal: isTotal)
-  }
-
-  /// How an advertisement differs from this node's file.
-  func mismatches(of source: IPAddress, _ advertisement: Advertisement) -> [ConfigMismatch] {
-    guard !members.isPeer(source, advertisement, in: configuration) else {
-      return configuration.mismatches(with: advertisement)
-    }
-    return [
-      .anotherCluster(usesAddresses: configuration.family(source.family)?.sharesAddress(with: advertisement) ?? false)
-    ]
-  }
-
-  private mutating func advertise(
-    _ priority: AdvertisedPriority, only peer: IPAddress? = nil, _ outbox: inout Outbox, at now: Instant
-  ) {
-    guard site.lostLink == nil else { return }
-    for family in configuration.families where peer == nil || peer?.family == family.family {
-      guard let interface = site.placement?.speaking[family.family]?.index,
-        let transmission = advertiser.transmission(
-          of: priority, in: family, configuration, only: peer, on: interface,
-          clock: surroundings.conditions.bootTime + now.sinceBoot)
-      else { continue }
-      outbox.add(.send(transmission))
-    }
-  }
-
-  /// Signatures need the present clock.
+  /// Signatures need the present clock. No decision does.
   mutating func setBootTime(_ time: Duration) { surroundings.conditions.bootTime = time }
-
-  private mutating func reportMismatches(of received: ReceivedAdvertisement, _ outbox: inout Outbox, at now: Instant) {
-    let found = mismatches(of: received.source, received.advertisement)
-    guard let new = advertiser.note(found, of: received.source) else { return }
-    let messages = MessageFormatter(configuration: configuration, now: now)
-    let texts =
-      found.isEmpty
-      ? ["\(messages.name(of: received.source)) and this node match again"]
-      : new.map { messages.text(for: $0, by: received.source) }
-    for text in texts {
-      outbox.report(
-        found.isEmpty ? .notice : .warning, "\(configuration.name): \(text)", .peer, from: node(at: received.source),
-        about: configuration.name, at: now)
-    }
-  }
-
-  /// Another router says that it is Active, and this node stays Active: there are two holders.
-  private mutating func noteSplitBrain(
-    with other: IPAddress, _ priority: Priority, _ outbox: inout Outbox, at now: Instant
-  ) {
-    defer { updateDeadline(at: now) }
-    guard hasHeldForAnInterval(at: now), election.provisional == nil else { return }
-    guard
-      splitBrain.record(other, configuration.peer(at: other)?.node, priority, at: now, memory: configuration.memory),
-      let text = MessageFormatter(configuration: configuration, now: now).text(for: splitBrain)
-    else { return }
-    if outbox.suppressed(text, from: node(at: other), at: now) != nil { outbox.log(.warning, text) }
-    outbox.publish(.peer, text, about: configuration.name)
-  }
-
-  /// Before that, another holder's packet may be the predecessor's last one.
-  private func hasHeldForAnInterval(at now: Instant) -> Bool {
-    now - statistics.since > max(configuration.interval.duration, Timing.answerTime)
-  }
-
-  private mutating func endSplitBrain(_ outbox: inout Outbox, at now: Instant) {
-    guard let over = splitBrain.finish(at: now) else { return }
-    let text = MessageFormatter(configuration: configuration, now: now).text(forEndOf: over, isActive: isActive)
-    outbox.log(.notice, text)
-    outbox.publish(.peer, text, about: configuration.name)
-  }
 }
 
-// MARK: - Members
+// MARK: - 1. Storing the input
 
 extension Router {
-  /// - Returns: Whether both nodes are Active. Then the member may not have received this node's advertisements, and needs a hello.
-  mutating func receive(
-    _ report: Hello.Router, from origin: RouterMembers.Origin, _ outbox: inout Outbox, at now: Instant
-  ) -> Bool {
-    guard let member = members.note(report, from: origin, in: configuration, isLeaving: election.isLeaving, at: now)
-    else { return false }
-    let wasActive = isActive
-    if isActive, !report.isHolder { moves.noteStandby(member.node) }
-    if member.isActive, offer?.node == member.node { offer = nil }
-    if report.isOffer, member.isConfigured, now - member.time < Timing.longestRequest { choose(&outbox, at: now) }
-    // The latest choice counts.
-    let isChoiceOld = isActive && participation.isChosen && !report.isHolder && report.isChosen
-    if isChoiceOld { participation.endChoice() }
-    if isChoiceOld || role != .initialize && standing(at: now) != lastStanding {
-      assess(&outbox, at: now)
-      update(&outbox, at: now)
+  /// - Returns: What the event means for the election.
+  private mutating func store(_ event: RouterEvent, _ outbox: inout Outbox, at now: Instant) -> Election.Event {
+    switch event {
+    case .setup(let setup, let surroundings):
+      store(surroundings, &outbox)
+      return store(setup, &outbox, at: now)
+    case .surroundings(let surroundings): store(surroundings, &outbox)
+    case .deadline:
+      for timer in Timer.allCases where deadline(of: timer, at: now).isDue(at: now) { expire(timer, &outbox, at: now) }
+      return .timer(permission(at: now))
+    case .wakeUp, .addressConflict: break
+    case .tick(let all):
+      members.review(configuration, at: now)
+      linkReports.report(oneWayLinks(among: all, at: now), of: configuration, on: nodeName, &outbox, at: now)
+    case .refresh: return .parameters(configuration.parameters)
+
+    case .advertisement(let accepted): return store(accepted, &outbox, at: now)
+    case .hello(let report, let origin): return store(report, from: origin, &outbox, at: now)
+    case .probeSent(let hostAnswer, let pause): storeProbe(hostAnswer: hostAnswer, pause: pause, &outbox, at: now)
+    case .probeAnswered(let suspects, let isAssumed): storeProbeAnswer(suspects, isAssumed: isAssumed, at: now)
+    case .ballot(let ballot, let member): store(ballot, from: member, &outbox, at: now)
+    case .voting(let isKernelSettled): vote(isKernelSettled: isKernelSettled, &outbox, at: now)
+
+    case .kernel(let outcome, let hasAddresses):
+      if kernel == .checking { kernel = .ready }
+      if kernel == .installing, hasAddresses { kernel = .installed }
+      if let outcome { store(outcome, &outbox, at: now) }
+    case .hooks(let progress): hooks.update(to: progress, at: now)
+    case .notSent(let problem, let family, let isTotal):
+      advertiser.noteFailure(problem, in: family, isTotal: isTotal)
+      if isTotal, problem.kind == .firewall { isVRRPRefused = true }
+
+    case .move(to: nodeName): pin(at: now)
+    case .move(let node):
+      pinRequest = (node, now + Timing.offer)
+      outbox.request(.urgentHellos)
+    case .resume:
+      participation.unpin()
+      hooks.forgetUnitFailure()
+    case .forget(let node): quorum?.forget(node, at: now)
     }
-    readQuorum(at: now)
-    let actions = election.receive(member, members.states, at: now)
-    perform(actions, &outbox, at: now)
-
-    if wasActive, !isActive, case .unheard? = statistics.lastTransition?.reason {
-      announce(for: origin.member, &outbox)
-    }
-    guard wasActive, isActive else { return false }
-    // The predecessor says so too, but only for a moment.
-    let wasRival = report.hasYielded && !report.isProvisional && now - statistics.since > PeerTiming.peerTimeout
-    if wasRival || member.isRival && hasHeldForAnInterval(at: now) {
-      followers.scheduleRepetitions(configuration, at: now)
-      if let priority = Priority(rawValue: report.fitness.priority) {
-        noteSplitBrain(with: member.address, priority, &outbox, at: now)
-      }
-    }
-    updateDeadline(at: now)
-    return member.isActive
+    return .conditions
   }
 
-  /// What this node tells a member.
-  func report(to member: Member, at now: Instant) -> Hello.Router {
-    let state = members[member.node]
-    var report = Hello.Router(
-      vrid: vrid, fitness: election.fitness, healthyPriority: configuration.healthyPriority,
-      interval: configuration.interval)
-    report.isHolder = isActive || election.isLeaving
-    report.isProvisional = followers.haveSkippedTakeover
-    report.provisionalRest = election.provisional.map { max(.zero, $0.end - now) } ?? .zero
-    if report.isHolder {
-      report.silence = now - election.lastAdvertisement
-      report.handover = state.map(election.handover) ?? .none
-    }
-    // Only a predecessor's cause is ever read.
-    if report.fitness.loss > 0, report.isHolder || statistics.lastTransition?.from == .active { report.cause = trouble }
-    if let lastYield, now - lastYield < Timing.longestFarewell {
-      report.hasYielded = state?.hasConfirmed(lastYield) != true
-    }
-    // A node that leaves this virtual router no longer has to know its members.
-    report.namesReceiver = isRemoved || member.isConfigured && isPeer(member.node)
-    report.lacksAdvertisements = state.map { lacksAdvertisements(of: $0, at: now) } ?? false
-    report.isOffer = offer.map { $0.node == member.node && now < $0.end } ?? false
-    report.isMulticast = configuration.transport == .multicast
-    report.isUnfinished = followers.progress.areUnfinished
-    report.addresses = configuration.addresses.filter { !$0.address.address.isLinkLocal }.map {
-      AddressDigest($0.address.address)
-    }
-    return report
+  private mutating func store(_ new: Surroundings, _ outbox: inout Outbox) {
+    if conditions.isUDPRefused, !new.conditions.isUDPRefused { isVRRPRefused = false }
+    surroundings = new
+    outbox.request(.settings)
   }
 
-  private mutating func tellMembers(_ outbox: inout Outbox) {
-    let summary = Summary(
-      fitness: election.fitness, isHolder: isActive || election.isLeaving, isProvisional: election.provisional != nil,
-      successor: election.successor,
-      leavesItToVRRP: election.leavesItToVRRP)
-    guard summary != told else { return }
-    if let successor = summary.successor, successor != told?.successor {
-      moves.noteStandby(name(of: successor))
-      outbox.request([.urgentHellos, .questions])
-    }
-    // The successor's answer is its advertisement, but only a hello helps if VRRP is blocked.
-    outbox.request(summary.isHolder != told?.isHolder ?? false ? .repeatedHellos : .hellos)
-    told = summary
-  }
-}
-
-// MARK: - An admin's choice
-
-extension Router {
-  /// `vipctl move`. An admin can ask on any node, which passes it on in its hellos.
-  mutating func move(to node: String, _ outbox: inout Outbox, at now: Instant) {
-    if node == nodeName { return choose(&outbox, at: now) }
-    offer = (node, now + Timing.offer)
-    outbox.request(.urgentHellos)
+  private mutating func pin(at now: Instant) {
+    guard participation.fitness.isHealthy else { return }
+    participation.pin(until: now + configuration.maxHandoverTime)
   }
 
-  /// Call one of these before ``settle(in:_:at:)``.
-  mutating func restoreChoice(at now: Instant) { participation.restoreChoice(at: now) }
-  mutating func endChoice() { participation.endChoice() }
+  // MARK: The file and the interfaces
 
-  /// Whether `vipctl move` has chosen another holder.
-  func isChosen(_ holder: ActiveRouter) -> Bool {
-    node(at: holder.address).flatMap { members[$0] }.map {
-      holder.priority == .contending(.chosen) && $0.report.healthyPriority < .chosen
-    }
-      ?? configuration.isChosen(holder)
-  }
-
-  private mutating func choose(_ outbox: inout Outbox, at now: Instant) {
-    guard conditions.isStarted, participation.isFit else { return }
-    // A holder without vipd is replaced only after Active_Down_Interval.
-    let longest = max(Timing.offer, configuration.interval.duration * 5) + (configuration.followTimeout ?? .zero)
-    participation.choose(until: now + longest)
-    assess(&outbox, at: now)
-    update(&outbox, at: now)
-  }
-}
-
-// MARK: - A silent holder
-
-extension Router {
-  /// Whether this node would take over if another host did not have the addresses.
-  package var isOccupied: Bool { probe?.isOccupied == true }
-
-  /// Whether ``ask(hostAnswer:pause:_:at:)`` is due.
-  func mustAsk(at now: Instant) -> Bool {
-    guard let silence = election.silence else { return false }
-    return (probe?.nextQuestion ?? HolderProbe.earliestQuestion(after: silence.since, silence.interval)) <= now
-  }
-
-  /// The members that may have left the addresses in their kernels: the one that held them last or, if that is not known, all that have said
-  /// nothing lately. Other VRRP implementations do not use leases.
-  func suspects(among all: Members, at now: Instant) -> [Member] {
-    if let holder = election.holder {
-      let node = node(at: holder.address)
-      return all.filter { $0.node == node && $0.runsVipd }
-    }
-    return all.filter { $0.isConfigured && $0.runsVipd && !$0.hasSpoken(since: now - (probe?.hostMemory ?? .zero)) }
-  }
-
-  /// The caller then asks the kernels. See ``HolderProbe/ask(hostAnswer:pause:rank:at:)``.
-  mutating func ask(hostAnswer: Instant?, pause: Duration, _ outbox: inout Outbox, at now: Instant) {
-    guard let silence = election.silence else { return }
-    let isLeased = configuration.isLeased && election.holder != nil
-    var next =
-      probe
-      ?? HolderProbe(
-        since: silence.since, interval: silence.interval, version: configuration.version, isLeased: isLeased,
-        mustBeFree: configuration.takesOnlyFreeAddresses && election.holder == nil)
-    let own = (election.conditions.fitness.priority, election.router.parameters.primaryAddress)
-    let rank = members.states.count { $0.isStandby(at: now) && ($0.report.fitness.priority, $0.address) > own }
-    if next.ask(hostAnswer: hostAnswer, pause: pause, rank: rank, at: now) { outbox.request([.hellos, .questions]) }
-    probe = next
-  }
-
-  /// A host has answered for the addresses.
-  ///
-  /// - Parameter isCertain: whether that counts even if no suspect's host has answered for its own address.
-  mutating func noteAnswer(suspects: [Member], isCertain: Bool = false, at now: Instant) {
-    guard let memory = probe?.hostMemory else { return }
-    let mayServe = suspects.contains {
-      isCertain || $0.interfaceIndex == nil || $0.answered.map { now - $0 <= memory } ?? false
-    }
-    if mayServe || probe?.mustBeFree == true { probe?.noteAnswer(isAssumed: isCertain, at: now) }
-    updateDeadline(at: now)
-  }
-
-  private func permission(at now: Instant) -> Election.Permission {
-    guard let silence = election.silence else { return .byTimer }
-    guard let probe, Self.isSameSilence(probe.since, silence.since) else { return .wait }
-    return probe.permission(skewTime: election.router.skewTime(silence.interval), at: now)
-  }
-
-  /// Hellos tell the time of an advertisement in whole milliseconds.
-  private static func isSameSilence(_ old: Instant, _ new: Instant) -> Bool {
-    old <= new && new - old < .milliseconds(2)
-  }
-}
-
-// MARK: - Addresses
-
-extension Router {
-  /// What this virtual router wants of the kernel; nil if nothing.
-  func holding(renewedAt renewal: Instant) -> Wanted.Holding? {
-    guard isActive || isLeftToLease, !site.places.isEmpty else { return nil }
-    var holding = Wanted.Holding(
-      vrid: vrid, places: site.places, end: configuration.lease.map { renewal + $0 + Timing.renewalSlack })
-    holding.routes = configuration.routes
-    if let quorum {
-      // A vipd that was started again keeps the addresses without a majority, but does not renew them.
-      (holding.end, holding.isStrict) = (quorum.majority.leaseEnd ?? Instant(sinceBoot: .zero), true)
-    } else if isLeftToLease {
-      holding.end = lastLeaseEnd
-      holding.routes.removeAll { !$0.ends(with: site.places.map(\.address.address)) }
-    }
-    return holding
-  }
-
-  /// Call this when the host's interfaces or the file have changed, and then ``settle(in:_:at:)``.
-  ///
-  /// - Parameter isPaused: whether the kernel still has the addresses, and no network has link. The members then see only a silence.
-  mutating func place(_ result: Result<Placement, Blocker>, isPaused: Bool, _ outbox: inout Outbox, at now: Instant) {
+  private mutating func store(_ setup: RouterSetup, _ outbox: inout Outbox, at now: Instant) -> Election.Event {
+    let old = configuration
+    let new = setup.configuration
     // In any other state, the transition to Initialize is logged with this reason.
-    if case .failure(let blocker) = result, role == .initialize, blocker != site.displacement, !isRemoved {
-      outbox.logOccasionally("\(configuration.name): cannot hold its addresses: \(blocker.sentence)", at: now)
+    if let blocker = setup.site.displacement, blocker != site.displacement, role == .initialize, !setup.isRemoved {
+      outbox.logOccasionally("\(new.name): cannot hold its addresses: \(blocker.sentence)", at: now)
     }
-    // The members count from the last advertisement.
-    let patience =
-      isPaused && election.provisional == nil ? election.lastAdvertisement + configuration.longestPause - now : .zero
-    let hadLink = site.lostLink == nil
-    let change = site.move(to: result, for: configuration, isHolder: isActive, linkPatience: patience, at: now)
-    if hadLink, let blocker = site.lostLink {
-      outbox.log(
-        .warning,
-        "\(configuration.name): \(blocker.sentence); keeping the addresses for \(patience.inWords), in case the link returns"
-      )
+    // With another own address, for example. The last advertisement needs the old configuration.
+    if !new.canReconfigureInPlace(from: old) { interrupt(because: .reconfigured, &outbox, at: now) }
+    site = setup.site
+    if case .replaced(let name) = setup.siteChange { interrupt(because: .interfaceReplaced(name), &outbox, at: now) }
+    guard setup.isFromFile else { return .conditions }
+
+    configuration = new
+    isRemoved = setup.isRemoved
+    advertiser.forgetComparisons(new)
+    if !isRemoved { members.review(new, at: now) }
+    updateQuorum(setup, at: now)
+    if role == .initialize, election.phase.tenure == nil {
+      election = Election(VirtualRouter(new.parameters, priority: new.priority))
     }
-    switch change {
-    case .replaced(let name):
-      troubles.forgetRefusals()
-      assess(interruption: .interfaceReplaced(name), &outbox, at: now)
-      perform(election.update(members.states, permission: .wait, at: now), &outbox, at: now)
-    case .ownAddressReturned where isActive:
-      outbox.log(.notice, "\(configuration.name): this host's own address was removed and added again")
-      repair(&outbox)
-    case .linkReturned where isActive:
-      outbox.log(.notice, "\(configuration.name): the link is back")
-      perform(election.refresh(configuration.parameters, at: now) + [.announceAgain], &outbox, at: now)
-    case .hardwareAddress where isActive: announce(&outbox)
-    case .ownAddressReturned, .linkReturned, .hardwareAddress, nil: break
+    if setup.hasLeasedAddresses {
+      if setup.wasPinned { participation.pin(until: now) }
+      return .resume
+    }
+    if isActive, !new.addresses.allSatisfy(old.addresses.contains) { announcements = AnnouncementSchedule(dueAt: now) }
+    let advertisesTheSame = old.parameters == new.parameters && old.addresses == new.addresses
+    return advertisesTheSame ? .conditions : .parameters(new.parameters)
+  }
+
+  private mutating func interrupt(because blocker: Blocker, _ outbox: inout Outbox, at now: Instant) {
+    perform(election.handle(.interrupt(blocker), under: election.conditions, at: now), &outbox, at: now)
+    troubles.forgetRefusals()
+  }
+
+  // MARK: Other nodes
+
+  private mutating func store(_ accepted: Reception.Accepted, _ outbox: inout Outbox, at now: Instant) -> Election.Event
+  {
+    let received = accepted.received
+    if advertiser.record(accepted, configuration, at: now) { reportMismatches(of: received, &outbox, at: now) }
+    guard members.isPeer(received.source, received.advertisement, in: configuration) else { return .conditions }
+    return .advertisement(members.sighting(of: received, in: configuration, holder: election.holder, at: now))
+  }
+
+  private mutating func store(
+    _ report: Hello.Router, from origin: RouterMembers.Origin, _ outbox: inout Outbox, at now: Instant
+  ) -> Election.Event {
+    let oldSuccession = members[origin.member.node]?.report.succession
+    let isLeaving = election.phase.handover != nil && participation.fitness.priority == 0
+    guard let member = members.note(report, from: origin, in: configuration, isLeaving: isLeaving, at: now) else {
+      return .conditions
+    }
+    if isActive, !report.isHolder { moves.noteStandby(member.node) }
+    if report.succession != oldSuccession { storeAborts(in: report.succession, after: oldSuccession, at: now) }
+
+    // The request has arrived, or it has come from an admin on another node. The latest pin counts.
+    if pinRequest?.node == member.node, report.isPinned { pinRequest = nil }
+    if report.isOffer, member.isConfigured, now - member.time < Timing.longestRequest { pin(at: now) }
+    if isActive, !report.isHolder, report.isPinned { participation.unpin() }
+    return .hello(member)
+  }
+
+  /// A move whose handover the holder has aborted is over.
+  private mutating func storeAborts(in succession: Succession, after old: Succession?, at now: Instant) {
+    for address in members.states.map(\.address) + [primaryAddress] {
+      guard let obstacle = succession[address], obstacle.isFailure, obstacle != old?[address] else { continue }
+      statistics.lastAbort = (.member(address), obstacle, now)
+      if address == primaryAddress, !isActive { participation.unpin() }
     }
   }
 
-  /// What the reconciler has done for this virtual router.
-  mutating func note(_ outcome: KernelReport.Outcome, _ outbox: inout Outbox, at now: Instant) {
+  // MARK: A silent holder
+
+  private mutating func storeProbe(hostAnswer: Instant?, pause: Duration, _ outbox: inout Outbox, at now: Instant) {
+    guard let silence = election.silence else { return }
+    if probe == nil {
+      let knowsHolder = election.holder != nil
+      probe = HolderProbe(
+        since: silence.since, interval: silence.interval, version: configuration.version,
+        isLeased: configuration.isLeased && knowsHolder,
+        mustBeFree: configuration.takesOnlyFreeAddresses && !knowsHolder)
+    }
+    let rank = members.states.count { $0.isStandby(at: now) && $0.candidate.outranks(ownCandidate) }
+    let asksMembers = probe?.ask(hostAnswer: hostAnswer, pause: pause, rank: rank, at: now)
+    if asksMembers == true { outbox.request([.hellos, .questions]) }
+  }
+
+  /// Any host can answer, so that counts only if a suspect's host is alive, or cannot be asked.
+  private mutating func storeProbeAnswer(_ suspects: [Member], isAssumed: Bool, at now: Instant) {
+    guard let probe else { return }
+    let mayServe = suspects.contains { suspect in
+      if isAssumed || suspect.interfaceIndex == nil { return true }
+      guard let answered = suspect.answered else { return false }
+      return now - answered <= probe.hostMemory
+    }
+    if mayServe || probe.mustBeFree { self.probe?.noteAnswer(isAssumed: isAssumed, at: now) }
+  }
+
+  private func permission(at now: Instant) -> HolderProbe.Permission {
+    guard let silence = election.silence else { return .byTimer }
+    return probe?.permission(skewTime: election.router.skewTime(silence.interval), at: now) ?? .wait
+  }
+
+  // MARK: The kernel
+
+  private mutating func store(_ outcome: KernelReport.Outcome, _ outbox: inout Outbox, at now: Instant) {
     let name = configuration.name
-    for failure in (outcome.refusals ?? [:]).values.sorted() + outcome.routeFailures where site.lostLink == nil {
+    for failure in (outcome.refusals ?? [:]).values.sorted() + outcome.routeFailures {
       outbox.logOccasionally(failure, at: now)
     }
     guard isActive else { return }
@@ -659,9 +288,9 @@ extension Router {
     case .removed(let addresses):
       let names = addresses.map(\.description).joined(separator: ", ")
       let text = "\(name): another program removed \(names); installing it again"
-      let count = troubles.noteLoss(of: names, at: now)
+      troubles.countLoss()
       outbox.logOccasionally(text, at: now)
-      outbox.publish(.address, text + (count >= 3 ? " (\(count) times within a minute)" : ""), about: name)
+      outbox.publish(.address, text, about: name)
     case .expired(let addresses):
       let names = addresses.map(\.description).joined(separator: ", ")
       outbox.log(.warning, "\(name): the lease of \(names) expired while vipd was delayed; installing it again")
@@ -671,49 +300,285 @@ extension Router {
         "\(name): its addresses had become this host's source addresses; installing them again after the host's")
     case nil: break
     }
-    if case .expired? = outcome.repair {
-      // A pause must not run the programs again.
-      awaitLists(&outbox, at: now)
-      announce(&outbox)
-    } else if outcome.repair != nil, refusals.isEmpty {
-      repair(&outbox)
+  }
+
+  // MARK: The quorum
+
+  private mutating func updateQuorum(_ setup: RouterSetup, at now: Instant) {
+    guard let rule = configuration.majority, let own = configuration.families.first?.localAddress else {
+      quorum = nil
+      return
     }
-    assess(&outbox, at: now)
-    update(&outbox, at: now)
+    guard quorum?.majority.own == own else {
+      quorum = Quorum(
+        rule, own: own, saved: setup.savedVoters, hasAddresses: setup.hasLeasedAddresses, seed: conditions.seed, at: now
+      )
+      return
+    }
+    quorum?.apply(isRemoved ? nil : rule, at: now)
+    if isRemoved { lingerEnd = now + Quorum.lastQuestion }
   }
 
-  /// Another host has claimed the addresses without speaking VRRP to this node. Neighbors use the latest announcement.
-  mutating func defend(_ outbox: inout Outbox, at now: Instant) {
-    awaitLists(&outbox, at: now)
-    if announcements?.defend(at: now) == true { announce(&outbox) }
-    updateDeadline(at: now)
+  private mutating func store(_ ballot: Ballot, from member: Member, _ outbox: inout Outbox, at now: Instant) {
+    guard let voter = quorum?.voter(member) else { return }
+    let oldLeaseEnd = quorum?.majority.leaseEnd
+    if let response = quorum?.receive(ballot, from: member, at: now) {
+      outbox.cast(response, to: voter)
+      if isRemoved, conditions.isStarted { lingerEnd = now + Quorum.lastQuestion }
+    }
+    if quorum?.majority.leaseEnd != oldLeaseEnd { outbox.request(.wanted) }
   }
 
-  mutating func note(_ progress: FollowerProgress, _ outbox: inout Outbox, at now: Instant) {
-    if progress.areUnfinished != followers.progress.areUnfinished { outbox.request(.hellos) }
-    followers.progress = progress
-    election.conditions.areUnitsRunning = progress.mustStop
-    if isActive { update(&outbox, at: now) }
+  private mutating func vote(isKernelSettled: Bool, _ outbox: inout Outbox, at now: Instant) {
+    if !isActive {
+      let haveHooksStopped = hooks.progress.haveStopped ?? (configuration.followTimeout == nil)
+      let priority = election.phase.awaitsQuorum ? election.router.priority : nil
+      quorum?.stand(with: priority, isVacant: isKernelSettled && haveHooksStopped)
+    }
+    for (ballot, voter) in quorum?.questions(at: now) ?? [] { outbox.cast(ballot, to: voter) }
   }
+}
+
+// MARK: - 2. Assessing health
+
+extension Router {
+  private mutating func assessHealth(before input: Election.Event, at now: Instant) -> ElectionConditions {
+    let isResuming = if case .resume = input { true } else { false }
+    let situation = Participation.Situation(
+      blocker: hostBlocker(at: now), isHolder: isActive || isResuming,
+      isEligible: quorum?.isElectable != false && members.allNameThisNode(at: now),
+      mayFailBack: !hooks.haveUnitsFailed && memberThatMissesThisNode(at: now) == nil,
+      hasHeardNobody: surroundings.hasHeardNobody)
+    participation.assess(configuration, conditions, situation, at: now)
+
+    var result = ElectionConditions()
+    result.fitness = participation.fitness
+    result.isStopping = !conditions.isStarted
+    let canServe = blocker?.leavesTime != false || blocker?.isLastResort == true
+    result.blocker = result.isStopping && canServe ? .stopped : blocker
+    result.maxAdvertisedPriority = participation.probation.limit(for: participation.priority, in: configuration)
+    result.isPinned = participation.isPinned
+    result.isFlapping = participation.damping.failures > 1
+    result.units = hooks.progress.units
+    result.members = members.states
+    result.maxAbsence = configuration.maxAbsence
+    if let quorum {
+      result.hasQuorum = quorum.end != nil && !quorum.end.isDue(at: now)
+      result.electable = isActive ? quorum.electable(among: members, at: now) : []
+    } else if !surroundings.plainPeers.isEmpty {
+      let plainPeers = configuration.families[0].peers.filter { surroundings.plainPeers.contains($0.node) }
+      result.bestPlainPeer = plainPeers.compactMap(\.healthyPriority).max()?.rawValue ?? 0
+    }
+    return result
+  }
+
+  /// What the file or the host has against this node. Those that only make it the last resort come last.
+  private func hostBlocker(at now: Instant) -> Blocker? {
+    if isRemoved { return .removed }
+    if isWitness { return .witness }
+    if let blocker = site.blocker ?? surroundings.obstacle ?? troubles.blocker { return blocker }
+    if let failure = surroundings.networkFailure { return .networkFailed(failure) }
+    return isBehindFirewall(at: now) ? .firewall : hooks.blocker
+  }
+
+  /// Hellos in Ethernet frames pass an IP firewall, and would keep the addresses on a host that no client reaches.
+  ///
+  /// A firewall that refuses all of vipd's packets may still pass the service. So it counts only beside a healthy member
+  /// without such a firewall. If all hosts have the same strict rules, nothing moves.
+  private func isBehindFirewall(at now: Instant) -> Bool {
+    guard isVRRPRefused, conditions.isUDPRefused else { return false }
+    return members.states.contains { $0.isAlive(at: now) && $0.report.fitness.isHealthy && !$0.report.isUDPRefused }
+  }
+}
+
+// MARK: - 3. The election's actions
+
+extension Router {
+  private mutating func perform(_ actions: [Election.Action], _ outbox: inout Outbox, at now: Instant) {
+    for action in actions {
+      switch action {
+      case .advertise(let priority):
+        advertise(priority, &outbox, at: now)
+        if configuration.isLeased { outbox.request(.renewal) }
+      case .farewell(let priority, let winner): advertise(.contending(priority), only: winner, &outbox, at: now)
+      case .announce:
+        announcements = AnnouncementSchedule(announcedAt: now)
+        announce(&outbox)
+      case .announceAgain:
+        reportContest(&outbox, at: now)
+        if announcements?.conflict(at: now) == true { announce(&outbox) }
+      case .aborted(let successor, let obstacle):
+        statistics.lastAbort = (successor, obstacle, now)
+        let cause = sentence(for: obstacle, of: successor)
+        outbox.logOccasionally("\(configuration.name): the handover was aborted: \(cause)", at: now)
+      case .transition(let transition): record(transition, &outbox, at: now)
+      }
+    }
+  }
+
+  private mutating func record(_ transition: Transition, _ outbox: inout Outbox, at now: Instant) {
+    statistics.since = now
+    statistics.lastTransition = transition
+    statistics.transitions += 1
+    hooks.cancelRepetitions()
+    if isActive {
+      beginHolding(because: transition.reason, &outbox, at: now)
+    } else if transition.from == .active {
+      endHolding(because: transition.reason, &outbox, at: now)
+    }
+    outbox.add(.transition(transition, of: configuration))
+    var recorder = moves
+    if let move = recorder.move(for: transition, of: self, at: now) { outbox.add(.moved(move)) }
+    moves = recorder
+  }
+
+  private mutating func beginHolding(because reason: Transition.Reason, _ outbox: inout Outbox, at now: Instant) {
+    statistics.takeover = reason
+    statistics.lastYield = nil
+    lingerEnd = nil
+    kernel = reason == .resumption ? .installed : .installing
+    outbox.request(.wanted)
+    if reason == .resumption { outbox.log(.notice, "\(configuration.name): continues as the holder") }
+    if members.states.contains(where: { $0.report.isUnfinished && now - $0.time < Timing.longestFarewell }) {
+      hooks.scheduleRepetitions(configuration, at: now)
+    }
+  }
+
+  private mutating func endHolding(because reason: Transition.Reason, _ outbox: inout Outbox, at now: Instant) {
+    announcements = nil
+    kernel = .idle
+    outbox.request(.wanted)
+    if election.holder != nil {
+      statistics.lastYield = now
+      if configuration.keepsConnections { lingerEnd = now + Timing.connectionOverlap }
+    } else if reason == .blocker(.stopped), mayLeaveAddressesToLease(at: now) {
+      kernel = .leftToLease(end: now + Timing.minLease + Timing.renewalSlack)
+    }
+  }
+
+  /// Only if no router is about to take over, and each plain peer has had its time.
+  private func mayLeaveAddressesToLease(at now: Instant) -> Bool {
+    guard configuration.isLeased, quorum == nil, !hasStandby(at: now) else { return false }
+    return configuration.version.longestSkewTime(at: configuration.interval) < Timing.maxReleaseTime
+  }
+
+  private mutating func advertise(
+    _ priority: AdvertisedPriority, only peer: IPAddress? = nil, _ outbox: inout Outbox, at now: Instant
+  ) {
+    let clock = conditions.bootTime + now.sinceBoot
+    for family in configuration.families where peer == nil || peer?.family == family.family {
+      guard let interface = site.placement?.speaking[family.family]?.index else { continue }
+      let transmission = advertiser.transmission(
+        of: priority, in: family, configuration, only: peer, on: interface, clock: clock)
+      if let transmission { outbox.add(.send(transmission)) }
+    }
+  }
+}
+
+// MARK: - 4. Deriving the outputs
+
+extension Router {
+  /// What the members must learn at once.
+  private struct News: Equatable {
+    var fitness: Fitness
+    var isHolder: Bool
+    var isPinned: Bool
+    var areHooksUnfinished: Bool
+    var kernel: KernelState
+    var successor: Successor?
+    var step: Handover.Step?
+    var succession: Succession
+  }
+
+  private mutating func deriveOutputs(_ outbox: inout Outbox, at now: Instant) {
+    if let reason = statistics.lastTransition?.reason {
+      hooks.follow(election.phase, because: reason, hasAddresses: kernel == .installed, of: configuration, &outbox)
+    }
+    if moves.awaitsHolder {
+      var recorder = moves
+      if let entry = recorder.noteHolder(of: self) { outbox.add(.moved(entry)) }
+      moves = recorder
+    }
+    checkKernelIfAsked(&outbox, at: now)
+    tellMembers(&outbox, at: now)
+    if probe?.concerns(silenceSince: election.silence?.since) == false { probe = nil }
+    deadline = Timer.allCases.reduce(nil) { earliest($0, deadline(of: $1, at: now)) }
+  }
+
+  /// Step 1 of a handover, on the successor. A thread for addresses that hangs is found before the holder stops its units.
+  private mutating func checkKernelIfAsked(_ outbox: inout Outbox, at now: Instant) {
+    let isAsked = role == .backup && members.states.contains { $0.report.request == .prepare && $0.isAlive(at: now) }
+    switch kernel {
+    case .idle where isAsked:
+      kernel = .checking
+      outbox.request(.wanted)
+    case .checking where !isAsked, .ready where !isAsked: kernel = .idle
+    default: break
+    }
+  }
+
+  private mutating func tellMembers(_ outbox: inout Outbox, at now: Instant) {
+    let handover = election.phase.handover
+    let news = News(
+      fitness: election.advertisedFitness, isHolder: election.phase.tenure != nil, isPinned: participation.isPinned,
+      areHooksUnfinished: hooks.progress.areUnfinished, kernel: kernel, successor: handover?.successor,
+      step: handover?.step, succession: publishedSuccession(at: now))
+    let old = exchange(&lastNews, with: news)
+    guard news != old else { return }
+
+    outbox.request(.hellos)
+    // Only a hello shows a new holder if VRRP is blocked.
+    if news.isHolder != (old?.isHolder ?? false) { outbox.request(.repeatedHellos) }
+    if news.isPinned != old?.isPinned { outbox.request(.settings) }
+    // Each step of a handover waits for a hello.
+    if case .member(let successor) = news.successor, news.step != old?.step || news.successor != old?.successor {
+      moves.noteStandby(name(of: successor))
+      outbox.request([.urgentHellos, .questions])
+    }
+    if kernel != old?.kernel, [.ready, .installed].contains(kernel) { outbox.request(.urgentHellos) }
+  }
+
+  /// What an event means for a node that was the holder before it, now that the election has seen it.
+  private mutating func reactAsHolder(to event: RouterEvent, _ outbox: inout Outbox, at now: Instant) {
+    guard isActive else {
+      if case .hello(_, let origin) = event, case .unheard = statistics.lastTransition?.reason {
+        announce(for: origin.member, &outbox)
+      }
+      return
+    }
+    switch event {
+    case .advertisement(let accepted): detectSplitBrain(in: accepted.received, &outbox, at: now)
+    case .hello(_, let origin):
+      if let member = members[origin.member.node] { detectSplitBrain(with: member, &outbox, at: now) }
+    case .addressConflict:
+      reportContest(&outbox, at: now)
+      if announcements?.defend(at: now) == true { announce(&outbox) }
+    case .setup(let setup, _) where setup.siteChange == .hardwareAddress: announce(&outbox)
+    case .setup(let setup, _) where setup.siteChange == .ownAddressReturned:
+      outbox.log(.notice, "\(configuration.name): this host's own address was removed and added again")
+      restoreService(&outbox)
+    case .kernel(let outcome?, _):
+      if case .expired = outcome.repair {
+        // A pause must not run the programs again.
+        reportContest(&outbox, at: now)
+        announce(&outbox)
+      } else if outcome.repair != nil {
+        restoreService(&outbox)
+      }
+    default: break
+    }
+  }
+
+  // MARK: Announcements
 
   /// What depends on the addresses may have gone with them.
-  private mutating func repair(_ outbox: inout Outbox) {
+  private mutating func restoreService(_ outbox: inout Outbox) {
     announce(&outbox)
-    if followers.role == .active { outbox.add(.repeatPrograms(vrid, reason: "an address was installed again")) }
+    if hooks.role == .active { outbox.add(.repeatPrograms(vrid, reason: "an address was installed again")) }
   }
 
-  /// Another node may have served the addresses. Connections that began there come here after the next announcement, perhaps before its list.
-  private mutating func awaitLists(_ outbox: inout Outbox, at now: Instant) {
-    let isDue = resetsResume.map { now - $0 >= Timing.leastListExchangeDistance } ?? true
-    guard configuration.keepsConnections, isDue, hasHeldForAnInterval(at: now) else { return }
-    holdBackResets(until: now + Timing.listExchange, &outbox)
-  }
-
-  /// This lasts also if the node yields before the end: its announcements may reach clients late.
-  private mutating func holdBackResets(until end: Instant, _ outbox: inout Outbox) {
-    resetsResume = end
-    let addresses = configuration.addresses.map(\.address.address)
-    outbox.add(.connections(.holdBackResets(addresses, until: end)))
+  private func reportContest(_ outbox: inout Outbox, at now: Instant) {
+    if isActive, hasHeldForAnInterval(at: now) { outbox.add(.contested(vrid)) }
   }
 
   private mutating func announce(_ outbox: inout Outbox) {
@@ -732,109 +597,125 @@ extension Router {
     outbox.announce(all, of: vrid)
   }
 
-  /// A predecessor may still serve its connections, even a silent one. This host's kernel must not refuse their packets.
-  private func inheritConnections(from predecessor: IPAddress, _ outbox: inout Outbox) {
-    guard configuration.keepsConnections else { return }
-    let node = node(at: predecessor)
-    for place in site.places {
-      let family = place.address.family
-      let isOnOwnNetwork = place.interfaceIndex == site.placement?.speaking[family]?.index
-      let peer = isOnOwnNetwork ? configuration.family(family)?.peers.first { $0.node == node } : nil
-      outbox.add(.connections(.willInherit(place.address.address, from: node, at: peer?.address)))
+  // MARK: Split brains
+
+  private mutating func detectSplitBrain(in received: ReceivedAdvertisement, _ outbox: inout Outbox, at now: Instant) {
+    guard case .contending(let priority) = received.advertisement.priority,
+      members.isPeer(received.source, received.advertisement, in: configuration)
+    else { return }
+    if let node = node(at: received.source), let member = members[node], isHandingOver(with: member) { return }
+    hooks.countCompetitor(configuration, at: now)
+    reportSplitBrain(with: received.source, priority, &outbox, at: now)
+  }
+
+  private mutating func detectSplitBrain(with member: MemberState, _ outbox: inout Outbox, at now: Instant) {
+    let isRival = member.isActive && !isHandingOver(with: member)
+    // It may not have received this node's advertisements.
+    if isRival { outbox.request(.response) }
+    // The predecessor says that it has yielded too, but only for a moment.
+    let wasRival = member.report.hasYielded && now - statistics.since > PeerTiming.peerTimeout
+    guard wasRival || isRival, hasHeldForAnInterval(at: now) else { return }
+    hooks.scheduleRepetitions(configuration, at: now)
+    if let priority = Priority(rawValue: member.report.fitness.priority) {
+      reportSplitBrain(with: member.address, priority, &outbox, at: now)
+    }
+  }
+
+  /// In step 3, both nodes are Active on purpose.
+  private func isHandingOver(with member: MemberState) -> Bool {
+    member.report.request == .takeOver || election.phase.handover?.isTransferring == true
+  }
+
+  private mutating func reportSplitBrain(
+    with other: IPAddress, _ priority: Priority, _ outbox: inout Outbox, at now: Instant
+  ) {
+    guard hasHeldForAnInterval(at: now) else { return }
+    let peer = configuration.peer(at: other)?.node
+    let isNew = splitBrain.record(other, peer, priority, at: now, memory: configuration.memory)
+    guard isNew, let text = MessageFormatter(configuration: configuration, now: now).text(for: splitBrain) else {
+      return
+    }
+    if outbox.suppressed(text, from: node(at: other), at: now) != nil { outbox.log(.warning, text) }
+    outbox.publish(.peer, text, about: configuration.name)
+  }
+
+  /// Before that, another holder's packet may be the predecessor's last one.
+  private func hasHeldForAnInterval(at now: Instant) -> Bool {
+    now - statistics.since > max(configuration.interval.duration, Timing.answerTime)
+  }
+
+  private mutating func endSplitBrain(_ outbox: inout Outbox, at now: Instant) {
+    guard let over = splitBrain.finish(at: now) else { return }
+    let text = MessageFormatter(configuration: configuration, now: now).text(forEndOf: over, isActive: isActive)
+    outbox.log(.notice, text)
+    outbox.publish(.peer, text, about: configuration.name)
+  }
+
+  // MARK: Files that differ
+
+  private mutating func reportMismatches(of received: ReceivedAdvertisement, _ outbox: inout Outbox, at now: Instant) {
+    let found = mismatches(of: received.source, received.advertisement)
+    guard let new = advertiser.note(found, of: received.source) else { return }
+    let messages = MessageFormatter(configuration: configuration, now: now)
+    let texts =
+      found.isEmpty
+      ? ["\(messages.name(of: received.source)) and this node match again"]
+      : new.map { messages.text(for: $0, by: received.source) }
+    for text in texts {
+      outbox.report(
+        found.isEmpty ? .notice : .warning, "\(configuration.name): \(text)", .peer, from: node(at: received.source),
+        about: configuration.name, at: now)
     }
   }
 }
 
-// MARK: - The cluster file
+// MARK: - Timers
 
 extension Router {
-  /// Call ``place(_:_:at:)`` and ``settle(in:_:at:)`` afterwards.
-  mutating func reconfigure(to new: VirtualRouterConfiguration, _ outbox: inout Outbox, at now: Instant) {
-    advertiser.forgetComparisons(new)
-    isRemoved = false
-    guard new.canReconfigureInPlace(from: configuration) else { return restart(with: new, &outbox, at: now) }
-    let old = configuration
-    configuration = new
-    members.review(new, at: now)
-    guard old.parameters != new.parameters || old.addresses != new.addresses else { return }
-    perform(election.refresh(new.parameters, at: now), &outbox, at: now)
-    // The first repetition announces them, when they have their places.
-    if isActive, !new.addresses.allSatisfy(old.addresses.contains) { announcements = AnnouncementSchedule(dueAt: now) }
+  /// All reasons for which a virtual router wakes up.
+  private enum Timer: CaseIterable {
+    case election, probe, health, quorum
+    case ownAddressGap, addressBackoff, unitFailure
+    case announcement, hookRepetition, splitBrain, linger
   }
 
-  mutating func remove() { isRemoved = true }
-
-  /// With another own address, for example. It stops with the old configuration, which its last advertisement needs.
-  private mutating func restart(with new: VirtualRouterConfiguration, _ outbox: inout Outbox, at now: Instant) {
-    election.conditions.fitness = .absent
-    election.conditions.blocker = .reconfigured
-    for action in election.update(members.states, permission: .wait, at: now) {
-      if case .advertise(let priority) = action { advertise(priority, &outbox, at: now) }
-      if case .transition(let transition) = action { record(transition, &outbox, at: now) }
+  /// Each part owns its time, so no timer can be out of date.
+  private func deadline(of timer: Timer, at now: Instant) -> Instant? {
+    switch timer {
+    case .election: election.deadline(permission(at: now))
+    case .probe: probeDeadline(at: now)
+    case .health: participation.deadline
+    case .quorum: quorum?.deadline
+    case .ownAddressGap: site.deadline
+    case .addressBackoff: troubles.deadline
+    case .unitFailure: hooks.lastResortEnd
+    case .announcement: announcements?.next
+    case .hookRepetition: hooks.nextRepetition
+    case .splitBrain: splitBrain.present?.end
+    case .linger: lingerEnd
     }
-    (configuration, election, site, probe) = (
-      new, Election(VirtualRouter(new.parameters, priority: new.priority)), Site(), nil
-    )
-    troubles.forgetRefusals()
   }
-}
 
-// MARK: - The majority
-
-extension Router {
-  /// Call this at the start, and with a new file.
-  mutating func updateQuorum(saved: VoterLists?, hasAddresses: Bool = false, at now: Instant) {
-    guard let rule = configuration.majority, let own = configuration.families.first?.localAddress else {
-      return quorum = nil
+  private mutating func expire(_ timer: Timer, _ outbox: inout Outbox, at now: Instant) {
+    switch timer {
+    // The assessment and the election, which follow, read the time themselves.
+    case .election, .probe, .health, .quorum: break
+    case .ownAddressGap: site.stopWaiting()
+    case .addressBackoff: troubles.endBackoff()
+    case .unitFailure: hooks.endLastResort()
+    case .announcement: if announcements?.isDue(at: now) == true { announce(&outbox) }
+    case .hookRepetition:
+      hooks.removeDueRepetitions(at: now)
+      let reason = "another node was Active too: running again, so that this node's changes apply last"
+      if hooks.role == .active { outbox.add(.repeatPrograms(vrid, reason: reason)) }
+    case .splitBrain: endSplitBrain(&outbox, at: now)
+    case .linger: lingerEnd = nil
     }
-    guard quorum?.majority.own == own else {
-      return quorum = Quorum(rule, own: own, saved: saved, hasAddresses: hasAddresses, seed: conditions.seed, at: now)
-    }
-    quorum?.apply(isRemoved ? nil : rule, at: now)
-    if isRemoved { lingerEnd = now + Quorum.lastQuestion }
   }
 
-  /// - Returns: The answer.
-  mutating func receive(_ ballot: Ballot, from member: Member, _ outbox: inout Outbox, at now: Instant) -> Ballot? {
-    let leaseEnd = quorum?.majority.leaseEnd
-    let answer = quorum?.receive(ballot, from: member, at: now)
-    if answer != nil, isRemoved, conditions.isStarted { lingerEnd = now + Quorum.lastQuestion }
-    if quorum?.majority.leaseEnd != leaseEnd { outbox.request(.wanted) }
-    // A Backup's timer waits for the advertisements that have arrived.
-    if isActive || election.candidacy != nil { update(&outbox, at: now) } else { updateDeadline(at: now) }
-    return answer
+  private func probeDeadline(at now: Instant) -> Instant? {
+    guard let silence = election.silence else { return nil }
+    guard let probe else { return HolderProbe.earliestQuestion(after: silence.since, silence.interval) }
+    return probe.deadline(skewTime: election.router.skewTime(silence.interval), at: now)
   }
-
-  /// Call this at the end of each event.
-  ///
-  /// - Parameter isKernelSettled: whether the kernel has confirmed that it has no address but the wanted ones.
-  mutating func ballots(isKernelSettled: Bool, _ outbox: inout Outbox, at now: Instant) -> [(
-    ballot: Ballot, voter: IPAddress
-  )] {
-    if !isActive {
-      let isVacant = isKernelSettled && followers.progress.haveStopped ?? (configuration.followTimeout == nil)
-      quorum?.stand(with: election.candidacy == nil ? nil : election.router.priority, isVacant: isVacant)
-    }
-    let wasElectable = quorum?.isElectable
-    let questions = quorum?.questions(at: now) ?? []
-    if quorum?.isElectable != wasElectable {
-      assess(&outbox, at: now)
-      tellMembers(&outbox)
-    }
-    updateDeadline(at: now)
-    return questions
-  }
-
-  mutating func forget(voter node: String, at now: Instant) { quorum?.forget(node, at: now) }
-
-  private mutating func readQuorum(at now: Instant) {
-    guard let quorum else { return election.conditions.hasQuorum = true }
-    election.conditions.hasQuorum = quorum.end.map { now < $0 } ?? false
-    election.conditions.electable = isActive ? quorum.electable(among: members, at: now) : []
-  }
-}
-
-extension Hello.Router {
-  /// Whether `vipctl move` has chosen the sender: its priority is higher than in its file.
-  fileprivate var isChosen: Bool { fitness.priority == Priority.chosen.rawValue && healthyPriority < .chosen }
 }

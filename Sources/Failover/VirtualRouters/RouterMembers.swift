@@ -46,7 +46,6 @@ package struct RouterMembers: Sendable {
       state.since = known.since
       if known.isActive == state.isActive { state.roleSince = known.roleSince }
     }
-    state.report.provisionalRest = min(said.provisionalRest, configuration.longestPause)
     (state.hearing, state.isConfigured) = (origin.hearing, peer != nil)
     state.hasSameFile = peer?.healthyPriority.map { $0 == said.healthyPriority } ?? true
     if let index = states.firstIndex(where: { $0.node == member.node }) {

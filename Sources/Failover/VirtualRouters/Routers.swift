@@ -108,27 +108,31 @@ package struct Routers: Sendable, RandomAccessCollection {
 
   // MARK: The file
 
-  /// Takes over a new file. Virtual routers that did not change are not interrupted.
-  mutating func reconfigure(
-    to configurations: [VirtualRouterConfiguration], _ conditions: NodeConditions, _ outbox: inout Outbox,
-    at now: Instant
-  ) {
+  /// The virtual routers for a new file, each with what the file says about it. Those that the file no longer has stay
+  /// until they have handed over.
+  func matching(_ file: [VirtualRouterConfiguration], _ conditions: NodeConditions, at now: Instant)
+    -> [(router: Router, setup: RouterSetup)]
+  {
     let before = all.map(\.configuration)
-    var next: [Router] = []
-    for configuration in configurations {
-      guard let index = configuration.predecessor(in: before, file: configurations) else {
-        next.append(Router(configuration, conditions, since: now))
+    var pairs: [(router: Router, setup: RouterSetup)] = []
+    var continued: Set<Int> = []
+    for configuration in file {
+      var setup = RouterSetup(configuration: configuration, isFromFile: true)
+      guard let index = configuration.predecessor(in: before, file: file) else {
+        pairs.append((Router(configuration, conditions, since: now), setup))
         continue
       }
-      all[index].reconfigure(to: configuration, &outbox, at: now)
-      next.append(all[index])
+      if configuration.canReconfigureInPlace(from: before[index]) { setup.site = all[index].site }
+      pairs.append((all[index], setup))
+      continued.insert(index)
     }
-    let kept = Set(configurations.map(\.vrid))
-    for var router in all where (!router.isIdle || router.quorum != nil) && !kept.contains(router.vrid) {
-      router.remove()
-      next.append(router)
+    let usedVRIDs = Set(file.map(\.vrid))
+    for (index, router) in all.enumerated() where !continued.contains(index) && !usedVRIDs.contains(router.vrid) {
+      guard !router.isIdle || router.quorum != nil else { continue }
+      let setup = RouterSetup(configuration: router.configuration, isRemoved: true, site: router.site, isFromFile: true)
+      pairs.append((router, setup))
     }
-    self = Routers(next)
+    return pairs
   }
 
   /// Deletes those that were removed from the file and have released their addresses.

@@ -136,15 +136,8 @@ extension ConnectionHost {
     paused = families
   }
 
-  /// Lets the kernel check the rules of ``pauseResets(_:)``. That also loads the kernel's modules, which would delay a takeover.
-  public func tryPausingResets(in family: IPFamily) throws(HostNetworkFailure) {
-    try run(pause(family).definition(isOwned: ownsTables), isDryRun: true)
-    // That of a vipd that was killed.
-    if !ownsTables, !paused.contains(family) { try? run(pause(family).removal) }
-  }
-
   private func pause(_ family: IPFamily) -> ResetPauseScript {
-    ResetPauseScript(family: family, name: "vipd-provisional-\(ownsTables ? identifier : cluster)")
+    ResetPauseScript(family: family, name: "vipd-pause-\(ownsTables ? identifier : cluster)")
   }
 }
 
@@ -189,6 +182,7 @@ extension ConnectionHost {
     for family in IPFamily.allCases where !tracked.contains(where: { $0.family == family }) {
       for table in [script(family), unownedResets(family)] { try? run(table.removal) }
     }
+    for family in IPFamily.allCases where !ownsTables { try? run(pause(family).removal) }
   }
 
   /// The addresses that an earlier vipd has kept, and whose lease has not ended.

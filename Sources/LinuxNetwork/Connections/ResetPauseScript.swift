@@ -1,6 +1,7 @@
-// The rules with which a provisional holder refuses no connection that it does not know, in nft's language.
+// The rules with which a holder refuses no connection that it does not know, in nft's language. With `connections: keep`,
+// it needs them after a pause, until the list of the node that has served meanwhile arrives.
 //
-// The table exists only for those seconds. It needs no connection tracking, and each address has a timeout.
+// The table exists only for that moment. It needs no connection tracking, and each address has a timeout.
 
 import NetworkTypes
 

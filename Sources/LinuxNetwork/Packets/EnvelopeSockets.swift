@@ -71,16 +71,20 @@ public final class EnvelopeSockets: @unchecked Sendable {
   }
 
   /// Errors are ignored: states are repeated, and a gap in a list is noticed.
-  public func send(_ envelope: OutgoingEnvelope) {
+  ///
+  /// - Returns: False if this host's firewall has refused it.
+  @discardableResult
+  public func send(_ envelope: OutgoingEnvelope) -> Bool {
     switch envelope.path {
     case .udp(let source, let destination):
-      datagrams.first { $0.family == source.family }?.send(
-        envelope.bytes, from: source, to: destination, on: envelope.interfaceIndex)
+      guard let socket = datagrams.first(where: { $0.family == source.family }) else { return true }
+      return socket.send(envelope.bytes, from: source, to: destination, on: envelope.interfaceIndex)
     case .ethernet(let source, let destination):
       let frame = destination.bytes + source.bytes + bigEndianBytes(of: EnvelopeCarrier.etherType) + envelope.bytes
       _ = withPacketAddress(EnvelopeCarrier.etherType, envelope.interfaceIndex) { address, length in
         sendto(frames.number, frame, frame.count, 0, address, length)
       }
+      return true
     }
   }
 
@@ -164,12 +168,12 @@ private final class UDPSocket: SocketDescriptor {
   }
 
   /// Without the port, the kernel would bind the socket to another one for good.
-  func send(_ payload: [UInt8], from source: IPAddress, to destination: IPAddress, on interfaceIndex: Int) {
-    guard isOpen.load(ordering: .acquiring) else { return }
+  func send(_ payload: [UInt8], from source: IPAddress, to destination: IPAddress, on interfaceIndex: Int) -> Bool {
+    guard isOpen.load(ordering: .acquiring) else { return true }
     var info = clinux_packet_info(from: source, to: destination)
     info.interface_index = UInt32(clamping: interfaceIndex)
     info.port = EnvelopeCarrier.udpPort
-    _ = clinux_send_packet(number, payload, payload.count, &info)
+    return clinux_send_packet(number, payload, payload.count, &info) >= 0 || errno != EPERM
   }
 }
 

@@ -60,6 +60,7 @@ extension Hello.Router {
   /// With these limits, a router fits into an envelope beside the most networks.
   private static let maxAddresses = 128
   private static let maxCauseBytes = 120
+  private static let maxStandbys = 12
 
   fileprivate init?(_ wire: WireRouter) {
     guard let vrid = UInt8(exactly: wire.vrid).flatMap(VRID.init(rawValue:)),
@@ -68,11 +69,11 @@ extension Hello.Router {
       let interval = AdvertisementInterval(centiseconds: Int(wire.intervalCentiseconds))
     else { return nil }
     let fitness = Fitness(
-      priority: priority, loss: UInt8(clamping: wire.penalty),
+      priority: priority, penalty: UInt8(clamping: wire.penalty),
       failback: Fitness.Failback(wire: wire.failback) ?? .never, isEligible: wire.isEligible)
     self.init(vrid: vrid, fitness: fitness, healthyPriority: healthyPriority, interval: interval)
     isHolder = wire.isHolder
-    handover = Hello.Handover(wire: wire.handover) ?? .none
+    request = Hello.Request(wire: wire.request) ?? .none
     silence = .milliseconds(wire.silenceMilliseconds)
     addresses = wire.addresses.prefix(Self.maxAddresses).map(AddressDigest.init(rawValue:))
     cause = Self.shortened(printable(wire.cause)).nonEmpty
@@ -82,8 +83,14 @@ extension Hello.Router {
     isMulticast = wire.isMulticast
     isOffer = wire.isPinRequest
     isUnfinished = wire.hooksAreUnfinished
-    isProvisional = wire.isProvisional
-    provisionalRest = .milliseconds(wire.provisionalMilliseconds)
+    self.fitness.isHealthy = !wire.isUnhealthy
+    isReady = wire.isReady
+    isInstalling = wire.isInstalling
+    isUDPRefused = wire.isUdpRefused
+    if wire.hasSuccessor { succession.next = AddressDigest(rawValue: wire.successor) }
+    for (standby, obstacle) in zip(wire.standbys, wire.obstacles).prefix(Self.maxStandbys) {
+      succession.obstacles[AddressDigest(rawValue: standby)] = Obstacle(wire: obstacle) ?? .priority
+    }
   }
 
   var wire: WireRouter {
@@ -91,12 +98,12 @@ extension Hello.Router {
     wire.vrid = UInt32(vrid.rawValue)
     wire.priority = UInt32(fitness.priority)
     wire.healthyPriority = UInt32(healthyPriority.rawValue)
-    wire.penalty = UInt32(fitness.loss)
+    wire.penalty = UInt32(fitness.penalty)
     wire.failback = WireRouter.Failback(rawValue: Int(fitness.failback.rawValue)) ?? .never
     wire.isEligible = fitness.isEligible
     wire.intervalCentiseconds = UInt32(interval.centiseconds)
     wire.isHolder = isHolder
-    wire.handover = WireRouter.Handover(rawValue: Int(handover.rawValue)) ?? .none
+    wire.request = WireRouter.Request(rawValue: Int(request.rawValue)) ?? .none
     wire.silenceMilliseconds = silence.wireMilliseconds
     wire.addresses = addresses.prefix(Self.maxAddresses).map(\.rawValue)
     wire.cause = Self.shortened(cause ?? "")
@@ -106,8 +113,17 @@ extension Hello.Router {
     wire.isMulticast = isMulticast
     wire.isPinRequest = isOffer
     wire.hooksAreUnfinished = isUnfinished
-    wire.isProvisional = isProvisional
-    wire.provisionalMilliseconds = provisionalRest.wireMilliseconds
+    wire.isUnhealthy = !fitness.isHealthy
+    wire.isReady = isReady
+    wire.isInstalling = isInstalling
+    wire.isUdpRefused = isUDPRefused
+    if let next = succession.next { wire.successor = next.rawValue }
+    // A lower priority is the obstacle that says least, so those standbys are left out first.
+    let obstacles = succession.obstacles.map { ($0.value.rawValue, $0.key.rawValue) }.sorted(by: >)
+    for (obstacle, standby) in obstacles.prefix(Self.maxStandbys) {
+      wire.standbys.append(standby)
+      wire.obstacles.append(WireRouter.Obstacle(rawValue: Int(obstacle)) ?? .priority)
+    }
     return wire
   }
 

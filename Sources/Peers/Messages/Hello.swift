@@ -58,14 +58,18 @@ public struct Hello: Sendable, Hashable {
     public var interval: AdvertisementInterval
     /// With priority 0, it is the holder only until another node takes over.
     public var isHolder = false
-    public var handover = Handover.none
-    /// Whether it holds the addresses, or has yielded them, without having started its units and programs.
-    public var isProvisional = false
-    /// Until a provisional takeover is final.
-    public var provisionalRest = Duration.zero
+    public var request = Request.none
+    /// The response to ``Request/prepare``: it could install the addresses now.
+    public var isReady = false
+    /// Whether it has taken over, and its kernel has not confirmed the addresses yet.
+    public var isInstalling = false
+    /// Whether its own firewall refuses its UDP datagrams.
+    public var isUDPRefused = false
+    /// Empty unless it is the holder.
+    public var succession = Succession()
     /// For the history: why a holder leaves.
     public var cause: String?
-    /// Time since a holder last advertised.
+    /// Time since a holder last advertised, or since a standby that knows no holder has waited for one.
     public var silence = Duration.zero
     /// Whether it has just removed the addresses, so that the holder should announce them again.
     public var hasYielded = false
@@ -100,15 +104,26 @@ public struct Hello: Sendable, Hashable {
   }
 
   /// What a holder asks of the receiver.
-  public enum Handover: UInt8, Sendable, Hashable {
+  public enum Request: UInt8, Sendable, Hashable {
     case none = 0
-    /// The receiver is its successor, and should take over now.
-    case toReceiver = 1
-    /// A router without vipd may be the best one, so VRRP's own preemption decides.
-    case byVRRP = 2
-    /// For the status: its file gives the receiver another priority, so a failback waits.
-    case afterReload = 3
+    /// Step 1 of a handover: the receiver should say when it is ready.
+    case prepare = 4
+    /// Step 3: the receiver should take over now.
+    case takeOver = 1
   }
+}
+
+/// A holder's answer to "who is next, and why not this node?". Nodes are named by their primary addresses.
+public struct Succession: Sendable, Hashable {
+  /// The node to which the holder would hand over if it left now.
+  public var next: AddressDigest?
+  /// Why each standby does not take over now. Only 12 are sent.
+  public var obstacles: [AddressDigest: Obstacle] = [:]
+
+  public init() {}
+
+  /// Nil if nothing keeps this node from taking over, or if the holder does not know it.
+  public subscript(node: IPAddress) -> Obstacle? { obstacles[AddressDigest(node)] }
 }
 
 /// Four bytes that stand for an address in hellos.

@@ -271,12 +271,12 @@ package nonisolated struct WireRouter: @unchecked Sendable {
     set {_uniqueStorage()._isHolder = newValue}
   }
 
-  package var handover: WireRouter.Handover {
-    get {_storage._handover}
-    set {_uniqueStorage()._handover = newValue}
+  package var request: WireRouter.Request {
+    get {_storage._request}
+    set {_uniqueStorage()._request = newValue}
   }
 
-  /// Since a holder has last advertised.
+  /// Since a holder has last advertised, or since a standby that knows no holder has waited for one.
   package var silenceMilliseconds: UInt32 {
     get {_storage._silenceMilliseconds}
     set {_uniqueStorage()._silenceMilliseconds = newValue}
@@ -331,15 +331,49 @@ package nonisolated struct WireRouter: @unchecked Sendable {
     set {_uniqueStorage()._hooksAreUnfinished = newValue}
   }
 
-  /// Whether the sender has taken over provisionally, and the time until that is final.
-  package var isProvisional: Bool {
-    get {_storage._isProvisional}
-    set {_uniqueStorage()._isProvisional = newValue}
+  /// Whether the sender knows of something that keeps it from serving.
+  package var isUnhealthy: Bool {
+    get {_storage._isUnhealthy}
+    set {_uniqueStorage()._isUnhealthy = newValue}
   }
 
-  package var provisionalMilliseconds: UInt32 {
-    get {_storage._provisionalMilliseconds}
-    set {_uniqueStorage()._provisionalMilliseconds = newValue}
+  /// The response to REQUEST_PREPARE: the sender could install the addresses now.
+  package var isReady: Bool {
+    get {_storage._isReady}
+    set {_uniqueStorage()._isReady = newValue}
+  }
+
+  /// Whether the sender has taken over, and its kernel has not confirmed the addresses yet.
+  package var isInstalling: Bool {
+    get {_storage._isInstalling}
+    set {_uniqueStorage()._isInstalling = newValue}
+  }
+
+  /// Whether the sender's own firewall refuses its UDP datagrams.
+  package var isUdpRefused: Bool {
+    get {_storage._isUdpRefused}
+    set {_uniqueStorage()._isUdpRefused = newValue}
+  }
+
+  /// From a holder: the digest of the primary address of the node that is next.
+  package var successor: UInt32 {
+    get {_storage._successor ?? 0}
+    set {_uniqueStorage()._successor = newValue}
+  }
+  /// Returns true if `successor` has been explicitly set.
+  package var hasSuccessor: Bool {_storage._successor != nil}
+  /// Clears the value of `successor`. Subsequent reads from it will return its default value.
+  package mutating func clearSuccessor() {_uniqueStorage()._successor = nil}
+
+  /// From a holder: the same digests of up to 12 standbys, and in the same order why each one does not take over now.
+  package var standbys: [UInt32] {
+    get {_storage._standbys}
+    set {_uniqueStorage()._standbys = newValue}
+  }
+
+  package var obstacles: [WireRouter.Obstacle] {
+    get {_storage._obstacles}
+    set {_uniqueStorage()._obstacles = newValue}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -384,18 +418,15 @@ package nonisolated struct WireRouter: @unchecked Sendable {
   }
 
   /// What a holder asks of the receiver.
-  package nonisolated enum Handover: SwiftProtobuf.Enum, Swift.CaseIterable {
+  package nonisolated enum Request: SwiftProtobuf.Enum, Swift.CaseIterable {
     package typealias RawValue = Int
     case none // = 0
 
-    /// The receiver should take over now.
-    case toReceiver // = 1
+    /// Step 3 of a handover: the receiver should take over now.
+    case takeOver // = 1
 
-    /// A router without vipd may be the best one, so VRRP's own preemption decides.
-    case byVrrp // = 2
-
-    /// A failback waits until both nodes have the same cluster file.
-    case afterReload // = 3
+    /// Step 1 of a handover: the receiver should say when it is ready.
+    case prepare // = 4
     case UNRECOGNIZED(Int)
 
     package init() {
@@ -405,9 +436,8 @@ package nonisolated struct WireRouter: @unchecked Sendable {
     package init?(rawValue: Int) {
       switch rawValue {
       case 0: self = .none
-      case 1: self = .toReceiver
-      case 2: self = .byVrrp
-      case 3: self = .afterReload
+      case 1: self = .takeOver
+      case 4: self = .prepare
       default: self = .UNRECOGNIZED(rawValue)
       }
     }
@@ -415,19 +445,85 @@ package nonisolated struct WireRouter: @unchecked Sendable {
     package var rawValue: Int {
       switch self {
       case .none: return 0
-      case .toReceiver: return 1
-      case .byVrrp: return 2
-      case .afterReload: return 3
+      case .takeOver: return 1
+      case .prepare: return 4
       case .UNRECOGNIZED(let i): return i
       }
     }
 
     // The compiler won't synthesize support with the UNRECOGNIZED case.
-    package static let allCases: [WireRouter.Handover] = [
+    package static let allCases: [WireRouter.Request] = [
       .none,
-      .toReceiver,
-      .byVrrp,
-      .afterReload,
+      .takeOver,
+      .prepare,
+    ]
+
+  }
+
+  package nonisolated enum Obstacle: SwiftProtobuf.Enum, Swift.CaseIterable {
+    package typealias RawValue = Int
+    case priority // = 0
+    case ineligible // = 1
+    case noFailback // = 2
+    case delay // = 3
+    case betterNode // = 4
+    case otherFile // = 5
+    case oneWayLink // = 6
+
+    /// A handover to the standby has failed in step 1, 2, or 3.
+    case notReady // = 7
+    case unitsDoNotStop // = 8
+    case noTakeover // = 9
+    case UNRECOGNIZED(Int)
+
+    package init() {
+      self = .priority
+    }
+
+    package init?(rawValue: Int) {
+      switch rawValue {
+      case 0: self = .priority
+      case 1: self = .ineligible
+      case 2: self = .noFailback
+      case 3: self = .delay
+      case 4: self = .betterNode
+      case 5: self = .otherFile
+      case 6: self = .oneWayLink
+      case 7: self = .notReady
+      case 8: self = .unitsDoNotStop
+      case 9: self = .noTakeover
+      default: self = .UNRECOGNIZED(rawValue)
+      }
+    }
+
+    package var rawValue: Int {
+      switch self {
+      case .priority: return 0
+      case .ineligible: return 1
+      case .noFailback: return 2
+      case .delay: return 3
+      case .betterNode: return 4
+      case .otherFile: return 5
+      case .oneWayLink: return 6
+      case .notReady: return 7
+      case .unitsDoNotStop: return 8
+      case .noTakeover: return 9
+      case .UNRECOGNIZED(let i): return i
+      }
+    }
+
+    // The compiler won't synthesize support with the UNRECOGNIZED case.
+    package static let allCases: [WireRouter.Obstacle] = [
+      .priority,
+      .ineligible,
+      .noFailback,
+      .delay,
+      .betterNode,
+      .otherFile,
+      .oneWayLink,
+      .notReady,
+      .unitsDoNotStop,
+      .noTakeover,
     ]
 
   }
@@ -1132,7 +1228,7 @@ nonisolated extension WireHello.Network: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Router"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}vrid\0\u{1}priority\0\u{3}healthy_priority\0\u{1}penalty\0\u{1}failback\0\u{3}is_eligible\0\u{3}interval_centiseconds\0\u{3}is_holder\0\u{1}handover\0\u{3}silence_milliseconds\0\u{1}addresses\0\u{1}cause\0\u{3}names_receiver\0\u{3}lacks_advertisements\0\u{3}just_yielded\0\u{3}is_multicast\0\u{3}is_pin_request\0\u{3}hooks_are_unfinished\0\u{3}is_provisional\0\u{3}provisional_milliseconds\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}vrid\0\u{1}priority\0\u{3}healthy_priority\0\u{1}penalty\0\u{1}failback\0\u{3}is_eligible\0\u{3}interval_centiseconds\0\u{3}is_holder\0\u{1}request\0\u{3}silence_milliseconds\0\u{1}addresses\0\u{1}cause\0\u{3}names_receiver\0\u{3}lacks_advertisements\0\u{3}just_yielded\0\u{3}is_multicast\0\u{3}is_pin_request\0\u{3}hooks_are_unfinished\0\u{4}\u{3}is_unhealthy\0\u{3}is_ready\0\u{3}is_installing\0\u{3}is_udp_refused\0\u{1}successor\0\u{1}standbys\0\u{1}obstacles\0\u{c}\u{13}\u{1}\u{c}\u{14}\u{1}")
 
   fileprivate class _StorageClass {
     var _vrid: UInt32 = 0
@@ -1143,7 +1239,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     var _isEligible: Bool = false
     var _intervalCentiseconds: UInt32 = 0
     var _isHolder: Bool = false
-    var _handover: WireRouter.Handover = .none
+    var _request: WireRouter.Request = .none
     var _silenceMilliseconds: UInt32 = 0
     var _addresses: [UInt32] = []
     var _cause: String = String()
@@ -1153,8 +1249,13 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     var _isMulticast: Bool = false
     var _isPinRequest: Bool = false
     var _hooksAreUnfinished: Bool = false
-    var _isProvisional: Bool = false
-    var _provisionalMilliseconds: UInt32 = 0
+    var _isUnhealthy: Bool = false
+    var _isReady: Bool = false
+    var _isInstalling: Bool = false
+    var _isUdpRefused: Bool = false
+    var _successor: UInt32? = nil
+    var _standbys: [UInt32] = []
+    var _obstacles: [WireRouter.Obstacle] = []
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1173,7 +1274,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       _isEligible = source._isEligible
       _intervalCentiseconds = source._intervalCentiseconds
       _isHolder = source._isHolder
-      _handover = source._handover
+      _request = source._request
       _silenceMilliseconds = source._silenceMilliseconds
       _addresses = source._addresses
       _cause = source._cause
@@ -1183,8 +1284,13 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       _isMulticast = source._isMulticast
       _isPinRequest = source._isPinRequest
       _hooksAreUnfinished = source._hooksAreUnfinished
-      _isProvisional = source._isProvisional
-      _provisionalMilliseconds = source._provisionalMilliseconds
+      _isUnhealthy = source._isUnhealthy
+      _isReady = source._isReady
+      _isInstalling = source._isInstalling
+      _isUdpRefused = source._isUdpRefused
+      _successor = source._successor
+      _standbys = source._standbys
+      _obstacles = source._obstacles
     }
   }
 
@@ -1211,7 +1317,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
         case 6: try { try decoder.decodeSingularBoolField(value: &_storage._isEligible) }()
         case 7: try { try decoder.decodeSingularUInt32Field(value: &_storage._intervalCentiseconds) }()
         case 8: try { try decoder.decodeSingularBoolField(value: &_storage._isHolder) }()
-        case 9: try { try decoder.decodeSingularEnumField(value: &_storage._handover) }()
+        case 9: try { try decoder.decodeSingularEnumField(value: &_storage._request) }()
         case 10: try { try decoder.decodeSingularUInt32Field(value: &_storage._silenceMilliseconds) }()
         case 11: try { try decoder.decodeRepeatedFixed32Field(value: &_storage._addresses) }()
         case 12: try { try decoder.decodeSingularStringField(value: &_storage._cause) }()
@@ -1221,8 +1327,13 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
         case 16: try { try decoder.decodeSingularBoolField(value: &_storage._isMulticast) }()
         case 17: try { try decoder.decodeSingularBoolField(value: &_storage._isPinRequest) }()
         case 18: try { try decoder.decodeSingularBoolField(value: &_storage._hooksAreUnfinished) }()
-        case 19: try { try decoder.decodeSingularBoolField(value: &_storage._isProvisional) }()
-        case 20: try { try decoder.decodeSingularUInt32Field(value: &_storage._provisionalMilliseconds) }()
+        case 21: try { try decoder.decodeSingularBoolField(value: &_storage._isUnhealthy) }()
+        case 22: try { try decoder.decodeSingularBoolField(value: &_storage._isReady) }()
+        case 23: try { try decoder.decodeSingularBoolField(value: &_storage._isInstalling) }()
+        case 24: try { try decoder.decodeSingularBoolField(value: &_storage._isUdpRefused) }()
+        case 25: try { try decoder.decodeSingularFixed32Field(value: &_storage._successor) }()
+        case 26: try { try decoder.decodeRepeatedFixed32Field(value: &_storage._standbys) }()
+        case 27: try { try decoder.decodeRepeatedEnumField(value: &_storage._obstacles) }()
         default: break
         }
       }
@@ -1231,6 +1342,10 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
       if _storage._vrid != 0 {
         try visitor.visitSingularUInt32Field(value: _storage._vrid, fieldNumber: 1)
       }
@@ -1255,8 +1370,8 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       if _storage._isHolder != false {
         try visitor.visitSingularBoolField(value: _storage._isHolder, fieldNumber: 8)
       }
-      if _storage._handover != .none {
-        try visitor.visitSingularEnumField(value: _storage._handover, fieldNumber: 9)
+      if _storage._request != .none {
+        try visitor.visitSingularEnumField(value: _storage._request, fieldNumber: 9)
       }
       if _storage._silenceMilliseconds != 0 {
         try visitor.visitSingularUInt32Field(value: _storage._silenceMilliseconds, fieldNumber: 10)
@@ -1285,11 +1400,26 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       if _storage._hooksAreUnfinished != false {
         try visitor.visitSingularBoolField(value: _storage._hooksAreUnfinished, fieldNumber: 18)
       }
-      if _storage._isProvisional != false {
-        try visitor.visitSingularBoolField(value: _storage._isProvisional, fieldNumber: 19)
+      if _storage._isUnhealthy != false {
+        try visitor.visitSingularBoolField(value: _storage._isUnhealthy, fieldNumber: 21)
       }
-      if _storage._provisionalMilliseconds != 0 {
-        try visitor.visitSingularUInt32Field(value: _storage._provisionalMilliseconds, fieldNumber: 20)
+      if _storage._isReady != false {
+        try visitor.visitSingularBoolField(value: _storage._isReady, fieldNumber: 22)
+      }
+      if _storage._isInstalling != false {
+        try visitor.visitSingularBoolField(value: _storage._isInstalling, fieldNumber: 23)
+      }
+      if _storage._isUdpRefused != false {
+        try visitor.visitSingularBoolField(value: _storage._isUdpRefused, fieldNumber: 24)
+      }
+      try { if let v = _storage._successor {
+        try visitor.visitSingularFixed32Field(value: v, fieldNumber: 25)
+      } }()
+      if !_storage._standbys.isEmpty {
+        try visitor.visitPackedFixed32Field(value: _storage._standbys, fieldNumber: 26)
+      }
+      if !_storage._obstacles.isEmpty {
+        try visitor.visitPackedEnumField(value: _storage._obstacles, fieldNumber: 27)
       }
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -1308,7 +1438,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
         if _storage._isEligible != rhs_storage._isEligible {return false}
         if _storage._intervalCentiseconds != rhs_storage._intervalCentiseconds {return false}
         if _storage._isHolder != rhs_storage._isHolder {return false}
-        if _storage._handover != rhs_storage._handover {return false}
+        if _storage._request != rhs_storage._request {return false}
         if _storage._silenceMilliseconds != rhs_storage._silenceMilliseconds {return false}
         if _storage._addresses != rhs_storage._addresses {return false}
         if _storage._cause != rhs_storage._cause {return false}
@@ -1318,8 +1448,13 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
         if _storage._isMulticast != rhs_storage._isMulticast {return false}
         if _storage._isPinRequest != rhs_storage._isPinRequest {return false}
         if _storage._hooksAreUnfinished != rhs_storage._hooksAreUnfinished {return false}
-        if _storage._isProvisional != rhs_storage._isProvisional {return false}
-        if _storage._provisionalMilliseconds != rhs_storage._provisionalMilliseconds {return false}
+        if _storage._isUnhealthy != rhs_storage._isUnhealthy {return false}
+        if _storage._isReady != rhs_storage._isReady {return false}
+        if _storage._isInstalling != rhs_storage._isInstalling {return false}
+        if _storage._isUdpRefused != rhs_storage._isUdpRefused {return false}
+        if _storage._successor != rhs_storage._successor {return false}
+        if _storage._standbys != rhs_storage._standbys {return false}
+        if _storage._obstacles != rhs_storage._obstacles {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -1333,8 +1468,12 @@ nonisolated extension WireRouter.Failback: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0FAILBACK_NEVER\0\u{1}FAILBACK_LATER\0\u{1}FAILBACK_AT_ONCE\0")
 }
 
-nonisolated extension WireRouter.Handover: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0HANDOVER_NONE\0\u{1}HANDOVER_TO_RECEIVER\0\u{1}HANDOVER_BY_VRRP\0\u{1}HANDOVER_AFTER_RELOAD\0")
+nonisolated extension WireRouter.Request: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0REQUEST_NONE\0\u{1}REQUEST_TAKE_OVER\0\u{2}\u{3}REQUEST_PREPARE\0")
+}
+
+nonisolated extension WireRouter.Obstacle: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0OBSTACLE_PRIORITY\0\u{1}OBSTACLE_INELIGIBLE\0\u{1}OBSTACLE_NO_FAILBACK\0\u{1}OBSTACLE_DELAY\0\u{1}OBSTACLE_BETTER_NODE\0\u{1}OBSTACLE_OTHER_FILE\0\u{1}OBSTACLE_ONE_WAY_LINK\0\u{1}OBSTACLE_NOT_READY\0\u{1}OBSTACLE_UNITS_DO_NOT_STOP\0\u{1}OBSTACLE_NO_TAKEOVER\0")
 }
 
 nonisolated extension WireBallot: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -2073,4 +2212,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: e1ea4867937f166e6b8b09ca46dc0e14625f2d5abf88b3e9e656964d3f675892  peers.proto
+// SHA-256: 9f310c24d519070c35d1bde54c4be56ea4dd3b47cb711be010b8499a460fc938  peers.proto

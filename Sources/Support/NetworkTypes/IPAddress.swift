@@ -94,10 +94,16 @@ public struct IPv4Address: Sendable, Hashable, Comparable, RawRepresentable {
 
 /// An IPv6 address, as the 128-bit number that its bytes form in network order.
 public struct IPv6Address: Sendable, Hashable, Comparable, RawRepresentable {
-  public var rawValue: UInt128
+  // Not one UInt128: unoptimized code of Swift 6.3 can misalign its copies of a struct that contains one, and crash.
+  private let high: UInt64
+  private let low: UInt64
 
-  @inlinable
-  public init(rawValue: UInt128) { self.rawValue = rawValue }
+  public var rawValue: UInt128 { UInt128(high) << 64 | UInt128(low) }
+
+  public init(rawValue: UInt128) {
+    high = UInt64(rawValue >> 64)
+    low = UInt64(truncatingIfNeeded: rawValue)
+  }
 
   public static func < (lhs: IPv6Address, rhs: IPv6Address) -> Bool { lhs.rawValue < rhs.rawValue }
 }

@@ -11,7 +11,7 @@ extension IPv6Address {
     else { return nil }
     let count = head.count + tail.count
     guard parts.count == 1 ? count == 8 : count <= 7 else { return nil }
-    rawValue = (head + Array(repeating: 0, count: 8 - count) + tail).reduce(0) { $0 << 16 | UInt128($1) }
+    self.init(rawValue: (head + Array(repeating: 0, count: 8 - count) + tail).reduce(0) { $0 << 16 | UInt128($1) })
   }
 
   /// The 16-bit groups between single colons; none for empty text.

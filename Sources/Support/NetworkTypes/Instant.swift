@@ -41,3 +41,18 @@ extension Duration {
     Duration(attoseconds: duration.attoseconds / Int128(divisor))
   }
 }
+
+extension Instant? {
+  /// Whether there is a deadline, and it has been reached.
+  public func isDue(at now: Instant) -> Bool {
+    guard let deadline = self else { return false }
+    return deadline <= now
+  }
+
+  /// Clears this deadline if it is due, and returns whether it was.
+  public mutating func takeIfDue(at now: Instant) -> Bool {
+    guard isDue(at: now) else { return false }
+    self = nil
+    return true
+  }
+}

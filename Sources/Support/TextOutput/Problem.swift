@@ -125,8 +125,6 @@ extension Problem.Kind {
   public static let wrongKey: Self = "wrong_key"
   /// Another node's messages arrive, and show that it receives none from the node that reports this.
   public static let unheardNode: Self = "unheard_node"
-  /// A node has taken over from a silent holder, which may still return.
-  public static let provisional: Self = "provisional"
   /// The check for a database's primary passes on more than one node.
   public static let severalPrimaries: Self = "several_primaries"
   /// A label that asks for an address is refused, or has no effect.

@@ -77,9 +77,8 @@ public struct AdvertisementInterval: Sendable, Hashable, Comparable, CustomStrin
 
   private init(unchecked value: Int) { centiseconds = value }
 
+  /// The default. RFC 9568 §5.2.7
   public static let oneSecond = AdvertisementInterval(unchecked: 100)
-  /// vipd's default. It tolerates pauses of 600 ms, as snapshots and live migrations cause them. The RFC's is one second.
-  public static let standard = AdvertisementInterval(unchecked: 30)
 
   public var duration: Duration { .milliseconds(10 * centiseconds) }
 

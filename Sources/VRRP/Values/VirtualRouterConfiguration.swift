@@ -26,6 +26,8 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
   public var routes: [Route]
   /// The time limit of each program or unit that follows the addresses; nil if there are none on any node.
   public var followTimeout: Duration?
+  /// How long all units together may take to stop; zero if there are none.
+  public var maxUnitStopTime: Duration
   /// The same for all virtual routers of a node, except for the window.
   public var signing: Signing?
   /// Nil if each side of a partition has a holder.
@@ -38,7 +40,8 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
     name: String, vrid: VRID, advertisedVRID: VRID? = nil, settings: VirtualRouterSettings = VirtualRouterSettings(),
     priority: Priority, interval: AdvertisementInterval = .oneSecond, families: [FamilyConfiguration],
     trackers: [TrackerWeight] = [], password: SimplePassword? = nil, routes: [Route] = [],
-    followTimeout: Duration? = nil, signing: Signing? = nil, majority: MajorityRule? = nil,
+    followTimeout: Duration? = nil, maxUnitStopTime: Duration = .zero, signing: Signing? = nil,
+    majority: MajorityRule? = nil,
     firstAddresses: [String: [IPAddress]] = [:]
   ) {
     self.name = name
@@ -52,6 +55,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
     self.password = password
     self.routes = routes
     self.followTimeout = followTimeout
+    self.maxUnitStopTime = maxUnitStopTime
     self.signing = signing
     self.majority = majority
     self.firstAddresses = firstAddresses

@@ -11,8 +11,6 @@ public struct VirtualRouterSettings: Sendable, Hashable {
   public var minimumHopLimit: UInt8 = 255
   /// Whether the kernel removes the addresses if vipd does not renew them.
   public var isLeased = true
-  /// A takeover is provisional until the old holder has been silent for this time. keepalived takes over after 3 s.
-  public var provisionalTime = Duration.seconds(3)
   /// Whether clients' connections are kept in a planned move, and reset after a failure.
   public var keepsConnections = false
   /// Whether a node with a failed tracker does not participate, even if no other node can hold the addresses.

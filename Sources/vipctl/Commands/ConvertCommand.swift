@@ -19,7 +19,7 @@ struct ConvertCommand: ParsableCommand {
       front of lines), give it for each host: swarm1=keepalived.conf swarm2=keepalived.conf.
 
       Prints the cluster file on standard output. Prints settings that have no equivalent, with \
-      their position and what to do about them, on standard error. Run `vipctl check` and `vipctl plan` on the result.
+      their position and what to do about them, on standard error. Run `vipctl check` on the result.
 
       Exit codes: 0 success; 1 no cluster file could be made, with the reason on standard error; 64 wrong usage.
       """)

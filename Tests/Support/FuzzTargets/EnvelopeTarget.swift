@@ -4,6 +4,7 @@
 // status, and as a list of connections. The node then runs on, and its summary, history, and metrics are made.
 
 import Configuration
+import Connections
 import ControlAPI
 import Daemon
 import Failover
@@ -73,9 +74,9 @@ extension EnvelopeTarget {
   private static var messages: [[UInt8]] {
     [12, 13].compactMap(VRID.init(rawValue:)).flatMap { vrid in
       var router = Hello.Router(
-        vrid: vrid, fitness: Fitness(priority: 255), healthyPriority: .standard, interval: .standard)
+        vrid: vrid, fitness: Fitness(priority: 255), healthyPriority: .standard, interval: .oneSecond)
       router.isHolder = true
-      router.handover = .toReceiver
+      router.request = .takeOver
       router.cause = "a check"
       router.addresses = [AddressDigest(Victim.virtual)]
       let network = Hello.Network(digest: AddressDigest(Victim.virtual), silence: .seconds(1))
@@ -131,6 +132,7 @@ private struct Victim {
   /// What the member must echo to be believed.
   private(set) var ballotStamp: Ballot.Stamp?
   private var echo: PeerMessage.Echo?
+  private var observer = NodeObserver()
   private var connections: Connections
   private let configuration: ClusterConfiguration
   private let key: ClusterKey
@@ -163,11 +165,12 @@ private struct Victim {
   @discardableResult
   private mutating func handle(_ event: NodeEvent) -> [OutgoingEnvelope] {
     var sent: [OutgoingEnvelope] = []
-    for directive in node.handle(event, at: now) {
+    let directives = node.handle(event, at: now)
+    for event in observer.events(for: directives, of: node, at: now) { connections.handle(event, at: now) }
+    for directive in directives {
       switch directive {
       case .sendEnvelopes(let envelopes): sent += envelopes
       case .want(let wanted): sent += handle(.confirmed(KernelReport(number: wanted.number)))
-      case .connections(let event): connections.handle(event, at: now)
       default: break
       }
     }

@@ -78,8 +78,11 @@ package struct ClusterPicture: Sendable {
     package var units: [VRID: UnitState] = [:]
     /// Since when the node is Active, for each virtual router.
     package var active: [VRID: Instant] = [:]
-    /// The virtual routers for which it is Active, but has not run its programs yet.
-    package var provisional: Set<VRID> = []
+    /// The virtual routers whose handover is in step 1 or 2, in which it advertises its earlier priority.
+    package var preparing: Set<VRID> = []
+    /// See ``TraceEvent/Notice/ownTrouble(_:)``.
+    package var hasOwnTrouble = false
+    package var hasFirewall = false
     /// When vipd last received anything other than an advertisement.
     package var lastChange = Instant(sinceBoot: .zero)
     package var installed: [VRID: Set<VirtualAddress>] = [:]
@@ -101,15 +104,6 @@ package struct ClusterPicture: Sendable {
         let known = configuration(of: vrid)?.addresses ?? []
         return installed[vrid]?.contains { !known.contains($0) } ?? false
       }
-    }
-
-    /// Whether it is a holder, and waits for the old one or for its own link to return.
-    var awaitsReturn: Bool {
-      !provisional.isEmpty
-        || !knowsLink
-          && active.keys.contains { vrid in
-            configuration(of: vrid)?.addresses.contains { $0.interface == nil } ?? false
-          }
     }
 
     package func configuration(of vrid: VRID) -> VirtualRouterConfiguration? {
@@ -279,7 +273,7 @@ extension ClusterPicture {
       && time >= max(lastDisturbance, stalledUntil, attackEnd) + settlingTime + longestLease
       && nodes.allSatisfy { node in
         !node.isFrozen && !node.isHanging && node.downLinks.isEmpty && !node.isStoppingUnit && !node.hasManualAddresses
-          && !node.hasOrphanedAddresses && !node.awaitsReturn
+          && !node.hasOrphanedAddresses && !node.hasOwnTrouble
           && (node.hasLink || isIsolated(node, vrid))
       }
   }
@@ -290,7 +284,7 @@ extension ClusterPicture {
     guard networks.isWhole, time >= max(stalledUntil, attackEnd), !mayLackNetwork,
       !nodes.contains(where: {
         $0.isFrozen || $0.isHanging || !$0.downLinks.isEmpty || $0.isStoppingUnit || $0.hasOrphanedAddresses
-          || $0.awaitsReturn
+          || $0.hasOwnTrouble || $0.hasFirewall
       })
     else { return nil }
     return max(lastDisturbance, stalledUntil, leaseEnd, attackEnd, networkReviewEnd, lastDampingEnd)
@@ -336,7 +330,7 @@ extension ClusterPicture {
   static let helloDistance: Duration = .milliseconds(10)
 
   /// How long a Backup may wait for the end of another host's lease, if that is longer than Active_Down_Interval.
-  package var longestLease: Duration { max(longestInterval + .seconds(3), longestInterval * 4) }
+  package var longestLease: Duration { max(longestInterval + .seconds(4), longestInterval * 4) }
 
   /// Whether the settling time has passed.
   package var isSettled: Bool { quietSince.map { time >= $0 + settlingTime } ?? false }
@@ -388,7 +382,6 @@ extension ClusterPicture {
       for node in nodes where node.name == name { note(node.virtualRouters) }
     case .transition(let name, let vrid, let transition):
       let now = time
-      if let node = self[name], node.awaitsReturn { lastDisturbance = now }
       // A holder that a file no longer names is replaced after a minute.
       if transition.to == .active, nodes.contains(where: { $0.active[vrid] != nil && !isNamedByAll($0, vrid) }) {
         lastDisturbance = now
@@ -403,16 +396,7 @@ extension ClusterPicture {
           node.isStopping = node.active.keys.contains { $0 != vrid }
         }
       }
-      change(name) { node in
-        switch transition.to {
-        case .active:
-          node.active[vrid] = now
-          node.provisional.insert(vrid)
-        case .initialize, .backup:
-          node.active[vrid] = nil
-          node.provisional.remove(vrid)
-        }
-      }
+      change(name) { $0.active[vrid] = transition.to == .active ? now : nil }
     case .installed(let name, let vrid, let addresses):
       change(name) { $0.installed[vrid, default: []].formUnion(addresses) }
     case .removed(let name, let vrid, let addresses), .expired(let name, let vrid, let addresses),
@@ -425,12 +409,9 @@ extension ClusterPicture {
       change(name) { $0.units[vrid] = state }
     case .learned(let client, let address, let node):
       neighbors[client, default: [:]][address] = node
-    case .followed(let name, let vrid, _):
-      guard let node = self[name], node.provisional.contains(vrid) else { break }
-      // Its priority rises now.
-      if node.active[vrid] != time { lastDisturbance = time }
-      change(name) { $0.provisional.remove(vrid) }
-    case .sent, .named, .moved, .discarded, .announced, .spinning, .holdsBackResets:
+    case .handover(let name, let vrid, let isPreparing):
+      change(name) { if isPreparing { $0.preparing.insert(vrid) } else { $0.preparing.remove(vrid) } }
+    case .sent, .named, .moved, .discarded, .announced, .spinning, .followed:
       break
     }
   }
@@ -453,6 +434,7 @@ extension ClusterPicture {
         $0.lastThaw = now
       }
     case .hang(let name, let isHanging): change(name) { $0.isHanging = isHanging && ($0.isRunning || $0.isStopping) }
+    case .firewall(let name, let isUp): change(name) { $0.hasFirewall = isUp }
     case .linkDown(let name): change(name) { $0.hasLink = false }
     case .linkUp(let name): change(name) { $0.hasLink = true }
     case .stall(_, let duration), .delay(_, let duration): stalledUntil = max(stalledUntil, time + duration)
@@ -526,6 +508,7 @@ extension ClusterPicture.Node {
     case .drained(let isForced): drain = isForced
     case .chosen(let vrids): chosen = vrids
     case .damped(let ends): damped = ends
+    case .ownTrouble(let isThere): hasOwnTrouble = isThere
     }
   }
 
@@ -542,7 +525,9 @@ extension ClusterPicture.Node {
     isRunning = false
     isStopping = false
     (isFrozen, isHanging) = (false, false)
-    (active, provisional) = ([:], [])
+    active = [:]
+    preparing = []
+    hasOwnTrouble = false
   }
 }
 
@@ -564,7 +549,8 @@ extension ExternalEvent {
   fileprivate var isInterruption: Bool {
     switch self {
     case .start, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .units, .reload: false
-    case .freeze, .thaw, .stall, .delay, .hang, .linkDown, .linkUp, .cut, .block, .partition, .heal, .quality,
+    case .freeze, .thaw, .stall, .delay, .hang, .firewall, .linkDown, .linkUp, .cut, .block, .partition, .heal,
+      .quality,
       .linkQuality,
       .newHardwareAddress, .unknownHost, .attack, .on:
       true
@@ -578,7 +564,7 @@ extension TraceEvent {
     switch self {
     case .incident, .noticed, .unit: true
     case .sent, .named, .moved, .discarded, .transition, .installed, .removed, .expired, .taken, .followed,
-      .holdsBackResets,
+      .handover,
       .announced, .learned,
       .spinning:
       false

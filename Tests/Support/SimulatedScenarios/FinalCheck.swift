@@ -31,6 +31,7 @@ struct FinalCheck {
     var repairs: [ExternalEvent] = [.heal, .quality(LinkQuality())]
     for node in picture.nodes {
       repairs.append(.units(node.name, .work))
+      if node.hasFirewall { repairs.append(.firewall(node.name, isUp: false)) }
       if node.isFrozen { repairs.append(.thaw(node.name)) }
       if node.isHanging { repairs.append(.hang(node.name, isHanging: false)) }
       if node.hasManualAddresses { repairs.append(.manual(node.name, isThere: false)) }

@@ -101,7 +101,7 @@ extension Simulation {
         vrid: configuration.vrid, fitness: Fitness(priority: priority.rawValue), healthyPriority: priority,
         interval: configuration.interval)
       (report.isHolder, report.namesReceiver, report.isOffer, report.hasYielded) = (flag(), flag(), flag(), flag())
-      report.handover = flag() ? .toReceiver : .none
+      report.request = flag() ? .takeOver : .none
       report.addresses = configuration.addresses.map { AddressDigest($0.address.address) }
       return report
     }

@@ -198,7 +198,6 @@ extension Words {
         router.members = try members()
       case "interval": router.interval = try interval()
       case "preempt": router.preemption = try preemption()
-      case "provisional_for": router.provisionalTime = try duration()
       case "track":
         let (tracker, weight) = try pair()
         router.trackers.append(TrackerWeight(tracker: String(tracker), weight: Int(weight) ?? 0))
@@ -245,6 +244,7 @@ extension Words {
       return [.incident(try isUp() ? .linkUp(node) : .linkDown(node))]
     case "hang": return [.incident(.hang(try next(), isHanging: true))]
     case "unhang": return [.incident(.hang(try next(), isHanging: false))]
+    case "firewall": return [.incident(.firewall(try next(), isUp: try isUp()))]
     case "manual": return [.incident(.manual(try next(), isThere: try isUp()))]
     case "tracker":
       let tracker = try next()

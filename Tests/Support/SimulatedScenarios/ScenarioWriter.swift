@@ -29,9 +29,6 @@ extension Blueprint.Router {
     words.append("members \(list(members))")
     words.append("interval \(interval.duration.text)")
     words.append("preempt \(settings.preemption.text)")
-    if settings.provisionalTime != VirtualRouterSettings().provisionalTime {
-      words.append("provisional_for \(settings.provisionalTime.text)")
-    }
     words += trackers.map { "track \($0.tracker):\($0.weight)" }
     if settings.releasesWhenUnhealthy { words.append("when_all_fail release") }
     if settings.transport == .multicast { words.append("transport multicast") }

@@ -89,7 +89,7 @@ package struct Transcript: Sendable {
     case .noticed(let node, .tracker(let tracker, let isUp)):
       write(time, node, "sees \(tracker) \(isUp ? "up" : "down")")
     case .noticed(_, .started), .noticed(_, .stopped), .noticed(_, .link), .noticed(_, .reloaded),
-      .noticed(_, .drained), .noticed(_, .chosen), .noticed(_, .damped):
+      .noticed(_, .drained), .noticed(_, .chosen), .noticed(_, .damped), .noticed(_, .ownTrouble):
       break  // The event or its transitions have their own lines.
     case .transition(let node, let vrid, let transition):
       write(time, node, "\(name(vrid)): \(transition.to.rawValue), \(words(transition.reason))")
@@ -99,8 +99,7 @@ package struct Transcript: Sendable {
       if lastTransitions[node] != time { write(time, node, "\(name(vrid)): runs its programs for \(role.rawValue)") }
     case .unit(let node, let vrid, let state):
       write(time, node, "\(name(vrid)): its unit is \(state.rawValue)")
-    case .holdsBackResets(let node, _, let end):
-      write(time, node, end > time ? "holds back resets for \((end - time).shortText)" : "sends resets again")
+    case .handover: break  // The request and the units have their own lines.
     case .installed(let node, let vrid, let addresses):
       write(time, node, "\(name(vrid)): installs \(list(addresses.map(\.address)))")
     case .removed(let node, let vrid, let addresses):
@@ -177,7 +176,8 @@ package struct Transcript: Sendable {
     case .networkFailed(let cause): cause
     case .leaseNotRenewed: "its leases are not renewed"
     case .addressesRefused(let words): "addresses refused: \(words)"
-    case .addressesRemoved(let words): words
+    case .firewall: "its firewall refuses its packets"
+    case .unitFailed: "its unit has failed"
     case .trackerDown(let tracker): "\(tracker) is down"
     case .unhealthy(let tracker): "\(tracker) is down, and unfit nodes hold nothing"
     case .witness: "only votes"
@@ -227,6 +227,7 @@ extension ExternalEvent: CustomStringConvertible {
     case .linkUp(let node): "link \(node) up"
     case .flush(let node): "flush \(node)"
     case .hang(let node, let isHanging): "\(isHanging ? "hang" : "unhang") \(node)"
+    case .firewall(let node, let isUp): "firewall \(node) \(isUp ? "up" : "down")"
     case .manual(let node, let isThere): "manual \(node) \(isThere ? "up" : "down")"
     case .tracker(let tracker, let node, let isUp): "tracker \(tracker) on \(node) \(isUp ? "up" : "down")"
     case .units(let node, let event): "units \(node) \(event.rawValue)"

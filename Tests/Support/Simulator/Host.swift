@@ -24,6 +24,11 @@ package struct Host: Sendable {
   var isReconcilerHanging = false
   /// What vipd last said about itself.
   var damped: [VRID: Instant] = [:]
+  var handovers: [VRID: Handover.Step] = [:]
+  var hasOwnTrouble = false
+  /// Whether a firewall on the host drops all IP packets, and whether vipd was told of that.
+  var hasFirewall = false
+  var isUDPRefused = false
   /// vipd got SIGTERM, and waits for successors.
   var isStopping = false
   /// Saved to files, so that they outlive vipd.
@@ -34,8 +39,6 @@ package struct Host: Sendable {
   /// vipd was started again before it had ended.
   var startsAgain = false
   var units: [VRID: SimulatedUnit] = [:]
-  /// Commands that wait until units have stopped, and those that came after them.
-  var waitingCommands: [Input] = []
 
   private let number: Int
   /// The index of an interface is its position in this array, counted from 1. VRRP uses the first one.
@@ -126,28 +129,12 @@ package struct Host: Sendable {
     vipd = nil
     (reconciler, wanted, announcements, isReconcilerHanging) = (Reconciler(), nil, [], false)
     isStopping = false
+    isUDPRefused = false
     startsAgain = false
     isFrozen = false
     inbox = []
-    waitingCommands = []
     watched = []
     envelopeFilter = nil
-  }
-
-  /// Whether vipd got SIGTERM, even if it still waits for its units.
-  var isTerminating: Bool {
-    for case .terminate in waitingCommands { return true }
-    return isStopping
-  }
-
-  /// The virtual routers whose units must stop before the daemon passes a command on to the node.
-  func unitsToStop(before command: Input) -> [VRID] {
-    let running = units.filter(\.value.progress.mustStop).keys.sorted()
-    switch command {
-    case .terminate, .drain(.some): return running
-    case .reload: return running.filter { vrid in !configurations.contains { $0.vrid == vrid } }
-    default: return []
-    }
   }
 
   /// vipd, before it starts.

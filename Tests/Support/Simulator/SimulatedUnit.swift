@@ -1,7 +1,7 @@
 // A systemd unit that follows one virtual router on one host. It takes time to start and to stop, and it can fail.
 //
-// `Node` decides only half of "stop the units, then move". The other half is in the daemon and its helper, which do I/O.
-// So this type repeats their rules: see Followers.swift, Follower.swift, and Helper.swift in Sources/Daemon.
+// `Node` decides when it starts and stops. This type stands for the helper, which repeats a failed job, and stops the
+// unit if vipd has gone: see Follower.swift and Helper.swift in Sources/Daemon.
 
 import Failover
 import NetworkTypes
@@ -41,8 +41,8 @@ struct SimulatedUnit: Sendable {
   private enum Order: Equatable {
     case stop
     case run
-    /// Stop for a handover, and run again at this time if the node is still the holder.
-    case leave(until: Instant)
+    /// Stop for a handover.
+    case leave
     /// vipd has ended. The unit runs until the lease is over, unless a new vipd gives another order.
     case linger(until: Instant)
   }
@@ -71,15 +71,14 @@ struct SimulatedUnit: Sendable {
   var progress: FollowerProgress {
     var progress = FollowerProgress(haveStopped: false)
     switch order {
-    case .stop, .linger:
-      progress.haveStopped = state == .stopped
-    case .run:
-      progress.areUnfinished = state != .running
-      progress.mustStop = true
-    case .leave:
-      progress.areUnfinished = state != .stopped || wasInterrupted
-      // A unit that fails to stop does not keep the addresses here.
-      progress.mustStop = state != .stopped && !hasFailed
+    case .stop, .linger: progress.haveStopped = state == .stopped
+    case .run: progress.areUnfinished = state != .running
+    case .leave: progress.areUnfinished = state != .stopped || wasInterrupted
+    }
+    if order == .run {
+      progress.units = hasFailed ? .failedToStart : .running
+    } else if state != .stopped {
+      progress.units = hasFailed ? .failedToStop : .running
     }
     return progress
   }
@@ -87,8 +86,8 @@ struct SimulatedUnit: Sendable {
   private func nextDeadline(after now: Instant) -> Instant? {
     let orderEnd: Instant? =
       switch order {
-      case .leave(let end), .linger(let end): end
-      case .stop, .run: nil
+      case .linger(let end): end
+      case .stop, .run, .leave: nil
       }
     return [jobEnd, nextAttempt, heartbeatTimeout, orderEnd].compactMap(\.self).filter { $0 > now }.min()
   }
@@ -97,17 +96,9 @@ struct SimulatedUnit: Sendable {
 
   mutating func follow(isHolder: Bool) { give(isHolder ? .run : .stop) }
 
-  /// - Parameter patience: how long vipd waits for a successor. It repeats its order until the unit has stopped.
-  mutating func stopForHandover(patience: Duration, at now: Instant) {
-    let stopEnd = state == .stopping ? jobEnd : nil
-    let end = (stopEnd ?? now + times.stop) + patience
-    switch order {
-    case .run:
-      wasInterrupted = state != .running
-      give(.leave(until: end))
-    case .leave: order = .leave(until: end)
-    case .stop, .linger: break
-    }
+  mutating func stopForHandover() {
+    wasInterrupted = state != .running
+    give(.leave)
   }
 
   mutating func vipdFroze(timeout: Instant) { heartbeatTimeout = heartbeatTimeout ?? timeout }
@@ -135,7 +126,9 @@ struct SimulatedUnit: Sendable {
   mutating func handle(_ event: UnitEvent, at now: Instant) {
     switch event {
     case .failToStart, .failToStop: defect = event
-    case .work: defect = nil
+    case .work:
+      defect = nil
+      nextAttempt = nil
     case .crash:
       guard state == .running else { return }
       state = .stopped
@@ -154,12 +147,7 @@ struct SimulatedUnit: Sendable {
   mutating func advance(to now: Instant) {
     defer { deadline = nextDeadline(after: now) }
     if let jobEnd, jobEnd <= now { finishJob(at: now) }
-    let isVipdFrozen = heartbeatTimeout != nil
-    switch order {
-    case .leave(let end) where end <= now && !isVipdFrozen: give(.run)
-    case .linger(let end) where end <= now: give(.stop)
-    default: break
-    }
+    if case .linger(let end) = order, end <= now { give(.stop) }
     if let nextAttempt, now < nextAttempt { return }
 
     // As in systemd, a stop cancels a start, and a start waits for a stop.
@@ -187,17 +175,20 @@ struct SimulatedUnit: Sendable {
     switch (state, defect) {
     case (.starting, .failToStart):
       state = .stopped
+      hasFailed = true
       backOff(from: now)
     case (.stopping, .failToStop):
       state = .running
+      guard order != .run else { return }
+      hasFailed = true
       backOff(from: now)
     default:
       state = state == .starting ? .running : .stopped
+      hasFailed = false
     }
   }
 
   private mutating func backOff(from time: Instant) {
-    hasFailed = true
     nextAttempt = time + backoff
     backoff = min(backoff * 2, Self.backoffRange.upperBound)
   }

@@ -8,13 +8,6 @@ import VRRP
 // MARK: - Addresses
 
 extension Simulation {
-  /// The nodes that hold an address of a virtual router where clients can reach it.
-  func holders(of vrid: VRID) -> [String] {
-    hosts.filter { host in
-      host.held[vrid]?.places.contains { !host.downLinks.contains($0.interfaceIndex) } == true
-    }.map(\.name)
-  }
-
   /// The hosts that have a virtual address, whoever has added it, and whether clients can reach it or not.
   package func kernels(with address: IPAddress) -> [String] { hosts.filter { $0.holds(address) }.map(\.name) }
 
@@ -176,7 +169,7 @@ extension Simulation {
 
   mutating func send(_ envelopes: [OutgoingEnvelope], from node: Int) {
     // Opening each envelope would be slow.
-    let namesSuccessor = hosts[node].vipd?.routers.contains { $0.election.successor != nil } == true
+    let namesSuccessor = hosts[node].vipd?.routers.contains { $0.election.phase.handover != nil } == true
     var last: [UInt8] = []
     for envelope in envelopes {
       send(envelope, from: node)
@@ -192,6 +185,7 @@ extension Simulation {
     let receivers: [Int]
     switch envelope.path {
     case .udp(_, let destination):
+      guard !hosts[node].hasFirewall else { return }
       origin = .udp
       receivers = self.receivers(of: destination, except: node)
     case .ethernet(let source, let destination):
@@ -215,7 +209,7 @@ extension Simulation {
     guard let envelope = Envelope(bytes), let receiver = owners[envelope.receiver],
       let content = envelope.open(with: EnvelopeKey(.simulated, lane: .states, to: envelope.receiver))
     else { return }
-    for router in PeerMessage(decoding: content)?.hello?.routers ?? [] where router.handover == .toReceiver {
+    for router in PeerMessage(decoding: content)?.hello?.routers ?? [] where router.request == .takeOver {
       trace.append(.named(hosts[node].name, successor: hosts[receiver].name, router.vrid))
     }
   }

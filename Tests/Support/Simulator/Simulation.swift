@@ -110,7 +110,7 @@ extension Simulation {
       networks.apply(incident)
       happen(incident, on: 1)
     case .datagram(let datagram, let node):
-      guard hasLink(node, on: datagram.interfaceIndex) else { return }
+      guard hasLink(node, on: datagram.interfaceIndex), !hosts[node].hasFirewall else { return }
       deliver(.datagram(datagram), to: node)
     case .claim(let frame, let node):
       guard hasLink(node, on: frame.interfaceIndex) else { return }
@@ -119,6 +119,7 @@ extension Simulation {
     case .envelope(let envelope, let node):
       guard hasLink(node, on: envelope.interfaceIndex) else { return }
       hosts[node].traffic[envelope.interfaceIndex, default: 0] += 1
+      if hosts[node].hasFirewall, envelope.origin == .udp { return }
       if hosts[node].envelopeFilter?.passes(envelope) == true { deliver(.envelope(envelope), to: node) }
     case .backlog(let input, let node):
       hosts[node].backlog -= 1
@@ -165,6 +166,7 @@ extension Simulation {
       deliver(.addresses, to: node)
     case .linkDown(let name): setLink(of: networks.number(of: name), on: interface, isUp: false)
     case .linkUp(let name): setLink(of: networks.number(of: name), on: interface, isUp: true)
+    case .firewall(let name, let isUp): hosts[networks.number(of: name)].hasFirewall = isUp
     case .flush(let name): flush(networks.number(of: name))
     case .manual(let name, let isThere):
       let node = networks.number(of: name)
@@ -200,7 +202,7 @@ extension Simulation {
   private mutating func start(_ node: Int) {
     hosts[node].hasPower = true
     guard hosts[node].vipd == nil else {
-      hosts[node].startsAgain = hosts[node].isTerminating
+      hosts[node].startsAgain = hosts[node].isStopping
       return
     }
     let vipd = hosts[node].makeNode()
@@ -232,7 +234,7 @@ extension Simulation {
   private mutating func freeze(_ node: Int) {
     hosts[node].isFrozen = true
     for configuration in hosts[node].vipd?.configurations ?? [] {
-      let timeout = now + max(configuration.lease ?? .zero, configuration.provisionalTime) + Self.helperGrace
+      let timeout = now + (configuration.lease ?? .zero) + Self.helperGrace
       changeUnit(configuration.vrid, on: node) { $0.vipdFroze(timeout: timeout) }
     }
   }
@@ -272,12 +274,7 @@ extension Simulation {
   private mutating func hand(_ input: Host.Input, to node: Int) {
     guard hosts[node].hasPower, hosts[node].vipd != nil else { return }
     guard !hosts[node].isFrozen else { return hosts[node].inbox.append(input) }
-    switch input {
-    case .drain, .reload, .terminate:
-      hosts[node].waitingCommands.append(input)
-      runCommands(on: node)
-    default: take(input, on: node)
-    }
+    take(input, on: node)
   }
 
   private mutating func take(_ input: Host.Input, on node: Int) {
@@ -317,7 +314,6 @@ extension Simulation {
     case .unitProgress(let vrid):
       guard let progress = hosts[node].units[vrid]?.progress else { return }
       handle(.followers(vrid, progress), on: node)
-      runCommands(on: node)
     }
   }
 
@@ -342,7 +338,7 @@ extension Simulation {
   mutating func handle(_ event: NodeEvent, on node: Int, isRoutine: Bool = false) {
     if !isRoutine { hosts[node].isSpinning = false }
     let directives = hosts[node].vipd?.handle(event, at: now) ?? []
-    if !isRoutine, !event.isPacket || directives.contains(where: \.isTransition) { noteDamping(of: node) }
+    traceState(of: node)
     let isRoutine = isRoutine && !directives.contains(where: \.isTransition)
     // As in the daemon, reports come last.
     for directive in directives where !directive.isReport { perform(directive, on: node, isRoutine: isRoutine) }
@@ -350,6 +346,7 @@ extension Simulation {
     for directive in directives where directive.isReport { perform(directive, on: node, isRoutine: isRoutine) }
     if let confirmation { handle(.confirmed(confirmation), on: node) }
     if hasChanged { look(on: node) }
+    reportRefusals(of: directives, on: node)
     if directives.contains(where: \.isJoin) { handle(.notJoined([:]), on: node) }
     if directives.contains(.countTraffic) { handle(.traffic(traffic(of: node)), on: node) }
     // Without a unit, a quorum has nothing to wait for.
@@ -362,18 +359,48 @@ extension Simulation {
     if startsAgain { start(node) }
   }
 
-  private mutating func noteDamping(of node: Int) {
+  /// The kernel tells a sender if the host's own firewall has dropped its packet.
+  private mutating func reportRefusals(of directives: [Directive], on node: Int) {
+    let hasFirewall = hosts[node].hasFirewall
+    for directive in directives {
+      switch directive {
+      case .send(let sent) where hasFirewall:
+        let vrid = sent.advertisement.vrid
+        handle(.notSent(vrid, sent.source.family, reason: "firewall", isFiltered: true, isTotal: true), on: node)
+      case .sendEnvelopes where hosts[node].isUDPRefused != hasFirewall:
+        hosts[node].isUDPRefused = hasFirewall
+        handle(.udpRefused(hasFirewall), on: node)
+      default: break
+      }
+    }
+  }
+
+  /// Traces what the checkers cannot work out from a node's inputs.
+  private mutating func traceState(of node: Int) {
+    guard let routers = hosts[node].vipd?.routers else { return }
+    let name = hosts[node].name
     var damped: [VRID: Instant] = [:]
-    for router in hosts[node].vipd?.routers.map(\.self) ?? [] { damped[router.vrid] = router.participation.dampingEnd }
-    guard damped != hosts[node].damped else { return }
-    hosts[node].damped = damped
-    trace.append(.noticed(hosts[node].name, .damped(damped)))
+    var hasOwnTrouble = false
+    for index in routers.indices {
+      let vrid = routers[index].vrid
+      let never = Instant(sinceBoot: .seconds(Int32.max))
+      damped[vrid] = routers[index].hooks.haveUnitsFailed ? never : routers[index].participation.dampingEnd
+      if routers[index].hasOwnTrouble { hasOwnTrouble = true }
+      let step = routers[index].election.phase.handover?.step
+      guard step != hosts[node].handovers[vrid] else { continue }
+      hosts[node].handovers[vrid] = step
+      trace.append(.handover(name, vrid, isPreparing: routers[index].election.phase.handover?.isTransferring == false))
+    }
+    if exchange(&hosts[node].damped, with: damped) != damped { trace.append(.noticed(name, .damped(damped))) }
+    if exchange(&hosts[node].hasOwnTrouble, with: hasOwnTrouble) != hasOwnTrouble {
+      trace.append(.noticed(name, .ownTrouble(hasOwnTrouble)))
+    }
   }
 
   private mutating func perform(_ directive: Directive, on node: Int, isRoutine: Bool) {
     switch directive {
     case .send(let transmission):
-      send(transmission, from: node, isRoutine: isRoutine)
+      if !hosts[node].hasFirewall { send(transmission, from: node, isRoutine: isRoutine) }
     case .sendEnvelopes(let envelopes): send(envelopes, from: node)
     case .listen(let filter, _): hosts[node].envelopeFilter = filter
     case .want(let wanted): hosts[node].wanted = wanted
@@ -396,12 +423,11 @@ extension Simulation {
       if hosts[node].units[configuration.vrid] != nil {
         queue.add(.unitReport(configuration.vrid, node: node), at: now)
       }
-    case .stopUnits(let vrid): stopUnit(vrid, on: node)
+    case .stopUnits(let vrid): changeUnit(vrid, on: node) { $0.stopForHandover() }
+    case .startUnits(let vrid): changeUnit(vrid, on: node) { $0.follow(isHolder: true) }
     case .repeatPrograms(let vrid, _): trace.append(.followed(hosts[node].name, vrid, .active))
-    case .connections(.holdBackResets(let addresses, let end)):
-      trace.append(.holdsBackResets(hosts[node].name, addresses, until: end))
     case .join, .countTraffic,  // `handle` reports the result after all directives.
-      .filter, .connections, .membersChanged, .log, .publish:
+      .filter, .settingsChanged, .contested, .membersChanged, .log, .publish:
       break  // The simulation has no connections, routes, programs, or logs.
     }
   }
@@ -410,22 +436,6 @@ extension Simulation {
 // MARK: - Units
 
 extension Simulation {
-  /// Passes the waiting commands on to the node, up to the first one for which units must still stop.
-  private mutating func runCommands(on node: Int) {
-    while let command = hosts[node].waitingCommands.first {
-      for vrid in hosts[node].unitsToStop(before: command) { stopUnit(vrid, on: node) }
-      guard hosts[node].unitsToStop(before: command).isEmpty else { return }
-      take(hosts[node].waitingCommands.removeFirst(), on: node)
-    }
-  }
-
-  private mutating func stopUnit(_ vrid: VRID, on node: Int) {
-    let interval = hosts[node].vipd?.routers[vrid]?.configuration.interval.duration ?? .zero
-    // A vipd that is stopping never starts its units again.
-    let patience = hosts[node].isTerminating ? .seconds(3600) : interval * 2 + .seconds(3)
-    changeUnit(vrid, on: node) { [now] in $0.stopForHandover(patience: patience, at: now) }
-  }
-
   private mutating func changeUnits(on node: Int, _ change: (inout SimulatedUnit) -> Void) {
     for vrid in hosts[node].units.keys.sorted() { changeUnit(vrid, on: node, change) }
   }
@@ -445,12 +455,10 @@ extension Simulation {
   }
 }
 
-extension NodeEvent {
-  fileprivate var isPacket: Bool {
-    switch self {
-    case .datagram, .frame, .envelope: true
-    default: false
-    }
+extension Router {
+  /// See ``TraceEvent/Notice/ownTrouble(_:)``.
+  fileprivate var hasOwnTrouble: Bool {
+    [.unitFailed, .firewall].contains(blocker) || isStuckOnUnits || election.phase.isBackingOff
   }
 }
 

@@ -1,4 +1,4 @@
-// The events of a run, in order. Checkers, transcripts, and plans use only these, never the simulator's state.
+// The events of a run, in order. Checkers and transcripts use only these, never the simulator's state.
 
 import Failover
 import NetworkTypes
@@ -31,8 +31,8 @@ public enum TraceEvent: Sendable, Hashable {
   case followed(String, VRID, StateName)
   /// The node's unit for this virtual router has a new state.
   case unit(String, VRID, UnitState)
-  /// Until then, the node's kernel refuses no connection that it does not know.
-  case holdsBackResets(String, [IPAddress], until: Instant)
+  /// The node's handover has begun, ended, or reached another step. It `isPreparing` in steps 1 and 2.
+  case handover(String, VRID, isPreparing: Bool)
   case installed(String, VRID, [VirtualAddress])
   case removed(String, VRID, [VirtualAddress])
   /// The kernel removed addresses because their lease ended.
@@ -58,6 +58,9 @@ public enum TraceEvent: Sendable, Hashable {
     case chosen(Set<VRID>)
     /// Until when the node leaves the addresses to a healthy holder, because it has failed repeatedly.
     case damped([VRID: Instant])
+    /// Whether priorities do not tell what the node does: its units fail, its firewall refuses its packets, or it
+    /// backs off after an aborted handover.
+    case ownTrouble(Bool)
   }
 }
 

@@ -430,12 +430,12 @@ struct DoctorTests {
       try await cluster.holder(is: "n1")
       try cluster.testbed.separate(cluster["n1"], cluster["n2"])
       try await eventually(within: .seconds(30), "n3 receives advertisements from both") {
-        try cluster.doctor.examine("n3", ["--listen", "2s"])["split_brain"].contains { $0.text.contains("n1 and n2") }
+        try cluster.doctor.examine("n3", ["--listen", "4s"])["split_brain"].contains { $0.text.contains("n1 and n2") }
       }
       try cluster.testbed.reunite(cluster["n1"], cluster["n2"])
       try await cluster.holder(is: "n1")
       // n1 reports its own finding for three more intervals. That one has a node.
-      let findings = try cluster.doctor.examine("n3", ["--listen", "2s"])["split_brain"]
+      let findings = try cluster.doctor.examine("n3", ["--listen", "4s"])["split_brain"]
       #expect(findings.filter { $0.node == nil } == [])
     }
   }

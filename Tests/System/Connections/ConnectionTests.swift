@@ -8,7 +8,7 @@ import Testing
 @Suite("Open connections", .runsClusters, .printsDaemonLogs)
 struct ConnectionTests {
   static let addresses = [Cluster.address, "fd10::39"]
-  static let file = ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"]).keepingConnections
+  static let file = ClusterFile(interval: "300ms", addresses: ["10.0.10.39/24", "fd10::39/64"]).keepingConnections
   /// After this time, the holder forwards only what is in a list.
   static let forwardingOfUnknownSegments = Duration.seconds(4)
 

@@ -164,21 +164,15 @@ struct AddressGuardTests {
     }
   }
 
-  @Test("If another program keeps removing the address, vipd reinstalls it until another node takes over")
-  func handsOver() async throws {
-    try await Cluster.with(ClusterFile(interval: "200ms")) { cluster in
+  @Test("If another program keeps removing the address, vipd installs it again each time, and nothing moves")
+  func repeatedRemovals() async throws {
+    try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
-      // More often than vipd tolerates. It does not count an address that a lease renewal has already restored.
-      try await cluster.wait(until: "n1 is no longer Active") {
-        if cluster["n1"].holds(Cluster.address) {
-          try cluster["n1"].require("ip", ["address", "del", "\(Cluster.address)/24", "dev", "eth0"])
-        }
-        return try cluster.router(on: "n1").state != .active
+      for _ in 1...15 {
+        try cluster["n1"].require("ip", ["address", "del", "\(Cluster.address)/24", "dev", "eth0"])
+        try await cluster.wait(until: "n1 has the address again") { cluster["n1"].holds(Cluster.address) }
       }
-      try await cluster.holder(is: "n2")
-      #expect(try cluster.router(on: "n1").reason.contains("another program removed 10.0.10.39/24 11 times"))
-      // n1 became a Backup only after it received its successor's advertisement.
-      #expect(try cluster.daemon("n1").log.contains("ingress: active → backup: n2 (10.0.10.32) won the election"))
+      #expect(try !cluster.daemon("n1").log.contains("ingress: active → "))
     }
   }
 

@@ -132,6 +132,32 @@ struct FollowerTests {
     }
   }
 
+  @Test("If no helper can run a script, the check fails after its own timeouts")
+  func hangingHelper() async throws {
+    let file = ClusterFile(trackers: ["service": "script: [/bin/true]"])
+    try await Cluster.with(file, on: .lan(nodes: 2), services: false) { cluster in
+      try await cluster.allNodesAreHealthy()
+      try await cluster.holder(is: "n1")
+      try cluster["n1"].perform("pkill -STOP -x 'vipd-(launcher|checks)'")
+      // Other jobs fail after 11 s.
+      try await cluster.wait(within: .seconds(9), until: "n2 has taken over") { cluster["n2"].holds(Cluster.address) }
+      try cluster["n1"].perform("pkill -CONT -x vipd-launcher")
+      try await cluster.allNodesAreHealthy()
+    }
+  }
+
+  @Test("Without its launcher, vipd hands over and ends with an error, so that it is started again")
+  func deadLauncher() async throws {
+    let file = ClusterFile(trackers: ["service": "script: [/bin/true]"])
+    try await Cluster.with(file, on: .lan(nodes: 2), services: false) { cluster in
+      try await cluster.allNodesAreHealthy()
+      try await cluster.holder(is: "n1")
+      try cluster["n1"].perform("pkill -KILL -x 'vipd-(launcher|checks)'")
+      #expect(try await cluster.daemon("n1").wait() == .exited(71))
+      try await cluster.holder(is: "n2")
+    }
+  }
+
   @Test("As process 1, vipd leaves no zombies of checks that hang")
   func zombies() async throws {
     let file = ClusterFile(trackers: ["hangs": "script: 'sleep 99 & sleep 99', shell: true, interval: 200ms"])

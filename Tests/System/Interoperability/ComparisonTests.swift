@@ -19,11 +19,7 @@ struct ComparisonTests {
     async let vipd = play(name, with: .vipd)
     async let keepalived = play(name, with: .keepalived)
     let pair = try await RunPair(vipd: vipd, keepalived: keepalived)
-    // On a busy machine, the pause can grow until keepalived fails over too.
-    let isKeepalivedDisturbed = name.hasPrefix("host-pause") && pair.keepalived.moves > 0
-    withKnownIssue("Undoing a provisional takeover breaks new connections", isIntermittent: isKeepalivedDisturbed) {
-      #expect(!pair.vipd.isWorse(than: pair.keepalived), "\(pair)")
-    }
+    #expect(!pair.vipd.isWorse(than: pair.keepalived), "\(pair)")
   }
 
   @Test("The clients see what a death must cost with keepalived: each open connection, and Active_Down_Interval")

@@ -1,4 +1,4 @@
-// `vipctl plan` must predict for a converted file what keepalived does with the original files: which node holds the address, and
+// `vipctl check` must predict for a converted file what keepalived does with the original files: which node holds the address, and
 // which one does after a check has failed on that node. Only a weight that is too small has another effect: in vipd, the address moves.
 
 import FoundationEssentials
@@ -41,8 +41,7 @@ struct ConvertTests {
   func winner(_ example: Example) async throws {
     try await Testbed.with { testbed in
       let texts = configurations(example, testbed)
-      let plan = try plan(texts, example, testbed)
-      let router = try #require(plan.virtual_routers.first)
+      let router = try convertAndCheck(texts, example, testbed)
       var daemons: [String: NodeProcess] = [:]
       for node in testbed.nodes {
         try node.write("", toRun: "ok")
@@ -50,8 +49,7 @@ struct ConvertTests {
       }
       try await holds(router.holder, testbed)
 
-      let row = try #require(router.rows.first { $0.fault == "tracker" && $0.node == router.holder })
-      let after = try #require(row.after.first)
+      let after = router.holderAfterFailedCheck
       try testbed[router.holder].require("rm", ["/run/ok"])
       let daemon = try #require(daemons[router.holder])
       try await eventually(within: .seconds(20), "keepalived reports the failed check: \(daemon.log)") {
@@ -126,7 +124,9 @@ struct ConvertTests {
       uniqueKeysWithValues: testbed.nodes.map { ($0.name, instance.configuration(for: $0, among: testbed.nodes)) })
   }
 
-  private func plan(_ texts: [String: String], _ example: Example, _ testbed: Testbed) throws -> PlanAnswer {
+  private func convertAndCheck(_ texts: [String: String], _ example: Example, _ testbed: Testbed) throws
+    -> CheckedFailover
+  {
     let client = testbed.client
     var arguments = ["convert", "--output", "/run/converted.yaml"]
     for node in testbed.nodes {
@@ -138,9 +138,6 @@ struct ConvertTests {
     }
     let converted = try client.run(Programs.beside("vipctl"), arguments)
     try #require(converted.status.isSuccess, "\(converted.output)")
-    let plan = try client.run(
-      "sh", ["-c", "exec \(Programs.beside("vipctl")) plan --json /run/converted.yaml 2>/run/complaints"])
-    try #require(plan.output.hasPrefix("{"), "\(plan.output)")
-    return try JSONDecoder().decode(PlanAnswer.self, from: Data(plan.output.utf8))
+    return try CheckedFailover(ofFile: "/run/converted.yaml", on: client)
   }
 }

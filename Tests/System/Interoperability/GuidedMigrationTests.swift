@@ -1,4 +1,4 @@
-// A migration from keepalived with only vipctl: `convert` the old file, `check` the result, ask `plan` which node will hold the
+// A migration from keepalived with only vipctl: `convert` the old file, ask `check` which node will hold the
 // address, and run `doctor` before and after each step. A client sends requests all the time.
 
 import FoundationEssentials
@@ -83,9 +83,7 @@ struct GuidedMigrationTests {
       let checked = try laptop.run(vipctl, ["check", "/run/vipd.yaml"])
       try #require(checked.status.isSuccess, "\(checked.output)")
       let file = try laptop.run("cat", ["/run/vipd.yaml"]).output
-      let planned = try laptop.run("sh", ["-c", "\(vipctl) plan --json /run/vipd.yaml 2>/dev/null"])
-      let plan = try JSONDecoder().decode(PlanAnswer.self, from: Data(planned.output.utf8))
-      let router = try #require(plan.virtual_routers.first)
+      let router = try CheckedFailover(ofFile: "/run/vipd.yaml", on: laptop)
       #expect(router.holder == "n1")
 
       // On the nodes, before any change: fix everything that the doctor finds.
@@ -124,11 +122,11 @@ struct GuidedMigrationTests {
       #expect(record.longestOutage(since: record.started) < .seconds(3))
       #expect(twice < .seconds(3))
 
-      // The cluster then behaves as `plan` predicted.
-      let row = try #require(router.rows.first { $0.fault == "tracker" && $0.node == "n1" })
+      // The cluster then behaves as `check` predicted.
+      let next = router.holderAfterFailedCheck
       try testbed["n1"].require("rm", ["/run/web-is-fine"])
-      try await eventually(within: .seconds(20), "\(row.after) holds the address, not \(holders())") {
-        holders() == [row.after.first]
+      try await eventually(within: .seconds(20), "\(next) holds the address, not \(holders())") {
+        holders() == [next]
       }
     }
   }

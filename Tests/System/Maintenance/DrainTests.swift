@@ -53,7 +53,8 @@ struct DrainTests {
       }
       let refusal = try command("drain", on: "n1", cluster)
       #expect(
-        refusal.status != 200 && refusal.text.contains("ingress: no other node is healthy (n2 is drained or unhealthy"),
+        refusal.status != 200
+          && refusal.text.contains("ingress: its successor is not healthy (n2 is drained or unhealthy"),
         "\(refusal)")
       #expect(try cluster.status("n1").drain == nil)
       #expect(try await cluster.holder() == "n1")
@@ -65,7 +66,7 @@ struct DrainTests {
     }
   }
 
-  @Test("An admin moves the address to a node, which keeps it until it fails or until a resume, also after a restart")
+  @Test("An admin moves the address to a node, which keeps it until it fails or stops, or until a resume")
   func move() async throws {
     try await Cluster.with(ClusterFile(interval: "1s").keepingConnections) { cluster in
       try await cluster.holder(is: "n1")
@@ -75,7 +76,7 @@ struct DrainTests {
       try await cluster.expectMove(to: "n3", losesNothing: true) {
         let answer = try command("move?to=n3&only=\(Cluster.address)", on: "n2", cluster)
         #expect(answer.status == 200 && answer.text.contains("n3 holds ingress until it fails"), "\(answer)")
-        // n3 says that it is Active while its kernel gets the address.
+        #expect(cluster["n3"].holds(Cluster.address))
         try await cluster.holder(is: "n3")
       }
       #expect(try cluster.router(on: "n3").reason.contains("until `vipctl resume`"))
@@ -93,7 +94,8 @@ struct DrainTests {
       try await cluster.stop("n3")
       try await cluster.holder(is: "n1")
       try cluster.start("n3")
-      try await cluster.holder(is: "n3")
+      try await cluster.wait(until: "n3 is a standby") { try cluster.router(on: "n3").state == .backup }
+      #expect(try cluster.router(on: "n3").isChosen == nil)
     }
   }
 
@@ -177,7 +179,7 @@ struct DrainTests {
     }
   }
 
-  @Test("Draining the last node fails until another node takes over, and with `force` it releases the address")
+  @Test("Draining the last node is refused, and with `force` it releases the address")
   func lastNode() async throws {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
@@ -185,15 +187,11 @@ struct DrainTests {
       try await cluster.stop("n3")
       let client = try await cluster.client()
       let answer = try command("drain", on: "n1", cluster)
-      #expect(answer.status == 422 && answer.text.contains("ingress: no other node took over"), "\(answer)")
+      #expect(answer.status == 422 && answer.text.contains("ingress: no other node can take over"), "\(answer)")
       try await client.waitForAnswer(from: "n1", for: .milliseconds(500))
-      try cluster.start("n3")
-      try await cluster.holder(is: "n3")
-      #expect(client.stop().responders.first == "n1")
+      cluster.expectUndisturbed(client)
+      #expect(try cluster.status("n1").drain == nil)
 
-      #expect(try command("resume", on: "n1", cluster).status == 200)
-      try await cluster.holder(is: "n1")
-      try await cluster.stop("n3")
       let outage = try command("drain?force=true", on: "n1", cluster)
       #expect(outage.status == 422 && outage.text.contains("ingress: no node holds it now"), "\(outage)")
       #expect(!cluster["n1"].holds(Cluster.address))

@@ -26,15 +26,6 @@ struct StopTests {
     let file = ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"], trackers: ["hanging": hanging])
     try await Cluster.with(file) { cluster in
       // There is no failback while a check has never finished.
-      let firstHolder = try await cluster.holder()
-      withKnownIssue("Of nodes that start together, the wrong one can win", isIntermittent: true) {
-        #expect(firstHolder == "n1")
-      }
-      if firstHolder != "n1" {
-        for node in ["n2", "n3"] { try await cluster.stop(node) }
-        try await cluster.holder(is: "n1")
-        for node in ["n2", "n3"] { try cluster.start(node) }
-      }
       try await cluster.holder(is: "n1")
       let wire = try await Capture(on: cluster["n2"], "ip proto 112 or ip6 proto 112")
       let kernel = try cluster["n1"].spawn("ip", ["-tshort", "monitor", "address"], environment: ["TZ": "UTC"])

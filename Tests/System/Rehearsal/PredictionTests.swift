@@ -1,7 +1,6 @@
 // From a cluster file to networks, faults, and predictions, without a kernel.
 
 import Configuration
-import Plan
 import Testing
 
 @testable import Testbed
@@ -19,7 +18,7 @@ struct RehearsalNetworkTests {
     #expect(ClusterConfiguration.swarm.routesForClient.isEmpty)
   }
 
-  @Test("VRRP on the private network, the address on the public one")
+  @Test("VRRP on the private network, the address on the one")
   func twoInterfaces() {
     let layout = ClusterConfiguration.swarm(addresses: "{address: 203.0.113.9/28, interface: eth1}").testbedLayout
     #expect(layout.networks == ["eth0", "eth1"])

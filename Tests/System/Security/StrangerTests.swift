@@ -20,7 +20,7 @@ struct StrangerTests {
   {
     var router = Hello.Router(
       vrid: try #require(VRID(rawValue: 12)), fitness: Fitness(priority: 255), healthyPriority: .addressOwner,
-      interval: .standard)
+      interval: .oneSecond)
     router.isHolder = true
     let body = PeerMessage.bodies(of: Hello(isQuestion: true, routers: [router]))[0]
     let content = PeerMessage.encode(body, stamp: .init(incarnation: 1, microseconds: 1), echo: nil)

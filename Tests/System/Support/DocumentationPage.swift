@@ -15,7 +15,7 @@ struct DocumentationPage: Sendable, CustomTestStringConvertible {
 
     /// Whether the command changes nothing, or waits for Docker to finish something, so that it can be repeated until the output matches.
     var isRepeatable: Bool {
-      let questions = ["status", "check", "plan", "doctor", "history", "explain", "probe"].map { name in
+      let questions = ["status", "check", "doctor", "history", "explain", "probe"].map { name in
         "vipctl \(name)"
       }
       return (questions + ["curl ", "docker volume rm"]).contains(where: text.hasPrefix)

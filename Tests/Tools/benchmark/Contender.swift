@@ -33,8 +33,6 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     }
   }
 
-  /// In milliseconds.
-  var defaultInterval: Int { self == .vipd ? 300 : 1000 }
 
   func daemon(_ setup: Setup, for nodes: [TestbedNode]) -> DaemonUnderTest {
     switch self {

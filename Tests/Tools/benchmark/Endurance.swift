@@ -25,7 +25,7 @@ struct Endurance: Sendable, Codable {
 
   /// Two clusters, one with real-time scheduling and one without, share the machine and the load.
   static func measure(for duration: Duration) async throws -> [Endurance] {
-    let setups = [true, false].map { Contender.Setup(interval: Contender.vipd.defaultInterval, isRealTime: $0) }
+    let setups = [true, false].map { Contender.Setup(interval: 300, isRealTime: $0) }
     var clusters: [BenchmarkCluster] = []
     defer { for cluster in clusters { cluster.testbed.close() } }
     for setup in setups { clusters.append(try await BenchmarkCluster(.vipd, setup)) }

@@ -18,7 +18,7 @@ struct ConnectionMeasurement: Sendable, Codable {
   /// The shares of a core on the holder and on a Backup, with the idle clients and 500 requests a second.
   var shares: [Double] = []
 
-  private static let setup = Contender.Setup(interval: Contender.vipd.defaultInterval, keepsConnections: true)
+  private static let setup = Contender.Setup(interval: 300, keepsConnections: true)
 
   init(_ contender: Contender, clients: Int) async throws {
     (self.contender, idle) = (contender, clients)

@@ -19,7 +19,7 @@ struct RehearseCommand: AsyncParsableCommand {
       after another, and gets each back. The host's own network is not used, and everything is removed at the end. Needs root \
       and the `ip` program.
 
-      Each measurement is compared with the prediction of `vipctl plan`. Each failure counts as the node's first one: in \
+      Each measurement is compared with a prediction from the cluster file. Each failure counts as the node's first one: in \
       production, a node that fails repeatedly gets the addresses back later.
 
       Exit codes: 0 every address moved as predicted; 1 one did not, or the rehearsal failed.

@@ -24,7 +24,7 @@ import VRRP
     let router = try #require(cluster.virtualRouters.first)
     #expect(router.vrid.rawValue == 12)
     #expect(router.addresses == [VirtualAddress(InterfaceAddress("10.0.0.9/24")!)])
-    #expect(router.interval.duration == .milliseconds(300))
+    #expect(router.interval == .oneSecond)
     #expect(router.preemption == .after(.seconds(10)) && !router.keepsConnections)
     #expect(router.version == .v3)
     #expect(router.transport == .unicast)

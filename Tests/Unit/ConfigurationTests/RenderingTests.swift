@@ -46,6 +46,7 @@ import TextOutput
           virtual router ingress: 10.0.10.39/24
             VRID 12, advertised every 1s
             held by swarm1 (200), then swarm2 (150), then swarm3 (100)
+            if swarm1 dies, swarm2 takes over within 3.41 s
             tracks docker: process dockerd, weight -120
               docker fails on swarm1: 200 → 80, swarm2 (150) takes over
               docker fails on swarm2 (swarm1 away): 150 → 30, swarm3 (100) takes over
@@ -54,12 +55,28 @@ import TextOutput
               proxy fails on swarm2 (swarm1 away): 150 → 49, swarm3 (100) takes over
 
           if no host runs keepalived, you can remove
-            `interval: 1s`: a dead host is then replaced in 0.9 s, not in 3 s or more
+            `interval: 1s`, which is the default
             each `priority`, and each `weight` but 0: the order of the nodes is enough
 
           design.yaml: good
 
           """)
+  }
+
+  @Test(
+    "A short interval gets a note unless connections are kept, and `provisional_for` is refused",
+    arguments: [
+      ("interval: 300ms", "note: a pause of more than", true),
+      ("interval: 300ms, connections: keep", "note:", false),
+      ("provisional_for: 5s", "remove it: each takeover is final", true),
+    ])
+  func pauses(keys: String, words: String, isShown: Bool) {
+    let file = """
+      cluster: test
+      nodes: [{name: a, address: 10.0.0.1}, {name: b, address: 10.0.0.2}]
+      virtual_routers: [{name: web, vrid: 1, addresses: [10.0.0.9/24], \(keys)}]
+      """
+    #expect(report(file).text().contains(words) == isShown)
   }
 
   @Test func colorsOnlyOnRequest() {
@@ -131,6 +148,7 @@ import TextOutput
                 ],
                 "failover_cases" : [
                   {
+                    "dead_host_seconds" : 3.0625,
                     "holder" : "a",
                     "next" : "b",
                     "next_priority" : 240,
@@ -159,7 +177,7 @@ import TextOutput
                     ]
                   }
                 ],
-                "interval_ms" : 300,
+                "interval_ms" : 1000,
                 "name" : "web",
                 "vrid" : 12,
                 "when_cut_off" : "keep"

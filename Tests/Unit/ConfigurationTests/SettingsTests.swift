@@ -8,7 +8,7 @@ import VRRP
   /// One for each property, with another value than the default.
   private static let lines = [
     "preempt: false", "version: 2", "transport: multicast", "checksum: rfc9568", "minimum_ttl: 1", "lease: off",
-    "connections: keep", "when_all_fail: release", "provisional_for: 5s",
+    "connections: keep", "when_all_fail: release",
   ]
 
   @Test("Each setting reaches the node, and is shown as the file has it", arguments: lines)

@@ -81,7 +81,7 @@ struct SwarmNodesTests {
 
   @Test(
     "The options set the interval and keep connections, and the command line reads back",
-    arguments: [("", 30, false), (" --interval 1s", 100, false), (" --interval 80ms --keep-connections", 8, true)])
+    arguments: [("", 100, false), (" --interval 2s", 200, false), (" --interval 80ms --keep-connections", 8, true)])
   func options(_ options: String, centiseconds: Int, keepsConnections: Bool) throws {
     let line = "vipd 192.168.20.39/24 proxy" + options
     let command = try #require(SwarmCommand(description: line))

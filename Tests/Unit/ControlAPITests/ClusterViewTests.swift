@@ -10,7 +10,8 @@ import VRRP
 struct ClusterViewTests {
   /// The status of swarm1, which holds `ingress`. All roles are an hour old.
   private static func status(
-    state: StateName = .active, holder: String? = "swarm1", since: Duration = .seconds(3600)
+    state: StateName = .active, holder: String? = "swarm1", since: Duration = .seconds(3600),
+    successor: String = "swarm2"
   ) -> NodeStatus {
     NodeStatus(
       cluster: "swarm-prod", node: "swarm1", version: "0.1.0", uptime: .seconds(3600),
@@ -20,7 +21,7 @@ struct ClusterViewTests {
           effectivePriority: 200, reason: "",
           activeRouter: holder.map { ActiveRouter(node: $0, address: "10.0.10.31", priority: 200) },
           addresses: [VirtualAddressStatus(address: "10.0.10.39/24", installed: state == .active)],
-          transitions: 1, advertisementsSent: 0, advertisementsReceived: 0, discarded: [:])
+          transitions: 1, advertisementsSent: 0, advertisementsReceived: 0, discarded: [:], successor: successor)
       ], trackers: [],
       peers: ["swarm2", "swarm3"].enumerated().map { index, name in
         PeerStatus(node: name, address: "10.0.10.3\(index + 2)", lastHeard: nil, sendsHellos: true)
@@ -86,7 +87,8 @@ struct ClusterViewTests {
       testDescription: "the Backup with the highest priority", swarm2: standby, swarm3: report(priority: 100),
       summary: "swarm2 is next, and ready"),
     Case(
-      testDescription: "equal priorities: the higher address (RFC 9568 §6.4.3)", swarm2: standby, swarm3: standby,
+      testDescription: "the holder's answer counts", status: status(successor: "swarm3"), swarm2: standby,
+      swarm3: standby,
       summary: "swarm3 is next, and ready"),
     Case(
       testDescription: "unhealthy, but still the highest", swarm2: report(priority: 150, problem: "docker is down"),
@@ -120,7 +122,8 @@ struct ClusterViewTests {
       swarm2: report(priority: 150, digest: "b2", unchanged: .seconds(1)),
       summary: "swarm2 is next, and ready"),
     Case(
-      testDescription: "an old report says nothing", swarm2: report(priority: 150, age: .seconds(4)),
+      testDescription: "an old report says nothing", status: status(successor: "swarm3"),
+      swarm2: report(priority: 150, age: .seconds(4)),
       swarm3: report(priority: 100), summary: "swarm3 is next, and ready"),
     Case(
       testDescription: "no reports",
@@ -133,7 +136,7 @@ struct ClusterViewTests {
       summary: "no other node can take over: swarm2: eth0 is down"),
     Case(
       testDescription: "this node is next, behind a holder without reports",
-      status: status(state: .backup, holder: "swarm2"), summary: "swarm1 is next, and ready"),
+      status: status(state: .backup, holder: "swarm2", successor: "swarm1"), summary: "swarm1 is next, and ready"),
     Case(
       testDescription: "no node holds it", status: status(state: .backup, holder: nil),
       swarm2: report(priority: 150, holder: nil), summary: "no other node can take over: none participates"),

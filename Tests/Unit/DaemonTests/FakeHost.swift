@@ -213,7 +213,7 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
   func nextEnvelope(from descriptor: CInt?) -> ReceivedEnvelope? { nil }
   func openEnvelopePort(_ port: EnvelopePort) {}
   func setEnvelopeFilter(_ filter: EnvelopeFilter) {}
-  func send(_ envelope: OutgoingEnvelope) {}
+  func send(_ envelope: OutgoingEnvelope) -> Bool { true }
 
   func nextFrame() -> ReceivedFrame? {
     var count: eventfd_t = 0

@@ -101,7 +101,7 @@ struct HookTests {
     // The last advertisement of the previous holder must not make the hook run again.
     bench.hear(from: "10.0.0.2", priority: priority(50))
     try await eventually("received") { await bench.agent.node.routers[0].advertiser[.ipv4].received == 1 }
-    #expect(await bench.agent.node.routers[0].followers.deadline == nil)
+    #expect(await bench.agent.node.routers[0].hooks.nextRepetition == nil)
     bench.hear(from: "10.0.0.2", priority: priority(50))
     try await eventually("the hook ran again", within: .seconds(30)) {
       listener.heard.contains("active active another node was Active too")

@@ -206,7 +206,7 @@ import VRRP
         subject: "eth0", operation: "add 10.0.0.9/24", cause: "no buffer space available", code: ENOBUFS))
     let vrid = VRID(rawValue: 12)!
     try await eventually("failed twice", within: .seconds(30)) {
-      await bench.agent.node.routers[vrid]?.troubles.pause == .seconds(10)
+      await bench.agent.node.routers[vrid]?.troubles.backoff == .seconds(10)
     }
     await bench.end()
   }
@@ -225,26 +225,19 @@ import VRRP
   }
 
   @Test(
-    "If an address is removed repeatedly, the node reinstalls it, but lets any other node take over, and reports why")
+    "If an address is removed repeatedly, the node reinstalls it each time, and stays the holder")
   func takenAgainAndAgain() async throws {
     let bench = try Bench()
     try await bench.becomesActive()
-    for number in 1...(AddressTroubles.mostLosses + 1) {
+    for number in 1...12 {
       bench.host.change { $0[0].addresses.removeAll { $0.isOurs } }
       try await eventually("the removal is counted") {
         await bench.agent.status().virtualRouters.first?.addressesLost == number
       }
       try await eventually("reinstalled") { bench.host.interfaces()[0].addresses.contains(where: \.isOurs) }
     }
-    try await eventually("advertises priority 1") {
-      await bench.agent.status().virtualRouters.first?.effectivePriority == 1
-    }
+    #expect(await bench.agent.node.routers[0].participation.fitness.isHealthy)
     #expect(await state(bench) == .active)
-    #expect(
-      await bench.agent.status().virtualRouters.first?.reason
-        .contains("another program removed 10.0.0.9/24 11 times within a minute") == true)
-    bench.hear(from: "10.0.0.3", priority: AdvertisedPriority(fieldValue: 2))
-    try await eventually("another node has taken over") { await state(bench) == .backup }
     await bench.end()
   }
 

@@ -97,7 +97,7 @@ struct ChannelTests {
     bench.tell(0, .file([Bench.file(of: 1, among: [1])]))
     #expect(bench.hosts[0].memory.vipds == [])
     bench.run(for: .seconds(62))
-    #expect(bench.hosts[0].node?.connectionSettings?.partners == [], "although it goes on sending")
+    #expect(bench.hosts[0].node?.members.listLinks(at: bench.now) == [], "although it goes on sending")
   }
 
   @Test("A host with the key that the file does not name gets answers, but does not move the address")

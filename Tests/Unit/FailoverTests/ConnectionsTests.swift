@@ -6,7 +6,7 @@ import Simulator
 import Testing
 import VRRP
 
-@testable import Failover
+@testable import Connections
 
 struct ConnectionsTests {
   @Test func aKeeperServesUntilItsLastConnectionHasEnded() {

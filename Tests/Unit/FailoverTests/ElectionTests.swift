@@ -12,19 +12,19 @@ struct ElectionTests {
   /// A node with priority 100 and an interval of 1 s. Times are in milliseconds.
   private struct Bench {
     var election = Election(VirtualRouter(configuration().parameters, priority: priority(100)))
-    var members: [MemberState] = []
+    var conditions = ElectionConditions()
 
     /// It is Active from 1 s on, if at all.
     init(as role: StateName, failback: Fitness.Failback = .atOnce) {
-      election.conditions.fitness = Fitness(priority: 100, failback: failback)
+      conditions.fitness = Fitness(priority: 100, failback: failback)
       _ = update(at: 0)
       if role == .active { _ = update(.atOnce, at: 1000) }
     }
 
-    var role: StateName { election.role }
+    var role: StateName { election.phase.role }
 
-    mutating func update(_ permission: Election.Permission = .byTimer, at now: Int) -> [Election.Action] {
-      election.update(members, permission: permission, at: time(now))
+    mutating func update(_ permission: HolderProbe.Permission = .byTimer, at now: Int) -> [Election.Action] {
+      election.handle(.timer(permission), under: conditions, at: time(now))
     }
 
     mutating func hear(_ field: UInt8, of healthy: UInt8? = nil, from node: String = "high", at now: Int) -> [Election
@@ -34,22 +34,23 @@ struct ElectionTests {
         address: address(node), priority: AdvertisedPriority(fieldValue: field), heard: time(now))
       let sighting = Election.Sighting(
         router, interval: every(100), healthyPriority: priority(healthy ?? max(field, 1)))
-      return election.receive(sighting, members, at: time(now))
+      return election.handle(.advertisement(sighting), under: conditions, at: time(now))
     }
 
     /// A hello of a member that has been there for a while, and receives this node.
     mutating func hello(
-      _ field: UInt8, loss: UInt8 = 0, from node: String = "high", at now: Int,
+      _ field: UInt8, penalty: UInt8 = 0, from node: String = "high", at now: Int,
       _ edit: (inout MemberState) -> Void = { _ in }
     ) -> [Election.Action] {
       let report = Hello.Router(
-        vrid: vrid(12), fitness: Fitness(priority: field, loss: loss), healthyPriority: priority(max(field + loss, 1)),
+        vrid: vrid(12), fitness: Fitness(priority: field, penalty: penalty),
+        healthyPriority: priority(max(field + penalty, 1)),
         interval: every(100))
       var member = MemberState(
         node: node, address: address(node), report: report, time: time(now), since: time(0), confirmed: time(now - 1))
       edit(&member)
-      members = members.filter { $0.node != node } + [member]
-      return election.receive(member, members, at: time(now))
+      conditions.members = conditions.members.filter { $0.node != node } + [member]
+      return election.handle(.hello(member), under: conditions, at: time(now))
     }
   }
 
@@ -63,7 +64,7 @@ struct ElectionTests {
     #expect(bench.election.router.deadline == at(.microseconds(6_209_375)), "an older one does not shorten the timer")
   }
 
-  @Test("Rule 1: a holder that receives nothing is replaced, whatever its priority")
+  @Test("Rule 2: a holder that receives nothing is replaced, whatever its priority")
   func deafHolder() {
     var bench = Bench(as: .backup, failback: .never)
     _ = bench.hello(200, at: 3000) { ($0.report.isHolder, $0.hearing, $0.confirmed) = (true, .nothing, nil) }
@@ -73,44 +74,96 @@ struct ElectionTests {
     #expect(bench.role == .active)
   }
 
-  @Test("Rule 2: a holder names the best member, and the next one if that does not answer")
-  func naming() {
+  /// A holder with running units, which has just got this fitness and has asked the better one of two members.
+  private func leavingHolder(priority: UInt8, because blocker: Blocker?) -> Bench {
     var bench = Bench(as: .active)
+    bench.conditions.units = .running
     _ = bench.hello(90, at: 1100)
     _ = bench.hello(80, from: "low", at: 1100)
-    #expect(bench.election.successor == nil)
-    bench.election.conditions.fitness = Fitness(priority: 50, loss: 50)
-    #expect(bench.update(at: 1200) == [.advertise(.contending(priority(50)))])
-    #expect(bench.election.successor == address("high") && bench.election.deadline(.byTimer) == time(1450))
-    _ = bench.update(at: 1450)
-    #expect(bench.election.successor == address("low") && bench.role == .active)
+    bench.conditions.fitness = Fitness(priority: priority, penalty: 100 - priority)
+    bench.conditions.blocker = blocker
+    bench.conditions.isStopping = blocker == .stopped
+    #expect(bench.update(at: 1200) == [] && bench.election.request(to: address("high")) == .prepare)
+    return bench
   }
 
-  @Test("Rule 2: units stop before a successor is named, and a better router without vipd leaves it to VRRP")
-  func conditions() {
+  @Test(
+    "Rule 3: each reason to leave takes the same four steps",
+    arguments: [(50, nil), (1, .drained(isForced: false)), (0, .trackerDown("disk")), (0, .stopped)]
+      as [(UInt8, Blocker?)])
+  func steps(priority: UInt8, blocker: Blocker?) {
+    var bench = leavingHolder(priority: priority, because: blocker)
+    #expect(bench.hello(90, at: 1210) { $0.report.isReady = true } == [])
+    #expect(bench.election.phase.handover?.step == .stoppingUnits)
+
+    bench.conditions.units = .stopped
+    #expect(bench.update(at: 1300) == [.advertise(AdvertisedPriority(fieldValue: priority))])
+    #expect(bench.election.request(to: address("high")) == .takeOver)
+
+    _ = bench.hear(90, at: 1301)
+    _ = bench.hello(90, at: 1302) { member in
+      member.report.isHolder = true
+      member.report.isInstalling = true
+    }
+    #expect(bench.role == .active)
+    _ = bench.hello(90, at: 1303) { $0.report.isHolder = true }
+    #expect(bench.role == (priority == 0 ? .initialize : .backup))
+  }
+
+  @Test("Rule 3: if the successor is not ready, a fault goes on with the next candidate, and a drain is aborted")
+  func unreadySuccessor() {
+    var bench = leavingHolder(priority: 50, because: nil)
+    _ = bench.update(at: 1700)
+    #expect(bench.election.request(to: address("low")) == .prepare)
+
+    bench = leavingHolder(priority: 1, because: .drained(isForced: false))
+    _ = bench.hello(90, at: 3000)
+    _ = bench.hello(80, from: "low", at: 3000)
+    #expect(bench.update(at: 3700).last == .aborted(.member(address("high")), .notReady))
+    #expect(bench.election.phase.handover == nil && bench.role == .active)
+  }
+
+  @Test("Rule 3: a unit that does not stop aborts a drain, holds up a failed check, and does not hold up a stop")
+  func stuckUnit() {
+    func handover(priority: UInt8, because blocker: Blocker?) -> Handover? {
+      var bench = leavingHolder(priority: priority, because: blocker)
+      _ = bench.hello(90, at: 1210) { $0.report.isReady = true }
+      bench.conditions.units = .failedToStop
+      _ = bench.update(at: 1300)
+      return bench.election.phase.handover
+    }
+    #expect(handover(priority: 1, because: .drained(isForced: false)) == nil)
+    #expect(handover(priority: 0, because: .trackerDown("disk"))?.step == .stoppingUnits)
+    #expect(handover(priority: 0, because: .stopped)?.isTransferring == true)
+  }
+
+  @Test("Rule 3: a plain peer sees the lower priority only after the units have stopped")
+  func plainSuccessor() {
     var bench = Bench(as: .active)
-    bench.election.conditions.areUnitsRunning = true
-    #expect(bench.hello(150, at: 1100) == [.stopUnits] && bench.election.successor == nil)
-    (bench.election.conditions.areUnitsRunning, bench.election.conditions.bestPlainPeer) = (false, 160)
-    _ = bench.update(at: 1200)
-    #expect(bench.election.handover(to: bench.members[0]) == .byVRRP)
-    bench.election.conditions.bestPlainPeer = 140
-    _ = bench.update(at: 1300)
-    #expect(bench.election.handover(to: bench.members[0]) == .toReceiver)
+    bench.conditions.units = .running
+    bench.conditions.bestPlainPeer = 90
+    _ = bench.hello(80, from: "low", at: 1100)
+    bench.conditions.fitness = Fitness(priority: 50, penalty: 50)
+    #expect(bench.update(at: 2000) == [.advertise(.contending(priority(100)))])
+    #expect(bench.election.phase.handover?.successor == .plainVRRP)
+    bench.conditions.units = .stopped
+    #expect(bench.update(at: 2100) == [.advertise(.contending(priority(50)))])
+    _ = bench.hear(90, at: 5000)
+    #expect(bench.role == .backup)
   }
 
-  @Test("Rule 2: the successor takes over at once, and its predecessor's last advertisement does not undo that")
+  @Test("Rule 3: the successor takes over at once, and its predecessor's last advertisement does not undo that")
   func named() {
     var bench = Bench(as: .backup)
-    _ = bench.hello(80, loss: 120, at: 1000) { $0.report.isHolder = true }
+    _ = bench.hello(80, penalty: 120, at: 1000) { $0.report.isHolder = true }
     _ = bench.update(at: 4000)
     #expect(bench.role == .backup, "it does not preempt a member")
-    _ = bench.hello(80, loss: 120, at: 4100) { ($0.report.isHolder, $0.report.handover) = (true, .toReceiver) }
+    _ = bench.hello(80, penalty: 120, at: 4100) { ($0.report.isHolder, $0.report.request) = (true, .takeOver) }
     #expect(bench.hear(200, at: 4101) == [] && bench.role == .active)
   }
 
   @Test(
-    "Rule 2: a router without vipd is preempted as in the RFC, and `preempt: false` protects it only while it is healthy",
+    "Rule 3: a router without vipd is preempted as in the RFC, and `preempt: false` protects it only while it is healthy",
     arguments: [
       (Fitness.Failback.atOnce, 80, StateName.active), (.never, 80, .backup), (.later, 80, .backup),
       (.never, 200, .active),
@@ -134,53 +187,53 @@ struct ElectionTests {
   }
 
   @Test(
-    "Rule 3: a holder yields to one that does not receive it, if that one can serve",
+    "Rule 4: a holder yields to one that does not receive it, if that one can serve",
     arguments: [
       (Hello.Hearing.members, 0, StateName.backup), (.noMember, 0, .active),
       (.members, 20, .active),
     ])
-  func oneWay(_ hearing: Hello.Hearing, _ loss: Int, _ role: StateName) {
+  func oneWay(_ hearing: Hello.Hearing, _ penalty: Int, _ role: StateName) {
     var bench = Bench(as: .active)
     for now in [1500, 1600, 1700] {
       #expect(bench.role == .active, "it has had no time to answer")
-      _ = bench.hello(50, loss: UInt8(loss), at: now) {
+      _ = bench.hello(50, penalty: UInt8(penalty), at: now) {
         ($0.report.isHolder, $0.hearing, $0.roleSince, $0.confirmed) = (true, hearing, time(1500), time(900))
       }
     }
     #expect(bench.role == role)
   }
 
-  @Test("Rule 4: a Backup waits for the probe, and for its majority")
+  @Test("Rules 5 and 9: a Backup waits for the probe, and for its majority")
   func waiting() {
     var bench = Bench(as: .backup)
     #expect(bench.update(.wait, at: 5000) == [] && bench.election.deadline(.wait) == nil)
-    bench.election.conditions.hasQuorum = false
-    #expect(bench.update(at: 5100) == [] && bench.election.candidacy == .noAdvertisement)
-    bench.election.conditions.hasQuorum = true
+    bench.conditions.hasQuorum = false
+    #expect(bench.update(at: 5100) == [] && bench.election.phase.awaitsQuorum)
+    bench.conditions.hasQuorum = true
     _ = bench.update(at: 5200)
     #expect(bench.role == .active)
   }
 
   @Test(
-    "Rule 5: a holder that leaves serves until another router advertises, or until any would have",
+    "Rule 3: a holder that leaves serves until another router advertises, or until any would have",
     arguments: [true, false])
   func leaving(hasSuccessor: Bool) {
     var bench = Bench(as: .active)
-    bench.election.conditions.fitness = .absent
+    bench.conditions.fitness = .absent
     #expect(bench.update(at: 1100) == [.advertise(.releasing)] && bench.role == .active)
     #expect(bench.election.deadline(.byTimer) == time(2120))
     let actions = hasSuccessor ? bench.hear(1, at: 1200) : bench.update(at: 2120)
     #expect(actions == [.transition(Transition(from: .active, to: .initialize, reason: .blocker(.stopped)))])
   }
 
-  @Test("Rule 6: a holder gives up without its majority, and after it has stood still for too long")
+  @Test("Rules 7 and 9: a holder gives up without its majority, and after it has stood still for too long")
   func givingUp() {
     var bench = Bench(as: .active)
     #expect(bench.update(at: 3900) == [.advertise(.contending(priority(100)))])
     #expect(
       bench.hear(50, at: 6900) == [.transition(Transition(from: .active, to: .backup, reason: .absence(.seconds(3))))])
     bench = Bench(as: .active)
-    bench.election.conditions.hasQuorum = false
+    bench.conditions.hasQuorum = false
     #expect(
       bench.update(at: 1100) == [
         .advertise(.releasing), .transition(Transition(from: .active, to: .backup, reason: .noMajority)),
@@ -192,18 +245,7 @@ struct ElectionTests {
     var bench = Bench(as: .active)
     let replies = [1100, 1105, 1110].map { bench.hear(50, at: $0).contains(.advertise(.contending(priority(100)))) }
     #expect(replies == [true, false, true])
-    #expect(bench.hear(200, at: 1200).first == .farewell(to: address("high")))
-  }
-
-  @Test("Rule 7: a takeover is provisional, also if an earlier holder has said that it is none any longer")
-  func provisionalAfterAnotherHolder() {
-    var bench = Bench(as: .backup)
-    bench.election.conditions.longestPause = .seconds(30)
-    _ = bench.hear(150, from: "low", at: 100)
-    _ = bench.hello(150, from: "low", at: 200)
-    _ = bench.hear(200, at: 300)
-    _ = bench.update(at: 5000)
-    #expect(bench.role == .active && bench.election.provisional?.predecessor == address("high"))
+    #expect(bench.hear(200, at: 1200).first == .farewell(priority(100), to: address("high")))
   }
 }
 

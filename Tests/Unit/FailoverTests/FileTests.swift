@@ -33,7 +33,9 @@ struct FileTests {
     #expect(wanted(directives) == [second, first], "another node may still take over")
     #expect(node.node.routers.map(\.vrid) == [third, second, first], "in the new file's order")
     #expect(node.node.routers[second]?.election.router == kept)
-    #expect(node.node.routers[first]?.blocker == .removed && node.node.routers.contains(where: \.election.isLeaving))
+    #expect(
+      node.node.routers[first]?.blocker == .removed
+        && node.node.routers.contains(where: { $0.election.phase.handover != nil }))
 
     let successor = advertisement(100, from: "low", vrid: first)
     #expect(transitions(node.hear(successor, at: at(.seconds(2)))) == ["12 active → initialize"])
@@ -47,7 +49,9 @@ struct FileTests {
     var node = TestNode.started(own)
     _ = node.handle(.file([]), at: at(.seconds(1)))
     #expect(sent(node.handle(.file(own), at: at(.milliseconds(1100)))) == [255])
-    #expect(node.node.routers[first]?.blocker == nil && !node.node.routers.contains(where: \.election.isLeaving))
+    #expect(
+      node.node.routers[first]?.blocker == nil
+        && !node.node.routers.contains(where: { $0.election.phase.handover != nil }))
   }
 
   @Test("A blocker affects only its own virtual router, also after a file change")

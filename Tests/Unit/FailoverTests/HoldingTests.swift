@@ -18,8 +18,8 @@ struct HoldingTests {
   }
 
   @Test(
-    "The lease is 2 s at least, and else ends before a peer takes over",
-    arguments: [(1, 2), (30, 2), (100, 2), (200, 5), (4095, 122)])
+    "The lease is 3 s at least, and else ends before a peer takes over",
+    arguments: [(1, 3), (30, 3), (100, 3), (200, 5), (4095, 122)])
   func length(_ centiseconds: Int, _ seconds: Int) {
     #expect(configuration(every: centiseconds, isLeased: true).lease == .seconds(seconds))
   }
@@ -34,7 +34,7 @@ struct HoldingTests {
   func unconfirmed() {
     var node = TestNode.started([configuration(priority: 255, every: 30, isLeased: true)])
     node.isHanging = true
-    #expect(times(of: &node, until: .seconds(10)) { sent([$0]) == [0] } == [2000])
+    #expect(times(of: &node, until: .seconds(10)) { sent([$0]) == [0] } == [3000])
     #expect(node.states == [.initialize])
     #expect(
       Diagnosis(of: node.node, at: at(.seconds(10))).problems.map(\.text) == [

@@ -19,8 +19,14 @@ struct SuccessionTests {
     }
   }
 
-  private static func node(_ priority: UInt8, loss: UInt8 = 0, _ failback: Fitness.Failback = .atOnce) -> Fitness {
-    Fitness(priority: priority, loss: loss, failback: failback)
+  private static func node(_ priority: UInt8, penalty: UInt8 = 0, _ failback: Fitness.Failback = .atOnce) -> Fitness {
+    Fitness(priority: priority, penalty: penalty, failback: failback)
+  }
+
+  private static var unhealthyAtPriorityOne: Fitness {
+    var fitness = node(1)
+    fitness.isHealthy = false
+    return fitness
   }
 
   private static let rows = [
@@ -29,16 +35,20 @@ struct SuccessionTests {
     Row("a better node returns", node(230), [node(250), node(240)], 0),
     Row("the greater address wins a tie", .absent, [node(240), node(240)], 1),
     Row("preempt: false protects a healthy holder", node(230), [node(250, .never)], nil),
-    Row("but not an unhealthy one", node(130, loss: 100), [node(250, .never), node(240, .later)], 0),
-    Row("a weight that is too small moves nothing", node(245, loss: 5), [node(240)], nil),
-    Row("if all fail alike, a delay protects the holder", node(140, loss: 100), [node(150, loss: 100, .later)], nil),
+    Row("but not an unhealthy one", node(130, penalty: 100), [node(250, .never), node(240, .later)], 0),
+    Row("even if its priority cannot fall", unhealthyAtPriorityOne, [node(100, .never)], 0),
+    Row("a weight that is too small moves nothing", node(245, penalty: 5), [node(240)], nil),
+    Row(
+      "if all fail alike, a delay protects the holder", node(140, penalty: 100), [node(150, penalty: 100, .later)], nil),
     Row("a healthy holder waits for the best node's delay", node(230), [node(250, .later), node(240)], nil),
     Row("but not for a node that never takes over", node(230), [node(250, .never), node(240)], 1),
-    Row("an unhealthy holder does not wait", node(180, loss: 20), [node(220, loss: 30, .later), node(190, .later)], 1),
+    Row(
+      "an unhealthy holder does not wait", node(180, penalty: 20), [node(220, penalty: 30, .later), node(190, .later)],
+      1),
     Row(
       "a node without a majority is passed over", .absent, [Fitness(priority: 250, isEligible: false), node(240)], 1),
-    Row("a holder that stops takes the last resort", .absent, [.absent, node(1, loss: 239, .never)], 1),
-    Row("two last resorts do not swap", node(1, loss: 249), [node(1, loss: 239)], nil),
+    Row("a holder that stops takes the last resort", .absent, [.absent, node(1, penalty: 239, .never)], 1),
+    Row("two last resorts do not swap", node(1, penalty: 249), [node(1, penalty: 239)], nil),
     Row("no node participates", .absent, [.absent], nil),
   ]
 

@@ -105,7 +105,7 @@ extension [Directive] {
   var withoutHellos: [Directive] {
     filter { directive in
       switch directive {
-      case .sendEnvelopes, .want, .listen, .probe, .remember, .countTraffic, .connections(.settings): false
+      case .sendEnvelopes, .want, .listen, .probe, .remember, .countTraffic, .settingsChanged, .contested: false
       default: true
       }
     }

@@ -45,6 +45,7 @@ extension NodeStatus {
     status.virtualRouters[0].addresses[0].installed = false
     status.virtualRouters[0].addresses[1].installed = false
     status.virtualRouters[0].transitions = 2
+    status.virtualRouters[0].successor = "swarm1"
     status.virtualRouters[0].problem = "docker fails"
     status.virtualRouters[0].discarded = ["ttl": 3, "checksum": 0, "peer": 12]
     status.trackers[0] = TrackerStatus(

@@ -167,9 +167,8 @@ struct DaemonFindings: Sendable {
         seen: silences.count == 1
           ? "a node was silent for \(lengths) in the last week, and then returned"
           : "nodes were silent \(silences.count) times in the last week, and then returned; the longest silences: \(lengths)",
-        why: longest < router.provisionalTime
-          ? "another node serves meanwhile, and connections that begin there may break"
-          : "a silence of more than \(router.provisionalTime.inWords) moves the address, and breaks open connections",
+        why:
+          "a pause of more than \((router.interval.duration * 2).inWords) can move the address, and break open connections",
         advice: isRecurring
           ? "with `interval: \(interval.written)`, no node would have taken over, but a failover would take \((interval * 3).inWords)"
           : nil,

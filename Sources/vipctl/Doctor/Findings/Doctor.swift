@@ -17,12 +17,12 @@ public struct Doctor: Sendable {
   /// Limits the memory during a flood. 255 virtual routers send as many in 25 s.
   private static let mostObservations = 20_000
 
-  /// - Parameter listening: default: long enough to receive an advertisement from each Active Router, at most ten seconds.
+  /// - Parameter listening: default: long enough to tell two Active Routers from a handover, at most ten seconds.
   public init(_ context: DoctorContext, memory: Duration, listening: Duration? = nil) {
     self.context = context
     self.memory = memory
     let longest = context.routers.map(\.interval.duration).max() ?? .seconds(1)
-    self.listening = listening ?? min(.seconds(10), longest * 2 + .milliseconds(500))
+    self.listening = listening ?? min(.seconds(10), longest * 7 / 2 + .milliseconds(500))
   }
 
   /// All findings, errors first; otherwise in the order of the checks.

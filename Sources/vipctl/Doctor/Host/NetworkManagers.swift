@@ -33,7 +33,7 @@ enum NetworkManagers {
       seen: "systemd-networkd manages it (\(file)) with KeepConfiguration=\(kept)",
       why:
         "when networkd starts or configures the interface again, it removes addresses that are not in its files. vipd restores "
-        + "the virtual address, but after ten times in a minute it moves it to another node",
+        + "the virtual address at once",
       advice: "if the interface has a static address, add `KeepConfiguration=yes` to [Network] in a file in \(dropIn)",
       fix: ["networkctl status \(interface.name)"])
   }
@@ -49,8 +49,7 @@ enum NetworkManagers {
       seen: "NetworkManager manages it" + (mayUnmanage ? ", but its address is also set up elsewhere" : ""),
       why:
         "when NetworkManager activates the connection again (`nmcli connection up`, a changed profile, a cable), it removes "
-        + "addresses that are not in the profile. vipd restores the virtual address, but after ten times in a minute it moves it "
-        + "to another node",
+        + "addresses that are not in the profile. vipd restores the virtual address at once",
       advice: mayUnmanage
         ? "if NetworkManager is not needed for it, add interface-name:\(interface.name) to its `unmanaged-devices`"
         : nil,

@@ -37,7 +37,7 @@ struct AddressChecker: Checker {
         return "\(announcement.node) announces \(announcement.address) for \(announcement.holder), but holds it"
       }
     case .incident, .noticed, .sent, .named, .moved, .discarded, .transition, .learned, .spinning, .followed,
-      .holdsBackResets, .unit:
+      .handover, .unit:
       break
     }
     return nil
@@ -77,7 +77,7 @@ extension TraceEvent {
   fileprivate var concernsAddresses: Bool {
     switch self {
     case .transition, .installed, .removed, .expired, .taken, .announced, .noticed, .incident: true
-    case .sent, .named, .moved, .discarded, .learned, .spinning, .followed, .holdsBackResets, .unit: false
+    case .sent, .named, .moved, .discarded, .learned, .spinning, .followed, .handover, .unit: false
     }
   }
 }

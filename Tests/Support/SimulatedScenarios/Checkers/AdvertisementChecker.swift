@@ -7,12 +7,12 @@ import VRRP
 struct AdvertisementChecker: Checker {
   /// When an Active Router last advertised.
   private var last: [Place: Instant] = [:]
-  /// Before this step.
-  private var wereProvisional: [String] = []
+  /// The nodes that prepared a handover before this step.
+  private var werePreparing: [String] = []
 
   mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
     let missedAdvertisements = missedAdvertisements(step, picture)
-    defer { wereProvisional = picture.nodes.filter { !$0.provisional.isEmpty }.map(\.name) }
+    defer { werePreparing = picture.nodes.filter { !$0.preparing.isEmpty }.map(\.name) }
     return missedAdvertisements + wrongAdvertisements(step, picture)
   }
 
@@ -55,7 +55,7 @@ struct AdvertisementChecker: Checker {
       case .discarded(let node, let reason, let vrid):
         "\(node), VRID \(vrid?.description ?? "unknown"), discards a peer's advertisement: \(reason.rawValue)"
       case .incident, .noticed, .named, .moved, .transition, .installed, .removed, .expired, .taken, .announced,
-        .learned, .spinning, .followed, .holdsBackResets, .unit:
+        .learned, .spinning, .followed, .handover, .unit:
         nil
       }
     }
@@ -64,6 +64,8 @@ struct AdvertisementChecker: Checker {
   private func complaint(about sending: Sending, _ picture: ClusterPicture) -> String? {
     let advertisement = sending.advertisement
     guard case .contending(let priority) = advertisement.priority else { return nil }
+    // It holds back its new priority, and may no longer be in its file.
+    if picture[sending.sender]?.preparing.isEmpty == false || werePreparing.contains(sending.sender) { return nil }
     guard let node = picture[sending.sender], let configuration = node.configuration(of: advertisement.vrid) else {
       return "\(sending.sender) advertises VRID \(advertisement.vrid), which its file does not have"
     }
@@ -71,13 +73,12 @@ struct AdvertisementChecker: Checker {
       return "\(node.name) advertises version \(advertisement.version.rawValue), not \(configuration.version.rawValue)"
     }
     let due = picture.effectivePriority(node, advertisement.vrid)
-    // With `preempt: false`, a holder that has received nothing yet uses priority 1.
-    let mayBeBlind = priority == .least && configuration.preemption.protectsLowerPriority
+    // Unless the file has `preempt: true`, a holder that has heard no other host advertises only its rank.
+    let mayBeBlind = priority.rawValue <= picture.nodes.count && configuration.preemption.protectsLowerPriority
     // A tracker without a result counts as up only from the second advertisement on.
     let isChecked = configuration.trackers.allSatisfy { node.trackers[$0.tracker] != nil }
-    let isProvisional = node.provisional.contains(advertisement.vrid) || wereProvisional.contains(node.name)
-    let isLowered = isProvisional && Int(priority.rawValue) < due ?? 0
-    if due != Int(priority.rawValue), !mayBeBlind, !isLowered, isChecked, !picture.isIsolated(node, advertisement.vrid),
+    if due != Int(priority.rawValue), !mayBeBlind, !node.hasOwnTrouble, isChecked,
+      !picture.isIsolated(node, advertisement.vrid),
       !picture.mayLackNetwork
     {
       return

@@ -98,7 +98,7 @@ extension TraceEvent {
   fileprivate var mayChangeHolders: Bool {
     switch self {
     case .incident, .noticed, .transition, .installed, .removed, .expired, .taken: true
-    case .sent, .named, .moved, .discarded, .announced, .learned, .spinning, .followed, .holdsBackResets, .unit: false
+    case .sent, .named, .moved, .discarded, .announced, .learned, .spinning, .followed, .handover, .unit: false
     }
   }
 }

@@ -12,7 +12,7 @@ struct RivalryChecker: Checker {
   /// The time by which an Active Router must have responded to priority 0. FSM-10
   private var answers: [Place: Instant] = [:]
 
-  /// Holders that advertise priority 1. With Preempt_Mode false, one that has received nothing yet does so.
+  /// Holders that advertise only their rank, because they have heard no other host yet, or priority 1.
   private var lastResorts: Set<Place> = []
 
   private struct Conflict: Hashable {
@@ -25,7 +25,7 @@ struct RivalryChecker: Checker {
   private static let answerDistance: Duration = .milliseconds(10)
 
   mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
-    defer { noteLastResorts(step) }
+    defer { noteLastResorts(step, picture) }
     guard let quiet = picture.quietSince else {
       forget()
       return []
@@ -37,10 +37,10 @@ struct RivalryChecker: Checker {
     return complaints
   }
 
-  private mutating func noteLastResorts(_ step: Step) {
+  private mutating func noteLastResorts(_ step: Step, _ picture: ClusterPicture) {
     for case .sent(let sending) in step.trace {
       let place = Place(node: sending.sender, vrid: sending.advertisement.vrid)
-      if sending.advertisement.priority == .contending(.least) {
+      if (1...picture.nodes.count).contains(Int(sending.advertisement.priority.fieldValue)) {
         lastResorts.insert(place)
       } else {
         lastResorts.remove(place)

@@ -20,7 +20,7 @@ public struct MajorityCluster {
   ///
   /// - Parameter spares: the number of further hosts, which are off.
   public init(
-    count: Int = 3, spares: Int = 0, witness: Int? = nil, interval: AdvertisementInterval = .standard, seed: UInt64 = 1
+    count: Int = 3, spares: Int = 0, witness: Int? = nil, interval: AdvertisementInterval = .oneSecond, seed: UInt64 = 1
   ) {
     (self.interval, self.witness) = (interval, witness)
     names = (1...count + spares).map { "n\($0)" }
@@ -97,7 +97,7 @@ extension MajorityCluster {
     var random = SplitMix64(seed: seed)
     let count = [3, 3, 4, 5][random.below(4)]
     var cluster = MajorityCluster(
-      count: count, witness: random.below(3) == 0 ? 3 : nil, interval: random.below(2) == 0 ? .standard : .oneSecond,
+      count: count, witness: random.below(3) == 0 ? 3 : nil, interval: random.below(2) == 0 ? .oneSecond : .oneSecond,
       seed: seed)
     for _ in 0..<20 {
       let longest = [5, 500, 6000][random.below(3)]

@@ -25,7 +25,7 @@ package enum FaultCase: String, Sendable, CaseIterable {
     case .kill: "SIGKILL, and no restart"
     case .killAndRestart: "SIGKILL, and a restart at once"
     case .suspend: "SIGSTOP for 8 s"
-    case .freeze: "frozen for 4 s"
+    case .freeze: "frozen for 6 s"
     case .linkCut: "link cut"
     case .partition: "partition, healed"
     case .oneWay: "one-way link, healed"

@@ -13,7 +13,7 @@ extension FaultTestCluster {
       try await ended(holder)
       try start(holder)
     case .suspend: try await suspended(for: .seconds(8))
-    case .freeze: try await frozen(for: .seconds(4))
+    case .freeze: try await frozen(for: .seconds(6))
     case .linkCut:
       try testbed.cutLink(of: holder)
       try await successor()

@@ -1,7 +1,6 @@
-// What `vipctl plan` predicts for one step of a rehearsal, as a client measures it.
+// What is predicted for one step of a rehearsal, as a client measures it.
 
 import Configuration
-import Plan
 import Testbed
 
 struct Prediction: Sendable, Hashable {
@@ -39,7 +38,7 @@ extension PredictedRouter {
   mutating func predict(
     _ fault: RehearsalFault, on node: NodeName, isRepair: Bool, interval: Duration
   ) -> Prediction {
-    let faults: [FailoverPlan.Fault] =
+    let faults: [PredictedFault] =
       switch fault {
       case .stubKilled(_, let trackers): trackers.map { .trackerFails($0) }
       case .node(.daemonStopped), .node(.daemonKilled): [.stopped]

@@ -5,7 +5,6 @@ import ControlAPI
 import Glibc
 import HostTools
 import NetworkTypes
-import Plan
 import Testbed
 import TextOutput
 

@@ -1,0 +1,57 @@
+// Keeps the addresses away from a node that has just become healthy. Without this, they would return to a proxy that has not loaded
+// its routes yet, or to a node whose link flaps, and be lost there each time. Routers do the same for routes: flap damping, RFC 2439.
+
+import NetworkTypes
+
+/// How long a node has been healthy, and how often its trackers or its link have failed.
+///
+/// After its start and after a failure, nothing may change on the node for the delay of `preempt`. Each further failure doubles that
+/// time. Until it is over, the node replaces only an unhealthy or missing holder.
+struct FlapDamping: Sendable {
+  /// Failures without an hour in between.
+  private(set) var failures = 0
+  /// What is down; nil until each tracker was checked. What is down at the start has not failed.
+  private var down: Set<String>?
+  /// When `down` last changed.
+  private var changed: Instant
+  /// One fault often concerns several trackers, so all that go down before anything recovers count once.
+  private var outage: Outage?
+
+  private enum Outage { case counted, uncounted }
+
+  /// Stands for this host's network among the trackers. No tracker has such a name.
+  static let link = "(link)"
+
+  /// The time after the second failure, if the first one has a short delay or none.
+  private static let leastSecondStep = Duration.seconds(10)
+  private static let longest = Duration.seconds(600)
+  private static let memory = Duration.seconds(3600)
+
+  init(since start: Instant) { changed = start }
+
+  /// - Parameter isPlanned: whether the node is drained, or its service is being stopped. That is not a failure.
+  mutating func note(down new: Set<String>, isPlanned: Bool, at now: Instant) {
+    if let old = down, outage == nil, !new.isSubset(of: old) {
+      failures = now - changed < Self.memory ? failures + 1 : 1
+      outage = .counted
+    }
+    // Another tracker may notice a planned stop before the one that knows its cause.
+    if isPlanned, outage == .counted {
+      failures -= 1
+      outage = .uncounted
+    }
+    if let old = down, !old.isSubset(of: new) { outage = nil }
+    if new != down { (down, changed) = (new, now) }
+  }
+
+  mutating func restartDelay(at now: Instant) { changed = now }
+
+  /// When this node may preempt a healthy holder; nil if it always may.
+  ///
+  /// - Parameter firstStep: the delay of `preempt`.
+  func end(firstStep: Duration) -> Instant? {
+    guard failures > 1 else { return firstStep > .zero ? changed + firstStep : nil }
+    let doubled = max(firstStep * 2, Self.leastSecondStep) * (1 << min(failures - 2, 6))
+    return changed + max(firstStep, min(doubled, Self.longest))
+  }
+}

@@ -1,0 +1,211 @@
+// Predicts what a fault or a repair does to the addresses of one virtual router. The rehearsal compares its measurements
+// with that.
+//
+// Where the addresses go is the answer of `successor(of:among:)`, which the holder itself asks. A holder that runs names its successor at once.
+// After silence, the RFC's Active_Down_Interval passes.
+
+import Configuration
+import Failover
+import NetworkTypes
+import Peers
+import VRRP
+
+enum PredictedFault: Sendable, Hashable {
+  case trackerFails(TrackerName)
+  /// The host loses power.
+  case hostDies
+  case linkCut
+  /// vipd gets SIGTERM.
+  case stopped
+  /// The node and the others cannot reach each other, although the link is up.
+  case cutOff
+}
+
+/// What a change does to the addresses. The outage depends on the moment between two advertisements, so times are
+/// ranges. They leave out the latency of the network.
+struct FailoverPrediction: Sendable, Hashable {
+  var before: NodeName?
+  /// The nodes that hold the addresses in the end: none, one, or one on each side while a node is cut off.
+  var after: [NodeName]
+  /// From the change until the new holder has the addresses, the trackers' detection included; nil if no other node takes
+  /// over.
+  var movedAfter: ClosedRange<Duration>?
+  /// How long no node held the addresses where clients reach them: not on a node that is cut off. Nil if it does not end.
+  var noHolder: ClosedRange<Duration>?
+  /// How long it takes until vipd notices; nil for what no tracker reports.
+  var detection: ClosedRange<Duration>?
+  var reason: String
+
+  var isMove: Bool { after != [before].compactMap(\.self) }
+}
+
+struct PredictedRouter: Sendable {
+  private let router: ClusterConfiguration.VirtualRouter
+  private let configuration: ClusterConfiguration
+  let cases: [FailoverCase]
+  /// That of each node which can hold the addresses.
+  private let views: [NodeName: VirtualRouterConfiguration]
+  private var faults: [NodeName: Set<PredictedFault>]
+  /// The holder that clients reach.
+  private(set) var holder: NodeName?
+
+  private static let noTime = Duration.zero ... .zero
+
+  /// A cluster whose first election is over.
+  ///
+  /// - Parameters:
+  ///   - failed: the trackers that are down from the start.
+  ///   - holder: keeps the addresses unless another node preempts it. Default: the best node.
+  init(
+    _ router: ClusterConfiguration.VirtualRouter, in configuration: ClusterConfiguration,
+    failed: [NodeName: Set<TrackerName>] = [:],
+    holder: NodeName? = nil
+  ) {
+    self.router = router
+    self.configuration = configuration
+    cases = configuration.failoverCases(of: router)
+    views = router.members.reduce(into: [:]) { views, member in
+      views[member.node] = configuration.virtualRouters(for: member.node).first { $0.vrid == router.vrid }
+    }
+    faults = failed.mapValues { trackers in Set(trackers.map(PredictedFault.trackerFails)) }
+    self.holder = settledHolder(after: holder)
+  }
+
+  /// Predicts faults that happen to a node at the same time, or their repair, and continues from there. A repair is that of the node's first
+  /// failure: flap damping makes later ones wait longer.
+  mutating func apply(_ changes: [PredictedFault], on node: NodeName, isRepair: Bool = false)
+    -> FailoverPrediction
+  {
+    let before = holder
+    if isRepair { faults[node]?.subtract(changes) } else { faults[node, default: []].formUnion(changes) }
+    let isSilent = !isRepair && node == before && !isReachable(node) && changes.contains(where: \.isSilent)
+    let isSplit = !isRepair && changes == [.cutOff] && !router.needsMajority && fitness(of: node).priority > 0
+    // When a partition heals, the RFC decides between its two holders, whatever `preempt` says.
+    let isMerge = isRepair && changes == [.cutOff] && !router.needsMajority
+    holder = isMerge ? best(replacing: .absent, among: [node] + [before].compactMap(\.self)) : before
+    holder = settledHolder(after: holder)
+
+    let after = router.members.map(\.node).filter { $0 == holder || isSplit && $0 == node }
+    let detection = detection(of: changes, isRepair: isRepair)
+    let outage = isSilent ? holder.map(silence) : Self.noTime
+    let wait =
+      isRepair
+      ? failbackTime(from: before, wasCutOff: changes == [.cutOff])
+      : isSplit && !isSilent ? silence(until: node) : outage
+    return FailoverPrediction(
+      before: before, after: after,
+      movedAfter: after.allSatisfy { $0 == before } ? nil : wait.map { $0 + (detection ?? Self.noTime) },
+      noHolder: after.isEmpty ? nil : before == nil ? wait : outage,
+      detection: detection,
+      reason: PredictionReason(cases: cases, holder: before).message(
+        for: changes, on: node, isRepair: isRepair, after: after)
+    )
+  }
+
+  // MARK: Where
+
+  /// When every delay is over.
+  private func settledHolder(after holder: NodeName?) -> NodeName? {
+    let reachable = configuration.participants(in: router).map(\.name).filter(isReachable)
+    if router.needsMajority, reachable.count * 2 <= configuration.nodes.count { return nil }
+    var holder = holder.flatMap { reachable.contains($0) && fitness(of: $0).priority > 0 ? $0 : nil }
+    // Each successor has a higher priority, so this ends.
+    while let next = best(replacing: holder.map(fitness) ?? .absent, among: reachable) { holder = next }
+    return holder
+  }
+
+  private func best(replacing holder: Fitness, among nodes: [NodeName]) -> NodeName? {
+    let addresses = nodes.compactMap { node in views[node].map { (node: node, address: $0.families[0].primaryAddress) }
+    }
+    let candidates = addresses.map { Candidate(address: $0.address, fitness: fitness(of: $0.node)) }
+    return successor(of: holder, among: candidates).flatMap { best in
+      addresses.first { $0.address == best.address }?.node
+    }
+  }
+
+  private func fitness(of node: NodeName) -> Fitness {
+    guard let view = views[node] else { return .absent }
+    let health = EffectivePriority(
+      of: view.priority, weights: view.trackers, releasesWhenUnhealthy: view.releasesWhenUnhealthy
+    ) { tracker in
+      TrackerName(tracker).map { faults[node]?.contains(.trackerFails($0)) != true }
+    }
+    let failback: Fitness.Failback = view.preemption == .never && view.priority != .addressOwner ? .never : .atOnce
+    return health.blocker == nil ? Fitness(health.priority, of: view.healthyPriority, failback: failback) : .absent
+  }
+
+  /// Whether the other nodes receive this one. Without VRRP's link, they use the networks of the addresses.
+  private func isReachable(_ node: NodeName) -> Bool {
+    let own = faults[node] ?? []
+    return own.isDisjoint(with: [.hostDies, .stopped, .cutOff])
+      && (!own.contains(.linkCut) || views[node]?.hasLinksOfItsOwn == true)
+  }
+
+  // MARK: When
+
+  /// From the moment at which the holder falls silent until this node takes over. RFC 9568 §6.1
+  private func silence(until node: NodeName) -> ClosedRange<Duration> {
+    let priority = Priority(rawValue: fitness(of: node).priority) ?? .least
+    let down = router.version.activeDownInterval(of: priority, at: router.interval)
+    let timer = down - router.interval.duration...down
+    guard let term = router.term else { return timer }
+    // The promises to the old holder must have ended. It has asked for them twice a second.
+    return max(timer.lowerBound, term - Majority.round)...max(timer.upperBound, term + Majority.retry)
+  }
+
+  private func failbackTime(from before: NodeName?, wasCutOff: Bool) -> ClosedRange<Duration>? {
+    guard let holder else { return nil }
+    guard let before else {
+      return silence(until: holder).upperBound...silence(until: holder).upperBound + (router.term ?? .zero)
+    }
+    // A partition is no failure of the node, so no delay follows it.
+    if wasCutOff {
+      return
+        .zero...(router.needsMajority
+        ? Majority.answerValidity : min(router.interval.duration, PeerTiming.helloInterval))
+    }
+    let waits = fitness(of: holder).penalty >= fitness(of: before).penalty && views[holder]?.priority != .addressOwner
+    let delay = waits ? router.preemption.delay : .zero
+    // A node that has started again votes only when it knows that its earlier promises have ended.
+    return delay...delay + (router.needsMajority ? Majority.answerValidity : .zero)
+  }
+
+  /// Processes are reported immediately, other checks fail when they run next; then a number of results in a row is needed.
+  /// A check that hangs takes its timeout longer, and a lost Swarm quorum its grace period.
+  private func detection(of faults: [PredictedFault], isRepair: Bool) -> ClosedRange<Duration>? {
+    let times = faults.flatMap { fault -> [TrackerName] in
+      switch fault {
+      case .trackerFails(let tracker): [tracker]
+      // A vipd that was started waits for the first results of all trackers.
+      case .hostDies, .stopped: isRepair ? router.trackers.map(\.tracker) : []
+      case .linkCut, .cutOff: []
+      }
+    }.compactMap(configuration.tracker(named:)).map { tracker in
+      let least = tracker.interval * ((isRepair ? tracker.rise : tracker.fall) - 1)
+      return (least, tracker.kind.reportsImmediately ? least : least + tracker.interval)
+    }
+    guard let least = times.map(\.0).min(), let most = times.map(\.1).max() else { return nil }
+    return least...most
+  }
+}
+
+extension PredictedFault {
+  /// Whether the other nodes learn of it only because nothing arrives.
+  var isSilent: Bool { [.hostDies, .linkCut, .cutOff].contains(self) }
+}
+
+extension VirtualRouterConfiguration {
+  /// Whether all addresses are on other interfaces than VRRP.
+  fileprivate var hasLinksOfItsOwn: Bool {
+    families.allSatisfy { family in
+      family.addresses.allSatisfy { virtual in
+        virtual.interface.map { $0 != family.interface && !virtual.address.network(contains: family.localAddress) }
+          ?? virtual.address.address.isLinkLocal
+      }
+    } && addresses.contains { $0.interface != nil }
+  }
+}
+
+private func + (one: ClosedRange<Duration>, other: ClosedRange<Duration>) -> ClosedRange<Duration> {
+  one.lowerBound + other.lowerBound...one.upperBound + other.upperBound
+}
