@@ -367,6 +367,12 @@ struct ClusterChecks {
         "multicast with IPv4 and IPv6 addresses needs a different priority for each node", at: node["transport"])
     }
     checkPrimary(of: router, members: members, node)
+    if !router.units.isEmpty, let owner = members.first(where: { $0.priority == .addressOwner }) {
+      problems.error(
+        "with priority 255, '\(owner.name)' would start the units before the holder has stopped them",
+        at: node["units"],
+        hint: "give it 254 or less")
+    }
     if ![.immediate, .standard].contains(router.preemption),
       let owner = members.first(where: { $0.priority == .addressOwner })
     {

@@ -158,12 +158,14 @@ extension Election {
   /// Rules 7 and 9
   private mutating func giveUpIfOverdue(at now: Instant) {
     guard let tenure = phase.tenure else { return }
-    let absence = now - tenure.lastAdvertisement
+    let absence = now - max(tenure.lastAdvertisement, tenure.lastWakeUp ?? tenure.since)
     if !conditions.hasQuorum {
       run(.shutdown, at: now)
       stepDown(for: nil, because: .noMajority, at: now)
     } else if isAdvertising, absence >= conditions.maxAbsence {
       stepDown(for: nil, because: .absence(absence), at: now)
+    } else if router.deadline.isDue(at: now) {
+      phase.updateTenure { $0.lastWakeUp = now }
     }
   }
 
@@ -430,7 +432,7 @@ extension Election {
   private mutating func publishFitness(at now: Instant) {
     guard var fitness = phase.tenure?.publishedFitness else { return }
     if let handover = phase.handover {
-      if handover.isTransferring, leavingFitness.priority < fitness.priority { fitness = leavingFitness }
+      if handover.isTransferring, leavingFitness.priority <= fitness.priority { fitness = leavingFitness }
       // Without the addresses, it must not win against a node that has them.
       if !handover.keepsAddresses { fitness.priority = min(fitness.priority, 1) }
     } else {

@@ -109,6 +109,8 @@ package struct Tenure: Sendable {
   /// VRRP router could take over when it sees that.
   var publishedFitness: Fitness
   var lastAdvertisement: Instant
+  /// When this node last ran although an advertisement was due. It may send a hello first, and must then stand by that.
+  var lastWakeUp: Instant?
   /// When this node last answered another Active Router.
   var lastReply: Instant?
   /// Set after a handover was aborted.

@@ -682,7 +682,8 @@ extension Router {
   /// Each part owns its time, so no timer can be out of date.
   private func deadline(of timer: Timer, at now: Instant) -> Instant? {
     switch timer {
-    case .election: election.deadline(permission(at: now))
+    // A probe may have held the timer back. That is no delay of this process.
+    case .election: election.deadline(permission(at: now)).map { probe == nil ? $0 : max($0, now) }
     case .probe: probeDeadline(at: now)
     case .health: participation.deadline
     case .quorum: quorum?.deadline

@@ -34,6 +34,8 @@ package struct ClusterPicture: Sendable {
   private(set) var stalledUntil = Instant(sinceBoot: .zero)
   /// When the last killed vipd's lease has ended for sure. Until then, a Backup may wait for it.
   private var leaseEnd = Instant(sinceBoot: .zero)
+  /// Until then, a holder may wait for the answer of a successor that has just died.
+  private var readinessEnd = Instant(sinceBoot: .zero)
   package private(set) var longestInterval: Duration
   private var longestDelay: Duration = .zero
   private var languages: [VRID: Set<Language>] = [:]
@@ -287,7 +289,7 @@ extension ClusterPicture {
           || $0.hasOwnTrouble || $0.hasFirewall
       })
     else { return nil }
-    return max(lastDisturbance, stalledUntil, leaseEnd, attackEnd, networkReviewEnd, lastDampingEnd)
+    return max(lastDisturbance, stalledUntil, leaseEnd, attackEnd, networkReviewEnd, lastDampingEnd, readinessEnd)
   }
 
   /// When a node that had failed repeatedly last got the right to preempt a healthy one.
@@ -323,7 +325,9 @@ extension ClusterPicture {
     let lease = mayWait ? longestLease : .zero
     // Nodes with different versions or transports wait for each other's hellos.
     let hello = vridsOfManyLanguages.isEmpty ? .zero : max(.seconds(1), longestInterval) + .milliseconds(100)
-    return longestInterval * 9 + Self.helloDistance * 4 + longestDelay + worstLatency * 4 + lease + hello
+    // A successor that still knows of an earlier holder takes over only when the request is repeated.
+    let elections = max(longestInterval * 9, longestInterval * 4 + .milliseconds(250))
+    return elections + Self.helloDistance * 4 + longestDelay + worstLatency * 4 + lease + hello
   }
 
   /// Each step may need a hello, and these are at least this far apart.
@@ -411,6 +415,11 @@ extension ClusterPicture {
       neighbors[client, default: [:]][address] = node
     case .handover(let name, let vrid, let isPreparing):
       change(name) { if isPreparing { $0.preparing.insert(vrid) } else { $0.preparing.remove(vrid) } }
+      if !isPreparing {
+        readinessEnd = min(readinessEnd, time)
+      } else if time - lastInterruption < .seconds(3) {
+        readinessEnd = time + .milliseconds(2500)
+      }
     case .sent, .named, .moved, .discarded, .announced, .spinning, .followed:
       break
     }

@@ -7,7 +7,10 @@ extension Scenario {
   mutating func addUnits(using random: inout SplitMix64) {
     let times: [Duration] = [.milliseconds(20), .milliseconds(500), .seconds(1), .seconds(3)]
     for index in blueprint.routers.indices {
-      blueprint.routers[index].unit = UnitTimes(start: random.one(of: times), stop: random.one(of: times))
+      let unit = UnitTimes(start: random.one(of: times), stop: random.one(of: times))
+      // A cluster file cannot have both.
+      let hasOwner = blueprint.routers[index].members.contains { $0.priority == .addressOwner }
+      if !hasOwner { blueprint.routers[index].unit = unit }
     }
     let lastEvent = script.last?.time ?? .zero
     for _ in 0..<random.below(3) {
