@@ -102,9 +102,18 @@ let package = Package(
     pureModule("Sources/VRRP", ["NetworkTypes", "CLibssl"]),
     pureModule(
       "Sources/Peers", ["VRRP", "NetworkTypes", "TextOutput", "CLibssl", protobuf], exclude: ["Messages/peers.proto"]),
-    pureModule("Sources/Failover", ["Peers", "VRRP", "NetworkTypes", "TextOutput"]),
+    pureModule("Sources/Failover", ["Peers", "ProblemTypes", "VRRP", "NetworkTypes", "TextOutput"]),
     pureModule("Sources/Connections", ["Failover", "Peers", "VRRP", "NetworkTypes"]),
-    module("Sources/Configuration", ["VRRP", "NetworkTypes", "TextOutput", "CLibyaml"], settings: optimized),
+    module(
+      "Sources/Configuration", ["VRRP", "ProblemTypes", "NetworkTypes", "TextOutput", "CLibyaml"], settings: optimized),
+
+    // MARK: What people read
+    module(
+      "Sources/Status",
+      ["ProblemTypes", "Failover", "Connections", "Peers", "Configuration", "VRRP", "NetworkTypes", "TextOutput"],
+      exclude: ["ProblemTypes"]),
+    // A target of its own, because the modules that Status reads also name their problems.
+    pureModule("Sources/Status/ProblemTypes", ["TextOutput"], settings: []),
 
     // MARK: The host
     module(
@@ -114,23 +123,23 @@ let package = Package(
     module("Sources/LinuxNetwork", ["HostTools", "NetworkTypes", "CLibnl", "CLinux"], settings: optimized),
 
     // MARK: The programs
-    module(
-      "Sources/ControlAPI", ["Failover", "Connections", "Peers", "Configuration", "VRRP", "NetworkTypes", "TextOutput"]),
+    module("Sources/ControlAPI", ["Status", "TextOutput"]),
     module(
       "Sources/Daemon",
       [
-        "Failover", "Connections", "Peers", "VRRP", "Configuration", "ControlAPI", "HealthChecks", "LinuxNetwork",
+        "Failover", "Connections", "Peers", "VRRP", "Configuration", "ControlAPI", "Status", "HealthChecks",
+        "LinuxNetwork",
         "CLibcap", "CLinux",
         logging,
       ]
         + support + nio, resources: [.embedInCode("Control/LivePage.html")]),
     program(
-      "Sources/vipd", ["Daemon", "Configuration", "ControlAPI", "TextOutput", argumentParser, logging],
+      "Sources/vipd", ["Daemon", "Configuration", "ControlAPI", "Status", "TextOutput", argumentParser, logging],
       linker: standalone),
     program(
       "Sources/vipctl",
       [
-        "ControlAPI", "Convert", "Configuration", "Doctor", "Peers", "VRRP", "HealthChecks",
+        "ControlAPI", "Status", "Convert", "Configuration", "Doctor", "Peers", "VRRP", "HealthChecks",
         "HTTPClient",
         "CLinux", argumentParser,
       ] + support, exclude: ["Convert", "Doctor"], linker: standalone),
@@ -138,7 +147,7 @@ let package = Package(
     module(
       "Sources/vipctl/Doctor",
       [
-        "Configuration", "VRRP", "ControlAPI", "HealthChecks", "LinuxNetwork", "Peers", "CLinux", subprocess,
+        "Configuration", "VRRP", "ControlAPI", "Status", "HealthChecks", "LinuxNetwork", "Peers", "CLinux", subprocess,
         systemPackage,
       ]
         + support),
@@ -164,16 +173,18 @@ let package = Package(
       ["Failover", "Connections", "Peers", "Simulator", "ProtocolFixtures", "VRRP", "NetworkTypes", "TextOutput"]),
     tests("ConfigurationTests", ["Configuration", "VRRP", "NetworkTypes", "TextOutput"], exclude: ["Fixtures"]),
     tests("ConvertTests", ["Convert", "Configuration", "VRRP", "NetworkTypes"]),
-    tests("ControlAPITests", ["ControlAPI", "VRRP", "TextOutput"]),
+    tests("StatusTests", ["ControlAPI", "Status", "VRRP", "TextOutput"]),
     tests("HealthChecksTests", ["HealthChecks", "HTTPClient", "Configuration", "CLinux", "CLibssl"] + support + nio),
     tests("LinuxNetworkTests", ["LinuxNetwork", "NetworkTypes", "CLinux", "CLibcap"]),
     tests(
       "DaemonTests",
-      ["Daemon", "Failover", "Peers", "VRRP", "Configuration", "ControlAPI", "HealthChecks", logging] + support + nio,
+      ["Daemon", "Failover", "Peers", "VRRP", "Configuration", "ControlAPI", "Status", "HealthChecks", logging]
+        + support + nio,
       exclude: ["example-key"]),
     tests(
       "VipctlTests",
-      ["vipctl", "Doctor", "Configuration", "ControlAPI", "VRRP", "HTTPClient", "Daemon", "CLinux", logging] + support
+      ["vipctl", "Doctor", "Configuration", "ControlAPI", "Status", "VRRP", "HTTPClient", "Daemon", "CLinux", logging]
+        + support
         + nio),
     tests("CompareTests", ["compare", "NetworkTypes", "TextOutput"]),
     tests("FuzzTargetsTests", ["FuzzTargets", "Simulator"]),
@@ -185,12 +196,14 @@ let package = Package(
       exclude: ["Scenarios"]),
     tests(
       "SystemTests", in: "Tests/System",
-      ["Testbed", "rehearse", "compare", "Configuration", "Peers", "VRRP", "ControlAPI"] + support),
-    tests("PackageTests", in: "Tests/Packages", ["Testbed", "ControlAPI", "VRRP", "TextOutput"], exclude: ["image"]),
+      ["Testbed", "rehearse", "compare", "Configuration", "Peers", "VRRP", "ControlAPI", "Status"] + support),
+    tests(
+      "PackageTests", in: "Tests/Packages", ["Testbed", "ControlAPI", "Status", "VRRP", "TextOutput"],
+      exclude: ["image"]),
 
     // MARK: What tests and tools share
     // Hosts in network namespaces, with clients, stubs, and faults.
-    module("Tests/Support/Testbed", ["Configuration", "ControlAPI", "CLinux", "CTestTools"] + support),
+    module("Tests/Support/Testbed", ["Configuration", "ControlAPI", "Status", "CLinux", "CTestTools"] + support),
     // Whole clusters in virtual time.
     pureModule(
       "Tests/Support/Simulator",
@@ -208,7 +221,7 @@ let package = Package(
     module(
       "Tests/Support/FuzzTargets",
       [
-        "VRRP", "Failover", "Connections", "Peers", "NetworkTypes", "Configuration", "Daemon", "ControlAPI",
+        "VRRP", "Failover", "Connections", "Peers", "NetworkTypes", "Configuration", "Daemon", "ControlAPI", "Status",
         "TextOutput", logging,
       ]
         + nio,
@@ -226,13 +239,16 @@ let package = Package(
     // MARK: Tools, which are not installed
     program(
       "Tests/Tools/rehearse",
-      ["Testbed", "Failover", "Peers", "VRRP", "Configuration", "ControlAPI", "Repository", "CLinux", argumentParser]
+      [
+        "Testbed", "Failover", "Peers", "VRRP", "Configuration", "ControlAPI", "Status", "Repository", "CLinux",
+        argumentParser,
+      ]
         + support),
     program("Tests/Tools/stub", ["Testbed"], linker: standalone),
     program(
       "Tests/Tools/compare", ["Testbed", "Simulator", "Repository", "CLinux", "CTestTools", argumentParser] + support,
       exclude: ["run", "accepted-losses.txt"]),
-    program("Tests/Tools/benchmark", ["Testbed", "ControlAPI", argumentParser] + support, exclude: ["run"]),
+    program("Tests/Tools/benchmark", ["Testbed", "ControlAPI", "Status", argumentParser] + support, exclude: ["run"]),
     program("Tests/Tools/explore", ["SimulatedScenarios", "Simulator", "CLinux"], exclude: ["run"]),
     program("Tests/Tools/draw", ["Testbed"]),
     // For `swift build --target programs`.

@@ -1,8 +1,8 @@
 // A host that runs systemd. It boots a complete system in a node of a test bed, so units, packages, and the journal are real. The
 // network is the test bed's.
 
-import ControlAPI
 import Glibc
+import Status
 import Testbed
 import Testing
 import TextOutput

@@ -1,10 +1,11 @@
 // The package on three hosts that run systemd: install with apt, elect, fail over, upgrade during traffic, kill, hang, remove,
 // and purge.
 
-import ControlAPI
 import FoundationEssentials
 import Glibc
+import ProblemTypes
 import Repository
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,8 +1,8 @@
 // The firewall steps of the tutorials, with the real ufw, firewalld, and nftables on a booted standby.
 
-import ControlAPI
 import FoundationEssentials
 import Repository
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,6 +1,6 @@
 // A mount and a service follow the address on two hosts that run systemd.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -4,6 +4,7 @@
 // no service changes those of another one.
 
 import NetworkTypes
+import ProblemTypes
 import TextOutput
 import VRRP
 

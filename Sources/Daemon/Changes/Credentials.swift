@@ -5,6 +5,7 @@ import Configuration
 import ControlAPI
 import Glibc
 import HostTools
+import ProblemTypes
 import TextOutput
 import VRRP
 

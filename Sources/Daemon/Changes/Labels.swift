@@ -1,10 +1,11 @@
 // Follows the labels of a Swarm's services. They change the virtual routers as a reload would, and each container is a tracker's result.
 
 import Configuration
-import ControlAPI
 import Failover
 import HealthChecks
 import NetworkTypes
+import ProblemTypes
+import Status
 import TextOutput
 
 /// What a vipd needs to keep its addresses if it starts while Docker does not answer.

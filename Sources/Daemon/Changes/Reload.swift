@@ -4,6 +4,7 @@ import Configuration
 import ControlAPI
 import Failover
 import NetworkTypes
+import ProblemTypes
 import TextOutput
 import VRRP
 

@@ -6,6 +6,7 @@ import HostTools
 import Logging
 import NIOCore
 import NIOHTTP1
+import Status
 import TextOutput
 
 /// Runs on NIO's event loop.

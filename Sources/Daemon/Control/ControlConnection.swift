@@ -5,6 +5,7 @@ import HostTools
 import Logging
 import NIOCore
 import NIOHTTP1
+import Status
 import TextOutput
 
 final class ControlConnection: ChannelInboundHandler {

@@ -3,6 +3,7 @@
 import ControlAPI
 import NIOHTTP1
 import NetworkTypes
+import Status
 import TextOutput
 
 /// What a request asks for.

@@ -1,6 +1,7 @@
 // The control server's interface to the daemon.
 
 import ControlAPI
+import Status
 
 package protocol ControlSource: Sendable {
   /// The node's current status. Called at most every 20 ms, and never twice at the same time.

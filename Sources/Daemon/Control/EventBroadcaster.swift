@@ -1,8 +1,8 @@
 // Passes events from the VRRP thread to clients. The last few hundred are kept, so that publishing never waits for a client. A
 // client that reads too slowly misses events and is disconnected.
 
-import ControlAPI
 import Glibc
+import Status
 import Synchronization
 
 /// The latest events of this daemon.

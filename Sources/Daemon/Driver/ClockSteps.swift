@@ -1,9 +1,9 @@
 // Detects when the host's clock is set. Elections do not depend on it, because they use the time since boot. But an admin who
 // compares the logs of several nodes must know that one of the clocks was wrong.
 
-import ControlAPI
 import HostTools
 import NetworkTypes
+import Status
 import TextOutput
 
 /// Steps of the clock that were detected.

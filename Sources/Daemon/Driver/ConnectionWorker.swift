@@ -2,12 +2,12 @@
 // addresses move without their connections.
 
 import Connections
-import ControlAPI
 import Dispatch
 import HostTools
 import LinuxNetwork
 import Logging
 import NetworkTypes
+import Status
 import Synchronization
 import VRRP
 

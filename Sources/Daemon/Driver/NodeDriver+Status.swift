@@ -1,12 +1,13 @@
 // The response of `GET /v1/status`.
 
 import Configuration
-import ControlAPI
 import Failover
 import Glibc
 import HealthChecks
 import HostTools
 import NetworkTypes
+import ProblemTypes
+import Status
 import TextOutput
 
 extension NodeDriver: ControlSource {

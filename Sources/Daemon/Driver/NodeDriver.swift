@@ -6,13 +6,14 @@
 
 import Configuration
 import Connections
-import ControlAPI
 import Failover
 import Glibc
 import HostTools
 import Logging
 import NetworkTypes
 import Peers
+import ProblemTypes
+import Status
 import TextOutput
 import VRRP
 

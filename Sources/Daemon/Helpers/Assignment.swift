@@ -1,9 +1,9 @@
 // What a role means for one helper: which programs run, with which arguments, and which units start or stop.
 
 import Configuration
-import ControlAPI
 import HealthChecks
 import NetworkTypes
+import Status
 import TextOutput
 import VRRP
 

@@ -2,10 +2,10 @@
 // decides when units stop and start.
 
 import Configuration
-import ControlAPI
 import Failover
 import HostTools
 import NetworkTypes
+import Status
 import TextOutput
 import VRRP
 

@@ -1,12 +1,12 @@
 // Gives the file's trackers to the helpers. The VRRP thread receives their reports in order.
 
 import Configuration
-import ControlAPI
 import Failover
 import Glibc
 import HealthChecks
 import HostTools
 import NetworkTypes
+import Status
 import VRRP
 
 /// A tracker that is running.

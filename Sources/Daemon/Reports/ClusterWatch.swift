@@ -3,12 +3,13 @@
 // Reports are for people. They never influence an election, so this runs on the control server's thread. It wakes after each event,
 // and once a second while anything is wrong; the VRRP thread only fills in a short status.
 
-import ControlAPI
 import Failover
 import HostTools
 import Logging
 import NIOCore
 import NetworkTypes
+import ProblemTypes
+import Status
 import TextOutput
 
 package actor ClusterWatch {

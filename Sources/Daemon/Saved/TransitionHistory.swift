@@ -2,6 +2,7 @@
 
 import ControlAPI
 import Dispatch
+import Status
 import Synchronization
 import TextOutput
 

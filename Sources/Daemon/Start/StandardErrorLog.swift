@@ -1,10 +1,10 @@
 // Logs to standard error without ever blocking the VRRP thread: a reader may stall, and so may the disk of a log file. A separate
 // thread writes the lines.
 
-import ControlAPI
 import Dispatch
 import Glibc
 import Logging
+import Status
 import Synchronization
 import TextOutput
 

@@ -3,6 +3,7 @@
 
 import NetworkTypes
 import Peers
+import ProblemTypes
 import TextOutput
 import VRRP
 

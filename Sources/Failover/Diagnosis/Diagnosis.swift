@@ -1,6 +1,7 @@
 // Reads a node for people: what is wrong with it, and with what it hears. It changes nothing, and influences no election.
 
 import NetworkTypes
+import ProblemTypes
 import TextOutput
 import VRRP
 

@@ -1,5 +1,6 @@
 // Why a node does not participate, for an admin.
 
+import ProblemTypes
 import TextOutput
 import VRRP
 

@@ -1,6 +1,7 @@
 // Explains a vote to an admin.
 
 import NetworkTypes
+import ProblemTypes
 import TextOutput
 import VRRP
 

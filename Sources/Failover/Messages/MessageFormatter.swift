@@ -1,6 +1,7 @@
 // Turns the protocol's values into messages with node names, for the log, events, and `vipctl status`.
 
 import NetworkTypes
+import ProblemTypes
 import TextOutput
 import VRRP
 

@@ -6,6 +6,7 @@
 
 import NetworkTypes
 import Peers
+import ProblemTypes
 import TextOutput
 import VRRP
 

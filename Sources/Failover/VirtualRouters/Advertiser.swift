@@ -5,6 +5,7 @@
 // in a member's name.
 
 import NetworkTypes
+import ProblemTypes
 import TextOutput
 import VRRP
 

@@ -2,6 +2,7 @@
 
 import NetworkTypes
 import Peers
+import ProblemTypes
 import TextOutput
 import VRRP
 

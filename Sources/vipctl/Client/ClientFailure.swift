@@ -1,8 +1,8 @@
 // Why a request to vipd failed, and what to do about it.
 
-import ControlAPI
 import Glibc
 import HTTPClient
+import Status
 import TextOutput
 
 enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {

@@ -2,6 +2,7 @@
 
 import ControlAPI
 import HTTPClient
+import Status
 import TextOutput
 
 struct ControlClient: Sendable {

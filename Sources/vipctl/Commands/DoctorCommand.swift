@@ -2,13 +2,14 @@
 
 import ArgumentParser
 import Configuration
-import ControlAPI
 import Doctor
 import Glibc
 import HTTPClient
 import HealthChecks
 import HostTools
 import NetworkTypes
+import ProblemTypes
+import Status
 import TextOutput
 
 struct DoctorCommand: AsyncParsableCommand {

@@ -1,8 +1,8 @@
 // vipctl drain and vipctl resume: for the maintenance of a node. `resume` also ends a move.
 
 import ArgumentParser
-import ControlAPI
 import HostTools
+import Status
 import TextOutput
 
 struct DrainCommand: AsyncParsableCommand {

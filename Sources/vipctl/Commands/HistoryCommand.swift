@@ -1,8 +1,8 @@
 // vipctl history: when the addresses moved, and why.
 
 import ArgumentParser
-import ControlAPI
 import HostTools
+import Status
 import TextOutput
 
 struct HistoryCommand: AsyncParsableCommand {

@@ -1,8 +1,8 @@
 // vipctl probe: one line and an exit code for Nagios, Icinga, and other systems that run monitoring plugins.
 
 import ArgumentParser
-import ControlAPI
 import HostTools
+import Status
 
 struct ProbeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

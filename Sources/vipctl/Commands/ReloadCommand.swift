@@ -1,8 +1,8 @@
 // vipctl reload: makes vipd read its cluster file again.
 
 import ArgumentParser
-import ControlAPI
 import HostTools
+import Status
 import TextOutput
 
 struct ReloadCommand: AsyncParsableCommand {

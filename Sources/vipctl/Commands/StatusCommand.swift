@@ -1,8 +1,8 @@
 // vipctl status: whether something is wrong, and where each address is.
 
 import ArgumentParser
-import ControlAPI
 import HostTools
+import Status
 
 struct StatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

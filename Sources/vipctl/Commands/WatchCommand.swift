@@ -1,8 +1,8 @@
 // vipctl watch: the live status on a terminal, otherwise a line for each event. It continues when vipd restarts.
 
 import ArgumentParser
-import ControlAPI
 import HostTools
+import Status
 import TextOutput
 
 struct WatchCommand: AsyncParsableCommand {

@@ -1,7 +1,7 @@
 // The output of `vipctl status --details`, below the overview: all nodes, the virtual routers with the details of their elections, the
 // trackers, and the peers. Pure.
 
-import ControlAPI
+import Status
 import TextOutput
 
 struct DetailsPage {

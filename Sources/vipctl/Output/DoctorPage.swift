@@ -1,6 +1,7 @@
 // Renders the findings of `vipctl doctor`, each with what was seen, why it matters, and what to do. Pure.
 
 import Doctor
+import ProblemTypes
 import TextOutput
 
 struct DoctorPage {

@@ -1,6 +1,6 @@
 // Renders an event as one line, for people or as JSON. Pure.
 
-import ControlAPI
+import Status
 import TextOutput
 
 struct EventLine {

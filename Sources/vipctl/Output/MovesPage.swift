@@ -1,6 +1,6 @@
 // The output of `vipctl history`: an entry for each time that an address moved, or that its holder was silent or did not serve. Pure.
 
-import ControlAPI
+import Status
 import TextOutput
 
 struct MovesPage {

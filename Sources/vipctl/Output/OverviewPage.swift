@@ -1,6 +1,7 @@
 // The output of `vipctl status`: a verdict, what is wrong, and where each address is. Pure.
 
-import ControlAPI
+import ProblemTypes
+import Status
 import TextOutput
 
 struct OverviewPage {

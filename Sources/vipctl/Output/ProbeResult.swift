@@ -1,6 +1,6 @@
 // The output of `vipctl probe`: one line with performance data, and an exit code. Pure.
 
-import ControlAPI
+import Status
 import TextOutput
 
 struct ProbeResult: Sendable, Hashable {

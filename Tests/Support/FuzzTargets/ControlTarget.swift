@@ -1,10 +1,10 @@
 // The control server on a Unix socket. Each input is what one client sends. The server must respond with HTTP or not at all, and
 // must keep answering other clients.
 
-import ControlAPI
 import Daemon
 import Glibc
 import Logging
+import Status
 import TextOutput
 
 enum ControlTarget: FuzzTarget {

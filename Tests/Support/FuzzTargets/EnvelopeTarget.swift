@@ -5,7 +5,6 @@
 
 import Configuration
 import Connections
-import ControlAPI
 import Daemon
 import Failover
 import Logging
@@ -13,6 +12,7 @@ import NIOCore
 import NIOPosix
 import NetworkTypes
 import Peers
+import Status
 import TextOutput
 import VRRP
 

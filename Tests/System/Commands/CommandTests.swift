@@ -1,6 +1,6 @@
 // vipctl on a node of a real cluster, with the commands that an admin uses during an outage.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -5,7 +5,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@testable import ControlAPI
+@testable import Status
 
 @Suite("vipctl doctor", .runsClusters, .printsDaemonLogs)
 struct DoctorTests {

@@ -1,7 +1,8 @@
 // What an admin reads first when woken at night: the same words in `vipctl status`, `vipctl probe`, `vipctl doctor`, and on the live page.
 
-import ControlAPI
 import FoundationEssentials
+import ProblemTypes
+import Status
 import TestTraits
 import Testbed
 import Testing

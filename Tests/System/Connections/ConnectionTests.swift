@@ -1,6 +1,6 @@
 // Open connections while addresses move: they continue after a planned move, and their clients are told after a failure.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

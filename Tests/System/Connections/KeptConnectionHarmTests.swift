@@ -1,8 +1,8 @@
 // `connections: keep` must not open a firewall, reset what still lives, or promise more than it can see.
 
-import ControlAPI
 import HostTools
 import NetworkTypes
+import Status
 import TestTraits
 import Testbed
 import Testing

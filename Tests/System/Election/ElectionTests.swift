@@ -4,7 +4,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@testable import ControlAPI
+@testable import Status
 
 @Suite("Election", .runsClusters, .printsDaemonLogs)
 struct ElectionTests {

@@ -7,7 +7,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@testable import ControlAPI
+@testable import Status
 
 @Suite("Health of a manager", .runsClusters, .printsDaemonLogs)
 struct FitnessTests {

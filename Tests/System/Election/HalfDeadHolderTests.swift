@@ -1,6 +1,6 @@
 // Holders that still advertise, but serve no client. And the history that such faults leave on all nodes.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

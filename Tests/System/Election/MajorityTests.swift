@@ -1,9 +1,9 @@
 // `when_cut_off: release` with real daemons: the kernels never have the address together, and a database never has two primaries.
 
-import ControlAPI
 import Glibc
 import HostTools
 import NetworkTypes
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,8 +1,8 @@
 // Real daemons and real connections while the holder stands still for so long that another node takes over. Shorter
 // pauses are in the comparison with keepalived.
 
-import ControlAPI
 import NetworkTypes
+import Status
 import TestTraits
 import Testbed
 import Testing

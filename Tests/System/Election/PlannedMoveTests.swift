@@ -1,6 +1,6 @@
 // Planned moves, while a client opens a thousand connections per second.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,9 +1,9 @@
 // A node with a higher priority returns. Preempt_Mode of RFC 9568 §6.1, fast preemption, and an unhealthy holder, which neither
 // setting protects.
 
-import ControlAPI
 import HostTools
 import NetworkTypes
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,6 +1,6 @@
 // There must be exactly one holder, even if the holder's vipd fails or another program removes its address.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,7 +1,7 @@
 // Many virtual routers on a busy machine: no node may take over from a healthy holder. `Tests/Tools/benchmark/run --stability SECONDS`
 // does the same at 10 ms.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

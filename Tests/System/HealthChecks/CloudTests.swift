@@ -1,6 +1,6 @@
 // The recipes of Clouds.md against stubs of the APIs, which are slow and limit the rate, on a routed network that drops forged sources.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,6 +1,6 @@
 // The proxy's container ends: Docker stops it, or it dies.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,7 +1,8 @@
 // An address that follows a database's primary: with files as checks, and with the recipe of Databases.md on real Patroni, etcd, and PostgreSQL.
 
-import ControlAPI
 import NetworkTypes
+import ProblemTypes
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,6 +1,6 @@
 // What follows the address, with real daemons: programs that fail, are slow, or are overtaken; routes; and helpers that die or hang.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,8 +1,8 @@
 // HTTP requests to nginx on the nodes, through the virtual address.
 
-import ControlAPI
 import Glibc
 import Repository
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,7 +1,7 @@
 // Scripts with real users and files: what vipd refuses, and that `doctor` and `convert` say the same before vipd runs.
 
-import ControlAPI
 import HostTools
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -5,7 +5,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@testable import ControlAPI
+@testable import Status
 
 @Suite("Trackers", .runsClusters, .printsDaemonLogs)
 struct TrackerTests {

@@ -1,6 +1,6 @@
 // FRR's vrrpd as a peer, as holder and as Backup: VRRPv3 with multicast, both families.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,9 +1,9 @@
 // Migrates a cluster from keepalived to vipd and back. Three nodes are replaced one at a time, the holder last, under traffic, in
 // each form of VRRP that both support.
 
-import ControlAPI
 import HostTools
 import NetworkTypes
+import Status
 import TestTraits
 import Testbed
 import Testing

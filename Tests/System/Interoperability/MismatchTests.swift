@@ -1,7 +1,7 @@
 // A keepalived node whose configuration differs from the cluster file, as it happens in a migration. The node with vipd must
 // report the difference and name the other node.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,9 +1,9 @@
 // The best-known published configuration, with real daemons: as written, no failure of a check can move the address. `vipctl
 // check` warns about it, and the weights that it suggests do move the address.
 
-import ControlAPI
 import Glibc
 import Repository
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,8 +1,8 @@
 // Reloads: vipd applies what has changed in the file and leaves the rest alone. An invalid file changes nothing.
 
-import ControlAPI
 import Glibc
 import NetworkTypes
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,7 +1,7 @@
 // A planned stop: the holder sends priority 0, serves until the successor takes over, and leaves nothing behind.
 
-import ControlAPI
 import Glibc
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -5,7 +5,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@testable import ControlAPI
+@testable import Status
 
 @Suite("The channel between nodes", .runsClusters, .printsDaemonLogs)
 struct ChannelTests {

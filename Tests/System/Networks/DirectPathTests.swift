@@ -6,7 +6,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@testable import ControlAPI
+@testable import Status
 
 @Suite("A Backup asks before it takes over", .runsClusters, .printsDaemonLogs)
 struct DirectPathTests {

@@ -1,6 +1,6 @@
 // IPv4 and IPv6: all addresses of a virtual router move together, and neighbors are updated immediately.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,6 +1,6 @@
 // The other forms of VRRP: multicast, and version 2 with and without a password.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,6 +1,6 @@
 // With a default file, vipd changes nothing on a host except the virtual addresses, and disturbs no other host.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

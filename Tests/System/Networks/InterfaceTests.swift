@@ -1,6 +1,6 @@
 // Links and addresses disappear and return. The node stops participating when it must, reports why, and resumes by itself.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -10,7 +10,7 @@ import Testing
 import TextOutput
 import VRRP
 
-@testable import ControlAPI
+@testable import Status
 
 @Suite("Networks", .runsClusters, .printsDaemonLogs)
 struct NetworkTests {

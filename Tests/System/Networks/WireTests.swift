@@ -1,6 +1,6 @@
 // The packets that vipd sends, as Wireshark decodes them.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,7 +1,7 @@
 // Paths that a user without privileges chooses, and that root's programs would open.
 
-import ControlAPI
 import HostTools
+import Status
 import TestTraits
 import Testbed
 import Testing

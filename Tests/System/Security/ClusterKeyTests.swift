@@ -1,6 +1,7 @@
 // The cluster key as an admin meets it: making it, forgetting it, copying the wrong one, and changing it.
 
-import ControlAPI
+import ProblemTypes
+import Status
 import TestTraits
 import Testbed
 import Testing

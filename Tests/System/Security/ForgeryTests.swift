@@ -1,8 +1,8 @@
 // Forged packets must not move the address. RX-1, RX-10; RFC 9568 §5.1.1.3
 
-import ControlAPI
 import HostTools
 import NetworkTypes
+import Status
 import TestTraits
 import Testbed
 import Testing

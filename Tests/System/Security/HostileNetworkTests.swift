@@ -1,9 +1,9 @@
 // Attacks from the same network: a flood of forged packets, and a host that uses another host's address. RX-1, RX-2,
 // RX-5 … RX-8, RX-10; RFC 9568 §9
 
-import ControlAPI
 import HostTools
 import NetworkTypes
+import Status
 import TestTraits
 import Testbed
 import Testing

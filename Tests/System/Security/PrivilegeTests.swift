@@ -1,7 +1,7 @@
 // The privileges of the daemon after its start as root, and those of its scripts, as the kernel reports them.
 
-import ControlAPI
 import Glibc
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,6 +1,6 @@
 // Signing is introduced in a running cluster, and its key is replaced, one node after the other.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

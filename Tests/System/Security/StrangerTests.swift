@@ -1,8 +1,8 @@
 // Attackers without the cluster key, against real daemons: a local user, a neighbor that sends frames, and floods.
 
-import ControlAPI
 import NetworkTypes
 import Peers
+import Status
 import TestTraits
 import Testbed
 import Testing

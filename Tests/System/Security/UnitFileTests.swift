@@ -1,9 +1,9 @@
 // The privileges in the systemd unit must be enough to start vipd. setpriv sets the user and the capabilities, because systemd
 // does not run here.
 
-import ControlAPI
 import Glibc
 import Repository
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -3,6 +3,7 @@
 import ControlAPI
 import Glibc
 import NetworkTypes
+import Status
 import Synchronization
 import Testbed
 import Testing

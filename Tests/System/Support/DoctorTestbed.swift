@@ -1,6 +1,7 @@
 // Uses `vipctl doctor` as an admin does: find a problem, run the commands that it prints, and check again.
 
 import FoundationEssentials
+import ProblemTypes
 import Testbed
 import Testing
 import TextOutput

@@ -1,7 +1,7 @@
 // Hosts with a proxy, Docker, and vipd's image, which form a Swarm.
 
-import ControlAPI
 import Repository
+import Status
 import Testbed
 import TextOutput
 

@@ -1,6 +1,6 @@
 // The key `labels` in the package's file, with a stub of Docker on each node. SwarmServiceTests has the same with a real Swarm.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

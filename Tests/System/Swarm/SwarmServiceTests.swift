@@ -1,6 +1,6 @@
 // vipd as a service of a real Docker Swarm: the command of the tutorial, and managers that come and go.
 
-import ControlAPI
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,9 +1,9 @@
 // A real Docker Swarm with three managers. Each one runs vipd and HAProxy, which is published as a global service. A tracker that
 // runs `pgrep dockerd` would miss these faults or notice them too late.
 
-import ControlAPI
 import Glibc
 import NetworkTypes
+import Status
 import TestTraits
 import Testbed
 import Testing

@@ -1,7 +1,7 @@
 // The results, as tables and as JSON.
 
-import ControlAPI
 import Glibc
+import Status
 import Testbed
 import TextOutput
 

@@ -1,6 +1,6 @@
 // Ten virtual routers at the shortest interval: counts how often a node takes over from a healthy holder.
 
-import ControlAPI
+import Status
 import Testbed
 import TextOutput
 

@@ -1,8 +1,8 @@
 // Other hosts that claim an address of this node: reported in the log, the status, and the metrics, and later forgotten.
 
-import ControlAPI
 import Glibc
 import NetworkTypes
+import Status
 import TestTraits
 import Testing
 import TextOutput

@@ -4,13 +4,14 @@ import Logging
 import NIOCore
 import NIOPosix
 import Peers
+import ProblemTypes
 import TestTraits
 import Testing
 import TextOutput
 import VRRP
 
-@testable import ControlAPI
 @testable import Daemon
+@testable import Status
 
 @Suite("Reports of other nodes", .usesRealTime)
 final class ClusterWatchTests {

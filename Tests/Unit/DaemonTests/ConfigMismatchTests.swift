@@ -1,7 +1,7 @@
 // The problems that a node reports about peers with another configuration, and about advertisements that it must discard.
 
-import ControlAPI
 import NetworkTypes
+import Status
 import TestTraits
 import Testing
 import TextOutput

@@ -1,7 +1,8 @@
 // Clients must not exhaust, block, or crash the control server.
 
-import ControlAPI
 import NIOCore
+import ProblemTypes
+import Status
 import TestTraits
 import Testing
 import TextOutput

@@ -1,7 +1,7 @@
 // The event stream: each client gets all events in order, and a slow client does not delay the others.
 
-import ControlAPI
 import NIOCore
+import Status
 import Synchronization
 import TestTraits
 import Testing

@@ -2,8 +2,8 @@
 
 import Testing
 
-@testable import ControlAPI
 @testable import Daemon
+@testable import Status
 
 @Suite struct ControlMetricsTests {
   @Test func areThese() {

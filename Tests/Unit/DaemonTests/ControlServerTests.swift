@@ -4,12 +4,14 @@ import Configuration
 import Glibc
 import Logging
 import NIOCore
+import ProblemTypes
 import TestTraits
 import Testing
 import TextOutput
 
 @testable import ControlAPI
 @testable import Daemon
+@testable import Status
 
 @Suite(.timeLimit(.minutes(2)), .usesRealTime) struct ControlServerTests {
   @Test(arguments: [ControlTransport.unix, .tcp])

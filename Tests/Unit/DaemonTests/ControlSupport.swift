@@ -11,6 +11,7 @@ import TextOutput
 
 @testable import ControlAPI
 @testable import Daemon
+@testable import Status
 
 /// A daemon whose status the test sets. It counts how often it is asked.
 final class FakeDaemon: ControlSource {

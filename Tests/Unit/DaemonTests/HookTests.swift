@@ -1,9 +1,9 @@
 // Hooks that run for each role, and the history of transitions.
 
-import ControlAPI
 import Glibc
 import HostTools
 import NetworkTypes
+import Status
 import Synchronization
 import TestTraits
 import Testing

@@ -2,13 +2,14 @@
 
 import Glibc
 import NetworkTypes
+import ProblemTypes
 import TestTraits
 import Testing
 import TextOutput
 import VRRP
 
-@testable import ControlAPI
 @testable import Daemon
+@testable import Status
 
 @Suite(.usesRealTime) struct ProblemEndTests {
   private func kinds(_ bench: Bench) async -> [Problem.Kind] { await bench.agent.status().health.problems.map(\.kind) }

@@ -1,9 +1,9 @@
 // Reloads of the cluster file in a running driver.
 
-import ControlAPI
 import Failover
 import Glibc
 import NetworkTypes
+import Status
 import TestTraits
 import Testing
 import VRRP

@@ -1,9 +1,9 @@
 // `vipctl check` as an admin runs it. ClusterConfigurationTests checks the contents of its messages.
 
-import ControlAPI
 import FoundationEssentials
 import Glibc
 import Repository
+import Status
 import TestTraits
 import Testing
 import TextOutput

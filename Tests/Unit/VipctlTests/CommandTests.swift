@@ -6,6 +6,7 @@ import Glibc
 import Logging
 import NIOCore
 import NIOPosix
+import Status
 import Synchronization
 import TestTraits
 import Testing

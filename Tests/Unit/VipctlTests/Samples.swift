@@ -1,8 +1,9 @@
 // The status of nodes in common situations.
 
+import ProblemTypes
 import TextOutput
 
-@testable import ControlAPI
+@testable import Status
 
 extension NodeStatus {
   /// The holder, without any problem.

@@ -1,10 +1,11 @@
 // The exact status page in common situations.
 
 import HTTPClient
+import ProblemTypes
 import Testing
 import TextOutput
 
-@testable import ControlAPI
+@testable import Status
 @testable import vipctl
 
 @Suite struct StatusPageTests {

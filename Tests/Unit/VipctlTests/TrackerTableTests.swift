@@ -3,7 +3,7 @@
 import Testing
 import TextOutput
 
-@testable import ControlAPI
+@testable import Status
 @testable import vipctl
 
 @Suite struct TrackerTableTests {

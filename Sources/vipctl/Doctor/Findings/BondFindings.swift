@@ -3,6 +3,7 @@
 
 import Configuration
 import LinuxNetwork
+import ProblemTypes
 import TextOutput
 
 struct BondFindings {

@@ -1,10 +1,11 @@
 // Problems in the status of the running vipd. Pure: the status is passed in.
 
 import Configuration
-import ControlAPI
 import Glibc
 import HostTools
 import NetworkTypes
+import ProblemTypes
+import Status
 import TextOutput
 import VRRP
 

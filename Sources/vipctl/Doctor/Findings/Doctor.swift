@@ -2,9 +2,10 @@
 // is set up.
 
 import Configuration
-import ControlAPI
 import LinuxNetwork
 import NetworkTypes
+import ProblemTypes
+import Status
 import TextOutput
 import VRRP
 

@@ -1,9 +1,9 @@
 // The input of all checks: the cluster file, this host's node and interfaces, and the status of the running vipd.
 
 import Configuration
-import ControlAPI
 import LinuxNetwork
 import NetworkTypes
+import Status
 import VRRP
 
 public struct DoctorContext: Sendable {

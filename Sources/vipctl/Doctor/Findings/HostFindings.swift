@@ -4,6 +4,7 @@ import Configuration
 import Glibc
 import HostTools
 import NetworkTypes
+import ProblemTypes
 import TextOutput
 
 enum HostFindings {

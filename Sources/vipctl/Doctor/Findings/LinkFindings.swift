@@ -2,8 +2,9 @@
 // not affect. If the doctor sees the advertisements at the link layer, this host drops them.
 
 import Configuration
-import ControlAPI
 import NetworkTypes
+import ProblemTypes
+import Status
 import TextOutput
 
 struct LinkFindings: Sendable {

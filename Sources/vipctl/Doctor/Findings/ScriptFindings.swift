@@ -3,6 +3,7 @@
 import Configuration
 import HealthChecks
 import HostTools
+import ProblemTypes
 import TextOutput
 
 struct ScriptFindings {

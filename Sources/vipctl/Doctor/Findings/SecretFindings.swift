@@ -5,6 +5,7 @@ import Configuration
 import Glibc
 import HostTools
 import Peers
+import ProblemTypes
 import Synchronization
 import TextOutput
 

@@ -2,6 +2,7 @@
 
 import Configuration
 import NetworkTypes
+import ProblemTypes
 import TextOutput
 import VRRP
 

@@ -1,6 +1,7 @@
 // Checks for the two capabilities that vipd needs, in this process and in its container.
 
 import HostTools
+import ProblemTypes
 import TextOutput
 
 /// The capabilities of this process.

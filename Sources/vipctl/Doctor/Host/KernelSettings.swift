@@ -4,6 +4,7 @@
 import Configuration
 import HostTools
 import NetworkTypes
+import ProblemTypes
 import TextOutput
 
 struct KernelSettings {

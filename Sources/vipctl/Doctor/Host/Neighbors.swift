@@ -4,6 +4,7 @@
 import Configuration
 import LinuxNetwork
 import NetworkTypes
+import ProblemTypes
 import TextOutput
 import VRRP
 

@@ -2,6 +2,7 @@
 // milliseconds, but connections may break.
 
 import HostTools
+import ProblemTypes
 import TextOutput
 
 enum NetworkManagers {

@@ -1,5 +1,6 @@
 // Checks whether vipd's service is enabled but not running.
 
+import ProblemTypes
 import TextOutput
 
 enum ServiceState {

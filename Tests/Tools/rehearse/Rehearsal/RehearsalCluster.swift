@@ -2,10 +2,10 @@
 
 import CLinux
 import Configuration
-import ControlAPI
 import Glibc
 import HostTools
 import NetworkTypes
+import Status
 import Testbed
 import TextOutput
 

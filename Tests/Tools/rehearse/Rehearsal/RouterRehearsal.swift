@@ -1,10 +1,10 @@
 // The part of a rehearsal that concerns one virtual router: each fault on the holder, its repair, and what a client sees.
 
 import Configuration
-import ControlAPI
 import Glibc
 import HostTools
 import NetworkTypes
+import Status
 import Testbed
 import TextOutput
 

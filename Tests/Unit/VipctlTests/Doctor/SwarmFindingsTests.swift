@@ -1,6 +1,7 @@
 // What `vipctl doctor` says about a Docker Swarm.
 
 import Configuration
+import ProblemTypes
 import Testing
 import TextOutput
 

@@ -7,8 +7,8 @@ import Repository
 import TestTraits
 import Testing
 
-@testable import ControlAPI
 @testable import Daemon
+@testable import Status
 @testable import vipctl
 
 @Suite(.usesRealTime) struct GeneratedPageTests {
@@ -46,7 +46,7 @@ import Testing
     }
     try expectCurrent("reference/Metrics.md", page)
 
-    let source = "\(Repository.root)/Sources/Daemon/Control/PrometheusMetrics.swift"
+    let source = "\(Repository.root)/Sources/Status/Metrics/PrometheusMetrics.swift"
     for call in try String(contentsOfFile: source, encoding: .utf8).matches(of: /page\.\w+\(\s*"(\w+)"/) {
       #expect(page.contains("`vipd_\(call.output.1)`"), "NodeStatus.withEveryMetric has no sample of \(call.output.1)")
     }

@@ -1,6 +1,7 @@
 // What a person reads first: whether something is wrong, and where each address is. Made in one place (``ClusterView``), for `vipctl
 // status`, `watch` and `probe`, the live page, `doctor`, and the metrics.
 
+import ProblemTypes
 import TextOutput
 
 public struct ClusterSummary: Codable, Sendable, Hashable {

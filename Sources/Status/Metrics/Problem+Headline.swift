@@ -1,5 +1,6 @@
 // The summary of an alert: a sentence that stays the same for as long as the problem lasts.
 
+import ProblemTypes
 import TextOutput
 
 extension Problem {

@@ -4,6 +4,7 @@ import Testing
 import TextOutput
 
 @testable import ControlAPI
+@testable import Status
 
 @Suite struct ServerSentEventTests {
   static let event = ControlEvent(

@@ -3,7 +3,7 @@
 import Testing
 import TextOutput
 
-@testable import ControlAPI
+@testable import Status
 
 struct SilencesTests {
   private static let today = Duration.seconds(1_800_000_000)

@@ -1,5 +1,6 @@
 // One fault is often seen by several nodes, each from its own side. An admin should read it once, and get one alert for it.
 
+import ProblemTypes
 import TextOutput
 
 extension [Problem] {

@@ -2,6 +2,7 @@
 
 import Connections
 import NetworkTypes
+import ProblemTypes
 import TextOutput
 
 public struct ConnectionsStatus: Codable, Sendable, Hashable {

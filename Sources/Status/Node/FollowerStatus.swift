@@ -1,5 +1,6 @@
 // Whether the programs and units of a virtual router have reached this node's role.
 
+import ProblemTypes
 import TextOutput
 
 public struct FollowerStatus: Codable, Sendable, Hashable {

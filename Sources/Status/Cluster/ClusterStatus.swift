@@ -2,6 +2,7 @@
 
 import Failover
 import Peers
+import ProblemTypes
 import TextOutput
 import VRRP
 

@@ -1,6 +1,7 @@
 // Server-sent events (WHATWG HTML §9.2), as far as vipd uses them: the format of `GET /v1/events`, and a parser that
 // accepts the stream in pieces of any size.
 
+import Status
 import TextOutput
 
 /// One event of a stream.

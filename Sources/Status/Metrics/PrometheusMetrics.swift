@@ -1,6 +1,6 @@
 // A node's status in Prometheus's text format, version 0.0.4.
 
-import ControlAPI
+import ProblemTypes
 import TextOutput
 import VRRP
 

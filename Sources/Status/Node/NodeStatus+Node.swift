@@ -4,6 +4,7 @@ import Configuration
 import Failover
 import NetworkTypes
 import Peers
+import ProblemTypes
 import TextOutput
 import VRRP
 

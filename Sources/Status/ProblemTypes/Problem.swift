@@ -4,6 +4,8 @@
 // A problem is not stored: it is derived from the present state each time that someone asks. So it ends when its cause ends. The
 // cause of `not_reloaded` is the last reload, so that one ends with the next.
 
+import TextOutput
+
 public struct Problem: Codable, Sendable, Hashable, CustomStringConvertible {
   public var kind: Kind
   public var severity: Severity

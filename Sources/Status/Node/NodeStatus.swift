@@ -3,6 +3,7 @@
 // vipctl and vipd can have different versions: `--url` asks another host. So unknown keys are ignored, and keys that are added
 // after a release must be optional.
 
+import ProblemTypes
 import TextOutput
 
 /// One node's view of its cluster at one moment.

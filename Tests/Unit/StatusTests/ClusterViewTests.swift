@@ -1,10 +1,11 @@
 // Which node takes over next, and whether it is ready, from one node's status and the reports of the others.
 
+import ProblemTypes
 import Testing
 import TextOutput
 import VRRP
 
-@testable import ControlAPI
+@testable import Status
 
 @Suite("The cluster in a node's status")
 struct ClusterViewTests {
