@@ -23,6 +23,7 @@ virtual_routers:
     vrid: 20
     addresses: [192.168.20.10/24]
     track: [nginx, site]
+    verify: {tcp: 80}               # the standby tries this port from outside, and `vipctl status` shows the result
     connections: keep               # open connections outlive a planned move
     interval: 300ms                 # a dead host is replaced within a second. Use it only with `connections: keep`
     # After a reboot, web1 must be healthy for 30 s before it takes the address back. Until then nginx can fill its caches, and a

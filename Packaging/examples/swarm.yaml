@@ -21,5 +21,6 @@ virtual_routers:
     vrid: 12                        # 1 to 255; no other VRRP router on this network may use it
     addresses: [192.168.20.39/24]      # the address in the DNS record; do not configure it on any host
     track: [proxy, swarm]
+    verify: {tcp: 443}              # the standbys try this port from outside, and `vipctl status` shows the result
     connections: keep               # open connections outlive a planned move. Right for a web proxy, wrong for a database
     interval: 300ms                 # a dead host is replaced within a second. Use it only with `connections: keep`

@@ -27,6 +27,7 @@ virtual_routers:
     addresses: [10.30.0.101/24, "fd30::101/64"]
     nodes: [node1, node2, node3]    # node1 first, …
     track: [traefik, proxy]
+    verify: {tcp: 443}
     connections: keep               # open connections outlive a planned move
 
   - name: blue
@@ -34,4 +35,5 @@ virtual_routers:
     addresses: [10.30.0.102/24, "fd30::102/64"]
     nodes: [node2, node1, node3]    # … node2 first: the opposite order gives the opposite roles
     track: [traefik, proxy]
+    verify: {tcp: 443}
     connections: keep               # open connections outlive a planned move

@@ -27,3 +27,4 @@ virtual_routers:
       # On the private network, where the application's own servers reach the proxy; it moves together with the other.
       - 10.20.0.10/24
     track: [haproxy, port]
+    verify: {tcp: 443}

@@ -5,8 +5,8 @@ tests:
   - name: two nodes report the same problem, which is one alert; a short one is none
     interval: 15s
     input_series:
-      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="no_holder",severity="critical",node="",virtual_router="v",address="10.0.0.9",summary="10.0.0.9 is not served: no node holds it"}', values: _x4 1x16}
-      - {series: 'vipd_problem{job="vipd",instance="b",cluster="c",kind="no_holder",severity="critical",node="",virtual_router="v",address="10.0.0.9",summary="10.0.0.9 is not served: no node holds it"}', values: _x5 1x16}
+      - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="unreachable",severity="critical",node="",virtual_router="v",address="10.0.0.9",summary="10.0.0.9 is unreachable from the standbys"}', values: _x4 1x16}
+      - {series: 'vipd_problem{job="vipd",instance="b",cluster="c",kind="unreachable",severity="critical",node="",virtual_router="v",address="10.0.0.9",summary="10.0.0.9 is unreachable from the standbys"}', values: _x5 1x16}
       - {series: 'vipd_problem{job="vipd",instance="a",cluster="c",kind="tracker",severity="warning",node="b",virtual_router="",address="",summary="the health check proxy fails on b"}', values: 1x4 stale}
     alert_rule_test:
       - {eval_time: 60s, alertname: VipdCritical, exp_alerts: []}
@@ -14,9 +14,9 @@ tests:
       - eval_time: 90s
         alertname: VipdCritical
         exp_alerts:
-          - exp_labels: {severity: critical, cluster: c, kind: no_holder, virtual_router: v, address: 10.0.0.9, summary: "10.0.0.9 is not served: no node holds it"}
+          - exp_labels: {severity: critical, cluster: c, kind: unreachable, virtual_router: v, address: 10.0.0.9, summary: "10.0.0.9 is unreachable from the standbys"}
             exp_annotations:
-              summary: "c: 10.0.0.9 is not served: no node holds it"
+              summary: "c: 10.0.0.9 is unreachable from the standbys"
               action: "`vipctl status` on any node says what is wrong, and names the next step."
 
   - name: a failed check is a warning after two minutes; a drain only after a day

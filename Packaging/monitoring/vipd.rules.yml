@@ -8,7 +8,7 @@ groups:
       - record: vipd:problem
         expr: max by (cluster, kind, severity, node, virtual_router, address, summary) (vipd_problem)
 
-      # Clients of an address are not served, or may not be.
+      # An address is not held, is unhealthy, is unreachable from all standbys (with `verify`), or has two holders.
       - alert: VipdCritical
         expr: vipd:problem{severity="critical"} == 1
         for: 10s
@@ -16,7 +16,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: {{ $labels.summary }}"
           action: "`vipctl status` on any node says what is wrong, and names the next step."
-      # Clients are served, but the next failure may hurt.
+      # No address is known to fail, but the next failure may hurt.
       - alert: VipdWarning
         # If a check fails on every node, VipdCritical says so once.
         expr: >

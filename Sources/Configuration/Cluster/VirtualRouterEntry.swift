@@ -21,6 +21,8 @@ extension ClusterConfiguration {
     public var members: [Member]
     /// In the file's order.
     public var trackers: [TrackedBy] = []
+    /// The key `verify`. See ``verification``.
+    public var outsideCheck: OutsideCheck?
     /// The interface that VRRP uses; nil for the one that has the node's address.
     public var interface: String?
     public var settings = VirtualRouterSettings()
@@ -44,7 +46,7 @@ extension ClusterConfiguration {
       self.members = members
     }
 
-    /// By default, a dead host is replaced within a second. VRRPv2 supports only whole seconds.
+    /// The default is that of RFC 9568 §6.1. VRRPv2 supports only whole seconds.
     public var interval: AdvertisementInterval {
       get { chosenInterval ?? .oneSecond }
       set { chosenInterval = newValue }

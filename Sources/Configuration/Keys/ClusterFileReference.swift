@@ -37,6 +37,7 @@ public struct ClusterFileReference: Sendable {
       Section(ClusterConfiguration.SwarmCheck.keys),
       Section(ClusterConfiguration.VirtualRouter.keys),
       Section(VirtualAddress.keys),
+      Section(ClusterConfiguration.OutsideCheck.keys),
       Section(Route.keys),
       Section(ClusterConfiguration.Program.keys),
       Section(ClusterConfiguration.Request.keys),

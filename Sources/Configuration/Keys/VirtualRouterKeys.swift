@@ -29,6 +29,10 @@ extension ClusterConfiguration.VirtualRouter {
         "track", \.trackers, .list(of: trackerFormat, mayBeEmpty: true), example: "[docker, proxy]",
         "The trackers that count for this virtual router."),
       Key(
+        "verify", \.outsideCheck, .optional(ClusterConfiguration.OutsideCheck.format), example: "{tcp: 443}",
+        "Standbys connect to the virtual addresses once a second, and the status says whether they get an answer. That "
+          + "moves nothing. It is off by default, because MySQL and fail2ban punish empty connections."),
+      Key(
         "nodes", \.members, .list(of: memberFormat), example: "[swarm2, swarm1]",
         "The nodes that participate, in order of preference. Default: all, in the file's order."),
       Key(

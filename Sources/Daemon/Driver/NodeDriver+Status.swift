@@ -50,7 +50,7 @@ extension NodeDriver: ControlSource {
   private func snapshot(isBrief: Bool, at now: Instant) -> Snapshot {
     Snapshot(
       setup: setup, configuration: configuration, node: node.snapshot(), trackers: trackers.running,
-      followers: followers, labels: labels,
+      verifications: verifications, followers: followers, labels: labels,
       startedAt: startedAt, loadedAt: loadedAt, digest: digest, rejected: lastRejection, absence: absence,
       timerDelay: timerDelay, clock: clockSteps.status(at: now), unexamined: host.unsampledRejections,
       droppedEnvelopes: host.droppedEnvelopes, portFailure: portFailure, keyProblem: keyProblem, isBrief: isBrief,
@@ -65,6 +65,7 @@ private struct Snapshot: Sendable {
   var configuration: ClusterConfiguration
   var node: Node
   var trackers: [String: TrackerTask]
+  var verifications: Verifications
   var followers: [String: Followers]
   var labels: LabelState
   var startedAt: Instant
@@ -94,11 +95,15 @@ private struct Snapshot: Sendable {
     status.strays?.unexamined = Int(clamping: unexamined)
     status.strays?.unsigned = node.members.rejected + droppedEnvelopes
     status.clock = clock
+    let results = verifications.results(at: now)
+    for (index, router) in status.virtualRouters.enumerated() {
+      status.virtualRouters[index].reachability = results[router.name]
+    }
     status.labels = configuration.labels.map {
       LabelStatus(ranges: $0.ranges.map(\.description), problems: labels.problems)
     }
     status.connections = setup.connections?.status
-    status.health.problems += [keyProblem, setup.exposedCredential].compactMap(\.self)
+    status.health.problems += [keyProblem, setup.exposedCredential, setup.diskProblem()].compactMap(\.self)
     status.health.problems += portProblems + keepalivedProblems + meshProblems + (status.connections?.problems ?? [])
     return status
   }

@@ -38,6 +38,8 @@ actor NodeDriver {
     var watchdog: Watchdog?
     /// Nil if no check script can read a credential.
     var exposedCredential: Problem?
+    /// Why the state and the history cannot be saved now; nil if they can.
+    var diskProblem: @Sendable () -> Problem? = { nil }
   }
 
   let setup: Setup
@@ -69,6 +71,7 @@ actor NodeDriver {
   /// State that survives a restart.
   var saved: SavedState
   var trackers = TrackerTasks()
+  let verifications: Verifications
   var labels = LabelState()
   private(set) var helpers: [HelperKind: HelperLink] = [:]
   /// By the virtual router's name.
@@ -109,6 +112,7 @@ actor NodeDriver {
     worker = try AddressWorker(host: host, connections: setup.connections, logger: setup.logger)
     digest = setup.configuration.digest
     history = setup.history
+    verifications = Verifications(on: setup.node.rawValue, history: setup.history, events: events, logger: setup.logger)
     let now = Instant.now()
     loadedAt = now
     startedAt = now

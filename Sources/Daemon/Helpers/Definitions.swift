@@ -11,6 +11,7 @@ struct Definitions {
   private(set) var cluster = ""
   /// By their digests.
   private var trackers: [String: ClusterConfiguration.Tracker] = [:]
+  private var verifications: [String: ClusterConfiguration.Verification] = [:]
   private var virtualRouters: [String: ClusterConfiguration.VirtualRouter] = [:]
 
   /// Reads the file, which may be readable only until the helper drops its privileges.
@@ -26,6 +27,12 @@ struct Definitions {
     if trackers[digest] == nil { try read() }
     guard let tracker = trackers[digest], HelperKind(for: tracker) == kind else { throw otherFile }
     return tracker
+  }
+
+  mutating func verification(_ digest: String) throws(ControlFailure) -> ClusterConfiguration.Verification {
+    if verifications[digest] == nil { try read() }
+    guard let verification = verifications[digest], kind == .checks else { throw otherFile }
+    return verification
   }
 
   /// - Parameter known: that of the job's last role. The file may have changed since.
@@ -54,6 +61,7 @@ struct Definitions {
     }
     cluster = file.name
     trackers = Dictionary(file.trackers.map { ($0.digest, $0) }) { $1 }
+    verifications = Dictionary(file.virtualRouters.compactMap(\.verification).map { ($0.digest, $0) }) { $1 }
     virtualRouters = Dictionary(file.virtualRouters.map { ($0.followerDigest, $0) }) { $1 }
   }
 }

@@ -110,6 +110,9 @@ extension Helper {
       case .tracker(let digest, let wasUp, let mesh):
         let tracker = try definitions.tracker(digest)
         tasks[id] = Task { await TrackerHost().run(tracker, wasUp: wasUp, mesh: mesh) { report(.tracker($0)) } }
+      case .verify(let digest):
+        let verifier = Verifier(try definitions.verification(digest))
+        tasks[id] = Task { await verifier.run { report(.attempt($0)) } }
       case .follow(let order):
         let known = followers[id]
         let router = try definitions.virtualRouter(for: order, known: known?.assignment.router)

@@ -42,10 +42,12 @@ final class HelperLink: Sendable {
     /// See ``HelperLink/start(_:_:isUrgent:timeout:report:)``, in whole seconds.
     var timeout: Int?
 
-    /// Set while a check passes, so that a silent helper would hide its failure.
+    /// Set if a silent helper would hide a failure.
     var maxSilence: Int? {
-      guard case .tracker(_, wasUp: true, _) = message.content else { return nil }
-      return timeout
+      switch message.content {
+      case .tracker(_, wasUp: true, _), .verify: timeout
+      default: nil
+      }
     }
   }
 

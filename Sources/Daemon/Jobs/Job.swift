@@ -9,6 +9,7 @@
 import Configuration
 import HealthChecks
 import NetworkTypes
+import Status
 import VRRP
 
 /// The processes beside vipd. Each has other rights, and runs only while it has a job.
@@ -43,6 +44,8 @@ enum Job: Codable, Sendable {
   ///   - wasUp: the state that an earlier helper has reported. `rise` and `fall` continue from there.
   ///   - mesh: the service in Swarm's routing mesh that the tracker checks, if any.
   case tracker(digest: String, wasUp: Bool?, mesh: MeshService?)
+  /// Connect to the addresses of a virtual router once a second.
+  case verify(digest: String)
   case follow(FollowOrder)
   /// Unless this job is replaced, end the Active role of the job with that ID at this time: the majority's promises expire.
   case limit(of: String, Instant)
@@ -57,6 +60,7 @@ enum Job: Codable, Sendable {
 
   enum Result: Codable, Sendable {
     case tracker(TrackerReport)
+    case attempt(ConnectionAttempt)
     /// Programs and units are in the wanted role.
     case followed
     case swarm(SwarmMembership)

@@ -71,6 +71,10 @@ extension NodeDriver {
       trackers.running[name] = run(check)
     }
     if !wanted.values.contains(where: configuration.dependsOnMesh) { stopWatchingMesh() }
+
+    let ownRouters = Set(configuration.virtualRouters(for: setup.node).map(\.name))
+    verifications.apply(
+      configuration.virtualRouters.filter { ownRouters.contains($0.name.rawValue) }, with: helper(.checks))
   }
 
   private func wantedTrackers(of configuration: ClusterConfiguration) -> [String: ClusterConfiguration.Tracker] {
@@ -230,7 +234,7 @@ extension TrackerReport {
     case .failed(let cause):
       self.init(pending: tracker)
       (isUp, detail) = (false, cause)
-    case .followed, .unitFailed, .swarm, .mesh, .labels: return nil
+    case .attempt, .followed, .unitFailed, .swarm, .mesh, .labels: return nil
     }
   }
 }

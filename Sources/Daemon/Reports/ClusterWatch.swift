@@ -36,6 +36,8 @@ package actor ClusterWatch {
   private var fileDigest: String?
   private var received: [String: Received] = [:]
   private var summary: ClusterSummary?
+  /// What `systemctl status` shows.
+  private var serviceLine = ""
   /// The nodes that are silent or stopped.
   private var absences: [String: (since: Instant, isLogged: Bool)] = [:]
   /// The latest transitions of the other nodes, in the order of their reports.
@@ -100,7 +102,8 @@ package actor ClusterWatch {
       isAsking = false
       guard timer != nil else { return }
       let status = review(own)
-      let isTroubled = status.summary?.problems.isEmpty == false
+      let isTroubled =
+        status.summary.map { !$0.problems.isEmpty || $0.addresses.contains(where: \.hasJustMoved) } ?? false
       review(in: isReviewDue ? Self.leastDistance : isTroubled ? Self.troubledInterval : Self.quietInterval)
     }
   }
@@ -113,8 +116,15 @@ package actor ClusterWatch {
     noteService(in: status)
     source.tellMembers(NodeReport(status, transitions: history.transitions, moves: history.moves))
     noteAbsences(in: status)
-    if let summary = status.summary { note(summary) }
+    if let summary = status.summary {
+      tellServiceManager(summary.line(for: status.node))
+      note(summary)
+    }
     return status
+  }
+
+  private func tellServiceManager(_ line: String) {
+    if exchange(&serviceLine, with: line) != line { ServiceManager.notify("STATUS=\(printable(line))") }
   }
 
   // MARK: The other nodes' reports
@@ -180,8 +190,8 @@ package actor ClusterWatch {
       watch in
       let entries = watch.history.moves
       var record = TransitionRecord(
-        transitions: watch.history.transitions, others: watch.transitions, moves: entries.filter { $0.served == nil })
-      record.outages = entries.filter { $0.served != nil }
+        transitions: watch.history.transitions, others: watch.transitions, moves: entries.filter { !$0.isAboutOutage })
+      record.outages = entries.filter(\.isAboutOutage).mergingObservers
       return record
     }
   }
@@ -208,7 +218,7 @@ package actor ClusterWatch {
     return complete
   }
 
-  /// Writes into the history when this node holds an address but cannot serve it, and when that ends.
+  /// Writes into the history when this node holds an address while its checks fail, and when that ends.
   private func noteService(in status: NodeStatus) {
     let (known, now) = (history.moves, Duration.wallClock)
     // Two holders would contradict each other at each review.

@@ -10,6 +10,7 @@ import Dispatch
 import Failover
 import Glibc
 import HostTools
+import Synchronization
 import TextOutput
 import VRRP
 
@@ -139,6 +140,8 @@ final class StateFile: NodeMemory {
 final class LastingFile: Sendable {
   let path: String
   let descriptor: CInt
+  /// `errno` of the last write; 0 if that has succeeded.
+  private let lastError = Atomic<CInt>(0)
 
   /// - Parameters:
   ///   - socket: the control socket, in whose directory the file is if systemd names no other.
@@ -167,18 +170,29 @@ final class LastingFile: Sendable {
   /// - Returns: Why it could not be written; nil if it was.
   func replace(with bytes: [UInt8]) -> ControlFailure? {
     // Shortened last: after a power failure in between, the rest of the old text follows.
-    guard pwrite(descriptor, bytes, bytes.count, 0) == bytes.count, ftruncate(descriptor, bytes.count) == 0 else {
-      return failure
-    }
-    return nil
+    failure(unless: pwrite(descriptor, bytes, bytes.count, 0) == bytes.count && ftruncate(descriptor, bytes.count) == 0)
   }
 
   func append(_ bytes: [UInt8]) -> ControlFailure? {
     let end = lseek(descriptor, 0, SEEK_END)
-    return end >= 0 && pwrite(descriptor, bytes, bytes.count, end) == bytes.count ? nil : failure
+    return failure(unless: end >= 0 && pwrite(descriptor, bytes, bytes.count, end) == bytes.count)
   }
 
-  private var failure: ControlFailure { ControlFailure("\(path): cannot write: \(String(cString: strerror(errno)))") }
+  /// Why the next write would fail; nil if nothing is known against it.
+  var obstacle: String? {
+    var disk = statvfs()
+    guard fstatvfs(descriptor, &disk) == 0 else { return nil }
+    // After an error, ext4 may refuse writes without setting the flag.
+    let hasRefused = [EROFS, EIO].contains(lastError.load(ordering: .relaxed))
+    if disk.f_flag & UInt(ST_RDONLY) != 0 || hasRefused { return "\(path): its disk is read-only or broken" }
+    return disk.f_blocks > 0 && disk.f_bavail == 0 ? "\(path): its disk is full" : nil
+  }
+
+  private func failure(unless isWritten: Bool) -> ControlFailure? {
+    let code = isWritten ? 0 : errno
+    lastError.store(code, ordering: .relaxed)
+    return isWritten ? nil : ControlFailure("\(path): cannot write: \(String(cString: strerror(code)))")
+  }
 }
 
 /// Identifies the current boot of this host.

@@ -78,8 +78,8 @@ package final class TransitionHistory: Sendable {
     let all = (saved + [Self.newline] + Self.lines(of: entries)).split(separator: Self.newline)
     let decoded = all.map { line in try? JSON.decode(AddressMove.self, from: line) }
     let transitions = all.indices.filter { decoded[$0] == nil }.suffix(Self.capacity)
-    let outages = all.indices.filter { decoded[$0]?.served != nil }.suffix(Self.mostOutages)
-    let moves = all.indices.filter { decoded[$0] != nil && decoded[$0]?.served == nil }.suffix(Self.capacity)
+    let outages = all.indices.filter { decoded[$0]?.isAboutOutage == true }.suffix(Self.mostOutages)
+    let moves = all.indices.filter { decoded[$0]?.isAboutOutage == false }.suffix(Self.capacity)
     let newest = moves + outages + transitions
     lines.withLock { $0 = newest.count }
     return file?.replace(with: newest.flatMap { all[$0] + [Self.newline] })
@@ -102,7 +102,7 @@ extension [AddressMove] {
       guard position == 0 ? count < capacity : self[position - 1].key != move.key else { continue }
       insert(move, at: position)
       added.append(move)
-      let outages = move.served == nil ? [] : indices.filter { self[$0].served != nil }
+      let outages = move.isAboutOutage ? indices.filter { self[$0].isAboutOutage } : []
       if outages.count > TransitionHistory.mostOutages { remove(at: outages[0]) }
       if count > capacity { removeFirst() }
     }

@@ -94,7 +94,9 @@ package final class Daemon: Sendable {
     let host = try LinuxHost()
     let identity = try Privileges.identity()
     let control = try openControl(loaded.cluster.control, identity)
-    let state = openFile("state.json", beside: control.path, identity, "a restart ends a drain")
+    let disk = StateDisk(beside: control.path, owner: identity.isChange ? (identity.user, identity.group) : nil)
+    if let problem = disk.look() { self.logger.warning("\(problem)") }
+    let state = disk.state
     let logger = logger
     let stateFile = state.map { file in StateFile(file) { text in logger.error("\(text)") } }
     let node: NodeName
@@ -104,9 +106,7 @@ package final class Daemon: Sendable {
       control.removeFile()
       throw error
     }
-    let history = TransitionHistory(
-      openFile("history.jsonl", beside: control.path, identity, "the history will be lost at the next restart")
-    ) { logger.warning("\($0)") }
+    let history = TransitionHistory(disk.history) { logger.warning("\($0)") }
     let exposedCredential = try Credentials.closeDirectory(
       for: identity, cluster: file?.configuration ?? loaded.cluster)
     if let exposedCredential { logger.warning("\(exposedCredential)") }
@@ -127,7 +127,7 @@ package final class Daemon: Sendable {
         history: history,
         connections: try ConnectionWorker(
           cluster: "\(loaded.cluster.name)", lists: host.connectionLane, logger: logger),
-        watchdog: ServiceManager.watchdog, exposedCredential: exposedCredential),
+        watchdog: ServiceManager.watchdog, exposedCredential: exposedCredential, diskProblem: { disk.problem }),
       loop: loop, host: host)
     // The threads for addresses and connections keep real-time scheduling too. All others get normal scheduling.
     RealTime.keepToThisThread()
@@ -149,7 +149,7 @@ package final class Daemon: Sendable {
     if let swarm = parts.swarm { driver.assumeIsolated { $0.followSwarm(as: swarm.own) } }
     let started = startControl(parts)
     server.withLock { $0 = started }
-    ServiceManager.notify("READY=1\nSTATUS=node \(driver.name)")
+    ServiceManager.notify("READY=1")
     driver.loop.run()
     ServiceManager.notify("STOPPING=1")
     if driver.assumeIsolated({ $0.isRestarting }) { finishForRestart(parts) } else { finish(parts) }
@@ -194,18 +194,6 @@ extension Daemon {
       return loaded
     } catch {
       throw ConfigurationFailure(error.error)
-    }
-  }
-
-  /// - Parameter consequence: what follows if the file cannot be opened. vipd runs without it.
-  private func openFile(
-    _ name: String, beside socket: String, _ identity: Privileges.Identity, _ consequence: String
-  ) -> LastingFile? {
-    do throws(ControlFailure) {
-      return try LastingFile(name, beside: socket, owner: identity.isChange ? (identity.user, identity.group) : nil)
-    } catch {
-      logger.warning("\(error), so \(consequence)")
-      return nil
     }
   }
 

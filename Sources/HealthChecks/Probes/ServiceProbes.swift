@@ -3,6 +3,7 @@
 import Configuration
 import Glibc
 import HTTPClient
+import NetworkTypes
 import TextOutput
 
 /// A check that connects to a port. Several can run at the same time.
@@ -27,35 +28,39 @@ struct HTTPProbe: PortProbe {
   init(_ check: ClusterConfiguration.HTTPCheck, timeout: Duration) {
     self.check = check
     self.timeout = timeout
-    let name = check.host ?? check.service.host
-    let endpoint = check.socket.map { .unix(path: $0) } ?? check.service.endpoint
-    var request = HTTPRequest(endpoint: endpoint, target: check.target)
-    if check.isSecure { request.tls = TLSVerifier(verifies: check.verifies, name: name) }
-    request.host = check.host ?? check.authority
-    request.method = check.method
-    request.text = check.body ?? ""
-    self.request = request
+    request = check.request(to: check.socket.map { .unix(path: $0) } ?? check.service.endpoint)
     changes = check.socket.map(ChangeWatch.file) ?? .listeners(on: check.service.port)
   }
 
   func check() async -> CheckResult {
     do throws(ConnectionFailure) {
-      return result(for: try await request.ask(within: timeout))
+      return check.result(for: try await request.ask(within: timeout))
     } catch {
       return CheckResult(error, of: check.socket ?? "\(check.service)", timeout: timeout)
     }
   }
+}
 
-  private func result(for response: HTTPResponse) -> CheckResult {
+extension ClusterConfiguration.HTTPCheck {
+  fileprivate func request(to endpoint: ServiceEndpoint) -> HTTPRequest {
+    var request = HTTPRequest(endpoint: endpoint, target: target)
+    if isSecure { request.tls = TLSVerifier(verifies: verifies, name: host ?? service.host) }
+    request.host = host ?? authority
+    request.method = method
+    request.text = body ?? ""
+    return request
+  }
+
+  fileprivate func result(for response: HTTPResponse) -> CheckResult {
     let status = "HTTP status \(response.status)"
-    guard check.statuses.contains(where: { $0.contains(response.status) }) else {
+    guard statuses.contains(where: { $0.contains(response.status) }) else {
       let words = lastLine(of: response.body.prefix(200)).map { line in ": " + ProgramOutput.quoted(line) } ?? ""
       // A web server's own error page only repeats the status, in HTML.
       let isWorthQuoting = response.status >= 400 && response.body.first != UInt8(ascii: "<")
       return CheckResult(.failure, status + (isWorthQuoting ? words : ""))
     }
     guard response.containsText else {
-      return CheckResult(.failure, "\(status), but the response does not contain \"\(request.text)\"")
+      return CheckResult(.failure, "\(status), but the response does not contain \"\(body ?? "")\"")
     }
     return CheckResult(.success, status)
   }
@@ -76,6 +81,38 @@ struct TCPProbe: PortProbe {
       return CheckResult(.success, "\(service) accepts connections")
     } catch {
       return CheckResult(error, of: "\(service)", timeout: timeout)
+    }
+  }
+}
+
+/// The same two checks for `verify`, against one virtual address.
+public struct OutsideProbe: Sendable {
+  public let address: IPAddress
+  private let endpoint: ServiceEndpoint
+  private var http: (check: ClusterConfiguration.HTTPCheck, request: HTTPRequest)?
+
+  public init(_ check: ClusterConfiguration.OutsideCheck, of address: IPAddress) {
+    self.address = address
+    endpoint = .tcp(host: address.description, port: check.port)
+    if case .http(let check) = check { http = (check, check.request(to: endpoint)) }
+  }
+
+  /// Connects once. Returns nil on success, and otherwise the rest of a sentence that begins with "port 443".
+  public func failure(within timeout: Duration) async -> String? {
+    do throws(ConnectionFailure) {
+      guard let http else {
+        try await endpoint.checkConnection(within: timeout)
+        return nil
+      }
+      let result = http.check.result(for: try await http.request.ask(within: timeout))
+      return result.verdict == .success ? nil : "gives a wrong answer (\(result.detail))"
+    } catch {
+      switch error.code {
+      case ETIMEDOUT: return "times out"
+      case EHOSTUNREACH: return "cannot be reached"
+      case ECONNREFUSED: return "refuses connections"
+      default: return "fails (\(oneLine(error.reason)))"
+      }
     }
   }
 }

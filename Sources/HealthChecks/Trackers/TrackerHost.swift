@@ -32,6 +32,17 @@ public struct TrackerHost: Sendable {
     await run(probe(for: tracker, wasUp: wasUp, mesh: mesh), tracker, wasUp: wasUp, report)
   }
 
+  /// Runs the check once, for `vipctl doctor`. After a timeout, ``TrackerReport/isUp`` is nil.
+  public func checkOnce(_ tracker: ClusterConfiguration.Tracker) async -> TrackerReport {
+    var probe = probe(for: tracker, wasUp: nil, mesh: nil)
+    var report = TrackerReport(pending: tracker)
+    let start = Instant.now()
+    let result = await probe.check()
+    report.record(result, of: tracker, took: .now() - start)
+    await probe.stop()
+    return report
+  }
+
   private func probe(for tracker: ClusterConfiguration.Tracker, wasUp: Bool?, mesh: MeshService?) -> any Probe {
     switch tracker.kind {
     case .process(let check): ProcessProbe(check)

@@ -158,7 +158,7 @@ extension ConnectionHost {
 
   /// Whether packets to the address are delivered to this host. For a new IPv6 address, the kernel adds that route a moment later.
   public func receivesPackets(to address: IPAddress) -> Bool {
-    KeptAddress(address, on: nil).isRoutedLocally(asking: route)
+    RouteLookup(to: address, asking: route) == .local
   }
 
   /// Sends a whole IP packet to a connection's client.

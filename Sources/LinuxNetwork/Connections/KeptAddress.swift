@@ -66,15 +66,6 @@ struct KeptAddress {
     return message(RTM_DELNEIGH, 0, header, address: NDA_DST, [:])
   }
 
-  /// Whether a packet to the address, without a mark, is delivered to this host.
-  func isRoutedLocally(asking socket: NetlinkSocket) -> Bool {
-    var header = rtmsg()
-    (header.rtm_family, header.rtm_dst_len) = (family, UInt8(host.prefixLength))
-    let lookup = message(RTM_GETROUTE, 0, header, address: Int(RTA_DST.rawValue), [:])
-    let types = try? socket.dump(lookup) { nlmsg_data($0)?.loadUnaligned(as: rtmsg.self).rtm_type }
-    return types == [UInt8(RTN_LOCAL)]
-  }
-
   private func localRoute(_ type: Int, _ flags: CInt, in table: UInt32) -> [UInt8] {
     var header = rtmsg()
     (header.rtm_family, header.rtm_dst_len) = (family, UInt8(host.prefixLength))

@@ -711,6 +711,9 @@ package nonisolated struct WireStatus: Sendable {
 
     package var detail: String = String()
 
+    /// Since the node's vipd has started.
+    package var hasNeverPassed_p: Bool = false
+
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
     package init() {}
@@ -742,6 +745,48 @@ package nonisolated struct WireStatus: Sendable {
     /// Whether `vipctl move` keeps the addresses on the node.
     package var isPinned: Bool = false
 
+    /// Those of the node's file, without link-local ones.
+    package var addresses: [String] = []
+
+    /// Whether the node's kernel has confirmed all of them.
+    package var isInstalled: Bool = false
+
+    /// absent, passing, or failing.
+    package var checks: String = String()
+
+    /// Absent without `verify`.
+    package var reachability: WireStatus.Reachability {
+      get {_reachability ?? WireStatus.Reachability()}
+      set {_reachability = newValue}
+    }
+    /// Returns true if `reachability` has been explicitly set.
+    package var hasReachability: Bool {self._reachability != nil}
+    /// Clears the value of `reachability`. Subsequent reads from it will return its default value.
+    package mutating func clearReachability() {self._reachability = nil}
+
+    package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+    package init() {}
+
+    fileprivate var _reachability: WireStatus.Reachability? = nil
+  }
+
+  /// What the node sees when it connects to the virtual addresses.
+  package nonisolated struct Reachability: Sendable {
+    // SwiftProtobuf.Message conformance is added in an extension below. See the
+    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+    // methods supported on all messages.
+
+    /// unknown, reachable, unreliable, or unreachable.
+    package var result: String = String()
+
+    package var detail: String = String()
+
+    package var hasSucceeded_p: Bool = false
+
+    /// When it became unreachable, in seconds since 1970.
+    package var outageBegan: UInt32 = 0
+
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
     package init() {}
@@ -766,21 +811,26 @@ package nonisolated struct WireStatus: Sendable {
     /// Set if the entry is no move, but tells of a silence of the holder.
     package var silenceMilliseconds: UInt32 = 0
 
-    /// Set if the entry is no move, but tells that the holder's service has failed, or works again.
-    package var isServed: Bool {
-      get {_isServed ?? false}
-      set {_isServed = newValue}
+    /// Set if the entry is no move, but tells that the holder's checks have failed, or pass again.
+    package var isHealthy: Bool {
+      get {_isHealthy ?? false}
+      set {_isHealthy = newValue}
     }
-    /// Returns true if `isServed` has been explicitly set.
-    package var hasIsServed: Bool {self._isServed != nil}
-    /// Clears the value of `isServed`. Subsequent reads from it will return its default value.
-    package mutating func clearIsServed() {self._isServed = nil}
+    /// Returns true if `isHealthy` has been explicitly set.
+    package var hasIsHealthy: Bool {self._isHealthy != nil}
+    /// Clears the value of `isHealthy`. Subsequent reads from it will return its default value.
+    package mutating func clearIsHealthy() {self._isHealthy = nil}
+
+    /// Set if the entry is no move, but tells of an outage that these nodes have measured. It has ended at `time`.
+    package var outageMilliseconds: UInt32 = 0
+
+    package var observers: [String] = []
 
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
     package init() {}
 
-    fileprivate var _isServed: Bool? = nil
+    fileprivate var _isHealthy: Bool? = nil
   }
 
   /// A change of the node's own state.
@@ -1731,7 +1781,7 @@ nonisolated extension WireStatus.Problem: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = WireStatus.protoMessageName + ".Tracker"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}is_up\0\u{1}detail\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}is_up\0\u{1}detail\0\u{3}has_never_passed\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1742,6 +1792,7 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
       case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
       case 2: try { try decoder.decodeSingularBoolField(value: &self.isUp) }()
       case 3: try { try decoder.decodeSingularStringField(value: &self.detail) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.hasNeverPassed_p) }()
       default: break
       }
     }
@@ -1757,6 +1808,9 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
     if !self.detail.isEmpty {
       try visitor.visitSingularStringField(value: self.detail, fieldNumber: 3)
     }
+    if self.hasNeverPassed_p != false {
+      try visitor.visitSingularBoolField(value: self.hasNeverPassed_p, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1764,6 +1818,7 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
     if lhs.name != rhs.name {return false}
     if lhs.isUp != rhs.isUp {return false}
     if lhs.detail != rhs.detail {return false}
+    if lhs.hasNeverPassed_p != rhs.hasNeverPassed_p {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1771,7 +1826,7 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = WireStatus.protoMessageName + ".Role"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1787,12 +1842,20 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 6: try { try decoder.decodeSingularStringField(value: &self.problem) }()
       case 7: try { try decoder.decodeSingularEnumField(value: &self.impact) }()
       case 8: try { try decoder.decodeSingularBoolField(value: &self.isPinned) }()
+      case 9: try { try decoder.decodeRepeatedStringField(value: &self.addresses) }()
+      case 10: try { try decoder.decodeSingularBoolField(value: &self.isInstalled) }()
+      case 11: try { try decoder.decodeSingularStringField(value: &self.checks) }()
+      case 12: try { try decoder.decodeSingularMessageField(value: &self._reachability) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.virtualRouter.isEmpty {
       try visitor.visitSingularStringField(value: self.virtualRouter, fieldNumber: 1)
     }
@@ -1817,6 +1880,18 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if self.isPinned != false {
       try visitor.visitSingularBoolField(value: self.isPinned, fieldNumber: 8)
     }
+    if !self.addresses.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.addresses, fieldNumber: 9)
+    }
+    if self.isInstalled != false {
+      try visitor.visitSingularBoolField(value: self.isInstalled, fieldNumber: 10)
+    }
+    if !self.checks.isEmpty {
+      try visitor.visitSingularStringField(value: self.checks, fieldNumber: 11)
+    }
+    try { if let v = self._reachability {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1829,6 +1904,55 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs.problem != rhs.problem {return false}
     if lhs.impact != rhs.impact {return false}
     if lhs.isPinned != rhs.isPinned {return false}
+    if lhs.addresses != rhs.addresses {return false}
+    if lhs.isInstalled != rhs.isInstalled {return false}
+    if lhs.checks != rhs.checks {return false}
+    if lhs._reachability != rhs._reachability {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = WireStatus.protoMessageName + ".Reachability"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}result\0\u{1}detail\0\u{3}has_succeeded\0\u{3}outage_began\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.result) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.detail) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.hasSucceeded_p) }()
+      case 4: try { try decoder.decodeSingularUInt32Field(value: &self.outageBegan) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.result.isEmpty {
+      try visitor.visitSingularStringField(value: self.result, fieldNumber: 1)
+    }
+    if !self.detail.isEmpty {
+      try visitor.visitSingularStringField(value: self.detail, fieldNumber: 2)
+    }
+    if self.hasSucceeded_p != false {
+      try visitor.visitSingularBoolField(value: self.hasSucceeded_p, fieldNumber: 3)
+    }
+    if self.outageBegan != 0 {
+      try visitor.visitSingularUInt32Field(value: self.outageBegan, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireStatus.Reachability, rhs: WireStatus.Reachability) -> Bool {
+    if lhs.result != rhs.result {return false}
+    if lhs.detail != rhs.detail {return false}
+    if lhs.hasSucceeded_p != rhs.hasSucceeded_p {return false}
+    if lhs.outageBegan != rhs.outageBegan {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1836,7 +1960,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension WireStatus.Move: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = WireStatus.protoMessageName + ".Move"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}time\0\u{3}virtual_router\0\u{1}from\0\u{1}to\0\u{1}cause\0\u{3}silence_milliseconds\0\u{3}is_served\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}time\0\u{3}virtual_router\0\u{1}from\0\u{1}to\0\u{1}cause\0\u{3}silence_milliseconds\0\u{3}is_healthy\0\u{3}outage_milliseconds\0\u{1}observers\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1850,7 +1974,9 @@ nonisolated extension WireStatus.Move: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 4: try { try decoder.decodeSingularStringField(value: &self.to) }()
       case 5: try { try decoder.decodeSingularStringField(value: &self.cause) }()
       case 6: try { try decoder.decodeSingularUInt32Field(value: &self.silenceMilliseconds) }()
-      case 7: try { try decoder.decodeSingularBoolField(value: &self._isServed) }()
+      case 7: try { try decoder.decodeSingularBoolField(value: &self._isHealthy) }()
+      case 8: try { try decoder.decodeSingularUInt32Field(value: &self.outageMilliseconds) }()
+      case 9: try { try decoder.decodeRepeatedStringField(value: &self.observers) }()
       default: break
       }
     }
@@ -1879,9 +2005,15 @@ nonisolated extension WireStatus.Move: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if self.silenceMilliseconds != 0 {
       try visitor.visitSingularUInt32Field(value: self.silenceMilliseconds, fieldNumber: 6)
     }
-    try { if let v = self._isServed {
+    try { if let v = self._isHealthy {
       try visitor.visitSingularBoolField(value: v, fieldNumber: 7)
     } }()
+    if self.outageMilliseconds != 0 {
+      try visitor.visitSingularUInt32Field(value: self.outageMilliseconds, fieldNumber: 8)
+    }
+    if !self.observers.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.observers, fieldNumber: 9)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1892,7 +2024,9 @@ nonisolated extension WireStatus.Move: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs.to != rhs.to {return false}
     if lhs.cause != rhs.cause {return false}
     if lhs.silenceMilliseconds != rhs.silenceMilliseconds {return false}
-    if lhs._isServed != rhs._isServed {return false}
+    if lhs._isHealthy != rhs._isHealthy {return false}
+    if lhs.outageMilliseconds != rhs.outageMilliseconds {return false}
+    if lhs.observers != rhs.observers {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2212,4 +2346,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 9f310c24d519070c35d1bde54c4be56ea4dd3b47cb711be010b8499a460fc938  peers.proto
+// SHA-256: 949ac1088515285ba757ac29844753a5d88a776a1361234779f3b38040b8afa3  peers.proto

@@ -1,6 +1,7 @@
 // What the nodes report to each other, so that the status of each one has the whole cluster.
 
 import Failover
+import NetworkTypes
 import Peers
 import ProblemTypes
 import TextOutput
@@ -38,9 +39,17 @@ public struct NodeReport: Codable, Sendable, Hashable {
     public var impact: Impact
     /// Whether `vipctl move` keeps the addresses on the node.
     public var isChosen: Bool
+    /// Those of its file, without prefix lengths and link-local ones.
+    public var addresses: [String]
+    /// Whether its kernel has confirmed all of them.
+    public var isInstalled: Bool
+    public var checks: CheckSummary?
+    /// Nil without `verify`.
+    public var reachability: Reachability?
 
     enum CodingKeys: String, CodingKey {
-      case name, state, problem, began, impact
+      case name, state, problem, began, impact, addresses, checks, reachability
+      case isInstalled = "installed"
       case isChosen = "chosen"
       case effectivePriority = "effective_priority"
       case activeNode = "active_node"
@@ -52,10 +61,13 @@ public struct NodeReport: Codable, Sendable, Hashable {
     public var isUp: Bool
     /// Why it is down.
     public var detail: String?
+    /// Since its vipd has started.
+    public var hasNeverPassed = false
 
     enum CodingKeys: String, CodingKey {
       case name, detail
       case isUp = "up"
+      case hasNeverPassed = "never_passed"
     }
   }
 
@@ -93,15 +105,24 @@ extension NodeReport {
     health = status.health
     isDrained = status.drain != nil
     var names: Set<String> = []
+    let families = Dictionary(grouping: status.virtualRouters, by: \.name)
     // Both families of a virtual router have the same role.
     virtualRouters = status.virtualRouters.filter { names.insert($0.name).inserted }.map { router in
-      Role(
+      let addresses = families[router.name, default: []].flatMap(\.addresses)
+      return Role(
         name: router.name, state: router.state, effectivePriority: router.effectivePriority,
         activeNode: router.activeRouter?.node, problem: router.problem,
         began: Int((Duration.wallClock - router.since) / .seconds(1)),
-        impact: router.problem == nil ? .harmless : router.impact ?? .outage, isChosen: router.isChosen == true)
+        impact: router.problem == nil ? .harmless : router.impact ?? .outage, isChosen: router.isChosen == true,
+        addresses: addresses.compactMap { InterfaceAddress($0.address)?.address }.filter { !$0.isLinkLocal }.map(
+          \.description),
+        isInstalled: addresses.allSatisfy(\.installed), checks: router.checks, reachability: router.reachability)
     }
-    trackers = status.trackers.map { TrackerResult(name: $0.name, isUp: $0.up, detail: $0.up ? nil : $0.detail) }
+    trackers = status.trackers.map { tracker in
+      let hasNeverPassed = tracker.isFailing && tracker.checks != nil && tracker.streak == tracker.checks
+      return TrackerResult(
+        name: tracker.name, isUp: tracker.up, detail: tracker.up ? nil : tracker.detail, hasNeverPassed: hasNeverPassed)
+    }
     shorten()
   }
 
@@ -121,9 +142,13 @@ extension NodeReport {
       shortened.peer = problem.peer.map(short)
       return shortened
     }
-    for index in virtualRouters.indices { virtualRouters[index].problem = virtualRouters[index].problem.map(short) }
+    for (index, role) in virtualRouters.enumerated() {
+      virtualRouters[index].problem = role.problem.map(short)
+      virtualRouters[index].reachability?.detail = role.reachability?.detail.map(short)
+    }
     trackers = trackers.prefix(Self.mostDetails).map {
-      TrackerResult(name: short($0.name), isUp: $0.isUp, detail: $0.detail.map(short))
+      TrackerResult(
+        name: short($0.name), isUp: $0.isUp, detail: $0.detail.map(short), hasNeverPassed: $0.hasNeverPassed)
     }
     transitions = transitions?.suffix(Self.mostTransitions).map { event in
       var event = event
@@ -138,11 +163,12 @@ extension NodeReport {
     }
   }
 
-  /// Without their times, whose rounding may differ between two reports.
+  /// Without their times, whose rounding may differ between two reports, and without what `verify` sees.
   package var roles: [Role] {
     virtualRouters.map { role in
       var role = role
       role.began = nil
+      role.reachability = nil
       return role
     }
   }
@@ -160,6 +186,7 @@ extension NodeReport {
     var missing = names
     report.virtualRouters = report.virtualRouters.filter { missing.remove($0.name) != nil }.map { role in
       var role = role
+      role.addresses = role.addresses.compactMap { IPAddress($0)?.description }
       role.activeNode = role.activeNode.flatMap { nodes.contains($0) ? $0 : nil }
       role.began = role.began.flatMap { possible.contains($0) ? $0 : nil }
       return role

@@ -8,18 +8,18 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   /// How the cluster is for its clients.
   public enum Level: String, Codable, Sendable, Hashable, CaseIterable {
     case ok
-    /// This vipd has just started, and does not know yet.
+    /// This vipd has just started, or still waits for a new holder's report.
     case starting
-    /// Clients are served, but the next failure may hurt.
+    /// No address is known to fail, but the next failure may hurt.
     case warning
-    /// Clients of at least one address are not served, or may not be.
+    /// At least one address fails, or may fail.
     case critical
   }
 
   /// That of the worst problem.
   public var level: Level
-  /// Whether clients are served, in words: `clients of 10.0.10.39 are not served`.
-  public var service: String
+  /// The states of the addresses, in words: `10.0.10.39 is reachable from web2`.
+  public var verdict: String
   /// The worst first.
   public var problems: [Problem]
   /// One for each virtual router, in the cluster file's order.
@@ -28,10 +28,10 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   package init(problems: [Problem], addresses: [AddressSummary]) {
     self.problems = problems.worstFirst
     self.addresses = addresses
-    service = Self.service(of: addresses)
+    verdict = Self.verdict(on: addresses)
     if problems.contains(where: { $0.severity == .critical }) {
       level = .critical
-    } else if addresses.contains(where: { $0.clients == .starting }) {
+    } else if addresses.contains(where: { $0.state == .starting || $0.state == .unknown && problems.isEmpty }) {
       level = .starting
     } else {
       level = problems.isEmpty ? .ok : .warning
@@ -43,20 +43,27 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
     problems.contains { $0.severity == .critical && [.cutOff, .nodeAddress].contains($0.kind) }
   }
 
-  private static func service(of addresses: [AddressSummary]) -> String {
+  /// For `systemctl status`: `web1 holds 10.0.10.39; OK, 10.0.10.39 is healthy`
+  package func line(for node: String) -> String {
+    let held = addresses.filter { $0.holders.contains(node) }.flatMap(\.addresses)
+    let list = held.count > 4 ? "\(held.count) addresses" : held.inWords
+    return "\(node) holds \(held.isEmpty ? "no address" : list); \(level.rawValue.uppercased()), \(verdict)"
+  }
+
+  /// Addresses that work are left out while any other one does not.
+  private static func verdict(on addresses: [AddressSummary]) -> String {
     guard !addresses.isEmpty else { return "there is no virtual address" }
-    let worstFirst: [AddressSummary.Clients] = [.notServed, .inDoubt, .unknown, .starting]
-    let worst = worstFirst.first { state in addresses.contains { $0.clients == state } } ?? .served
-    let affected = addresses.filter { $0.clients == worst }
-    let some = affected.count == 1 ? affected[0].title : "\(affected.count) of \(addresses.count) addresses"
-    let clients = affected.count == addresses.count ? "clients" : "clients of \(some)"
-    switch worst {
-    case .served: return "clients are served"
-    case .notServed: return "\(clients) are not served"
-    case .inDoubt: return "\(clients) may not be served"
-    case .unknown: return "unknown whether \(clients) are served"
-    case .starting: return "not known yet whether \(clients) are served"
-    }
+    let doubtful = addresses.filter { $0.state < .held }
+    let shown = (doubtful.isEmpty ? addresses : doubtful).sorted { $0.state < $1.state }
+    let total = addresses.flatMap(\.addresses).count
+
+    return shown.map(\.stateInWords).uniqued.map { words in
+      let group = shown.filter { $0.stateInWords == words }
+      let count = group.flatMap(\.addresses).count
+      let observers = Set(group.map(\.fromWhere)).count == 1 ? group[0].fromWhere : ""
+      if count <= 1 { return "\(group[0].title) is \(words)\(observers)" }
+      return "\(count == total ? "" : "\(count) of ")\(total) addresses are \(words)\(observers)"
+    }.joined(separator: "; ")
   }
 
   /// - Parameter now: time since 1970.
@@ -71,17 +78,30 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
 
 /// Where the addresses of one virtual router are, and which node takes over next.
 public struct AddressSummary: Codable, Sendable, Hashable {
-  /// What clients of the addresses get, as far as the health checks show it.
-  public enum Clients: String, Codable, Sendable, Hashable {
-    /// One node holds the addresses, and no check says that its service has failed.
-    case served
-    case notServed = "not_served"
-    /// Two hosts have them, or a program that brings clients to the holder fails.
+  /// The strongest word that the evidence allows. The worst comes first.
+  public enum State: String, Codable, Sendable, Hashable, CaseIterable, Comparable {
+    /// No host has one of the addresses.
+    case notHeld = "not_held"
+    /// The holder's checks fail.
+    case unhealthy
+    /// No node that tries gets an answer.
+    case unreachable
+    /// Two hosts have them, a program that brings clients to the holder fails, or only some attempts get an answer.
     case inDoubt = "in_doubt"
-    /// This node is cut off, or the holder runs no vipd.
+    /// This node is cut off, or has no report of the holder.
     case unknown
     /// The first election or the first health check is not over.
     case starting
+    /// A kernel has confirmed them.
+    case held
+    /// Their checks pass there too.
+    case healthy
+    /// Another node has just got an answer from them.
+    case reachable
+
+    public var isFailure: Bool { self <= .inDoubt }
+
+    public static func < (one: State, other: State) -> Bool { allCases.prefix { $0 != other }.contains(one) }
   }
 
   public var virtualRouter: String
@@ -98,7 +118,11 @@ public struct AddressSummary: Codable, Sendable, Hashable {
   public var reason: String?
   /// The service whose label has asked for the address.
   public var service: String?
-  public var clients = Clients.served
+  public var state = State.unknown
+  /// The holder's; nil if that is not known.
+  public var checks: CheckSummary?
+  /// Nil without `verify`.
+  public var outsideView: OutsideView?
   /// Whether `vipctl move` keeps them on the holder.
   public var isPinned = false
   public var movesLastHour = 0
@@ -106,7 +130,8 @@ public struct AddressSummary: Codable, Sendable, Hashable {
   public var isNextUnknown: Bool?
 
   enum CodingKeys: String, CodingKey {
-    case addresses, holders, next, reason, service, clients
+    case addresses, holders, next, reason, service, state, checks
+    case outsideView = "outside_view"
     case isNextUnknown = "next_unknown"
     case isPinned = "pinned"
     case movesLastHour = "moves_last_hour"
@@ -117,6 +142,25 @@ public struct AddressSummary: Codable, Sendable, Hashable {
 
   /// `10.0.10.39` or `10.0.10.53 (dns)`, or the virtual router's name if its addresses are not known.
   public var title: String { addresses.first.map { $0 + (service.map { " (\($0))" } ?? "") } ?? virtualRouter }
+
+  /// What follows "10.0.10.39 is".
+  public var stateInWords: String {
+    switch state {
+    case .held where checks == .absent: "held (no health check)"
+    case .unknown: "in an unknown state"
+    case .starting: "not checked yet"
+    default: state.rawValue.replacing("_", with: " ")
+    }
+  }
+
+  /// ` from web2 and web3` while it is reachable, and otherwise empty.
+  fileprivate var fromWhere: String {
+    guard state == .reachable, let outsideView else { return "" }
+    return " from \(outsideView.reachers.inWords)" + (checks == .absent ? " (no health check)" : "")
+  }
+
+  /// What `verify` reports until then may be about the previous holder: the wait for an attempt, and two timeouts.
+  package var hasJustMoved: Bool { since.map { $0 < .milliseconds(3300) } ?? false }
 
   /// `web2 is next, and ready`
   public var outlook: String {

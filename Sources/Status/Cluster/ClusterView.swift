@@ -64,7 +64,7 @@ package struct ClusterView {
     var addresses = routers.map(summary)
     let nodeProblems = isCutOff ? cutOffProblems : nodes.flatMap { problems(of: $0.node) }
     let all = addresses.flatMap(problems) + (status.labels?.problems ?? []) + nodeProblems
-    for index in addresses.indices { addresses[index].clients = clients(of: addresses[index], with: all) }
+    for index in addresses.indices { addresses[index].state = state(of: addresses[index], with: all) }
     return ClusterSummary(problems: all.oneForEachCause, addresses: addresses)
   }
 }
@@ -94,7 +94,9 @@ extension ClusterView {
       virtualRouter: router, addresses: global.isEmpty ? shown.uniqued : global, holders: holders,
       since: members.first { $0.node == holders.first && $0.role.state == .active }?.since, next: nil, isReady: false)
     summary.service = own.first?.service
+    summary.outsideView = outsideView(of: summary, from: members)
     guard let holder = holders.first else { return summary }
+    summary.checks = member(holder, in: router)?.role.checks
     summary.isPinned = member(holder, in: router)?.role.isChosen ?? false
     guard !lacksKey else {
       summary.isNextUnknown = true
@@ -118,6 +120,17 @@ extension ClusterView {
     }
     summary.isReady = summary.reason == nil
     return summary
+  }
+
+  private func outsideView(of summary: AddressSummary, from members: [Member]) -> OutsideView? {
+    let all = members.compactMap(\.role.reachability)
+    guard !all.isEmpty else { return nil }
+    var view = OutsideView(nodes: [:], hasSucceeded: all.contains(where: \.hasSucceeded))
+    guard !summary.holders.isEmpty, !summary.hasJustMoved else { return view }
+    for member in members where !summary.holders.contains(member.node) && !isSilent(member.node) {
+      view.nodes[member.node] = member.role.reachability
+    }
+    return view
   }
 
   private func member(_ node: String, in router: String) -> Member? {
@@ -182,17 +195,23 @@ extension ClusterView {
 // MARK: - What is wrong
 
 extension ClusterView {
-  private func clients(of summary: AddressSummary, with problems: [Problem]) -> AddressSummary.Clients {
+  /// Evidence against the addresses comes first. Each word for them needs evidence of its own.
+  private func state(of summary: AddressSummary, with problems: [Problem]) -> AddressSummary.State {
     let critical = problems.filter { $0.severity == .critical && $0.virtualRouter == summary.virtualRouter }.map(\.kind)
-    let outages: Set<Problem.Kind> = [.noHolder, .missingAddress, .unhealthyHolder]
-    if !outages.isDisjoint(with: critical) { return .notServed }
+    if critical.contains(.noHolder) || critical.contains(.missingAddress) { return .notHeld }
+    if critical.contains(.orphanedAddress), !summary.addresses.contains(where: isHeldInAnyRouter) { return .notHeld }
+    if critical.contains(.unhealthyHolder) { return .unhealthy }
+    if critical.contains(.unreachable) { return .unreachable }
     if !critical.isEmpty { return .inDoubt }
     guard let holder = summary.holders.first else { return isCutOff ? .unknown : .starting }
     if problems.contains(where: { problem in problem.divertsClients(of: summary, from: holder) }) { return .inDoubt }
-    if lacksKey, holder != status.node { return .unknown }
-    let isPlain = problems.contains { [.plainVRRP, .wrongKey].contains($0.kind) && $0.node == holder }
-    if isPlain || !nodes.contains(where: { $0.node == holder }) { return .unknown }
-    return member(holder, in: summary.virtualRouter)?.role.impact == .unknown ? .starting : .served
+
+    if let seenFromOutside = summary.outsideView?.state { return seenFromOutside }
+    guard let role = member(holder, in: summary.virtualRouter)?.role, role.state == .active, role.isInstalled else {
+      return .unknown
+    }
+    if role.impact == .unknown { return .starting }
+    return role.checks == .passing ? .healthy : .held
   }
 
   /// Whether this node has just started, and has not waited long enough for a holder yet.
@@ -202,11 +221,6 @@ extension ClusterView {
   }
 
   private func problems(of summary: AddressSummary) -> [Problem] {
-    func problem(_ kind: Problem.Kind, _ severity: Problem.Severity, _ text: String, advice: String? = nil) -> Problem {
-      Problem(
-        kind, severity: severity, virtualRouter: summary.virtualRouter, address: summary.addresses.first,
-        "\(summary.title): \(text)", advice: advice)
-    }
     guard let holder = summary.holders.first else {
       if isCutOff || isElecting(summary.virtualRouter) { return [] }
       if let majority = status.virtualRouters.first(where: { $0.name == summary.virtualRouter })?.majority,
@@ -215,38 +229,52 @@ extension ClusterView {
         )
       {
         let side = majority.votes.contains { $0.state == .silent } ? " that \(status.node) reaches" : ""
-        return [problem(.noHolder, .critical, "no node\(side) holds it: \(obstacle)")]
+        return [summary.problem(.noHolder, .critical, "no node\(side) holds it: \(obstacle)")]
       }
       let present = nodes.filter { !isSilent($0.node) }.compactMap(\.report)
       if !present.isEmpty, present.allSatisfy(\.isDrained) {
         let text = "no node holds it: every node is drained"
-        return [problem(.noHolder, .critical, text, advice: "`vipctl resume` on one of them")]
+        return [summary.problem(.noHolder, .critical, text, advice: "`vipctl resume` on one of them")]
       }
-      return [problem(.noHolder, .critical, "no node holds it" + desertion(in: summary.virtualRouter))]
+      return [summary.problem(.noHolder, .critical, "no node holds it" + desertion(in: summary.virtualRouter))]
     }
     if summary.holders.count > 1 {
       return [
-        problem(
+        summary.problem(
           .severalHolders, .critical, "\(summary.holders.inWords) hold it at the same time",
           advice: "allow IP protocol 112 and UDP port \(EnvelopeCarrier.udpPort) between them")
       ]
     }
     if holder == status.node, let missing = missingAddress(in: summary.virtualRouter) {
-      return [problem(.missingAddress, .critical, "\(holder) holds it, but \(missing)")]
+      return [summary.problem(.missingAddress, .critical, "\(holder) holds it, but \(missing)")]
     }
     if let others = otherPrimaries(in: summary.virtualRouter) {
       let text = "\(holder) holds it, but \(others) the primary too"
-      return [problem(.severalPrimaries, .critical, text, advice: "check the database's replication now")]
+      return [summary.problem(.severalPrimaries, .critical, text, advice: "check the database's replication now")]
     }
     if let role = member(holder, in: summary.virtualRouter)?.role, role.impact == .outage, let cause = role.problem {
       let rest = summary.isReady && summary.next != nil ? reasonToStay(of: role) : "no other node is better"
-      return [problem(.unhealthyHolder, .critical, "\(holder) holds it, but \(cause); \(rest)")]
+      return [summary.problem(.unhealthyHolder, .critical, "\(holder) holds it, but \(cause); \(rest)")]
     }
+    // A standby with another file tries other addresses.
+    let outside = orphan(in: summary, on: holder) ?? summary.outsideView?.problem(of: summary, on: holder)
+    return [outside].compactMap(\.self) + unreadyStandby(of: summary)
+  }
+
+  private func orphan(in summary: AddressSummary, on holder: String) -> Problem? {
+    guard let (address, node) = addressUnknown(to: holder, in: summary.virtualRouter) else { return nil }
+    return Problem(
+      .orphanedAddress, severity: .critical, virtualRouter: summary.virtualRouter, address: address,
+      "no host has \(address): it is in the file of \(node), but not in that of the holder \(holder)",
+      advice: "give all nodes the same file, and `vipctl reload`")
+  }
+
+  private func unreadyStandby(of summary: AddressSummary) -> [Problem] {
     // A node's own problems are listed with the node.
     guard let next = summary.next, !summary.isReady, let reason = summary.reason,
       member(next, in: summary.virtualRouter)?.role.problem == nil
     else { return [] }
-    var unready = problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")
+    var unready = summary.problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")
     unready.subject = next
     return [unready]
   }
@@ -272,6 +300,29 @@ extension ClusterView {
       .first { !$0.installed }.map { "\($0.address) is not on the host\($0.problem.map { ": \($0)" } ?? "")" }
   }
 
+  /// An address that another node's file has. Clients may still use it, or use it already.
+  private func addressUnknown(to holder: String, in router: String) -> (address: String, node: String)? {
+    guard let held = member(holder, in: router)?.role.addresses, !held.isEmpty else { return nil }
+    for node in nodes.map(\.node) {
+      let others = Set(member(node, in: router)?.role.addresses ?? []).subtracting(held)
+      if let address = others.filter({ !isHeldInAnyRouter($0) }).min() { return (address, node) }
+    }
+    return nil
+  }
+
+  private func isHeldInAnyRouter(_ address: String) -> Bool {
+    let roles = nodes.filter(\.isCurrent).flatMap { $0.report?.virtualRouters ?? [] }
+    return roles.contains { $0.state == .active && $0.addresses.contains(address) }
+  }
+
+  /// Whether a check passes on one node only, and has never passed on another, as that for a database's primary does.
+  private func passesOnOneNode(_ tracker: String?) -> Bool {
+    let kind = status.trackers.first { $0.name == tracker }?.kind
+    guard !["docker", "swarm", "interface"].contains(kind) else { return false }
+    let results = nodes.filter(\.isCurrent).compactMap { node in node.report?.trackers.first { $0.name == tracker } }
+    return results.count(where: \.isUp) == 1 && results.contains(where: \.hasNeverPassed)
+  }
+
   /// Why no node holds the addresses.
   private func desertion(in router: String) -> String {
     if let causes = sharedCauses(of: nodes.map(\.node), in: router) { return " (\(causes))" }
@@ -295,6 +346,10 @@ extension ClusterView {
       // The holder's addresses, programs, and units are a part of the service.
       if [.failedFollower, .missingAddress].contains(problem.kind), problem.virtualRouter.map(held.contains) == true {
         problem.severity = .critical
+      }
+      if problem.kind == .tracker, passesOnOneNode(problem.subject) {
+        problem.fix.advice =
+          "repair it; if it is meant to pass on one node only, as on a database's primary, give it `primary: true`"
       }
       return problem
     }

@@ -60,6 +60,10 @@ extension NodeReport.Role {
     activeNode = wire.holder.nonEmpty
     problem = wire.problem.nonEmpty
     isChosen = wire.isPinned
+    addresses = wire.addresses
+    isInstalled = wire.isInstalled
+    checks = CheckSummary(rawValue: wire.checks)
+    reachability = wire.hasReachability ? Reachability(wire.reachability) : nil
     switch wire.impact {
     case .harmless: impact = .harmless
     case .outage: impact = .outage
@@ -76,6 +80,10 @@ extension NodeReport.Role {
     wire.holder = activeNode ?? ""
     wire.problem = problem ?? ""
     wire.isPinned = isChosen
+    wire.addresses = addresses
+    wire.isInstalled = isInstalled
+    wire.checks = checks?.rawValue ?? ""
+    if let reachability { wire.reachability = reachability.wire }
     switch impact {
     case .harmless: wire.impact = .harmless
     case .outage: wire.impact = .outage
@@ -85,15 +93,34 @@ extension NodeReport.Role {
   }
 }
 
+extension Reachability {
+  fileprivate init(_ wire: WireStatus.Reachability) {
+    self.init(
+      result: Result(rawValue: wire.result) ?? .unknown, detail: wire.detail.nonEmpty,
+      hasSucceeded: wire.hasSucceeded_p,
+      outageBegan: wire.outageBegan == 0 ? nil : Int(wire.outageBegan))
+  }
+
+  fileprivate var wire: WireStatus.Reachability {
+    var wire = WireStatus.Reachability()
+    wire.result = result.rawValue
+    wire.detail = detail ?? ""
+    wire.hasSucceeded_p = hasSucceeded
+    wire.outageBegan = UInt32(clamping: outageBegan ?? 0)
+    return wire
+  }
+}
+
 extension NodeReport.TrackerResult {
   fileprivate init(_ wire: WireStatus.Tracker) {
-    self.init(name: wire.name, isUp: wire.isUp, detail: wire.detail.nonEmpty)
+    self.init(name: wire.name, isUp: wire.isUp, detail: wire.detail.nonEmpty, hasNeverPassed: wire.hasNeverPassed_p)
   }
 
   fileprivate var wire: WireStatus.Tracker {
     var wire = WireStatus.Tracker()
     wire.name = name
     wire.isUp = isUp
+    wire.hasNeverPassed_p = hasNeverPassed
     wire.detail = detail ?? ""
     return wire
   }
@@ -146,7 +173,11 @@ extension AddressMove {
       time: wire.time, virtualRouter: wire.virtualRouter, from: wire.from.nonEmpty, to: wire.to.nonEmpty,
       cause: wire.cause)
     if wire.silenceMilliseconds > 0 { silence = Seconds(wrappedValue: .milliseconds(wire.silenceMilliseconds)) }
-    if wire.hasIsServed { served = wire.isServed }
+    if wire.hasIsHealthy { isHealthy = wire.isHealthy }
+    if wire.outageMilliseconds > 0 {
+      outage = Seconds(wrappedValue: .milliseconds(wire.outageMilliseconds))
+      observers = wire.observers
+    }
   }
 
   fileprivate var wire: WireStatus.Move {
@@ -157,7 +188,9 @@ extension AddressMove {
     wire.to = to ?? ""
     wire.cause = cause
     wire.silenceMilliseconds = length.wireMilliseconds
-    if let served { wire.isServed = served }
+    if let isHealthy { wire.isHealthy = isHealthy }
+    wire.outageMilliseconds = outage?.wrappedValue.wireMilliseconds ?? 0
+    wire.observers = observers ?? []
     return wire
   }
 }

@@ -87,7 +87,7 @@ public struct TransitionRecord: Codable, Sendable, Hashable {
   public var others: [ControlEvent]?
   /// When the addresses moved, the oldest first.
   public var moves: [AddressMove]?
-  /// When a holder's service failed without a move, and when it worked again; the oldest first.
+  /// When a holder's checks failed and passed again, and the outages that `verify` has measured; the oldest first.
   public var outages: [AddressMove]?
 
   public init(transitions: [ControlEvent], others: [ControlEvent]? = nil, moves: [AddressMove]? = nil) {

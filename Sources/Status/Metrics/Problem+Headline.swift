@@ -8,9 +8,13 @@ extension Problem {
   func headline(address: String?) -> String {
     let (node, address) = (node ?? "a node", address ?? "an address")
     return switch kind {
-    case .noHolder: "\(address) is not served: no node holds it"
-    case .missingAddress: "\(address) is not served: its holder cannot add it"
-    case .unhealthyHolder: "\(address) is not served: its health check fails, and no node can do better"
+    case .noHolder, .orphanedAddress: "no node holds \(address)"
+    case .missingAddress: "\(address) is not held: its holder lacks an address"
+    case .unhealthyHolder: "\(address) is unhealthy: its health check fails, and no node can do better"
+    case .unreachable: "\(address) is unreachable from the standbys"
+    case .partlyReachable: "\(address) answers only some attempts of the standbys"
+    case .neverReached: "\(address) has never answered the standbys"
+    case .stateDisk: "\(node) cannot save vipd's state"
     case .severalHolders, .splitBrain: "two nodes hold \(address)"
     case .severalPrimaries: "two nodes are the primary of the database at \(address)"
     case .cutOff: "\(node) has lost its network"

@@ -73,7 +73,8 @@ package enum PrometheusMetrics {
       return Problem(
         full.kind, severity: full.severity, node: full.node, virtualRouter: full.virtualRouter, address: full.address,
         full.headline(
-          address: [.addressConflict, .unmanagedAddress].contains(full.kind) ? full.address : title ?? full.address))
+          address: [.addressConflict, .orphanedAddress, .unmanagedAddress].contains(full.kind)
+            ? full.address : title ?? full.address))
     }
     let problems = Series(distinct.uniqued) { problem in
       [
@@ -86,10 +87,14 @@ package enum PrometheusMetrics {
     let named = Series(addresses) { address in
       ["cluster": status.cluster, "virtual_router": address.virtualRouter, "address": address.addresses.first ?? ""]
     }
+    let states = named.each({ [$0.state] }) { ["state": $0.rawValue] }
     page.add(
-      "address_served", "Whether one node holds the address, and its health checks pass; absent if unknown.", named
-    ) {
-      address in [.unknown, .starting].contains(address.clients) ? nil : address.clients == .served
+      "address_state", "Always 1; the label has the address's state, as in the first line of the status.", states)
+    let observers = named.each({ ($0.outsideView?.nodes ?? [:]).sorted { $0.key < $1.key } }) { ["from": $0.key] }
+    page.add(
+      "address_reachable", "With `verify`: whether a node gets answers from the address; absent if unknown.", observers
+    ) { _, observer in
+      observer.value.result == .unknown ? nil : observer.value.result == .reachable
     }
     page.add("address_recent_moves", "Moves of the address in the last hour.", named, value: \.movesLastHour)
     let standbys = Series(addresses.filter { !$0.holders.isEmpty }) {

@@ -86,7 +86,7 @@ private struct StatusReport {
         router.isActive ? router.participation.fitness.priority : router.participation.priority.rawValue),
       reason: isBrief ? "" : MessageFormatter(configuration: configuration, now: now).standing(of: router),
       activeRouter: activeRouter(of: router, family),
-      addresses: isBrief ? [] : family.addresses.map { status(of: $0, router) },
+      addresses: family.addresses.map { status(of: $0, router) },
       transitions: statistics.transitions, advertisementsSent: traffic.sent, advertisementsReceived: traffic.received,
       discarded: isBrief ? [:] : counts(traffic.discarded),
       adjustments: router.participation.health.adjustments.map {
@@ -99,14 +99,24 @@ private struct StatusReport {
       oneWayLinks: links.map { OneWayLinkStatus($0) }, settings: isBrief ? nil : configuration.settings.lines,
       majority: router.quorum.map { MajorityStatus($0.majority, at: now) },
       primaryTracker: configuration.trackers.first(where: \.isPrimary)?.tracker, service: configuration.service,
-      successor: router.nextHolder(at: now))
+      successor: router.nextHolder(at: now), trackers: configuration.trackers.map(\.tracker), checks: checks(of: router)
+    )
+  }
+
+  private func checks(of router: Router) -> CheckSummary {
+    if router.configuration.trackers.isEmpty { return .absent }
+    return failedTrackers(of: router).isEmpty && !router.lacksContainer ? .passing : .failing
+  }
+
+  private func failedTrackers(of router: Router) -> [TrackerStatus] {
+    let tracked = router.configuration.trackers.map(\.tracker)
+    return trackers.filter { tracker in tracked.contains(tracker.name) && !tracker.up }
   }
 
   /// Why this node is not fit to hold the addresses; nil if it is. A failed tracker matters only to the virtual routers that use it.
   private func problem(of router: Router) -> (text: String, impact: Impact)? {
     if router.isWitness { return ("it only votes", .outage) }
-    let tracked = router.configuration.trackers.map(\.tracker)
-    let failed = trackers.filter { tracker in tracked.contains(tracker.name) && !tracker.up }
+    let failed = failedTrackers(of: router)
     if case .drained? = router.blocker, failed.isEmpty || !router.isActive { return ("it is drained", .harmless) }
     if router.lacksContainer { return ("no healthy container", .outage) }
     if router.isOccupied { return ("refused, because another host answers for it", .outage) }

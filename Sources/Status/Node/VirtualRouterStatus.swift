@@ -24,10 +24,19 @@ public struct OneWayLinkStatus: Codable, Sendable, Hashable {
 public enum Impact: String, Codable, Sendable, Hashable {
   /// Its service does not answer.
   case outage
-  /// It serves them: it is only drained, or its Swarm has no quorum.
+  /// Its service is not concerned: it is only drained, or its Swarm has no quorum.
   case harmless
   /// A health check has no result yet.
   case unknown
+}
+
+/// The health checks of one virtual router on one node.
+public enum CheckSummary: String, Codable, Sendable, Hashable {
+  /// The file has none.
+  case absent
+  case passing
+  /// One of them fails, or has no result yet.
+  case failing
 }
 
 public struct VirtualRouterStatus: Codable, Sendable, Hashable {
@@ -87,10 +96,15 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var service: String?
   /// The node that takes over next, as the holder says; nil if it knows none.
   public var successor: String?
+  /// The names of its trackers on this node.
+  public var trackers: [String]?
+  public var checks: CheckSummary?
+  /// What this node sees of the addresses from outside; nil without `verify`.
+  public var reachability: Reachability?
 
   enum CodingKeys: String, CodingKey {
     case name, family, vrid, interface, state, priority, reason, addresses, transitions, discarded, adjustments,
-      conflicts, problem, impact, settings, majority, service, successor
+      conflicts, problem, impact, settings, majority, service, successor, trackers, checks, reachability
     case isChosen = "chosen"
     case isCutOff = "cut_off"
     case primaryTracker = "primary_tracker"

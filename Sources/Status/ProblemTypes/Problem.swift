@@ -53,11 +53,11 @@ public struct Problem: Codable, Sendable, Hashable, CustomStringConvertible {
   public enum Severity: String, Codable, Sendable, Hashable, CaseIterable {
     /// Everything works.
     case note
-    /// Clients are served, but the next failure may hurt.
+    /// No address is known to fail, but the next failure may hurt.
     case warning
     /// Something on a host does not work. Only `vipctl doctor` finds these, and does not know whether clients notice.
     case error
-    /// Clients of an address are not served, or may not be.
+    /// An address fails, or may fail.
     case critical
   }
 
@@ -114,8 +114,16 @@ extension Problem.Kind {
   public static let severalHolders: Self = "several_holders"
   /// The holder's host lacks one of the addresses.
   public static let missingAddress: Self = "missing_address"
+  /// A standby's file has an address that the holder's file lacks.
+  public static let orphanedAddress: Self = "orphaned_address"
   /// The holder's service has failed, and no other node is better.
   public static let unhealthyHolder: Self = "unhealthy_holder"
+  /// With `verify`: no node gets an answer from the address.
+  public static let unreachable: Self = "unreachable"
+  /// Only some nodes, or only some attempts, get one.
+  public static let partlyReachable: Self = "partly_reachable"
+  /// No node has ever got one, so `verify` itself may be wrong.
+  public static let neverReached: Self = "never_reached"
   /// This node has lost its network, and knows nothing of the others.
   public static let cutOff: Self = "cut_off"
   /// The node that is next would not serve, although it is healthy: it has another file, for example.
@@ -173,6 +181,8 @@ extension Problem.Kind {
   public static let noKey: Self = "no_key"
   /// Other users can read the cluster key, or a token.
   public static let exposedSecret: Self = "exposed_secret"
+  /// The disk for the state and the history is full or read-only.
+  public static let stateDisk: Self = "state_disk"
   /// Another program has the UDP port for the messages between nodes.
   public static let portInUse: Self = "port_in_use"
 }

@@ -19,7 +19,7 @@ struct DoctorCommand: AsyncParsableCommand {
     discussion: """
       Checks capabilities, kernel settings, networkd and NetworkManager. Listens on the network for other routers with the cluster's \
       VRIDs, and for peers with different settings. Queries vipd, if it runs, which knows the state of the other nodes. \
-      Works before vipd is set up, and changes nothing, except that the interface is promiscuous while it listens. \
+      Unless vipd runs, it runs each health check once, including your scripts. It changes nothing itself, except that the interface is promiscuous while it listens. \
       Some checks need root.
 
       Exit codes: 0 no problem found, though there may be notes; 1 the checks failed; 2 something may fail (warnings); \
@@ -87,8 +87,8 @@ struct DoctorCommand: AsyncParsableCommand {
   }
 
   private func examine(_ path: String, _ status: NodeStatus?) async throws -> [Problem] {
-    func unusable(_ seen: String, _ why: String, _ fix: String) -> [Problem] {
-      [Problem(.clusterFile, .error, path, seen: seen, why: why, fix: [fix])]
+    func unusable(_ seen: String, _ why: String, _ fix: String?) -> [Problem] {
+      [Problem(.clusterFile, .error, path, seen: seen, why: why, fix: [fix].compactMap(\.self))]
     }
     let text: String
     do throws(UnreadableFile) {
@@ -171,9 +171,9 @@ struct DoctorCommand: AsyncParsableCommand {
     return try configuration.node(holding: Set(interfaces.flatMap { $0.addresses.map(\.address) }))
   }
 
-  private static func fix(forUnreadable path: String) -> String {
+  private static func fix(forUnreadable path: String) -> String? {
     if access(path, F_OK) != 0, errno == ENOENT { return "ls /usr/share/doc/vipd/examples" }
-    return geteuid() == 0 ? "ls -l \(path.shellWord)" : "sudo vipctl doctor --config \(path.shellWord)"
+    return geteuid() == 0 ? nil : "sudo vipctl doctor --config \(path.shellWord)"
   }
 }
 

@@ -10,13 +10,14 @@ struct DrainCommand: AsyncParsableCommand {
     commandName: "drain",
     abstract: "Move this node's addresses to other nodes, and hold them only if no other node can.",
     discussion: """
-      This node serves until another one takes over. If none does, this node keeps the addresses until one does, and \
-      this command fails. A drain outlives a restart of vipd. Without --for, it ends when the host boots.
+      This node serves until another one takes over. If none does, this command fails, and the node is not drained. With `verify` \
+      in the cluster file, it also reports whether the new holder answers. A drain outlives a restart of vipd. Without --for, it ends when the host boots.
 
       With `connections: keep` in the cluster file, open TCP connections continue here, and `vipctl drain --wait && reboot` breaks \
       none of them. Without that key, or if vipd cannot see some connections, --wait says so and does not drain the node.
 
-      Exit codes: 0 other nodes hold the addresses; 1 no other node took over, connections were left or lost with --wait, or \
+      Exit codes: 0 other nodes hold the addresses; 1 no other node took over, the new holder does not answer, \
+      connections were left or lost with --wait, or \
       the command failed.
       """)
 
@@ -46,6 +47,8 @@ struct DrainCommand: AsyncParsableCommand {
     for line in before.successors { Terminal.tell(line) }
     let answer = try await daemon.client.drain(for: duration?.duration, force: force, wait: wait != nil)
     Terminal.write(printable(answer) + "\n")
+    let moved = before.clusterSummary.addresses.filter { $0.holders.contains(before.node) }
+    try await NewHolderCheck(client: daemon.client, moved: moved, remedy: "`vipctl resume` ends the drain").run()
     if let wait { try await waitForConnections(atMost: wait.duration, after: before) }
   }
 

@@ -10,7 +10,8 @@ struct MoveCommand: AsyncParsableCommand {
     abstract: "Move addresses to a node, which keeps them until it fails.",
     discussion: """
       Works on any node but a witness. The old holder serves until the new one does. The addresses stay there, whatever the other nodes' \
-      priorities, until that node fails, or until `vipctl resume` there.
+      priorities, until that node fails, or until `vipctl resume` there. With `verify` in the cluster file, this reports \
+      whether the new holder answers, and exits with 1 if it does not.
       """)
 
   @Argument(help: "The node's name in the cluster file.")
@@ -28,5 +29,13 @@ struct MoveCommand: AsyncParsableCommand {
     }
   }
 
-  func run() async throws { Terminal.write(printable(try await daemon.client.move(addresses, to: node)) + "\n") }
+  func run() async throws {
+    let before = try await daemon.client.status()
+    Terminal.write(printable(try await daemon.client.move(addresses, to: node)) + "\n")
+    // The election knows the new holder before that one's report arrives.
+    let there = try await daemon.client.status().virtualRouters.filter { [nil, node].contains($0.activeRouter?.node) }
+      .map(\.name)
+    let moved = before.clusterSummary.addresses.filter { there.contains($0.virtualRouter) && $0.holders != [node] }
+    try await NewHolderCheck(client: daemon.client, moved: moved, remedy: "move it to another node").run()
+  }
 }

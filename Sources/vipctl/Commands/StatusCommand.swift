@@ -7,8 +7,11 @@ import Status
 struct StatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status",
-    abstract: "Show whether clients are served, what is wrong, and where each address is.",
+    abstract: "Show the state of each address, where it is, and what is wrong.",
     discussion: """
+      An address is held if a kernel has it, healthy if its checks pass there, and reachable if another node has just got \
+      an answer from it, which needs `verify` in the cluster file.
+
       Shows what this node knows. With --details, also why: the elections, the trackers, and what the other nodes send. A Backup \
       sends no advertisements, so "never" heard is normal for a peer that has not been Active since this vipd started.
       """)

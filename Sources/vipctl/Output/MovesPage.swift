@@ -1,4 +1,4 @@
-// The output of `vipctl history`: an entry for each time that an address moved, or that its holder was silent or did not serve. Pure.
+// The output of `vipctl history`: an entry for each time that an address moved, or failed without a move. Pure.
 
 import Status
 import TextOutput
@@ -20,20 +20,26 @@ struct MovesPage {
       isWide
       ? TextTable("TIME (UTC)", "AGO", "ADDRESS", "MOVE", "WHY") : TextTable("TIME (UTC)", "AGO", "ADDRESS", "MOVE")
     for move in moves {
-      let cause = TextTable.Cell(move.cause, move.served == false ? .bad : .plain)
+      let cause = TextTable.Cell(move.cause, move.isHealthy == false ? .bad : .plain)
       table.addRow(cells(of: move) + (isWide ? [cause] : []))
-      if !isWide { table.addNote(move.cause, move.served == false ? .bad : .plain) }
+      if !isWide { table.addNote(move.cause, move.isHealthy == false ? .bad : .plain) }
     }
     return table.rendered(width: width, style: style)
   }
 
   private func cells(of move: AddressMove) -> [TextTable.Cell] {
     let age = Duration(timestamp: move.time).map { time in max(now - time, .zero).ageInWords }
-    let (from, to) = (move.from ?? "no node", move.to ?? "no node")
     return [
       .init(String(move.time.prefix(19)).replacing("T", with: " "), .dim), .init(age ?? "–"),
       .init(status.title(of: move)),
-      move.isMove ? .init("\(from) → \(to)", move.to == nil ? .bad : .bold) : .init("stays on \(to)", .dim),
+      event(of: move),
     ]
+  }
+
+  private func event(of move: AddressMove) -> TextTable.Cell {
+    if let outage = move.outage { return .init("unreachable for \(outage.wrappedValue.inWords)", .bad) }
+    let holder = move.to ?? "no node"
+    guard move.isMove else { return .init("stays on \(holder)", .dim) }
+    return .init("\(move.from ?? "no node") → \(holder)", move.to == nil ? .bad : .bold)
   }
 }

@@ -13,18 +13,22 @@ struct OverviewPage {
 
   /// Ends with a newline.
   var text: String {
-    [heading, addresses, unusedLabels, pins, waiting, votes, oldConnections, latestNews].filter { !$0.isEmpty }.joined(
-      separator: "\n")
+    let layout = AddressEntries(status.clusterSummary, routers: status.virtualRouters)
+    let parts = [
+      heading(with: layout.general), table(of: layout.entries), unusedLabels, unverified, pins, waiting, votes,
+      oldConnections, latestNews,
+    ]
+    return parts.filter { !$0.isEmpty }.joined(separator: "\n")
   }
 
-  private var heading: String {
+  private func heading(with problems: [Problem]) -> String {
     let summary = status.clusterSummary
-    let verdict = "\(status.cluster): \(summary.level.rawValue.uppercased()), \(summary.service)"
+    let verdict = "\(status.cluster): \(summary.level.rawValue.uppercased()), \(summary.verdict)"
     let viewer = printable("  (as \(status.node) sees it)")
     let gap = verdict.displayWidth + viewer.displayWidth > width ? "\n" : ""
     let lines = printable(verdict).wrapped(to: width).map { line in style(line, summary.level.tone) }
     var text = lines.joined(separator: "\n") + gap + style(viewer, .dim) + "\n"
-    for problem in summary.problems.merged {
+    for problem in problems.merged {
       for (index, line) in printable(problem.description).wrapped(to: width - 4).enumerated() {
         text += (index == 0 ? "  " : "    ") + style(line, problem.severity.tone) + "\n"
       }
@@ -38,14 +42,34 @@ struct OverviewPage {
       router.state == .backup && router.problem == nil
         && router.activeRouter.map { $0.priority < router.effectivePriority } == true
     }
-    return routers.map { "\($0.service ?? $0.name): \($0.reason)" }.uniqued.map { style.paragraph($0, width: width) }
-      .joined()
+    return paragraphs(routers.map { ($0.service ?? $0.name, $0.reason) }) { names, reason in "\(names): \(reason)" }
   }
 
   private var pins: String {
-    status.clusterSummary.addresses.filter(\.isPinned).map { address in
-      let holder = address.holders.inWords
-      return style.paragraph("an admin keeps \(address.title) on \(holder), until `vipctl resume` there", width: width)
+    let pinned = status.clusterSummary.addresses.filter(\.isPinned)
+    return paragraphs(pinned.map { ($0.title, $0.holders.inWords) }) { addresses, holder in
+      "an admin keeps \(addresses) on \(holder), until `vipctl resume` there"
+    }
+  }
+
+  /// Why an address is not called reachable, although the file has `verify`.
+  private var unverified: String {
+    let facts = status.clusterSummary.addresses.compactMap { address -> (String, String)? in
+      guard [.held, .healthy].contains(address.state), let view = address.outsideView, view.hasSucceeded,
+        !view.nodes.isEmpty
+      else {
+        return nil
+      }
+      return (address.title, view.sentence)
+    }
+    return paragraphs(facts) { addresses, reason in "\(addresses): \(reason)" }
+  }
+
+  /// One paragraph for all subjects that share a fact.
+  private func paragraphs(_ facts: [(subject: String, fact: String)], text: (String, String) -> String) -> String {
+    facts.map(\.fact).uniqued.map { fact in
+      let subjects = facts.filter { $0.fact == fact }.map(\.subject).uniqued
+      return style.paragraph(text(subjects.inWords, fact), width: width)
     }.joined()
   }
 
@@ -57,8 +81,8 @@ struct OverviewPage {
   }
 
   private var votes: String {
-    status.virtualRouters.compactMap { router in router.majority.map { "votes on \(router.name): \($0.inWords)" } }
-      .uniqued.map { style.paragraph($0, width: width) }.joined()
+    let votes = status.virtualRouters.compactMap { router in router.majority.map { (router.name, $0.inWords) } }
+    return paragraphs(votes) { names, votes in "votes on \(names): \(votes)" }
   }
 
   private var oldConnections: String {
@@ -84,23 +108,37 @@ struct OverviewPage {
   }
 
   /// A line for each address, so that a search for it finds everything.
-  private var addresses: String {
-    guard status.labels == nil || !status.virtualRouters.isEmpty else { return "" }
-    var table = TextTable("ADDRESS", "NAME", "ON", "SINCE", "NEXT")
-    for summary in status.clusterSummary.addresses {
-      let isUnknown = summary.holders.isEmpty && summary.clients != .notServed
-      let holders =
-        summary.holders.isEmpty ? isUnknown ? "unknown" : "no node" : summary.holders.joined(separator: " and ")
-      let next = isUnknown ? "unknown" : summary.nextInWords
-      let holder = TextTable.Cell(holders, summary.holders.count == 1 ? .bold : .bad)
-      for address in summary.addresses.isEmpty ? ["–"] : summary.addresses {
-        table.addRow(
-          .init(address), .init(summary.service ?? summary.virtualRouter), holder,
-          .init(summary.since?.ageInWords ?? "–"),
-          .init(next, summary.isReady ? .plain : .warning))
+  private func table(of entries: [AddressEntries.Entry]) -> String {
+    // Otherwise the first line has said it.
+    let showsStates = Set(status.clusterSummary.addresses.map(\.state)).count > 1
+    var table =
+      showsStates
+      ? TextTable("ADDRESS", "STATE", "NAME", "ON", "SINCE", "NEXT")
+      : TextTable("ADDRESS", "NAME", "ON", "SINCE", "NEXT")
+    for entry in entries {
+      let rows = entry.addresses.flatMap { self.rows(of: $0, showsState: showsStates) }
+      for row in rows { table.addRow(row) }
+      for (index, problem) in entry.problems.enumerated() {
+        let scope = index == 0 && rows.count > 1 ? "each of these \(rows.count): " : ""
+        table.addNote(scope + problem.description, problem.severity.tone)
       }
     }
     return table.rendered(width: width, style: style)
+  }
+
+  private func rows(of summary: AddressSummary, showsState: Bool) -> [[TextTable.Cell]] {
+    let isUnknown = summary.holders.isEmpty && summary.state != .notHeld
+    let holders = summary.holders.isEmpty ? "no node" : summary.holders.joined(separator: " and ")
+    let state = TextTable.Cell(
+      summary.state.rawValue.replacing("_", with: " "), summary.state.isFailure ? .bad : .plain)
+    let cells: [TextTable.Cell] = [
+      .init(summary.service ?? summary.virtualRouter),
+      .init(isUnknown ? "unknown" : holders, summary.holders.count == 1 ? .bold : .bad),
+      .init(summary.since?.ageInWords ?? "–"),
+      .init(isUnknown ? "unknown" : summary.nextInWords, summary.isReady ? .plain : .warning),
+    ]
+    let addresses = summary.addresses.isEmpty ? ["–"] : summary.addresses
+    return addresses.map { [TextTable.Cell($0)] + (showsState ? [state] : []) + cells }
   }
 }
 

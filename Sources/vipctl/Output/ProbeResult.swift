@@ -14,7 +14,7 @@ struct ProbeResult: Sendable, Hashable {
   }
 
   let level: Level
-  /// `VIPD OK - swarm-prod: clients are served; 10.0.10.39 on swarm1 | active=1;;;0;1 …`
+  /// `VIPD OK - swarm-prod: 10.0.10.39 is healthy; 10.0.10.39 on swarm1 | active=1;;;0;1 …`
   let line: String
 
   init(_ status: NodeStatus) {
@@ -27,7 +27,7 @@ struct ProbeResult: Sendable, Hashable {
       case .critical: .critical
       }
     let places = summary.addresses.map { "\($0.title) on \($0.holders.first ?? "no node")" }
-    let text = [summary.service] + (summary.problems.isEmpty ? places : summary.problems.merged.map(\.description))
+    let text = [summary.verdict] + (summary.problems.isEmpty ? places : summary.problems.merged.map(\.description))
     line = Self.line(level, "\(status.cluster): \(text.joined(separator: "; "))", Self.performanceData(status))
   }
 

@@ -97,7 +97,7 @@ extension EnvelopeTarget {
       roles { virtual_router: "r" state: "active" priority: 9 began: 1 holder: "b" problem: "x" impact: IMPACT_OUTAGE }
       roles { virtual_router: "q" state: "backup" holder: "c" }
       moves { time: "\(Duration.wallClock.timestamp())" virtual_router: "r" from: "a" to: "b" silence_milliseconds: 9 }
-      moves { time: "\(time)" virtual_router: "r" cause: "x" is_served: false }
+      moves { time: "\(time)" virtual_router: "r" cause: "x" is_healthy: false outage_milliseconds: 4294967295 observers: "a" }
       transitions { time: "\(time)" message: "x" virtual_router: "r" family: "ipv4" from: "backup" to: "active" }
       """
     do { return try WireStatus(textFormatString: text).encoded } catch { fatalError("\(error)") }

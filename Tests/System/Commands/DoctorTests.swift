@@ -179,6 +179,7 @@ struct DoctorTests {
       try node.write(
         "ADMIN_STATE=configured\nOPER_STATE=routable\nNETWORK_FILE=/etc/systemd/network/10-lan.network\n",
         toRun: "systemd/netif/links/\(index)")
+      #expect(try doctor.examine("n1", arguments).status == .exited(0), "networkd's default is only a note")
       try await doctor.cure("network_manager", on: "n1", saying: "systemd-networkd", arguments: arguments) {
         try node.perform(
           "mkdir /etc/systemd/network/10-lan.network.d",
@@ -346,6 +347,31 @@ struct DoctorTests {
         "tracker", on: "n1", saying: isRunning ? "since vipd started" : "not executable",
         arguments: isRunning ? [] : ["--config", "/run/vipd.yaml"]
       ) { try cluster["n1"].perform("chmod 755 /run/check", "touch /run/good") }
+    }
+  }
+
+  @Test("Before vipd runs, the doctor runs each check once, and a script not as root")
+  func runsChecks() async throws {
+    try await beforeSetUp(ClusterFile(trackers: ["port": "tcp: 80", "site": "script: [/run/check]"])) {
+      doctor, arguments in
+      let node = doctor.testbed["n1"]
+      try node.write("#!/bin/sh\nid -u >>/run/users\nexit 1\n", toRun: "check")
+      try node.perform("chmod 755 /run/check", "install -m 666 /dev/null /run/users")
+      #expect(try doctor.examine("n1", arguments)["tracker"].map(\.subject) == ["port", "site"])
+      #expect(try node.shell("cat /run/users").wholeMatch(of: /[1-9]\d*\n/) != nil)
+    }
+  }
+
+  @Test("A cluster file that the user vipd cannot read")
+  func unreadableFile() async throws {
+    try await beforeSetUp { doctor, arguments in
+      let node = doctor.testbed["n1"]
+      try doctor.makeConfigurationPrivate(on: "n1")
+      try node.addAccounts()
+      try node.perform("chmod 600 /run/vipd.yaml")
+      try await doctor.cure("cluster_file", on: "n1", saying: "the user vipd cannot read it", arguments: arguments) {
+        try node.perform("chgrp vipd /run/vipd.yaml", "chmod 640 /run/vipd.yaml")
+      }
     }
   }
 

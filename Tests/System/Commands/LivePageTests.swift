@@ -52,21 +52,22 @@ struct LivePageTests {
 
   @Test("The holder's host dies and returns: a Backup's page shows each step and its reason")
   func failover() async throws {
-    var file = ClusterFile(addresses: ["192.168.20.39/24"], trackers: ["proxy": "tcp: 80"])
+    var file = ClusterFile(addresses: ["192.168.20.39/24"], trackers: ["proxy": "tcp: 80"], more: ["verify: {tcp: 80}"])
     file.priorities = nil
     let text = file.text(for: Self.layout).replacing("system-test", with: "swarm-prod")
     try await Cluster.with(text: text, on: Self.layout) { cluster in
       try await cluster.holder(is: "swarm1")
       let browser = try await Browser(on: cluster["swarm3"])
       try browser.open("http://127.0.0.1:9112/")
-      try await see("as swarm3 sees it", "✓ OK, clients are served", " → swarm1\n", in: browser)
+      try await see(
+        "as swarm3 sees it", "✓ OK, 192.168.20.39 is reachable from swarm2 and swarm3", " → swarm1\n", in: browser)
       try await see("192.168.20.39\nholder for", "✓ proxy", on: "swarm1", in: browser)
       try await see("192.168.20.39\nnext, ready", on: "swarm2", in: browser)
 
       try await dwell()
       try cluster.testbed.killHost(cluster["swarm1"])
       try await see(
-        "! WARNING, clients are served\nswarm1 needs attention",
+        "! WARNING, 192.168.20.39 is reachable from swarm3\nswarm1 needs attention",
         "192.168.20.39: swarm1 → swarm2\nswarm1 stopped answering", in: browser)
       try await see("! no answer", "it stopped answering", on: "swarm1", in: browser)
       try await see("192.168.20.39\nholder for", on: "swarm2", in: browser)
@@ -82,7 +83,7 @@ struct LivePageTests {
         in: browser)
       try await see("192.168.20.39\nholder for", on: "swarm1", in: browser)
       try await dwell()
-      try browser.resize(width: 960, height: 462)
+      try browser.resize(width: 960, height: 500)
       try record("live-page", browser)
       try browser.imitatePhone()
       #expect(try browser.run("return String(document.documentElement.scrollWidth)") == "390", "nothing is cut off")
@@ -103,7 +104,7 @@ struct LivePageTests {
       try await see("10.0.10.48\nholder", on: "n1", in: browser)
       try cluster.testbed.killHost(cluster["n1"])
       try await see("10.0.10.48\nholder", on: "n2", in: browser)
-      try await see("! WARNING, clients are served", " addresses: n1 → n2", in: browser)
+      try await see("! WARNING, 8 addresses are held", " addresses: n1 → n2", in: browser)
       try browser.resize(width: 1440, height: 900)
       let laptop = try #require(Int(try browser.run("return String(document.documentElement.scrollHeight)")))
       #expect(laptop <= 900)
@@ -113,23 +114,47 @@ struct LivePageTests {
     }
   }
 
+  @Test("With eleven addresses, the page marks what is not held, has no successor, or is unreachable, in even columns")
+  func elevenAddresses() async throws {
+    try await Cluster.with(text: StatusLayoutTests.elevenAddresses) { cluster in
+      let browser = try await Browser(on: cluster["n2"])
+      try browser.open("http://127.0.0.1:9112/")
+      try browser.resize(width: 1280, height: 1000)
+      try await see("reachable", "! no successor", on: "n1", in: browser)
+      try await dwell()
+      try cluster["n1"].filterInput("tcp dport 80 drop")
+      try await see("✗ holder, unreachable", on: "n1", in: browser)
+      #expect(try browser.run("return String(document.querySelectorAll('rect.unreachable').length)") != "0")
+      try cluster["n1"].openInput()
+      try await see("10.0.10.101: unreachable for ", in: browser)
+
+      #expect(try browser.run("return String(document.querySelectorAll('rect.none').length)") == "1")
+      let columns =
+        "return String(new Set([...document.querySelectorAll('.cause')].map(cause => cause.offsetLeft)).size)"
+      #expect(try browser.run(columns) == "1")
+      try await dwell()
+      try record("live-page-eleven", browser)
+      #expect(try browser.complaints() == [])
+    }
+  }
+
   /// The last proxy dies, and starts again. The address does not move, and the timeline must still show the outage.
   private func outage(of proxy: NodeProcess, _ cluster: Cluster, _ browser: Browser) async throws {
-    let redBars = "return String(document.querySelectorAll('rect.unserved').length)"
+    let redBars = "return String(document.querySelectorAll('rect.unhealthy').length)"
     try await dwell()
     proxy.kill()
     try await see(
-      "✗ CRITICAL, clients are not served", "stayed on n1\nclients are not served: proxy fails", in: browser)
-    try await see("✗ holder, not served", on: "n1", in: browser)
+      "✗ CRITICAL, 10.0.10.39 is unhealthy", "stayed on n1\nunhealthy: proxy fails", in: browser)
+    try await see("✗ holder, unhealthy", on: "n1", in: browser)
     try await dwell()
     try browser.resize(width: 960, height: 520)
     try record("live-page-outage", browser)
     try await cluster["n1"].startHTTPService()
-    try await see("! WARNING, clients are served", "stayed on n1\nclients are served again", in: browser)
+    try await see("! WARNING, 10.0.10.39 is healthy", "stayed on n1\nhealthy again", in: browser)
     #expect(try browser.run(redBars) != "0")
     try await cluster.wait(until: "n3 knows of the outage") {
       try cluster["n3"].run(Programs.beside("vipctl"), ["history"]).output.contains(
-        "clients are not served: proxy fails")
+        "unhealthy: proxy fails")
     }
   }
 

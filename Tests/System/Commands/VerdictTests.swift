@@ -61,7 +61,7 @@ struct VerdictTests {
     try await Cluster.with(text: Self.file, on: Self.layout) { cluster in
       try await cluster.holder(of: "ingress", is: "web1")
       try await cluster.holder(of: "mail", is: "web1")
-      try await read("fine", on: "web2", ["shop: OK", "10.0.10.39 ingress web1"], probe: 0, cluster)
+      try await read("fine", on: "web2", ["shop: OK", "10.0.10.39 healthy ingress web1"], probe: 0, cluster)
       let browser = Browser.isUnavailable ? nil : try await Browser(on: cluster["web2"])
       try browser?.open("http://127.0.0.1:9112/")
 
@@ -73,7 +73,7 @@ struct VerdictTests {
       let screen = try vipctl("status", on: "web2", cluster).output
       #expect(!screen.contains("at the same time"), "\(screen)")
       try await read(
-        "host-dead", on: "web2", ["web1: it stopped answering", "shop: WARNING", "10.0.10.39 ingress web2"],
+        "host-dead", on: "web2", ["web1: it stopped answering", "shop: WARNING", "10.0.10.39 healthy ingress web2"],
         not: ["same time"], probe: 1, cluster, browser)
       try await cluster.wait(until: "web3 knows the move") {
         try vipctl("history", on: "web3", cluster).output.words.contains("web1 → web2 web1 stopped answering")
@@ -87,7 +87,8 @@ struct VerdictTests {
 
       #expect(try vipctl("drain", on: "web1", cluster).status.isSuccess)
       try await read(
-        "drained", on: "web3", ["web1: drained by an admin (`vipctl resume` there)", "10.0.10.39 ingress web2"],
+        "drained", on: "web3",
+        ["web1: drained by an admin (`vipctl resume` there)", "10.0.10.39 healthy ingress web2"],
         probe: 1, cluster, browser)
       try await cluster.wait(until: "web3 knows the move") {
         try vipctl("history", on: "web3", cluster).output.words.contains("web1 → web2 an admin drained web1")
@@ -99,8 +100,8 @@ struct VerdictTests {
       try await read(
         "all-drained", on: "web2",
         [
-          "10.0.10.39: no node holds it: every node is drained (`vipctl resume` on one of them)",
-          "shop: CRITICAL, clients are not served",
+          "no node holds it: every node is drained (`vipctl resume` on one of them)",
+          "shop: CRITICAL, 2 addresses are not held",
         ],
         probe: 2, cluster, browser)
       let doctor = try vipctl("doctor", "--listen", "0", on: "web2", cluster).output.words
@@ -114,7 +115,8 @@ struct VerdictTests {
       try await read(
         "proxy-dead", on: "web3",
         [
-          "WARNING, clients are served", "web2: proxy fails: ", "mail web1 * web2, ready",
+          "WARNING, 10.0.10.40 is held (no health check); 10.0.10.39 is healthy", "web2: proxy fails: ",
+          "mail web1 * web2, ready",
           "ingress web1 * web3, ready",
         ],
         probe: 1, cluster, browser)
@@ -142,10 +144,10 @@ struct VerdictTests {
       #expect(try cluster.status("n1").summary?.level == .starting)
       try await cluster.holder(is: "n1")
       let probe = try vipctl("probe", on: "n1", cluster)
-      #expect(probe.output.contains("UNKNOWN - system-test: not known yet whether clients are served"), "\(probe)")
+      #expect(probe.output.contains("UNKNOWN - system-test: 10.0.10.39 is not checked yet"), "\(probe)")
       #expect(try cluster.status("n1").summary?.problems == [])
       try cluster["n1"].write("", toRun: "go")
-      try await read("started", on: "n1", ["OK, clients are served"], probe: 0, cluster)
+      try await read("started", on: "n1", ["OK, 10.0.10.39 is healthy"], probe: 0, cluster)
     }
   }
 

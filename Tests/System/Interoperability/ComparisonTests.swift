@@ -40,8 +40,6 @@ struct ComparisonTests {
   func probe() async throws {
     let outcome = try await play("service-crash/holder/for-good/plain", with: .vipd)
     #expect(outcome.secondsWithoutService > 10)
-    withKnownIssue("Without a health check, the status still says that clients are served") {
-      #expect(!outcome.probeWasWrong)
-    }
+    #expect(!outcome.hasFalseOK && !outcome.hasFalseAlarm)
   }
 }

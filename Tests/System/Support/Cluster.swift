@@ -153,6 +153,16 @@ final class Cluster: Sendable {
     }
   }
 
+  /// Waits until `vipctl status` on a node has all these texts, wherever its lines are wrapped.
+  func awaitStatus(on node: String, saying texts: String...) async throws {
+    var page = ""
+    try await wait(until: "\(node) says \(texts), not \(page)") {
+      let output = try self[node].run(Programs.beside("vipctl"), ["status"]).output
+      page = output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+      return texts.allSatisfy(page.contains)
+    }
+  }
+
   /// Waits until exactly one node is Active in all families, only its kernel has the addresses, and every Backup follows it.
   ///
   /// - Parameter expected: the node that must be Active. Default: any.

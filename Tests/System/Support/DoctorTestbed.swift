@@ -35,7 +35,8 @@ struct DoctorTestbed: Sendable {
     "vipctl status", "vipctl history", "vipctl doctor", "sudo vipctl doctor", "tcpdump -",
     "vipctl check", "vipctl explain", "vipctl reload", "ip -brief", "ip route", "ip neighbor show", "ethtool",
     "systemctl status",
-    "networkctl status", "nmcli --fields", "timedatectl", "journalctl", "ls ", "namei -l", "grep -n", "pgrep", "cat ",
+    "nmcli --fields", "timedatectl", "journalctl", "ls /usr/share/doc", "nc -vz", "curl -v", "namei -l", "grep -n",
+    "pgrep", "cat ",
     "nft list", "nft insert rule", "iptables -I", "iptables-legacy -I", "ip6tables -I",
     "ip6tables-legacy -I", "sysctl -w net.ipv4.ip_nonlocal_bind=1", "sysctl -w net.ipv6.ip_nonlocal_bind=1",
     "echo 'net.ipv", "/run/check", "sudo -u vipd-checks /run/",
@@ -78,7 +79,8 @@ struct DoctorTestbed: Sendable {
       case .note: [.exited(0), .exited(2), .exited(3)]
       }
     #expect(codes.contains(try #require(last).status), sourceLocation: sourceLocation)
-    #expect(finding.consequence?.isEmpty == false && !finding.fix.commands.isEmpty, sourceLocation: sourceLocation)
+    let hasFix = finding.fix.advice != nil || !finding.fix.commands.isEmpty
+    #expect(finding.consequence?.isEmpty == false && hasFix, sourceLocation: sourceLocation)
     if let change { try change() } else { try fix(finding, foundOn: node) }
     try await eventually(within: limit, "\(kind) is gone on \(node), not \(last.map { "\($0)" } ?? "nothing")") {
       let examination = try examine(node, afterwards ?? arguments)

@@ -162,10 +162,13 @@ struct PageReader {
         - {name: swarm2, address: 192.168.20.32}
         - {name: swarm3, address: 192.168.20.33}
       virtual_routers:
-        - {name: ingress, vrid: 12, addresses: [192.168.20.39/24]}
+        - {name: ingress, vrid: 12, addresses: [192.168.20.39/24], track: [proxy]}
+      trackers:
+        proxy: {tcp: 443}
 
       """
     for node in testbed.nodes {
+      try await node.startHTTPService(port: 443)
       try require("apt-get install vipd", on: node.name)
       try node.require("sh", ["-c", "mkdir -p /etc/vipd && cat >/etc/vipd/vipd.yaml"], input: file)
       try require("systemctl start vipd", on: node.name)

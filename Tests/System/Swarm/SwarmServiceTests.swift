@@ -32,7 +32,7 @@ struct SwarmServiceTests {
       try await swarm.holds("n1", nodes: ["n1", "n2", "n3"])
       let page = try swarm.run("docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl status", on: "n2")
       #expect(
-        page.contains("swarm: OK, clients are served  (as n2 sees it)") && page.contains("10.0.10.39  ingress  n1 "),
+        page.contains("swarm: OK, 10.0.10.39 is healthy  (as n2 sees it)") && page.contains("10.0.10.39  ingress  n1 "),
         "\(page)")
       let theft =
         "docker exec --user vipd-checks:vipd $(docker ps --quiet --filter 'name=^vipd\\.') cat /run/secrets/vipd-key"

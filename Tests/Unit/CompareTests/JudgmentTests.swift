@@ -81,7 +81,7 @@ struct JudgmentTests {
 
   @Test(
     "A probe is wrong if it says OK more than 3 s into an outage, even if only one family fails",
-    arguments: [(1.0, false), (4.5, false), (5.5, true), (7.5, false)])
+    arguments: [(1.0, false), (4.5, false), (5.5, true), (7.5, false), (10.5, false)])
   func probe(time: Double, isWrong: Bool) {
     var record = ClientRecord(time: Instant(sinceBoot: .seconds(12)))
     record.visits = (0..<200).map { number in
@@ -90,8 +90,13 @@ struct JudgmentTests {
       let start = Instant(sinceBoot: ClientRecord.visitInterval * number)
       return ClientRecord.Visit(start: start, firstAnswer: start + .milliseconds(isLate ? 1000 : 1))
     }
-    let outcome = Outcome(record, moves: 0, probeSaidOKAt: [Instant(sinceBoot: .seconds(time))])
-    #expect(outcome.probeWasWrong == isWrong)
+    let lines = [
+      "VIPD WARNING - comparison: it is reachable from n2; …", "VIPD CRITICAL - comparison: it is unreachable; …",
+    ]
+    let answers = lines.compactMap { ProbeAnswer(line: $0, at: Instant(sinceBoot: .seconds(time))) }
+    let outcome = Outcome(record, moves: 0, probeAnswers: answers)
+    #expect(outcome.hasFalseAlarm == !(2...10).contains(time))
+    #expect(outcome.hasFalseOK == isWrong)
     #expect(outcome.secondsWithoutService == 2.5 && outcome.failed == 0)
   }
 }

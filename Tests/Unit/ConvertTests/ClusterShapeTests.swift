@@ -70,12 +70,9 @@ struct ClusterShapeTests {
     #expect(!findings.contains("stop keepalived"))
   }
 
-  @Test(arguments: [
-    ("/usr/bin/curl -f http://127.0.0.1:8008/primary", true), ("/etc/is_master.sh", true),
-    ("/usr/bin/curl -f http://master/", false),
-  ])
-  func suggestsPrimary(_ script: String, isSuggested: Bool) throws {
-    #expect(try convert(tracking(script)).findings.contains("primary: true") == isSuggested)
+  @Test("convert does not guess from a script's name that it asks for a primary")
+  func noGuessAtPrimary() throws {
+    #expect(try !convert(tracking("/etc/is_master.sh")).findings.contains("primary: true"))
   }
 
   @Test func labels() throws {

@@ -39,6 +39,7 @@ struct ClusterViewTests {
   ) -> ClusterView.KnownReport {
     var status = Self.status()
     status.virtualRouters[0].state = state
+    status.virtualRouters[0].addresses[0].installed = state == .active
     status.virtualRouters[0].effectivePriority = priority
     status.virtualRouters[0].activeRouter = holder.map { ActiveRouter(node: $0, address: "", priority: 200) }
     status.virtualRouters[0].problem = isDrained ? "it is drained" : problem
@@ -199,7 +200,7 @@ struct ClusterViewTests {
     Situation(
       testDescription: "the holder has returned, and its first report follows",
       status: status(state: .backup, holder: "swarm2"), swarm2: report(priority: 250, age: .seconds(4)),
-      holders: ["swarm2"]),
+      holders: ["swarm2"], level: .starting),
     Situation(
       testDescription: "vipd was stopped there", swarm3: report(priority: 100, isStopped: true, age: .seconds(5)),
       problems: ["swarm3: vipd was stopped 5 s ago (check vipd there)"], level: .warning),
@@ -265,10 +266,10 @@ struct ClusterViewTests {
   }
 
   @Test(
-    "The holder's problem decides whether clients are served",
+    "The holder's problem decides about the verdict",
     arguments: [
-      (Impact.outage, "critical, clients are not served"), (.harmless, "warning, clients are served"),
-      (.unknown, "starting, not known yet whether clients are served"),
+      (Impact.outage, "critical, 10.0.10.39 is unhealthy"), (.harmless, "warning, 10.0.10.39 is held"),
+      (.unknown, "starting, 10.0.10.39 is not checked yet"),
     ])
   func service(_ impact: Impact, _ expected: String) throws {
     var holder = Self.report(priority: 250, state: .active, holder: "swarm2", problem: "a check is down")
@@ -276,26 +277,45 @@ struct ClusterViewTests {
     holder.report = try #require(NodeReport(decoding: holder.report.encoded))
     let reports = ["swarm2": holder, "swarm3": Self.report(priority: 100, holder: "swarm2")]
     let summary = ClusterView(Self.status(state: .backup, holder: "swarm2"), reports: reports).summary
-    #expect("\(summary.level.rawValue), \(summary.service)" == expected)
+    #expect("\(summary.level.rawValue), \(summary.verdict)" == expected)
   }
 
-  @Test("A holder without vipd, or another host with the address, leaves open whether clients are served")
+  @Test("A holder without vipd, or another host with the address, is never called held")
   func doubts() {
     var status = Self.status(state: .backup, holder: "swarm2")
     status.peers[0].lastHeard = .milliseconds(100)
-    #expect(ClusterView(status, reports: [:]).summary.service == "unknown whether clients are served")
+    #expect(ClusterView(status, reports: [:]).summary.verdict == "10.0.10.39 is in an unknown state")
     status = Self.status()
     status.health.problems = [Problem(.addressConflict, address: "10.0.10.39", "another host claims it")]
-    #expect(ClusterView(status, reports: [:]).summary.service == "clients may not be served")
+    #expect(ClusterView(status, reports: [:]).summary.verdict == "10.0.10.39 is in doubt")
   }
 
-  @Test("The first line names the address whose clients are not served")
+  @Test(
+    "The verdict is the strongest word for which there is evidence",
+    arguments: [
+      (CheckSummary.absent, Reachability.Result.unknown, 60, "held (no health check)"),
+      (.failing, .unknown, 60, "held"),
+      (.passing, .unknown, 60, "healthy"), (.passing, .reachable, 60, "reachable from swarm2"),
+      (.passing, .unreachable, 60, "unreachable"), (.passing, .unreliable, 60, "in doubt"),
+      // What a standby has seen of the previous holder does not count.
+      (.passing, .reachable, 1, "healthy"), (.passing, .unreachable, 1, "healthy"),
+    ])
+  func words(checks: CheckSummary, outside: Reachability.Result, secondsHeld: Int, expected: String) throws {
+    var status = Self.status(since: .seconds(secondsHeld))
+    status.virtualRouters[0].checks = checks
+    var standby = Self.standby
+    standby.report.virtualRouters[0].reachability = Reachability(result: outside, hasSucceeded: true)
+    standby.report = try #require(NodeReport(decoding: standby.report.encoded))
+    #expect(ClusterView(status, reports: ["swarm2": standby]).summary.verdict == "10.0.10.39 is \(expected)")
+  }
+
+  @Test("The first line names the address that fails")
   func oneOfTwo() {
     var status = Self.status()
     status.virtualRouters.append(status.virtualRouters[0])
     (status.virtualRouters[1].name, status.virtualRouters[1].problem) = ("mail", "postfix fails")
     status.virtualRouters[1].addresses[0].address = "10.0.10.40/24"
-    #expect(ClusterView(status, reports: [:]).summary.service == "clients of 10.0.10.40 are not served")
+    #expect(ClusterView(status, reports: [:]).summary.verdict == "10.0.10.40 is unhealthy")
   }
 
   @Test("The holder records each begin and end of an outage once, also behind an entry from a clock that is ahead")
@@ -308,7 +328,7 @@ struct ClusterViewTests {
       role.impact = impact
       history += [AddressMove(serviceOf: role, on: "swarm1", history: history, at: now)].compactMap(\.self)
     }
-    #expect(history.map(\.served) == [nil, false, true])
+    #expect(history.map(\.isHealthy) == [nil, false, true])
     #expect(history.map(\.time) == history.map(\.time).uniqued.sorted())
     var summary = ClusterView(Self.status(), reports: [:]).summary
     summary.countMoves(in: history, at: now + .seconds(120))

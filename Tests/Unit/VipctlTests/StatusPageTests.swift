@@ -34,7 +34,7 @@ import TextOutput
   @Test func allIsWell() {
     #expect(
       Self.page(.fine) == """
-        swarm-prod: OK, clients are served  (as swarm1 sees it)
+        swarm-prod: OK, 2 addresses are held  (as swarm1 sees it)
 
         ADDRESS      NAME     ON      SINCE       NEXT
         10.0.10.39   ingress  swarm1  4 min 11 s  none: swarm2 and swarm3 do not answer
@@ -62,7 +62,7 @@ import TextOutput
   @Test func failedOver() {
     #expect(
       Self.page(.failedOver) == """
-        swarm-prod: WARNING, unknown whether clients are served  (as swarm1 sees it)
+        swarm-prod: WARNING, 2 addresses are in an unknown state  (as swarm1 sees it)
           swarm1: docker fails: no process of the name dockerd
 
         ADDRESS      NAME     ON      SINCE  NEXT
@@ -103,7 +103,7 @@ import TextOutput
   @Test func interfaceMissing() {
     #expect(
       Self.page(.interfaceMissing) == """
-        swarm-prod: CRITICAL, clients are not served  (as swarm1 sees it)
+        swarm-prod: CRITICAL, 3 addresses are not held  (as swarm1 sees it)
           10.0.10.39: swarm1 holds it, but fd10::39/64 is not on the host: cannot be
             added: operation not permitted (needs CAP_NET_ADMIN)
           swarm1: ingress (ipv4) does not participate: no interface holds 10.0.10.31:
@@ -150,8 +150,7 @@ import TextOutput
   @Test func nothingHeard() {
     #expect(
       Self.page(.nothingHeard) == """
-        swarm-prod: STARTING, not known yet whether clients are served
-          (as swarm1 sees it)
+        swarm-prod: STARTING, 10.0.10.39 is not checked yet  (as swarm1 sees it)
 
         ADDRESS     NAME     ON       SINCE  NEXT
         10.0.10.39  ingress  unknown  –      unknown
@@ -294,7 +293,7 @@ import TextOutput
   @Test func isOneLineWithPerformanceData() {
     #expect(
       ProbeResult(.fine).line == """
-        VIPD OK - swarm-prod: clients are served; 10.0.10.39 on swarm1 | 'ingress_ipv4_active'=1;;;0;1 'ingress_ipv4_priority'=200;;;0;255 \
+        VIPD OK - swarm-prod: 2 addresses are held; 10.0.10.39 on swarm1 | 'ingress_ipv4_active'=1;;;0;1 'ingress_ipv4_priority'=200;;;0;255 \
         'ingress_ipv4_transitions'=1c trackers_down=0;;;0;2
         """)
     var status = NodeStatus.fine

@@ -52,11 +52,6 @@ extension Merger {
       Self.harmless.contains(name) && !words.dropFirst().contains { $0.hasPrefix("/") && $0 != "/dev/null" }
     let (command, user) = (Self.absolute(words), isHarmless ? nil : user(named: named, at: script.place))
     let texts = inspect(command, user: user, at: script.place)
-    if texts.contains(where: Self.asksForPrimary) {
-      say(
-        .note, "if this check passes only on a database's primary, write `primary: true` in place of its `weight`",
-        about: script.name, at: script.place)
-    }
     if texts.count == 1, !isHarmless, !["test", "[", "killall", "systemctl", "pgrep"].contains(name) {
       say(
         .note,
@@ -64,14 +59,6 @@ extension Merger {
         about: script.name, at: script.place)
     }
     return (.script(.program(path: command[0], arguments: Array(command.dropFirst()))), user)
-  }
-
-  /// The usual questions to Patroni, PostgreSQL, MySQL, Redis, and MongoDB, or a script with such a name.
-  private static func asksForPrimary(_ text: String) -> Bool {
-    let question =
-      #/:\d+/(primary|master|leader|read-write)\b|pg_is_in_recovery|read_only|role:master|info replication|ismaster|iswritableprimary/#
-    let name = #/^\S*(patroni|(is|pg|postgres|mysql|redis|db)[-_](primary|master|leader))/#
-    return text.lowercased().contains(question) || text.lowercased().contains(name)
   }
 
   /// Programs that need no privileges, unless they read a file.

@@ -62,17 +62,18 @@ struct DaemonFindings: Sendable {
     var finding = problem
     finding.consequence = consequence(of: problem)
     finding.fix.commands = commands(for: problem)
-    if problem.kind == .tracker { finding.fix.advice = Self.trackerAdvice }
+    if problem.kind == .tracker, problem.fix.advice == nil { finding.fix.advice = Self.trackerAdvice }
     finding.fix.host = isElsewhere(problem) ? problem.node : nil
     return finding
   }
 
   private func consequence(of problem: Problem) -> String {
     switch problem.kind {
-    case .noHolder: "clients get no answer"
+    case .noHolder, .orphanedAddress: "clients get no answer"
     case .severalPrimaries: "both may accept writes"
     case .severalHolders, .splitBrain: "clients may reach either one"
-    case .missingAddress, .unhealthyHolder: "clients may get no answer"
+    case .missingAddress, .unhealthyHolder, .unreachable, .partlyReachable, .neverReached: "clients may get no answer"
+    case .stateDisk: "failover works without it, but a drained node may take the address back after a restart"
     case .cutOff: "the others cannot reach this node"
     case .unreadyStandby: "if the holder fails now, clients may get no answer"
     case .silentNode, .stoppedNode, .plainVRRP:
@@ -93,10 +94,10 @@ struct DaemonFindings: Sendable {
   private func commands(for problem: Problem) -> [String] {
     switch problem.kind {
     case .tracker:
-      context.configuration.trackers.first { $0.name.rawValue == problem.subject }.map(commands(toExamine:)) ?? []
+      context.configuration.trackers.first { $0.name.rawValue == problem.subject }?.commandsToExamine ?? []
     case .silentNode, .stoppedNode, .plainVRRP: [serviceCommand]
     case .wrongKey: ["vipctl status --details"]
-    case .noKey, .exposedSecret: []
+    case .noKey, .exposedSecret, .stateDisk: []
     case .label: ["docker service ls"]
     case .drainedNode: ["vipctl history"]
     case .severalHolders, .splitBrain: [Problem.showAdvertisements]
@@ -238,7 +239,7 @@ struct DaemonFindings: Sendable {
 
   // MARK: Trackers
 
-  private static let trackerAdvice =
+  static let trackerAdvice =
     "repair what it checks, or correct the check in the cluster file or in vipd's arguments"
 
   /// Trackers that were never up since vipd started: the mistake is in the file or in the host's setup.
@@ -248,49 +249,14 @@ struct DaemonFindings: Sendable {
         tracker.since > status.uptime - .seconds(5), status.uptime > .seconds(2),
         let configured = context.configuration.trackers.first(where: { $0.name.rawValue == tracker.name })
       else { return nil }
+      let hint = status.summary?.problems.first { $0.kind == .tracker && $0.subject == tracker.name }?.fix.advice
       let checks = tracker.checks.map { ", \($0) checks" } ?? ""
       return Problem(
         .tracker, .error, tracker.name,
         seen: "it has failed since vipd started (\(status.uptime.inWords)\(checks)): \(tracker.detail)",
         why: "this node does not take over from healthy nodes",
-        advice: Self.trackerAdvice,
-        fix: commands(toExamine: configured))
+        advice: hint ?? Self.trackerAdvice,
+        fix: configured.commandsToExamine)
     }
-  }
-
-  /// Commands that show why a tracker fails. None starts a service: a standby's may have to stay stopped.
-  private func commands(toExamine tracker: ClusterConfiguration.Tracker) -> [String] {
-    switch tracker.kind {
-    case .process(let check):
-      switch check.match {
-      case .name(let name): return ["pgrep -a \(name.shellWord)"]
-      case .commandLine(let text): return ["pgrep -af \(text.shellWord)"]
-      }
-    case .script(.program(let path, let arguments)):
-      let line = ([path] + arguments).map(\.shellWord).joined(separator: " ")
-      return ["namei -l \(path.shellWord)", asUser(of: tracker, line)]
-    case .script(.shell(let text)): return [asUser(of: tracker, "sh -c \(text.shellWord)")]
-    case .http(let check):
-      let url = "\(check.isSecure ? "https" : "http")://\(check.service)\(check.target)"
-      var words = ["curl", "-v", "-X", check.method.shellWord]
-      if let host = check.host { words += ["-H", "Host: \(host)".shellWord] }
-      if !check.verifies { words.append("-k") }
-      if let socket = check.socket { words += ["--unix-socket", socket.shellWord] }
-      return [(words + [url.shellWord]).joined(separator: " ")]
-    case .tcp(let service): return ["nc -vz \(service.host.shellWord) \(service.port)"]
-    case .unit(let unit): return ["systemctl status \(unit.shellWord)"]
-    case .file(let file): return ["ls -l \(file.path.shellWord)"]
-    case .interface(let name): return ["ip -brief link show dev \(name.shellWord)"]
-    case .docker(let check):
-      let tasks = check.service.map { ["docker service ls", "docker ps --all --filter name=\($0.shellWord)"] }
-      return ["ls -l \(check.socket.shellWord)"] + (tasks ?? ["docker info"])
-    case .swarm(let check): return ["ls -l \(check.socket.shellWord)", "docker node ls"]
-    }
-  }
-
-  /// Runs a command as vipd runs the tracker's script: as the user of scripts, if this host has it, or as root.
-  private func asUser(of tracker: ClusterConfiguration.Tracker, _ command: String) -> String {
-    let user = tracker.user ?? "vipd-checks"
-    return (user == "root" || getpwnam(user) == nil ? "" : "sudo -u \(user.shellWord) ") + command
   }
 }

@@ -37,6 +37,7 @@ public struct Doctor: Sendable {
       + ScriptFindings(context: context).findings + SecretFindings(context: context).findings
     findings += await [HostFindings.keepalived(beside: context), HostFindings.stoppingClock(of: context)].compactMap(
       \.self)
+    findings += await CheckFindings(context: context).findings(after: findings)
     if let swarm { findings += SwarmFindings(facts: swarm, context: context).findings }
     findings += await ServiceState.findings(for: context)
     findings += KernelSettings(context: context).findings + NetworkManagers.findings(for: context)

@@ -39,6 +39,13 @@ public struct DoctorContext: Sendable {
     configuration.virtualRouters.filter { router in configuration.participants(in: router).contains(node) }
   }
 
+  /// The health checks that this node runs. A witness has none.
+  var trackers: [ClusterConfiguration.Tracker] {
+    let own = routers.filter { router in router.members.contains { $0.node == node.name } }
+    let names = Set(own.flatMap { router in router.on(node.name).trackers.map(\.tracker) })
+    return configuration.trackers.filter { names.contains($0.name) }
+  }
+
   /// The other nodes of its virtual routers, in the file's order.
   public var peers: [ClusterConfiguration.Node] {
     configuration.nodes.filter { other in

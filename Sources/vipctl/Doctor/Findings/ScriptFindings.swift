@@ -24,9 +24,8 @@ struct ScriptFindings {
   private var scripts: [Script] {
     let name = context.node.name
     let routers = context.routers.filter { router in router.members.contains { $0.node == name } }
-    let tracked = Set(routers.flatMap { router in router.on(name).trackers.map(\.tracker) })
-    let checks = context.configuration.trackers.compactMap { tracker -> Script? in
-      guard tracked.contains(tracker.name), case .script(let check) = tracker.kind else { return nil }
+    let checks = context.trackers.compactMap { tracker -> Script? in
+      guard case .script(let check) = tracker.kind else { return nil }
       return Script(subject: tracker.name.rawValue, isTracker: true, command: check.command, user: tracker.user)
     }
     return checks

@@ -1,4 +1,4 @@
-// Whether this host has the cluster key, and whether check scripts can read a secret.
+// Whether vipd can read the cluster file and the cluster key, and whether check scripts can read a secret.
 
 import CLinux
 import Configuration
@@ -12,9 +12,19 @@ import TextOutput
 struct SecretFindings {
   let context: DoctorContext
 
-  var findings: [Problem] { [keyBeforeStart, damagedKey].compactMap(\.self) + exposedSecrets }
+  var findings: [Problem] { [unreadableFile, keyBeforeStart, damagedKey].compactMap(\.self) + exposedSecrets }
 
   private var keyPath: String? { KeyLocation.paths.first { access($0, F_OK) == 0 } }
+
+  private var unreadableFile: Problem? {
+    let path = context.file.path
+    guard access(path, F_OK) == 0, canRead(path, as: "vipd") == false else { return nil }
+    let isInUse = [ClusterFile.standardPath, context.status?.configuration?.file].contains(path)
+    return Problem(
+      .clusterFile, isInUse ? .error : .warning, path, seen: "the user vipd cannot read it",
+      why: "vipd's unit would not start with this file, and a reload would fail",
+      advice: "give it the group vipd and the mode 640, in a directory that this group may enter", fix: [])
+  }
 
   private var damagedKey: Problem? {
     guard let path = keyPath, let bytes = SmallFile.head(path) else { return nil }
@@ -43,7 +53,7 @@ struct SecretFindings {
     guard canRead(path, as: "vipd") == false else { return nil }
     return Problem(
       .noKey, .error, path, seen: "the user vipd cannot read the cluster key", why: "vipd's unit would not start",
-      advice: KeyLocation.repair(path), fix: ["namei -l \(path.shellWord)"])
+      advice: KeyLocation.repair(path), fix: [])
   }
 
   private var exposedSecrets: [Problem] {
@@ -55,7 +65,7 @@ struct SecretFindings {
         .exposedSecret, .warning, path, seen: "the user vipd-checks may read this secret",
         why: "each check script runs as that user",
         advice: "give it the mode 600, and the owner \(tokens.contains(path) ? "vipd-requests" : "vipd")",
-        fix: ["namei -l \(path.shellWord)"])
+        fix: [])
     }
   }
 

@@ -30,13 +30,13 @@ enum NetworkManagers {
     guard !["yes", "true", "1", "on"].contains(kept) else { return nil }
     let dropIn = "/etc/systemd/network/\(name).d"
     return Problem(
-      .networkManager, .warning, interface.name,
+      .networkManager, .note, interface.name,
       seen: "systemd-networkd manages it (\(file)) with KeepConfiguration=\(kept)",
       why:
         "when networkd starts or configures the interface again, it removes addresses that are not in its files. vipd restores "
         + "the virtual address at once",
       advice: "if the interface has a static address, add `KeepConfiguration=yes` to [Network] in a file in \(dropIn)",
-      fix: ["networkctl status \(interface.name)"])
+      fix: [])
   }
 
   private static func networkManager(_ interface: HostInterface) -> Problem? {

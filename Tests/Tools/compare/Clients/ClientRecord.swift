@@ -49,6 +49,11 @@ struct ClientRecord: Sendable {
     return max(.zero, moment - since)
   }
 
+  /// Whether each new connection of that time has found the service.
+  func wasServed(for length: Duration, until moment: Instant) -> Bool {
+    !visits.contains { (moment - length...moment).contains($0.start) && foundNoService($0) }
+  }
+
   private func foundNoService(_ visit: Visit) -> Bool {
     if let answer = visit.firstAnswer { return answer - visit.start > Self.maxWait }
     return visit.hasFailed || time - visit.start > Self.maxWait

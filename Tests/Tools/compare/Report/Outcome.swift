@@ -16,8 +16,10 @@ struct Outcome: Sendable, Codable {
   var moves = 0
   /// Whether the preferred node should have had the address back by the end, and had not. That move is not counted.
   var isFailbackPending = false
-  /// Whether `vipctl probe` said OK on any node when clients had been failing for more than 3 s.
-  var probeWasWrong = false
+  /// Whether `vipctl probe` said OK or "reachable" on any node when clients had been failing for more than 3 s.
+  var hasFalseOK = false
+  /// Whether it said that the address fails when clients had been served for more than 3 s.
+  var hasFalseAlarm = false
   /// The longest time for which the clients themselves did not run. The other numbers are no more exact than this.
   var secondsStalled = 0.0
 
@@ -37,7 +39,7 @@ struct Outcome: Sendable, Codable {
 }
 
 extension Outcome {
-  init(_ record: ClientRecord, moves: Int, probeSaidOKAt timesOfOK: [Instant]) {
+  init(_ record: ClientRecord, moves: Int, probeAnswers: [ProbeAnswer]) {
     self.init(
       failedOpen: record.brokenOpenConnections,
       failedNew: record.failedVisits,
@@ -45,7 +47,8 @@ extension Outcome {
       opened: record.visits.count,
       secondsWithoutService: record.timeWithoutService.inSeconds,
       moves: moves,
-      probeWasWrong: timesOfOK.contains { record.failingTime(at: $0) > .seconds(3) },
+      hasFalseOK: probeAnswers.contains { $0.claim == .works && record.failingTime(at: $0.time) > .seconds(3) },
+      hasFalseAlarm: probeAnswers.contains { $0.claim == .fails && record.wasServed(for: .seconds(3), until: $0.time) },
       secondsStalled: record.maxStall.inSeconds)
   }
 }
@@ -83,7 +86,8 @@ struct CaseResult: Sendable, Decodable {
   }
 
   /// Whether that happened in any run.
-  var probeWasWrong: Bool { runs.contains(where: \.vipd.probeWasWrong) }
+  var hasFalseOK: Bool { runs.contains(where: \.vipd.hasFalseOK) }
+  var hasFalseAlarm: Bool { runs.contains(where: \.vipd.hasFalseAlarm) }
 
   /// Zero without runs.
   func median<Value: Comparable & AdditiveArithmetic>(_ value: KeyPath<RunPair, Value>) -> Value {

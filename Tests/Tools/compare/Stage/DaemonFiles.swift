@@ -4,6 +4,7 @@
 // keepalived gets vipd's priorities, and speaks version 3 to unicast peers as vipd does, so that a cluster can have both.
 
 import NetworkTypes
+import Testbed
 
 extension Setup {
   private static let vrid = 39
@@ -22,6 +23,8 @@ extension Setup {
     }
     var keys = ["name: service", "vrid: \(Self.vrid)", "addresses: [\(addresses.joined(separator: ", "))]"]
     if has(.script) { keys.append("track: [service]") }
+    // A gateway has no service on the virtual address.
+    if !has(.gateway) { keys.append("verify: {tcp: \(Conversation.port)}") }
     if has(.unit) { keys.append("units: [echo.service]") }
     if has(.noPreempt) { keys.append("preempt: false") }
     if has(.webProxy) { keys += ["interval: 300ms", "connections: keep"] }

@@ -42,11 +42,11 @@ struct Run: Sendable {
     }
 
     let end = begin + (subject.length.periods.last?.end ?? .zero) + Self.aftermath
-    let timesOfOK = try await observe(injectors, on: stage, clients, from: begin, until: end)
+    let answers = try await observe(injectors, on: stage, clients, from: begin, until: end)
     try requireDaemons(on: stage)
     let moves = stage.moves(since: begin)
     let isFailbackPending = expectsFailback && !stage.isOnlyHolder(stage.nodes[0])
-    var outcome = Outcome(try await clients.finish(), moves: moves, probeSaidOKAt: timesOfOK)
+    var outcome = Outcome(try await clients.finish(), moves: moves, probeAnswers: answers)
     outcome.isFailbackPending = isFailbackPending
     return outcome
   }
@@ -79,12 +79,10 @@ struct Run: Sendable {
   }
 
   /// Plays the fault, and asks `vipctl probe` on each node meanwhile.
-  ///
-  /// - Returns: When a probe said OK.
   private func observe(
     _ injectors: [FaultInjector], on stage: Stage, _ clients: Clients, from begin: Instant, until end: Instant
-  ) async throws -> [Instant] {
-    try await withThrowingTaskGroup(of: [Instant].self) { group in
+  ) async throws -> [ProbeAnswer] {
+    try await withThrowingTaskGroup(of: [ProbeAnswer].self) { group in
       for injector in injectors {
         group.addTask {
           try await injector.play(subject.length, from: begin, until: end)
@@ -92,22 +90,24 @@ struct Run: Sendable {
         }
       }
       for node in stage.nodes {
-        group.addTask { try await probe(node, whileFailing: clients, until: end) }
+        group.addTask { try await probe(node, beside: clients, until: end) }
       }
       return try await group.reduce([], +)
     }
   }
 
-  /// A probe costs as much CPU time as the rest of the stage, so it runs only when its answer matters.
-  private func probe(_ node: StageNode, whileFailing clients: Clients, until end: Instant) async throws -> [Instant] {
-    var timesOfOK: [Instant] = []
+  /// Two probes a second cost as much CPU time as the rest of the stage, so they are rare while the clients are served.
+  private func probe(_ node: StageNode, beside clients: Clients, until end: Instant) async throws -> [ProbeAnswer] {
+    var answers: [ProbeAnswer] = []
+    var lastProbe = Instant.now()
     while .now() < end {
       let lastJudged = Instant.now() - ClientRecord.maxWait * 1.2
-      if clients.record.failingTime(at: lastJudged) > .seconds(2), try await node.probeSaysOK(until: end) {
-        timesOfOK.append(.now())
+      if clients.record.failingTime(at: lastJudged) > .seconds(2) || .now() - lastProbe > .seconds(4) {
+        lastProbe = .now()
+        if let answer = try await node.probe(until: end) { answers.append(answer) }
       }
       try await Task.sleep(until: min(.now() + .milliseconds(500), end))
     }
-    return timesOfOK
+    return answers
   }
 }

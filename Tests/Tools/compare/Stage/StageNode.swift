@@ -60,12 +60,12 @@ final class StageNode: Sendable {
 
   func reloadDaemon() { process?.send(SIGHUP) }
 
-  /// Whether `vipctl probe` says OK here. False on a node without a running vipd, and if it has no answer at `end`.
-  func probeSaysOK(until end: Instant) async throws -> Bool {
-    guard daemon == .vipd, host.isAlive, isDaemonRunning else { return false }
+  /// What `vipctl probe` says here. Nil on a node without a running vipd, and if there is no status by `end`.
+  func probe(until end: Instant) async throws -> ProbeAnswer? {
+    guard daemon == .vipd, host.isAlive, isDaemonRunning else { return nil }
     let probe = try host.spawn(Programs.beside("vipctl"), ["probe"])
     while probe.isRunning, .now() < end { try await Task.sleep(for: .milliseconds(20)) }
-    return probe.exitStatus == .exited(0)
+    return ProbeAnswer(line: probe.log, at: .now())
   }
 
   /// Signals the processes whose name matches a regular expression. A host sees only its own, and there may be none.

@@ -108,7 +108,8 @@ extension NodeStatus {
     (status.peers[0].protocolVersion, status.peers[0].interval) = (3, .seconds(1))
     status.nodes = [ClusterNodeStatus(node: "swarm2", lastReport: .zero)]
     status.summary = ClusterView(status, reports: [:]).summary
-    status.summary?.addresses[0].clients = .served
+    status.summary?.addresses[0].outsideView = OutsideView(
+      nodes: ["swarm2": Reachability(result: .reachable)], hasSucceeded: true)
     return status
   }
 }

@@ -1,0 +1,71 @@
+// The key `verify`: how standbys look at a virtual address from outside, as a client does.
+
+import NetworkTypes
+import VRRP
+
+extension ClusterConfiguration {
+  public enum OutsideCheck: Sendable, Hashable {
+    case tcp(port: UInt16)
+    /// The connection goes to the virtual address. The URL's host is only for the Host header and the certificate.
+    case http(HTTPCheck)
+
+    public var port: UInt16 {
+      switch self {
+      case .tcp(let port): port
+      case .http(let check): check.service.port
+      }
+    }
+  }
+
+  /// What `verify` means for one virtual router.
+  public struct Verification: Sendable, Hashable {
+    /// From one attempt to the next. It is also the time limit of each.
+    public static let interval = Duration.seconds(1)
+
+    public var check: OutsideCheck
+    /// At least one. Link-local addresses are left out, because clients do not connect to them.
+    public var addresses: [IPAddress]
+
+    /// Identifies it in another process that reads the same file.
+    public var digest: String { ClusterFile.digest(of: Array("\(addresses) \(OutsideCheck.keys.inline(check))".utf8)) }
+  }
+}
+
+extension ClusterConfiguration.VirtualRouter {
+  /// Nil without `verify`.
+  public var verification: ClusterConfiguration.Verification? {
+    guard let outsideCheck else { return nil }
+    let global = addresses.map(\.address.address).filter { !$0.isLinkLocal }
+    return global.isEmpty ? nil : .init(check: outsideCheck, addresses: global)
+  }
+}
+
+extension ClusterConfiguration.OutsideCheck {
+  private static let httpFormat = Format.mapping(ClusterConfiguration.HTTPCheck.keys)
+
+  static let format = Format<Self>(read: keys.read, write: keys.inline)
+
+  static let keys = Mapping(
+    path: "virtual_routers.verify", title: "A look from outside", defaults: Self.tcp(port: 0),
+    keys: [
+      Key("tcp", example: "443", "A port that must accept connections on each virtual address.") { node, check in
+        check = .tcp(port: UInt16(try Format.integer(1...65_535).read(node)))
+      } write: { check, _ in
+        if case .tcp(let port) = check { "\(port)" } else { nil }
+      },
+      Key(
+        "http", example: "https://www.example.com/ping",
+        "A URL, or a mapping as for a tracker. The request goes to each virtual address, whatever host the URL names."
+      ) { node, check in
+        if let socket = node["socket"] {
+          throw socket.error("'verify' connects to the virtual address", atKey: true, hint: "remove 'socket'")
+        }
+        check = .http(try httpFormat.read(node))
+      } write: { check, _ in
+        if case .http(let request) = check { httpFormat.write(request) } else { nil }
+      },
+    ]
+  ) { node, _ in
+    try node.requireOne(of: ["tcp", "http"])
+  }
+}

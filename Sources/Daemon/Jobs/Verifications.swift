@@ -1,0 +1,66 @@
+// The daemon's part of `verify`: gives the jobs to the helper, and keeps the results for the status and the history.
+//
+// The results arrive on the helper link's thread, and never pass the VRRP thread. So the election cannot learn of them.
+
+import Configuration
+import HostTools
+import Logging
+import NetworkTypes
+import Status
+import Synchronization
+
+final class Verifications: Sendable {
+  private let node: String
+  private let history: TransitionHistory
+  private let events: EventBroadcaster
+  private let logger: Logger
+  /// By the virtual router's name.
+  private let running = Mutex<[String: Entry]>([:])
+
+  private struct Entry {
+    let digest: String
+    var attempts = AttemptLog()
+  }
+
+  init(on node: String, history: TransitionHistory, events: EventBroadcaster, logger: Logger) {
+    self.node = node
+    self.history = history
+    self.events = events
+    self.logger = logger
+  }
+
+  /// Starts those of these virtual routers, and ends all others. Unchanged ones continue.
+  func apply(_ routers: [ClusterConfiguration.VirtualRouter], with helper: HelperLink) {
+    var wanted: [String: String] = [:]
+    for router in routers { wanted[router.name.rawValue] = router.verification?.digest }
+    let old = running.withLock { $0.mapValues(\.digest) }
+
+    for name in old.keys where wanted[name] == nil {
+      running.withLock { $0[name] = nil }
+      helper.end("verify \(name)")
+    }
+    for (name, digest) in wanted where old[name] != digest {
+      running.withLock { $0[name] = Entry(digest: digest) }
+      helper.start("verify \(name)", .verify(digest: digest), timeout: AttemptLog.maxAge) { result in
+        if case .attempt(let attempt) = result { self.record(attempt, for: name) }
+        if case .failed(let cause) = result { self.record(.impossible(cause), for: name) }
+      }
+    }
+  }
+
+  /// By the virtual router's name.
+  func results(at now: Instant) -> [String: Reachability] {
+    running.withLock { $0 }.mapValues { $0.attempts.reachability(at: now) }
+  }
+
+  private func record(_ attempt: ConnectionAttempt, for name: String) {
+    let now = Instant.now()
+    guard let change = running.withLock({ $0[name]?.attempts.record(attempt, at: now) }) else { return }
+    if let outage = change.endedOutage {
+      history.add([AddressMove(outage, of: name, seenFrom: node, endedAt: .wallClock)])
+    }
+    let message = "\(name): \(change.reachability.sentence(from: node))"
+    logger.log(level: change.reachability.isFailure ? .warning : .info, "\(message)")
+    events.publish(ControlEvent(kind: .address, message: message, virtualRouter: name))
+  }
+}

@@ -1,0 +1,36 @@
+// Where this host would send a packet, as `ip route get` shows it. That needs no privileges.
+
+import CLibnl
+import Glibc
+import NetworkTypes
+
+public enum RouteLookup: Sendable {
+  /// This host has the address itself, on any interface.
+  case local
+  case otherHost
+  /// Also if the kernel cannot be asked.
+  case noRoute
+
+  public init(to address: IPAddress) {
+    guard let socket = try? NetlinkSocket(queueBytes: 1 << 16) else {
+      self = .noRoute
+      return
+    }
+    self.init(to: address, asking: socket)
+  }
+
+  init(to address: IPAddress, asking socket: NetlinkSocket) {
+    var header = rtmsg()
+    header.rtm_family = UInt8(address.family == .ipv4 ? AF_INET : AF_INET6)
+    header.rtm_dst_len = UInt8(address.family.addressBits)
+    let request = RouteRequest.message(RTM_GETROUTE, 0, header) { message in
+      nla_put(message, CInt(RTA_DST.rawValue), CInt(address.family.addressBytes), address.bytes)
+    }
+    let types = try? socket.dump(request) { nlmsg_data($0)?.loadUnaligned(as: rtmsg.self).rtm_type }
+    switch types?.first {
+    case UInt8(RTN_LOCAL): self = .local
+    case UInt8(RTN_UNICAST): self = .otherHost
+    default: self = .noRoute
+    }
+  }
+}

@@ -1,0 +1,68 @@
+// What all nodes but the holder see of one virtual router's addresses, and what follows from that.
+
+import ProblemTypes
+import TextOutput
+
+public struct OutsideView: Codable, Sendable, Hashable {
+  /// By the node's name. Empty while there is no holder, and for a moment after a move.
+  public var nodes: [String: Reachability]
+  /// Whether any node has had an answer since its vipd started.
+  public var hasSucceeded: Bool
+
+  enum CodingKeys: String, CodingKey {
+    case nodes
+    case hasSucceeded = "has_succeeded"
+  }
+
+  /// The nodes that get answers.
+  public var reachers: [String] { nodes.filter { $0.value.result == .reachable }.keys.sorted() }
+
+  /// Nil if no node can look.
+  public var state: AddressSummary.State? {
+    let results = Set(nodes.values.map(\.result)).subtracting([.unknown])
+    switch results {
+    case []: return nil
+    case [.reachable]: return .reachable
+    case [.unreachable] where hasSucceeded: return .unreachable
+    default: return .inDoubt
+    }
+  }
+
+  /// `port 443 times out from web2 and web3`. The nodes that cannot look are named only if all cannot.
+  public var sentence: String {
+    let shown = nodes.filter { state == nil || $0.value.result != .unknown }
+    let groups = Dictionary(grouping: shown.keys.sorted()) {
+      Reachability(result: shown[$0]?.result ?? .unknown, detail: shown[$0]?.detail)
+    }
+    let parts = groups.map { reachability, names in reachability.sentence(from: names.inWords) }
+    return parts.isEmpty ? "no other node has verified it" : parts.sorted().joined(separator: "; ")
+  }
+
+  /// Nil if no attempts fail, unless none was ever possible.
+  func problem(of summary: AddressSummary, on holder: String) -> Problem? {
+    let isBlind = state == nil && !nodes.isEmpty && nodes.values.allSatisfy { $0.detail != nil }
+    guard state?.isFailure == true || isBlind && !hasSucceeded else { return nil }
+    let inside = summary.checks == .passing ? "\(holder) holds it and its checks pass" : "\(holder) holds it"
+    guard hasSucceeded else {
+      return summary.problem(
+        .neverReached, .warning, "\(inside), but `verify` has never succeeded: \(sentence)",
+        advice: "if clients get answers, correct `verify`, or let the nodes through the firewall")
+    }
+    guard state == .unreachable else {
+      let doubt = reachers.isEmpty ? sentence : "the other nodes disagree: \(sentence)"
+      return summary.problem(.partlyReachable, .warning, "\(inside), but \(doubt)")
+    }
+    return summary.problem(
+      .unreachable, .critical, "\(inside), but \(sentence)",
+      advice: "check the service and the firewall on \(holder); `vipctl drain` there moves the address")
+  }
+}
+
+extension AddressSummary {
+  /// A problem whose text begins with the address.
+  func problem(_ kind: Problem.Kind, _ severity: Problem.Severity, _ text: String, advice: String? = nil) -> Problem {
+    Problem(
+      kind, severity: severity, virtualRouter: virtualRouter, address: addresses.first, "\(title): \(text)",
+      advice: advice)
+  }
+}

@@ -1,0 +1,136 @@
+// What one node sees of a virtual router's addresses from outside (the key `verify`), and how its attempts add up to that.
+
+import Configuration
+import NetworkTypes
+import TextOutput
+
+public struct Reachability: Codable, Sendable, Hashable {
+  public enum Result: String, Codable, Sendable, Hashable {
+    case unknown
+    /// One of the last two attempts had an answer.
+    case reachable
+    /// The same, but attempts fail again and again.
+    case unreliable
+    /// The last two attempts have failed.
+    case unreachable
+  }
+
+  public var result = Result.unknown
+  /// `port 443 times out`, or why the result is unknown.
+  public var detail: String?
+  /// Whether any attempt has had an answer since this vipd started. Otherwise the check itself may be wrong.
+  public var hasSucceeded = false
+  /// While it is unreachable: since when, in seconds since 1970.
+  public var outageBegan: Int?
+
+  enum CodingKeys: String, CodingKey {
+    case result, detail
+    case hasSucceeded = "has_succeeded"
+    case outageBegan = "outage_began"
+  }
+
+  public var isFailure: Bool { result == .unreachable || result == .unreliable }
+
+  /// `port 443 times out from web2`
+  public func sentence(from nodes: String) -> String {
+    switch result {
+    case .reachable: "reachable from \(nodes)"
+    case .unreachable: "\(detail ?? "it fails") from \(nodes)"
+    case .unreliable: "\(detail ?? "it fails") again and again from \(nodes)"
+    case .unknown: "\(nodes) cannot verify it: \(detail ?? "no result yet")"
+    }
+  }
+}
+
+/// One try to connect to all addresses of a virtual router. Among several addresses, the greatest value counts.
+package enum ConnectionAttempt: Codable, Sendable, Comparable {
+  case answered
+  /// This host cannot look from outside, for this reason.
+  case impossible(String)
+  /// `port 443 times out`
+  case failed(String)
+}
+
+/// The latest attempts of one node for one virtual router.
+package struct AttemptLog: Sendable {
+  /// An older attempt says nothing about now: the helper or the host has stood still.
+  package static let maxAge = ClusterConfiguration.Verification.interval * 4
+  private static let capacity = 20
+  /// A failover and its failback may each interrupt the answers once.
+  private static let maxInterruptions = 2
+
+  package struct Outage: Sendable, Equatable {
+    /// Counted in attempts, so it is exact to a second.
+    package var length: Duration
+    package var cause: String
+  }
+
+  package struct Change: Sendable {
+    package var reachability: Reachability
+    package var endedOutage: Outage?
+  }
+
+  /// Whether each attempt had an answer, the oldest first.
+  private var answers: [Bool] = []
+  private var failuresInARow = 0
+  private var lastFailure = ""
+  private var lastAttempt: Instant?
+  private var latest = Reachability()
+
+  package init() {}
+
+  package func reachability(at now: Instant) -> Reachability {
+    isCurrent(at: now) ? latest : Reachability(hasSucceeded: latest.hasSucceeded)
+  }
+
+  /// - Returns: Nil if the result stays the same.
+  package mutating func record(_ attempt: ConnectionAttempt, at now: Instant) -> Change? {
+    let oldResult = reachability(at: now).result
+    let oldOutage = outage
+    if !isCurrent(at: now) { forget(because: nil) }
+    lastAttempt = now
+
+    switch attempt {
+    case .impossible(let reason): forget(because: NodeReport.short(reason))
+    case .answered:
+      latest.hasSucceeded = true
+      append(isAnswered: true)
+    case .failed(let cause):
+      lastFailure = NodeReport.short(cause)
+      append(isAnswered: false)
+    }
+    let endedOutage = outage == nil ? oldOutage : nil
+    guard latest.result != oldResult || endedOutage != nil else { return nil }
+    return Change(reachability: latest, endedOutage: endedOutage)
+  }
+
+  private func isCurrent(at now: Instant) -> Bool { lastAttempt.map { now - $0 < Self.maxAge } ?? false }
+
+  /// The time before the first answer is none: each cluster begins without a holder.
+  private var outage: Outage? {
+    guard latest.result == .unreachable, latest.hasSucceeded else { return nil }
+    return Outage(length: ClusterConfiguration.Verification.interval * failuresInARow, cause: lastFailure)
+  }
+
+  private mutating func forget(because reason: String?) {
+    answers = []
+    failuresInARow = 0
+    latest = Reachability(detail: reason, hasSucceeded: latest.hasSucceeded)
+  }
+
+  private mutating func append(isAnswered: Bool) {
+    answers = answers.suffix(Self.capacity - 1) + [isAnswered]
+    failuresInARow = isAnswered ? 0 : failuresInARow + 1
+    latest.result = result
+    latest.detail = latest.isFailure ? lastFailure : nil
+    latest.outageBegan = outage.map { latest.outageBegan ?? Int((Duration.wallClock - $0.length).components.seconds) }
+  }
+
+  /// A single failure decides nothing, because one packet may be lost.
+  private var result: Reachability.Result {
+    if failuresInARow >= 2 { return .unreachable }
+    guard answers.contains(true) else { return .unknown }
+    let interruptions = zip(answers, answers.dropFirst()).count { earlier, later in earlier && !later }
+    return interruptions > Self.maxInterruptions ? .unreliable : .reachable
+  }
+}

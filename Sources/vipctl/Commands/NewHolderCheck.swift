@@ -1,0 +1,44 @@
+// After `vipctl drain` and `vipctl move`: whether the new holder answers, for virtual routers with `verify`.
+
+import HostTools
+import Status
+import TextOutput
+
+struct NewHolderCheck {
+  /// A service may need a moment after its address has arrived.
+  private static let patience = Duration.seconds(8)
+
+  let client: ControlClient
+  /// The virtual routers that the command has moved, as they were before.
+  let moved: [AddressSummary]
+  /// How to undo the command.
+  let remedy: String
+
+  /// Prints a line for each of them that has `verify`.
+  ///
+  /// - Throws: If one does not answer. The drain or the move stays in force.
+  func run() async throws {
+    let names = moved.filter { $0.outsideView != nil }.map(\.virtualRouter)
+    guard !names.isEmpty else { return }
+    let end = ContinuousClock.now + Self.patience
+    var addresses: [AddressSummary]
+    repeat {
+      try await Task.sleep(for: .milliseconds(200))
+      addresses = try await client.status().clusterSummary.addresses.filter { names.contains($0.virtualRouter) }
+    } while .now < end && !addresses.allSatisfy(answersOnNewHolder)
+
+    for address in addresses {
+      guard let view = address.outsideView else { continue }
+      Terminal.write(printable("\(address.title) on \(address.holders.first ?? "no node"): \(view.sentence)") + "\n")
+    }
+    let failed = addresses.filter { $0.state.isFailure && $0.outsideView?.reachers.isEmpty == true }.map(\.title)
+    guard failed.isEmpty else {
+      throw CommandFailure(printable("\(failed.inWords): the new holder does not answer (\(remedy))"))
+    }
+  }
+
+  private func answersOnNewHolder(_ address: AddressSummary) -> Bool {
+    let oldHolders = moved.first { $0.virtualRouter == address.virtualRouter }?.holders
+    return address.state == .reachable && address.holders != oldHolders
+  }
+}

@@ -1,0 +1,87 @@
+// Runs each health check of this node once, unless vipd runs. A script has its user, but not systemd's sandbox.
+
+import Configuration
+import Glibc
+import HealthChecks
+import HostTools
+import ProblemTypes
+import Status
+
+struct CheckFindings {
+  let context: DoctorContext
+
+  /// - Parameter known: a script that vipd refuses does not run, and neither does one that may stop keepalived.
+  func findings(after known: [Problem]) async -> [Problem] {
+    guard context.status == nil else { return [] }
+    let excluded = known.filter { [.tracker, .keepalived].contains($0.kind) && $0.severity != .note }.map(\.subject)
+    var findings: [Problem] = []
+    for tracker in context.trackers where !excluded.contains(tracker.name.rawValue) {
+      if let finding = await finding(of: tracker) { findings.append(finding) }
+    }
+    return findings
+  }
+
+  private func finding(of tracker: ClusterConfiguration.Tracker) async -> Problem? {
+    let name = tracker.name.rawValue
+    var check = tracker
+    if case .script = check.kind, check.user == nil {
+      check.user = Account(named: "vipd-checks") == nil ? "nobody" : "vipd-checks"
+    }
+    if let obstacle = obstacle(to: check) {
+      return Problem(
+        .notChecked, .note, name, seen: "the check was not run: \(obstacle)", why: "it may fail in vipd", fix: [])
+    }
+    let report = await TrackerHost().checkOnce(check)
+    let mayFailHere = tracker.isPrimary || report.excuse == .elsewhere
+    guard report.isUp != true, !mayFailHere else { return nil }
+    return Problem(
+      .tracker, .warning, name, seen: "the check fails now: \(report.detail)",
+      why: "this node would not take over from healthy nodes", advice: DaemonFindings.trackerAdvice,
+      fix: tracker.commandsToExamine)
+  }
+
+  private func obstacle(to check: ClusterConfiguration.Tracker) -> String? {
+    let needsRoot = check.user != nil || check.kind.engineSocket != nil
+    if needsRoot, geteuid() != 0 { return "that needs root" }
+    guard case .script(let script) = check.kind else { return nil }
+    return ScriptValidation(script.command, user: check.user).problem
+  }
+}
+
+extension ClusterConfiguration.Tracker {
+  /// Commands that show why a tracker fails. None starts a service: a standby's may have to stay stopped.
+  var commandsToExamine: [String] {
+    switch kind {
+    case .process(let check):
+      switch check.match {
+      case .name(let name): return ["pgrep -a \(name.shellWord)"]
+      case .commandLine(let text): return ["pgrep -af \(text.shellWord)"]
+      }
+    case .script(.program(let path, let arguments)):
+      let line = ([path] + arguments).map(\.shellWord).joined(separator: " ")
+      return [asUser(line)]
+    case .script(.shell(let text)): return [asUser("sh -c \(text.shellWord)")]
+    case .http(let check):
+      let url = "\(check.isSecure ? "https" : "http")://\(check.service)\(check.target)"
+      var words = ["curl", "-v", "-X", check.method.shellWord]
+      if let host = check.host { words += ["-H", "Host: \(host)".shellWord] }
+      if !check.verifies { words.append("-k") }
+      if let socket = check.socket { words += ["--unix-socket", socket.shellWord] }
+      return [(words + [url.shellWord]).joined(separator: " ")]
+    case .tcp(let service): return ["nc -vz \(service.host.shellWord) \(service.port)"]
+    case .unit(let unit): return ["systemctl status \(unit.shellWord)"]
+    case .file: return []
+    case .interface(let name): return ["ip -brief link show dev \(name.shellWord)"]
+    case .docker(let check):
+      let tasks = check.service.map { ["docker service ls", "docker ps --all --filter name=\($0.shellWord)"] }
+      return tasks ?? ["docker info"]
+    case .swarm: return ["docker node ls"]
+    }
+  }
+
+  /// Runs a command as vipd runs the tracker's script: as the user of scripts, if this host has it, or as root.
+  private func asUser(_ command: String) -> String {
+    let user = user ?? "vipd-checks"
+    return (user == "root" || getpwnam(user) == nil ? "" : "sudo -u \(user.shellWord) ") + command
+  }
+}

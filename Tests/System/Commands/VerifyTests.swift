@@ -1,0 +1,128 @@
+// Outages that the holder cannot see from the inside: what the status says of them, with and without `verify`.
+
+import Status
+import TestTraits
+import Testbed
+import Testing
+
+@Suite("The view from outside", .runsClusters, .printsDaemonLogs)
+struct VerifyTests {
+  private static let file = ClusterFile(trackers: ["proxy": "tcp: 80, timeout: 10s"], more: ["verify: {tcp: 80}"])
+
+  private func withReachableAddress(
+    _ file: ClusterFile = file, on layout: TestbedLayout = .lan(), _ body: (Cluster) async throws -> Void
+  ) async throws {
+    try await Cluster.with(file, on: layout) { cluster in
+      try await cluster.holder(is: "n1")
+      let standbys = layout.nodes.dropFirst().map(\.name).joined(separator: " and ")
+      try await cluster.awaitStatus(on: "n1", saying: "OK, 10.0.10.39 is reachable from \(standbys)")
+      try await body(cluster)
+    }
+  }
+
+  private func vipctl(_ words: String..., on node: TestbedNode) throws -> CommandResult {
+    try node.run(Programs.beside("vipctl"), words)
+  }
+
+  @Test("Without a check, a dead service is only called held. With verify, it is a warning until its first answer")
+  func deadService() async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 2), services: false) { cluster in
+      try await cluster.holder(is: "n1")
+      try await cluster.awaitStatus(on: "n2", saying: "OK, 10.0.10.39 is held (no health check)")
+
+      try cluster.write(ClusterFile(more: ["verify: {http: {url: 'http://www.example.com/', body: n1}}"]))
+      for node in cluster.testbed.nodes { #expect(try vipctl("reload", on: node).status.isSuccess) }
+      try await cluster.awaitStatus(
+        on: "n1", saying: "WARNING", "has never succeeded: port 80 refuses connections from n2")
+
+      let service = try await cluster["n1"].startHTTPService()
+      try await cluster.awaitStatus(on: "n1", saying: "OK, 10.0.10.39 is reachable from n2 (no health check)")
+      service.kill()
+      try await cluster.awaitStatus(on: "n1", saying: "CRITICAL, 10.0.10.39 is unreachable")
+    }
+  }
+
+  @Test(
+    "The holder's firewall drops incoming packets: all outputs agree, the history has the outage, and nothing moves")
+  func firewall() async throws {
+    try await withReachableAddress { cluster in
+      let transitions = try cluster.router(on: "n1").transitions
+      try cluster["n1"].filterInput("drop")
+      for node in cluster.testbed.nodes {
+        try await cluster.awaitStatus(
+          on: node.name, saying: "CRITICAL", "n1 holds it and its checks pass, but port 80 times out from n2 and n3")
+        #expect(try vipctl("probe", "--timeout", "60s", on: node).status == .exited(2))
+        #expect(try cluster.status(node.name).summary?.addresses.map(\.state) == [.unreachable])
+        let metrics = try node.ask("/metrics").text
+        #expect(metrics.contains(#"state="unreachable"} 1"#) && metrics.contains(#"from="n2"} 0"#))
+        #expect(metrics.contains(#"kind="unreachable",severity="critical""#))
+      }
+      try cluster["n1"].openInput()
+      try await cluster.wait(until: "the holder's history has the outage") {
+        try vipctl("history", on: cluster["n1"]).output.contains(/unreachable for \d.*\s+port 80 times out from n/)
+      }
+      #expect(try cluster.router(on: "n1").transitions == transitions)
+    }
+  }
+
+  @Test("If the holder loses every second attempt, the address is not called reachable")
+  func loss() async throws {
+    try await withReachableAddress(on: .lan(nodes: 2)) { cluster in
+      // A repeated SYN must not get through, so the attempt's own sequence number decides.
+      try cluster["n1"].filterInput("tcp flags == syn tcp sequence & 0x100 == 0 drop")
+      try await cluster.awaitStatus(on: "n1", saying: "is in doubt", "port 80 times out again and again from n2")
+    }
+  }
+
+  @Test("Standbys that disagree are a warning that names both")
+  func disagreement() async throws {
+    try await withReachableAddress { cluster in
+      try cluster["n1"].filterInput("ip saddr 10.0.10.33 tcp dport 80 drop")
+      try await cluster.awaitStatus(
+        on: "n2", saying: "WARNING", "disagree: port 80 times out from n3; reachable from n2")
+    }
+  }
+
+  @Test("A standby that has the address on lo, or has no route to it, knows nothing")
+  func blindStandbys() async throws {
+    try await withReachableAddress { cluster in
+      try cluster["n2"].perform("sysctl -w net.ipv4.conf.all.arp_ignore=1", "ip address add 10.0.10.39/32 dev lo")
+      try cluster["n3"].perform("ip route add unreachable 10.0.10.39")
+      try await cluster.awaitStatus(
+        on: "n1", saying: "is healthy", "n2 cannot verify it: it has 10.0.10.39 itself",
+        "n3 cannot verify it: it has no route")
+    }
+  }
+
+  @Test("If only the holder's file has a new address, each node says that no host has the old one")
+  func changedAddress() async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 2)) { cluster in
+      try await cluster.holder(is: "n1")
+      try cluster.write(ClusterFile(addresses: ["10.0.10.40/24"]))
+      #expect(try vipctl("reload", on: cluster["n1"]).status.isSuccess)
+      for node in ["n1", "n2"] { try await cluster.awaitStatus(on: node, saying: "CRITICAL", "no host has 10.0.10.39") }
+    }
+  }
+
+  @Test("drain and move report whether the new holder answers, and a node that keeps connections does not ask itself")
+  func plannedMoves() async throws {
+    try await withReachableAddress(Self.file.keepingConnections, on: .lan(nodes: 2)) { cluster in
+      try cluster["n1"].startEchoService()
+      var connections: TenConnections?
+      try await cluster.wait(until: "n1 has connections") {
+        connections = try TenConnections(from: cluster["client"], to: [Cluster.address])
+        return true
+      }
+      try cluster["n2"].filterInput("tcp dport 80 drop")
+      let drain = try vipctl("drain", on: cluster["n1"])
+      #expect(drain.status == .exited(1) && drain.output.contains("on n2: port 80 times out from n1"), "\(drain)")
+      #expect(connections?.countBroken() == 0)
+
+      try cluster["n2"].openInput()
+      #expect(try vipctl("resume", on: cluster["n1"]).status.isSuccess)
+      try await cluster.awaitStatus(on: "n1", saying: "reachable from n2")
+      let move = try vipctl("move", "n2", on: cluster["n1"])
+      #expect(move.status.isSuccess && move.output.contains("10.0.10.39 on n2: reachable from n1"), "\(move)")
+    }
+  }
+}

@@ -1,0 +1,42 @@
+// How the attempts of `verify` add up: on one node, among the nodes, and in the history.
+
+import NetworkTypes
+import Testing
+
+@testable import Status
+
+@Suite struct ReachabilityTests {
+  /// One attempt a second: `+` is answered, `-` fails, `?` is impossible, and a space is none.
+  private func play(_ attempts: String) -> (result: Reachability.Result, outages: [Duration]) {
+    let meanings: [Character: ConnectionAttempt] = ["+": .answered, "-": .failed("no"), "?": .impossible("no")]
+    var log = AttemptLog()
+    var now = Instant(sinceBoot: .zero)
+    var outages: [Duration] = []
+    for character in attempts {
+      now = now + .seconds(1)
+      guard let attempt = meanings[character], let outage = log.record(attempt, at: now)?.endedOutage else { continue }
+      outages.append(outage.length)
+    }
+    return (log.reachability(at: now).result, outages)
+  }
+
+  @Test(arguments: [
+    ("", Reachability.Result.unknown), ("-", .unknown), ("+?", .unknown), ("+    ", .unknown), ("+    -", .unknown),
+    ("+", .reachable), ("+-", .reachable), ("+---+-+", .reachable), ("+--", .unreachable), ("+-+--+-+", .unreliable),
+    ("+-+--+-++++++++++++++", .reachable),
+  ])
+  func result(attempts: String, expected: Reachability.Result) { #expect(play(attempts).result == expected) }
+
+  @Test(
+    "An outage needs an answer before it, and two failures",
+    arguments: [("+---+", [3]), ("+--?", [2]), ("+-+", []), ("---+", []), ("+--     --+", [2, 2])])
+  func outages(attempts: String, seconds: [Int]) { #expect(play(attempts).outages == seconds.map { .seconds($0) }) }
+
+  @Test("The history shows an outage once, with all nodes that have measured it")
+  func merging() {
+    let entries = [("n3", 100), ("n2", 101), ("n2", 110)].map { node, end in
+      AddressMove(.init(length: .seconds(3), cause: "it times out"), of: "r", seenFrom: node, endedAt: .seconds(end))
+    }
+    #expect(entries.mergingObservers.map(\.cause) == ["it times out from n2 and n3", "it times out from n2"])
+  }
+}
