@@ -120,6 +120,7 @@ let package = Package(
       "Sources/HealthChecks", ["Configuration", "HTTPClient", "CLinux", subprocess, systemPackage] + support,
       exclude: ["HTTPClient"]),
     module("Sources/HealthChecks/HTTPClient", ["CLibssl", "CLinux"] + support + nio),
+    module("Sources/Hooks", ["HealthChecks", "HTTPClient", "Configuration", "Status", "VRRP"] + support),
     module("Sources/LinuxNetwork", ["HostTools", "NetworkTypes", "CLibnl", "CLinux"], settings: optimized),
 
     // MARK: The programs
@@ -129,7 +130,7 @@ let package = Package(
       [
         "Failover", "Connections", "Peers", "VRRP", "Configuration", "ControlAPI", "Status", "HealthChecks",
         "LinuxNetwork",
-        "CLibcap", "CLinux",
+        "Hooks", "CLibcap", "CLinux",
         logging,
       ]
         + support + nio, resources: [.embedInCode("Control/LivePage.html")]),
@@ -174,7 +175,9 @@ let package = Package(
     tests("ConfigurationTests", ["Configuration", "VRRP", "NetworkTypes", "TextOutput"], exclude: ["Fixtures"]),
     tests("ConvertTests", ["Convert", "Configuration", "VRRP", "NetworkTypes"]),
     tests("StatusTests", ["ControlAPI", "Status", "VRRP", "TextOutput"]),
-    tests("HealthChecksTests", ["HealthChecks", "HTTPClient", "Configuration", "CLinux", "CLibssl"] + support + nio),
+    tests(
+      "HealthChecksTests",
+      ["HealthChecks", "Hooks", "HTTPClient", "Configuration", "CLinux", "CLibssl"] + support + nio),
     tests("LinuxNetworkTests", ["LinuxNetwork", "NetworkTypes", "CLinux", "CLibcap"]),
     tests(
       "DaemonTests",

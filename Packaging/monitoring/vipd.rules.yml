@@ -34,9 +34,9 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: {{ $labels.address }} has moved {{ $value }} times in the last hour"
           action: "`vipctl history` on any node shows the cause of each move."
-      # The details of a `failed_follower`, for which one of the alerts above fires too.
-      - alert: VipdFollowerFails
-        expr: vipd_followers_failing_seconds > 10
+      # The details of a `failed_hook`, for which one of the alerts above fires too.
+      - alert: VipdHookFails
+        expr: vipd_hooks_failing_seconds > 10
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.virtual_router }} has failed for {{ $value | humanizeDuration }}: {{ $labels.failure }}"

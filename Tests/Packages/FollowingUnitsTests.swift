@@ -96,7 +96,7 @@ struct FollowingUnitsTests {
 
   private func runs(on host: BootedHost) async throws {
     try await wait(for: "the units", on: host) {
-      try states(on: host) == "active\nactive\n" && host.status().followers?.first?.isDone == true
+      try states(on: host) == "active\nactive\n" && host.status().hooks?.first?.isDone == true
     }
   }
 

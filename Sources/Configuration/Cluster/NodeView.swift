@@ -26,7 +26,7 @@ extension ClusterConfiguration {
         trackers: router.on(name).trackerWeights,
         password: router.password?.text,
         routes: router.routes.map(router.withSource),
-        followTimeout: router.notify.isEmpty && router.units.isEmpty ? nil : router.timeout,
+        hookTimeout: router.notify.isEmpty && router.units.isEmpty ? nil : router.timeout,
         maxUnitStopTime: router.timeout * router.units.count,
         signing: signing?.signing(interval: router.interval),
         majority: majority,

@@ -124,7 +124,7 @@ extension NodeDriver {
     let results = reports.compactMapValues { report in report.isUp.map { TrackerResult(report, isUp: $0) } }
     let containers = labels.results(for: configuration)
     handle(.file(configuration.virtualRouters(for: setup.node), trackers: results.merging(containers) { $1 }))
-    updateFollowers(because: "the cluster file has changed")
+    updateHooks(because: "the cluster file has changed")
     rearm()
 
     let control =
@@ -134,7 +134,7 @@ extension NodeDriver {
     }
     let checks = configuration.trackers.filter { new in old.tracker(named: new.name).map { $0 != new } ?? false }
     let change = node.configurations.changes(
-      since: before, otherFollowers: edited.map(\.vrid), otherTrackers: checks.map(\.name.rawValue))
+      since: before, otherHooks: edited.map(\.vrid), otherTrackers: checks.map(\.name.rawValue))
     let message = change + keyChange + (absence.map { "; " + $0.sentence } ?? "") + control
     for warning in loaded.warnings { logger.warning("\(warning)") }
     logger.notice("\(setup.source.name) applied: \(message)")

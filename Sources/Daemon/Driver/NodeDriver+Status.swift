@@ -50,7 +50,7 @@ extension NodeDriver: ControlSource {
   private func snapshot(isBrief: Bool, at now: Instant) -> Snapshot {
     Snapshot(
       setup: setup, configuration: configuration, node: node.snapshot(), trackers: trackers.running,
-      verifications: verifications, followers: followers, labels: labels,
+      verifications: verifications, hooks: hooks, labels: labels,
       startedAt: startedAt, loadedAt: loadedAt, digest: digest, rejected: lastRejection, absence: absence,
       timerDelay: timerDelay, clock: clockSteps.status(at: now), unexamined: host.unsampledRejections,
       droppedEnvelopes: host.droppedEnvelopes, portFailure: portFailure, keyProblem: keyProblem, isBrief: isBrief,
@@ -66,7 +66,7 @@ private struct Snapshot: Sendable {
   var node: Node
   var trackers: [String: TrackerTask]
   var verifications: Verifications
-  var followers: [String: Followers]
+  var hooks: [String: HookJob]
   var labels: LabelState
   var startedAt: Instant
   var loadedAt: Instant
@@ -86,7 +86,7 @@ private struct Snapshot: Sendable {
     var status = NodeStatus(
       of: node, named: setup.node.rawValue, in: configuration, version: setup.version, uptime: now - startedAt,
       trackers: configuration.trackers.compactMap(status),
-      followers: followers.sorted { $0.key < $1.key }.map { $1.status(of: $0, at: now) }, absence: absence,
+      hooks: hooks.sorted { $0.key < $1.key }.map { $1.status(of: $0, at: now) }, absence: absence,
       isBrief: isBrief, at: now)
     status.configuration = ConfigurationStatus(
       setup.source.name, digest: digest, loaded: now - loadedAt, rejected: rejected)

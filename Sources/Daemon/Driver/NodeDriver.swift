@@ -75,10 +75,10 @@ actor NodeDriver {
   var labels = LabelState()
   private(set) var helpers: [HelperKind: HelperLink] = [:]
   /// By the virtual router's name.
-  var followers: [String: Followers] = [:]
+  var hooks: [String: HookJob] = [:]
   /// Why a unit last did not stop, for the command that has asked for the handover.
   var lastStopFailure: (cause: String, time: Instant)?
-  var nextFollowerReview: Instant? = .now()
+  var nextHookReview: Instant? = .now()
   /// Whether virtual routers without any transition have been given their role.
   var hasToldAllRoles = false
 
@@ -166,7 +166,7 @@ extension NodeDriver {
     watchLabels()
     recallDrain(at: .now())
     handle(.start(interfaces))
-    updateFollowers(because: "vipd has started without the addresses") { $0.needsMajority }
+    updateHooks(because: "vipd has started without the addresses") { $0.needsMajority }
     logger.notice("vipd \(setup.version) started as \(setup.node)")
     publish(.daemon, "vipd \(setup.version) started as \(setup.node) of \(configuration.name)")
     rearm()
@@ -180,7 +180,7 @@ extension NodeDriver {
     publish(.daemon, "vipd is stopping: \(reason)")
     trackers.cancel()
     handle(.stop)
-    stopFaultedFollowers()
+    stopFaultedHooks()
     rearm()
   }
 
@@ -223,7 +223,7 @@ extension NodeDriver {
       return endWorker()
     }
     nextDeadline = Self.nextDeadline(of: &node)
-    loop.setDeadline(earliest(nextDeadline, nextFeed, nextFollowerReview))
+    loop.setDeadline(earliest(nextDeadline, nextFeed, nextHookReview))
   }
 
   /// Without `inout`, Swift copies the whole node after each event.
@@ -357,7 +357,7 @@ extension NodeDriver {
       receiveFrames()
     }
     handle(.deadline, at: isLate ? .now() : now)
-    reviewFollowers(at: now)
+    reviewHooks(at: now)
     reviewEachSecond(at: now)
     watchClock()
     rearm()
@@ -392,7 +392,7 @@ extension NodeDriver {
     case .membersChanged: events.wakeListeners()
     case .want(let wanted):
       effects.forWorker.append(directive)
-      for holding in wanted.holdings where holding.isStrict { limitFollowers(of: holding.vrid) }
+      for holding in wanted.holdings where holding.isStrict { limitHooks(of: holding.vrid) }
     case .announce, .join, .countTraffic: effects.forWorker.append(directive)
     case .settingsChanged, .contested: break
     case .filter(let filter): attempt(at: now) { () throws(HostNetworkFailure) in try host.setReceptionFilter(filter) }

@@ -4,6 +4,7 @@ import Configuration
 import ControlAPI
 import Glibc
 import HealthChecks
+import Hooks
 
 struct Definitions {
   private let kind: HelperKind
@@ -37,9 +38,9 @@ struct Definitions {
 
   /// - Parameter known: that of the job's last role. The file may have changed since.
   mutating func virtualRouter(
-    for order: FollowOrder, known: ClusterConfiguration.VirtualRouter?
+    for order: HookOrder, known: ClusterConfiguration.VirtualRouter?
   ) throws(ControlFailure) -> ClusterConfiguration.VirtualRouter {
-    if let known, known.followerDigest == order.digest { return known }
+    if let known, known.hookDigest == order.digest { return known }
     if virtualRouters[order.digest] == nil { try read() }
     // Units must stop even if the file was edited.
     let edited = order.isHolding ? nil : virtualRouters.values.first { $0.name.rawValue == order.virtualRouter }
@@ -62,6 +63,6 @@ struct Definitions {
     cluster = file.name
     trackers = Dictionary(file.trackers.map { ($0.digest, $0) }) { $1 }
     verifications = Dictionary(file.virtualRouters.compactMap(\.verification).map { ($0.digest, $0) }) { $1 }
-    virtualRouters = Dictionary(file.virtualRouters.map { ($0.followerDigest, $0) }) { $1 }
+    virtualRouters = Dictionary(file.virtualRouters.map { ($0.hookDigest, $0) }) { $1 }
   }
 }

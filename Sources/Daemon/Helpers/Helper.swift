@@ -7,6 +7,7 @@ import ControlAPI
 import Dispatch
 import Glibc
 import HealthChecks
+import Hooks
 import HostTools
 import NetworkTypes
 
@@ -17,14 +18,14 @@ package struct Helper {
   private var tasks: [String: Task<Void, Never>] = [:]
   /// Canceled tasks, whose scripts may still run.
   private let ending = DispatchGroup()
-  private var followers: [String: (follower: Follower, assignment: Assignment)] = [:]
+  private var hooks: [String: (runner: HookRunner, assignment: Assignment)] = [:]
   /// Jobs that the cluster file does not have. They are tried again once a second.
   private var refused: [String: JobMessage<Job>] = [:]
   /// When vipd last sent something.
   private var heard = Instant.now()
-  /// The followers that were stopped because vipd did not run.
+  /// The hooks that were stopped because vipd did not run.
   private var abandoned: Set<String> = []
-  /// For followers that need a majority: when their Active role ends.
+  /// For hooks that need a majority: when their Active role ends.
   private var limits: [String: Instant] = [:]
 
   /// - Returns: The process's exit status.
@@ -103,10 +104,10 @@ extension Helper {
     abandoned.remove(id)
     do throws(ControlFailure) {
       switch message.content {
-      case nil: followers.removeValue(forKey: id)?.follower.cancel()
-      case .limit(let follower, let end):
-        limits[follower] = end
-        if !isExpired(follower), abandoned.contains(follower) { resume(follower) }
+      case nil: hooks.removeValue(forKey: id)?.runner.cancel()
+      case .limit(let runner, let end):
+        limits[runner] = end
+        if !isExpired(runner), abandoned.contains(runner) { resume(runner) }
       case .tracker(let digest, let wasUp, let mesh):
         let tracker = try definitions.tracker(digest)
         tasks[id] = Task { await TrackerHost().run(tracker, wasUp: wasUp, mesh: mesh) { report(.tracker($0)) } }
@@ -114,14 +115,16 @@ extension Helper {
         let verifier = Verifier(try definitions.verification(digest))
         tasks[id] = Task { await verifier.run { report(.attempt($0)) } }
       case .follow(let order):
-        let known = followers[id]
+        let known = hooks[id]
         let router = try definitions.virtualRouter(for: order, known: known?.assignment.router)
         let assignment = Assignment(
-          order: order, router: router, cluster: definitions.cluster, helper: kind, report: report)
-        followers[id] = (known?.follower ?? Follower(), assignment)
+          order: order, router: router, cluster: definitions.cluster,
+          programs: router.notify.filter { HelperKind(for: $0) == kind }, isRoot: kind == .root
+        ) { report(Job.Result($0)) }
+        hooks[id] = (known?.runner ?? HookRunner(), assignment)
         // The order may have waited while this process did not run.
         if router.needsMajority, order.role == .active, isExpired(id) { abandoned.insert(id) }
-        followers[id]?.follower.follow(abandoned.contains(id) ? assignment.abandoned : assignment)
+        hooks[id]?.runner.follow(abandoned.contains(id) ? assignment.abandoned : assignment)
       case .swarm where kind == .docker: tasks[id] = Task { await SwarmMembership.watch { report(.swarm($0)) } }
       case .mesh where kind == .docker: tasks[id] = Task { await RoutingMesh.watch { report(.mesh($0)) } }
       case .labels(let names) where kind == .docker:
@@ -150,13 +153,13 @@ extension Helper {
   /// Stops what follows addresses whose lease has ended.
   private mutating func abandonExpired() {
     limits = limits.filter { .now() < $0.value }
-    for (id, entry) in followers where entry.assignment.order.role == .active && isExpired(id) {
-      if abandoned.insert(id).inserted { entry.follower.follow(entry.assignment.abandoned) }
+    for (id, entry) in hooks where entry.assignment.order.role == .active && isExpired(id) {
+      if abandoned.insert(id).inserted { entry.runner.follow(entry.assignment.abandoned) }
     }
   }
 
   private func isExpired(_ id: String) -> Bool {
-    guard let assignment = followers[id]?.assignment, let lease = assignment.order.lease else { return false }
+    guard let assignment = hooks[id]?.assignment, let lease = assignment.order.lease else { return false }
     if assignment.router.needsMajority { return limits[id].map { $0 <= .now() } ?? true }
     return .now() - heard > lease + .milliseconds(500)
   }
@@ -170,9 +173,9 @@ extension Helper {
 
   private mutating func resume(_ id: String) {
     abandoned.remove(id)
-    guard var entry = followers[id] else { return }
+    guard var entry = hooks[id] else { return }
     entry.assignment.order.isDone = false
-    entry.follower.follow(entry.assignment)
+    entry.runner.follow(entry.assignment)
   }
 
   /// vipd has ended. If it is started again within the lease, its new helper continues, and nothing stops.
@@ -188,26 +191,26 @@ extension Helper {
       ServiceManager.notify("WATCHDOG=1")
       usleep(50_000)
     }
-    for entry in followers.values { entry.follower.cancel() }
-    while followers.values.contains(where: \.follower.isBusy) { usleep(2000) }
+    for entry in hooks.values { entry.runner.cancel() }
+    while hooks.values.contains(where: \.runner.isBusy) { usleep(2000) }
     _ = ending.wait(timeout: .now() + .seconds(2))
   }
 
   private var isStoppingForMajority: Bool {
-    followers.contains { id, entry in
-      entry.assignment.router.needsMajority && entry.follower.isBusy
+    hooks.contains { id, entry in
+      entry.assignment.router.needsMajority && entry.runner.isBusy
         && (entry.assignment.order.role != .active || abandoned.contains(id))
     }
   }
 
   private var hasWork: Bool {
-    followers.contains { id, entry in
+    hooks.contains { id, entry in
       let order = entry.assignment.order
-      return entry.follower.isBusy || order.role == .active && order.lease != nil && !abandoned.contains(id)
+      return entry.runner.isBusy || order.role == .active && order.lease != nil && !abandoned.contains(id)
     }
   }
 
   private var hasSuccessor: Bool {
-    followers.values.first.flatMap { RawSocketAddress(path: $0.assignment.order.controlSocket)?.get("/") } != nil
+    hooks.values.first.flatMap { RawSocketAddress(path: $0.assignment.order.controlSocket)?.get("/") } != nil
   }
 }

@@ -71,7 +71,7 @@ final class HelperLink: Sendable {
       let message = JobMessage(id: id, serial: state.serial, content: job)
       let seconds = timeout.map { max(Int(($0 / .seconds(1)).rounded(.up)), 3) }
       state.jobs[id] = Entry(message: message, report: report, isUrgent: isUrgent, timeout: seconds)
-      // A follower's limit must be known before its role, even if a newer limit replaces the one that waits.
+      // A hook's limit must be known before its role, even if a newer limit replaces the one that waits.
       state.channel?.send(message, isFirst: message.isLimit)
       if !state.hasThread { state.hasThread = HostThread(named: "to-\(kind.name)") { self.run() } != nil }
     }
@@ -142,7 +142,7 @@ extension HelperLink {
     var (silence, urgentSilence, heartbeats) = (0, 0, 0)
     var next = Instant.now() + .seconds(1)
     while silence < (heartbeats == 0 ? Self.longestSilence.starting : maxSilenceOfHelper) {
-      // Only followers of a majority have limits.
+      // Only hooks of a majority have limits.
       let mayBecomeUrgent = state.withLock { state in state.jobs.values.contains(where: \.message.isLimit) }
       switch channel.receive(until: mayBecomeUrgent ? min(next, .now() + Self.urgentHeartbeat) : next) {
       case .message(let message): deliver(message)
@@ -171,7 +171,7 @@ extension HelperLink {
   private func use(_ channel: Channel?) {
     state.withLock { state in
       state.channel = channel
-      // A follower's limit must be known before its role.
+      // A hook's limit must be known before its role.
       for (id, entry) in state.jobs.sorted(by: { $0.value.message.isLimit && !$1.value.message.isLimit }) {
         state.jobs[id]?.isAnswered = false
         channel?.send(entry.message)

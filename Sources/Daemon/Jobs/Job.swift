@@ -8,6 +8,7 @@
 
 import Configuration
 import HealthChecks
+import Hooks
 import NetworkTypes
 import Status
 import VRRP
@@ -46,7 +47,7 @@ enum Job: Codable, Sendable {
   case tracker(digest: String, wasUp: Bool?, mesh: MeshService?)
   /// Connect to the addresses of a virtual router once a second.
   case verify(digest: String)
-  case follow(FollowOrder)
+  case follow(HookOrder)
   /// Unless this job is replaced, end the Active role of the job with that ID at this time: the majority's promises expire.
   case limit(of: String, Instant)
   /// Report the Swarm's managers every few seconds.
@@ -87,27 +88,14 @@ enum Job: Codable, Sendable {
   }
 }
 
-/// The role to which the programs and units of one virtual router must be brought.
-struct FollowOrder: Codable, Sendable {
-  var virtualRouter: String
-  var digest: String
-  var node: String
-  var role: ClusterConfiguration.Role
-  var from: StateName
-  var priority: Int
-  var reason: String
-  /// The other node that was involved: its name, or its address.
-  var peer: String?
-  /// Set before a planned move: the units stop, although the node is still Active.
-  var isLeaving = false
-  /// Whether an earlier helper has done it.
-  var isDone = false
-  /// If vipd ends or hangs, the addresses are gone after this time; nil if they stay.
-  var lease: Duration?
-  /// Shows whether another vipd has been started then.
-  var controlSocket: String
-
-  var isHolding: Bool { role == .active && !isLeaving }
+extension Job.Result {
+  init(_ result: HookResult) {
+    switch result {
+    case .done: self = .followed
+    case .failed(let cause): self = .failed(cause)
+    case .unitFailed(let cause): self = .unitFailed(cause)
+    }
+  }
 }
 
 /// One message in either direction.

@@ -44,11 +44,11 @@ package struct Diagnosis {
     var problems: [Problem] = []
     if router.hooks.haveUnitsFailed, router.blocker != .unitFailed, !router.isActive {
       let text = "a unit did not start here, so the addresses return only if their holder fails"
-      problems.append(Problem(.failedFollower, text, advice: "after the repair, run `vipctl resume` there"))
+      problems.append(Problem(.failedHook, text, advice: "after the repair, run `vipctl resume` there"))
     }
     if router.isStuckOnUnits {
       let text = "it cannot hand over, because a unit does not stop"
-      problems.append(Problem(.failedFollower, text, advice: "stop the unit by hand, or power the host off"))
+      problems.append(Problem(.failedHook, text, advice: "stop the unit by hand, or power the host off"))
     }
     return problems
   }

@@ -44,7 +44,7 @@ public enum Directive: Sendable, Hashable {
   case moved(Move)
   /// Run the programs of the Active role once more.
   case repeatPrograms(VRID, reason: String)
-  /// Step 2 of a handover. Answered by ``NodeEvent/followers(_:_:)``.
+  /// Step 2 of a handover. Answered by ``NodeEvent/hooks(_:_:)``.
   case stopUnits(VRID)
   /// The handover was aborted.
   case startUnits(VRID)

@@ -90,7 +90,7 @@ public struct Node: Sendable {
       hellos.send(at: now)
 
     case .confirmed(let report): note(report, at: now)
-    case .followers(let vrid, let progress):
+    case .hooks(let vrid, let progress):
       if let index = routers.index(of: vrid) { pass(.hooks(progress), to: index, at: now) }
     case .notJoined(let failures): if reception.noteJoined(except: failures, at: now) { settleAll(at: now) }
     case .notSent(let vrid, let family, let reason, let isFiltered, let isTotal):

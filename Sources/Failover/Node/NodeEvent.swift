@@ -46,7 +46,7 @@ public enum NodeEvent: Sendable {
 
   /// Follows ``Directive/want(_:)``, unless a later one has replaced it.
   case confirmed(KernelReport)
-  case followers(VRID, FollowerProgress)
+  case hooks(VRID, HookProgress)
   /// - Parameter isTotal: whether no copy left this host.
   case notSent(VRID, IPFamily, reason: String, isFiltered: Bool = false, isTotal: Bool)
   /// This host's firewall has begun or ceased to refuse the UDP datagrams of ``Directive/sendEnvelopes(_:)``.

@@ -23,13 +23,13 @@ extension VirtualRouterConfiguration {
 extension [VirtualRouterConfiguration] {
   /// The differences between two files for one node, as text.
   ///
-  /// - Parameter otherFollowers: the virtual routers whose programs or units have changed.
-  public func changes(since old: Self, otherFollowers: [VRID] = [], otherTrackers: [String] = []) -> String {
+  /// - Parameter otherHooks: the virtual routers whose programs or units have changed.
+  public func changes(since old: Self, otherHooks: [VRID] = [], otherTrackers: [String] = []) -> String {
     let predecessors = map { $0.predecessor(in: old, file: self) }
     let kept = zip(self, predecessors).compactMap { new, index in index.map { (old: old[$0], new: new) } }
     let added = zip(self, predecessors).filter { $0.1 == nil }.map { "\($0.0.name) added" }
     let removed = old.indices.filter { !predecessors.contains($0) }.map { "\(old[$0].name) removed" }
-    let changed = kept.filter { $0.old != $0.new || otherFollowers.contains($0.new.vrid) }.map {
+    let changed = kept.filter { $0.old != $0.new || otherHooks.contains($0.new.vrid) }.map {
       "\($0.new.name) changed"
     }
     let all = added + removed + changed + otherTrackers.map { "tracker \($0) changed" }

@@ -27,7 +27,7 @@ package struct Quorum: Sendable {
   var end: Instant? { if case .holder(let end) = majority.stance { end } else { nil } }
 
   /// When what follows the addresses must stop if vipd no longer runs. A vipd that is started again continues as long as the kernel has them.
-  package var followerEnd: Instant? { end.map { end in majority.leaseEnd.map { $0 + Timing.kernelTardiness } ?? end } }
+  package var hookEnd: Instant? { end.map { end in majority.leaseEnd.map { $0 + Timing.kernelTardiness } ?? end } }
 
   var deadline: Instant? { earliest(majority.nextRound, end) }
 

@@ -38,7 +38,7 @@ package struct Router: Sendable {
   // MARK: Outputs
 
   package private(set) var advertiser = Advertiser()
-  package private(set) var hooks = Hooks()
+  package private(set) var hooks = HookState()
   package private(set) var splitBrain = SplitBrain()
   package private(set) var statistics: Statistics
   /// The earliest of all timers.
@@ -331,7 +331,7 @@ extension Router {
 
   private mutating func vote(isKernelSettled: Bool, _ outbox: inout Outbox, at now: Instant) {
     if !isActive {
-      let haveHooksStopped = hooks.progress.haveStopped ?? (configuration.followTimeout == nil)
+      let haveHooksStopped = hooks.progress.haveStopped ?? (configuration.hookTimeout == nil)
       let priority = election.phase.awaitsQuorum ? election.router.priority : nil
       quorum?.stand(with: priority, isVacant: isKernelSettled && haveHooksStopped)
     }

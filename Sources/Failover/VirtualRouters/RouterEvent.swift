@@ -39,7 +39,7 @@ enum RouterEvent {
 
   /// The reconciler has answered.
   case kernel(KernelReport.Outcome?, hasAddresses: Bool)
-  case hooks(FollowerProgress)
+  case hooks(HookProgress)
   /// `isTotal`: no copy of the advertisement has left this host.
   case notSent(Problem, IPFamily, isTotal: Bool)
 

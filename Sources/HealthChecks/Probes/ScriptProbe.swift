@@ -8,7 +8,7 @@ struct ScriptProbe: Probe {
   /// How long `stop` waits for a killed run to end.
   private static let killTimeout = Duration.seconds(1)
 
-  private let script: Hook
+  private let script: Invocation
   private let timeout: Duration
   private let descriptors: any DescriptorWaiting
   /// The current run, or a killed one that may not have ended.
@@ -16,7 +16,7 @@ struct ScriptProbe: Probe {
   let changes: ChangeWatch?
 
   init(_ check: ClusterConfiguration.ScriptCheck, of tracker: ClusterConfiguration.Tracker, _ host: TrackerHost) {
-    script = Hook(check.command, user: tracker.user, environment: ["VIPD_TRACKER": tracker.name.rawValue])
+    script = Invocation(check.command, user: tracker.user, environment: ["VIPD_TRACKER": tracker.name.rawValue])
     timeout = tracker.timeout
     descriptors = host.descriptors
     changes = ClusterConfiguration.ScriptCheck.port(in: check.words).flatMap(ChangeWatch.listeners)

@@ -344,7 +344,7 @@ extension ClusterView {
       var problem = reported
       problem.node = name
       // The holder's addresses, programs, and units are a part of the service.
-      if [.failedFollower, .missingAddress].contains(problem.kind), problem.virtualRouter.map(held.contains) == true {
+      if [.failedHook, .missingAddress].contains(problem.kind), problem.virtualRouter.map(held.contains) == true {
         problem.severity = .critical
       }
       if problem.kind == .tracker, passesOnOneNode(problem.subject) {

@@ -11,7 +11,7 @@ package enum PrometheusMetrics {
     daemon(status, &page)
     virtualRouters(status.virtualRouters, &page)
     trackers(status.trackers, &page)
-    followers(status.followers ?? [], &page)
+    hooks(status.hooks ?? [], &page)
     peers(status.peers, &page)
     page.add("unknown_senders", "Multicast routers that are not in the cluster file.", status.unknownSenders.count)
     addressConflicts(status.addressConflicts ?? [], &page)
@@ -192,10 +192,10 @@ package enum PrometheusMetrics {
     page.add("tracker_timeouts_total", "Checks that timed out.", all) { $0.timeouts }
   }
 
-  private static func followers(_ followers: [FollowerStatus], _ page: inout MetricsPage) {
-    let all = Series(followers) { ["virtual_router": $0.virtualRouter, "role": $0.role] }
-    page.add("followers_done", "Whether all programs and units have reached the role.", all) { $0.isDone }
-    let failed = Series(followers.filter { $0.failure != nil }) {
+  private static func hooks(_ hooks: [HookStatus], _ page: inout MetricsPage) {
+    let all = Series(hooks) { ["virtual_router": $0.virtualRouter, "role": $0.role] }
+    page.add("hooks_done", "Whether all programs and units have reached the role.", all) { $0.isDone }
+    let failed = Series(hooks.filter { $0.failure != nil }) {
       // Without numbers that change with each attempt, which would each make a new series.
       [
         "virtual_router": $0.virtualRouter,
@@ -203,7 +203,7 @@ package enum PrometheusMetrics {
       ]
     }
     page.add(
-      "followers_failing_seconds", "For how long a program or a unit has failed; the cause is in the labels.", failed
+      "hooks_failing_seconds", "For how long a program or a unit has failed; the cause is in the labels.", failed
     ) { $0.since }
   }
 

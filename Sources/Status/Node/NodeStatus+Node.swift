@@ -16,7 +16,7 @@ extension NodeStatus {
   ///   - isBrief: whether to leave out the texts and numbers that reports to other nodes do not need.
   package init(
     of node: Node, named name: String, in configuration: ClusterConfiguration, version: String, uptime: Duration,
-    trackers: [TrackerStatus], followers: [FollowerStatus], absence: Problem?, isBrief: Bool, at now: Instant
+    trackers: [TrackerStatus], hooks: [HookStatus], absence: Problem?, isBrief: Bool, at now: Instant
   ) {
     let report = StatusReport(node: node, name: name, trackers: trackers, isBrief: isBrief, now: now)
     self.init(
@@ -34,7 +34,7 @@ extension NodeStatus {
       drain: node.conditions.drain.map {
         DrainStatus(forced: $0.isForced, remaining: $0.end.map { max(.zero, $0 - now) })
       })
-    self.followers = followers
+    self.hooks = hooks
     signing = configuration.signing?.summary
     fingerprint = node.members.keys?.sealing.fingerprint
     nodeNames = configuration.nodes.map(\.name.rawValue)
@@ -44,7 +44,7 @@ extension NodeStatus {
     }
     let own =
       [absence, report.drain].compactMap(\.self) + report.diagnosis.problems + failures
-      + followers.compactMap(\.problem)
+      + hooks.compactMap(\.problem)
     let checksPass = trackers.allSatisfy { tracker in tracker.up || tracker.primary == true && tracker.pending != true }
     health = NodeHealth(isHealthy: own.isEmpty && checksPass, problems: own + report.diagnosis.foreignProblems)
   }

@@ -19,7 +19,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var trackers: [TrackerStatus]
   public var peers: [PeerStatus]
   /// One for each virtual router that has programs or units on this node.
-  public var followers: [FollowerStatus]?
+  public var hooks: [HookStatus]?
   public var connections: ConnectionsStatus?
 
   /// This node's own addresses in the cluster file.
@@ -57,7 +57,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
 
   enum CodingKeys: String, CodingKey {
     case cluster, node, version, trackers, peers, addresses, nodes, summary, health, configuration, pid, strays, drain
-    case clock, followers, signing, fingerprint, connections, silences, labels
+    case clock, hooks, signing, fingerprint, connections, silences, labels
     case nodeNames = "node_names"
     case uptime = "uptime_seconds"
     case virtualRouters = "virtual_routers"

@@ -150,7 +150,7 @@ extension Problem.Kind {
   public static let drainedNode: Self = "drained_node"
   public static let tracker: Self = "tracker"
   /// A program or a unit that follows an address fails.
-  public static let failedFollower: Self = "failed_follower"
+  public static let failedHook: Self = "failed_hook"
   /// The node does not participate, or only as the last resort.
   public static let blocked: Self = "blocked"
   /// A packet filter of this host drops VRRP.

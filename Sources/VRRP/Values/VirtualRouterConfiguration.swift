@@ -25,7 +25,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
   /// Installed and removed with the addresses.
   public var routes: [Route]
   /// The time limit of each program or unit that follows the addresses; nil if there are none on any node.
-  public var followTimeout: Duration?
+  public var hookTimeout: Duration?
   /// How long all units together may take to stop; zero if there are none.
   public var maxUnitStopTime: Duration
   /// The same for all virtual routers of a node, except for the window.
@@ -40,7 +40,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
     name: String, vrid: VRID, advertisedVRID: VRID? = nil, settings: VirtualRouterSettings = VirtualRouterSettings(),
     priority: Priority, interval: AdvertisementInterval = .oneSecond, families: [FamilyConfiguration],
     trackers: [TrackerWeight] = [], password: SimplePassword? = nil, routes: [Route] = [],
-    followTimeout: Duration? = nil, maxUnitStopTime: Duration = .zero, signing: Signing? = nil,
+    hookTimeout: Duration? = nil, maxUnitStopTime: Duration = .zero, signing: Signing? = nil,
     majority: MajorityRule? = nil,
     firstAddresses: [String: [IPAddress]] = [:]
   ) {
@@ -54,7 +54,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
     self.trackers = trackers
     self.password = password
     self.routes = routes
-    self.followTimeout = followTimeout
+    self.hookTimeout = hookTimeout
     self.maxUnitStopTime = maxUnitStopTime
     self.signing = signing
     self.majority = majority

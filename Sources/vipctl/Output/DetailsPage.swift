@@ -80,9 +80,9 @@ struct DetailsPage {
         .init(group.holder, group.isDeserted ? .bad : .plain), .init(group.priority))
       table.addNote("\(why): \(group.reason)", group.state == .initialize ? .bad : .plain)
       addAddresses(of: group, to: &table)
-      for followers in status.followers ?? [] where followers.virtualRouter == group.members[0].name {
-        let progress = followers.failure ?? (followers.isDone ? "done" : "running for \(followers.since.inWords)")
-        table.addNote("programs and units, as \(followers.role): \(progress)", followers.failure == nil ? .plain : .bad)
+      for hooks in status.hooks ?? [] where hooks.virtualRouter == group.members[0].name {
+        let progress = hooks.failure ?? (hooks.isDone ? "done" : "running for \(hooks.since.inWords)")
+        table.addNote("programs and units, as \(hooks.role): \(progress)", hooks.failure == nil ? .plain : .bad)
       }
       let place = group.interfaces.isEmpty ? "no interface" : group.interfaces.joined(separator: ", ")
       let settings = group.members[0].settings ?? []

@@ -24,7 +24,7 @@ package enum EnvelopeTarget: FuzzTarget {
   /// Those that the summary treats in their own way.
   private static let kinds = [
     "one_way", "firewall", "split_brain", "several_holders", "address_conflict", "missing_address", "unready_standby",
-    "failed_follower", "plain_vrrp", "cut_off", "tracker",
+    "failed_hook", "plain_vrrp", "cut_off", "tracker",
   ]
 
   package static var seeds: [[UInt8]] { messages + kinds.map(status) + [list] }
@@ -215,7 +215,7 @@ private struct Victim {
   /// Does what the control server's thread does with the members' reports.
   func showStatus() throws(Violation) {
     let own = NodeStatus(
-      of: node, named: "a", in: configuration, version: "1", uptime: now.sinceBoot, trackers: [], followers: [],
+      of: node, named: "a", in: configuration, version: "1", uptime: now.sinceBoot, trackers: [], hooks: [],
       absence: nil, isBrief: false, at: now)
     let loop = MultiThreadedEventLoopGroup.singleton.any()
     let logger = Logger(label: "fuzz") { _ in SwiftLogNoOpLogHandler() }

@@ -76,7 +76,7 @@ package struct Blueprint: Equatable, Sendable {
     return VirtualRouterConfiguration(
       name: router.name, vrid: router.vrid, settings: router.settings, priority: member.priority,
       interval: router.interval, families: families, trackers: router.trackers, password: router.password,
-      followTimeout: router.unit == nil ? nil : .seconds(30),
+      hookTimeout: router.unit == nil ? nil : .seconds(30),
       firstAddresses: nodes.reduce(into: [:]) { addresses, node in
         if router.members.contains(where: { $0.node == node.name }) { addresses[node.name] = node.addresses }
       })

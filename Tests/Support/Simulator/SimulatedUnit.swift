@@ -1,7 +1,7 @@
 // A systemd unit that follows one virtual router on one host. It takes time to start and to stop, and it can fail.
 //
 // `Node` decides when it starts and stops. This type stands for the helper, which repeats a failed job, and stops the
-// unit if vipd has gone: see Follower.swift and Helper.swift in Sources/Daemon.
+// unit if vipd has gone: see HookRunner.swift and Helper.swift.
 
 import Failover
 import NetworkTypes
@@ -68,8 +68,8 @@ struct SimulatedUnit: Sendable {
   init(_ times: UnitTimes) { self.times = times }
 
   /// What the daemon tells the node.
-  var progress: FollowerProgress {
-    var progress = FollowerProgress(haveStopped: false)
+  var progress: HookProgress {
+    var progress = HookProgress(haveStopped: false)
     switch order {
     case .stop, .linger: progress.haveStopped = state == .stopped
     case .run: progress.areUnfinished = state != .running

@@ -313,7 +313,7 @@ extension Simulation {
       handle(.stop, on: node)
     case .unitProgress(let vrid):
       guard let progress = hosts[node].units[vrid]?.progress else { return }
-      handle(.followers(vrid, progress), on: node)
+      handle(.hooks(vrid, progress), on: node)
     }
   }
 
@@ -351,7 +351,7 @@ extension Simulation {
     if directives.contains(.countTraffic) { handle(.traffic(traffic(of: node)), on: node) }
     // Without a unit, a quorum has nothing to wait for.
     for case .transition(_, let configuration) in directives where configuration.majority != nil {
-      if hosts[node].units[configuration.vrid] == nil { handle(.followers(configuration.vrid, .none), on: node) }
+      if hosts[node].units[configuration.vrid] == nil { handle(.hooks(configuration.vrid, .none), on: node) }
     }
     guard hosts[node].isStopping, hosts[node].vipd?.hasStopped ?? true else { return }
     let startsAgain = hosts[node].startsAgain

@@ -100,7 +100,7 @@ struct MonitoringTests {
     // These metrics exist only after a problem, or after a command.
     let rare: Set = [
       "vipd_address_conflict_claims_total", "vipd_virtual_router_one_way_link", "vipd_virtual_router_conflicts_total",
-      "vipd_stray_packets_discarded_total", "vipd_followers_failing_seconds",
+      "vipd_stray_packets_discarded_total", "vipd_hooks_failing_seconds",
     ]
     let missing = wanted.filter { name in
       !offered.contains(name) && !offered.contains { name.hasPrefix($0 + "_") } && !rare.contains(name)

@@ -75,8 +75,8 @@ struct MajorityTests {
 
   @Test("No two databases accept writes, if vipd is cut off, frozen, killed, or stopped")
   func primaries() async throws {
-    let followers = "notify: [/run/database], timeout: 5s, routes: [{to: 192.0.2.0/24, via: 10.0.10.1}]"
-    try await withOneHolder(Self.file([1, 2, 3], followers)) { cluster in
+    let hooks = "notify: [/run/database], timeout: 5s, routes: [{to: 192.0.2.0/24, via: 10.0.10.1}]"
+    try await withOneHolder(Self.file([1, 2, 3], hooks)) { cluster in
       for name in ["n1", "n2"] { try cluster[name].spawn("sh", ["-c", Self.writer]) }
       func primary(_ name: String) async throws {
         try await cluster.wait(until: "\(name) is the primary") {
@@ -114,8 +114,8 @@ struct MajorityTests {
 
   @Test("If the helper hangs on a holder that is cut off, its program still stops before the next one starts")
   func hangingHelper() async throws {
-    let followers = "notify: {run: [/bin/sh, -c, 'echo $VIPD_ROLE >/run/role'], root: true}, timeout: 500ms"
-    try await withOneHolder(Self.file([1, 2, 3], followers)) { cluster in
+    let hooks = "notify: {run: [/bin/sh, -c, 'echo $VIPD_ROLE >/run/role'], root: true}, timeout: 500ms"
+    try await withOneHolder(Self.file([1, 2, 3], hooks)) { cluster in
       func isActive(_ node: String) -> Bool { SmallFile.text(cluster[node].runDirectory + "/role") == "active\n" }
       try await cluster.wait(until: "n1's program has run") { isActive("n1") }
       try cluster.testbed.partition(cluster["n1"])

@@ -93,12 +93,12 @@ struct CloudTests {
     try await withCloud(["api.hetzner.cloud", "hooks.slack.com"]) { cluster, api in
       try await cluster.wait(until: "the other node knows of the failure") {
         try cluster.status("web2").summary?.problems.contains { problem in
-          problem.kind == .failedFollower && problem.severity == .critical
+          problem.kind == .failedHook && problem.severity == .critical
             && problem.text.contains("POST 10.0.3.1:8080: HTTP status 503: “cannot serve")
         } == true
       }
       let pages = try ["/v1/status", "/metrics", "/healthz", "/v1/history"].map { try cluster["web1"].ask($0).text }
-      #expect(pages[1].contains(/vipd_followers_failing_seconds\{.*HTTP status 503/))
+      #expect(pages[1].contains(/vipd_hooks_failing_seconds\{.*HTTP status 503/))
       #expect(try !(pages.joined() + cluster.daemon("web1").log).contains("s3cretToken"))
 
       try cluster["router"].perform("touch /run/slow-1", "rm /run/broken")

@@ -86,7 +86,7 @@ struct RehearseCommand: AsyncParsableCommand {
     }
     let executable = try vipd.map(Files.absolutePath) ?? Programs.beside("vipd")
     // Not the file itself: standard input cannot be read twice, and the nodes have no Docker to ask for the managers of a Swarm.
-    let daemon = DaemonUnderTest.vipd(file: configuration.withoutFollowers.fileText, executable: executable)
+    let daemon = DaemonUnderTest.vipd(file: configuration.withoutHooks.fileText, executable: executable)
     let progress = RehearsalProgress(isTerminal: isatty(STDERR_FILENO) == 1)
     var run = RehearsalRun(configuration, daemon: daemon) { progress.tell($0) }
     run.routers = Set(routers)
@@ -114,7 +114,7 @@ extension RehearsalFault.Keyword: ExpressibleByArgument {}
 
 extension ClusterConfiguration {
   /// Programs, units, and scripts as root would change this machine, or a cloud, for real.
-  fileprivate var withoutFollowers: ClusterConfiguration {
+  fileprivate var withoutHooks: ClusterConfiguration {
     var cluster = self
     // The keys may be on the nodes only.
     cluster.signing = nil

@@ -60,7 +60,7 @@ struct HookTests {
     let bench = try Bench(Bench.clusterFile(interval: "40s", keys: keys))
     func reaches(_ role: String) async throws {
       try await eventually("the hooks have run for \(role)") {
-        await bench.agent.status().followers?.contains { $0.role == role && $0.isDone } == true
+        await bench.agent.status().hooks?.contains { $0.role == role && $0.isDone } == true
       }
     }
     try await reaches("backup")

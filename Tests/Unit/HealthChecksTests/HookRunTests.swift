@@ -16,23 +16,24 @@ struct HookRunTests {
     let program = try directory.file(
       "hook", "#!/bin/sh\nprintf '%s|' \"$1\" \"$VIPD_STATE\" >\(directory.path)/heard; cat >>\(directory.path)/heard\n"
     )
-    let hook = Hook([program, "a b"], environment: ["VIPD_STATE": "active"], input: Array("{}\n".utf8))
+    let hook = Invocation([program, "a b"], environment: ["VIPD_STATE": "active"], input: Array("{}\n".utf8))
     #expect(await host.run(hook, timeout: .seconds(60)) == nil)
     #expect(directory.text("heard") == "a b|active|{}\n")
   }
 
   @Test("A hook can ignore a long input")
   func unread() async throws {
-    let hook = Hook(["/bin/true"], input: [UInt8](repeating: UInt8(ascii: "x"), count: 1 << 20))
+    let hook = Invocation(["/bin/true"], input: [UInt8](repeating: UInt8(ascii: "x"), count: 1 << 20))
     #expect(await host.run(hook, timeout: .seconds(60)) == nil)
   }
 
   @Test("Messages for failures")
   func failures() async throws {
-    #expect(await host.run(Hook(["/bin/sh", "-c", "echo oh; exit 2"]), timeout: .seconds(60)) == "exit status 2: “oh”")
     #expect(
-      await host.run(Hook(["/nowhere/hook"]), timeout: .seconds(60))?.contains("no such file") ?? false)
-    let slow = await host.run(Hook(["/bin/sh", "-c", "echo waiting; sleep 1000"]), timeout: .seconds(5))
+      await host.run(Invocation(["/bin/sh", "-c", "echo oh; exit 2"]), timeout: .seconds(60)) == "exit status 2: “oh”")
+    #expect(
+      await host.run(Invocation(["/nowhere/hook"]), timeout: .seconds(60))?.contains("no such file") ?? false)
+    let slow = await host.run(Invocation(["/bin/sh", "-c", "echo waiting; sleep 1000"]), timeout: .seconds(5))
     #expect(slow?.hasPrefix("timed out after 5s, process group killed") ?? false, "\(slow ?? "nothing")")
   }
 }

@@ -88,7 +88,7 @@ import TextOutput
         group.addTask {
           let run = ScriptRun { run in
             await ScriptExecution(
-              script: Hook(["/nowhere/check"]), descriptors: PollWaiter.shared, run: run,
+              script: Invocation(["/nowhere/check"]), descriptors: PollWaiter.shared, run: run,
               explain: { _, _ in
                 waiting.value.add(1, ordering: .relaxed)
                 let end = ContinuousClock.now + .seconds(30)

@@ -5,6 +5,7 @@ import HTTPClient
 import Testing
 
 @testable import HealthChecks
+@testable import Hooks
 
 struct WebhookTests {
   private func parse(_ keys: String) -> ClusterFile.Outcome {

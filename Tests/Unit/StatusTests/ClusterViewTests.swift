@@ -341,15 +341,15 @@ struct ClusterViewTests {
     var lookalike = Problem(
       .tracker, severity: .critical, subject: "t", "ingress: failing since today, and drained by an admin")
     lookalike.fix.commands = ["reboot"]
-    status.health.problems = [lookalike, Problem(.failedFollower, virtualRouter: "ingress", "no")]
+    status.health.problems = [lookalike, Problem(.failedHook, virtualRouter: "ingress", "no")]
     var standby = Self.standby
     standby.report.health = NodeReport(status).health
     let problems = ClusterView(status, reports: ["swarm2": standby, "swarm3": Self.report(priority: 100)]).summary
       .problems
     #expect(
       problems.map { "\($0.node ?? "") \($0.kind.rawValue) \($0.severity)" } == [
-        "swarm1 failed_follower critical", "swarm1 tracker warning", "swarm2 tracker warning",
-        "swarm2 failed_follower warning",
+        "swarm1 failed_hook critical", "swarm1 tracker warning", "swarm2 tracker warning",
+        "swarm2 failed_hook warning",
       ])
     #expect(problems.flatMap(\.fix.commands) == [])
   }

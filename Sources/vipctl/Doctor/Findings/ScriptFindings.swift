@@ -41,7 +41,7 @@ struct ScriptFindings {
     let ofFile = script.user == nil ? nil : FileTrust().problem(with: context.file.path)
     guard let problem = ScriptValidation(script.command, user: script.user).problem ?? ofFile else { return nil }
     return Problem(
-      script.isTracker ? .tracker : .failedFollower, .error, script.subject, seen: problem,
+      script.isTracker ? .tracker : .failedHook, .error, script.subject, seen: problem,
       why: script.isTracker
         ? "the tracker counts as failed. If that is so on all nodes, none may hold the address"
         : "this notify program does not run",

@@ -57,7 +57,7 @@ public struct DrawnVote {
     case 9: cluster.start(any)
     case 10: if cluster.daemons[host] == nil { cluster.start(host) } else { cluster.daemons[host] = nil }
     case 11:
-      (cluster.hosts[host].addressEnd, cluster.hosts[host].followersEnd) = (0, 0)
+      (cluster.hosts[host].addressEnd, cluster.hosts[host].hooksEnd) = (0, 0)
       if host > 0, random.below(3) == 0 { cluster.hosts[host].disk = nil }
       cluster.start(host)
     // One host is in all files, and keeps its disk. Otherwise two files could be two clusters that know nothing of each other.

@@ -15,7 +15,7 @@ struct VotingHosts {
     /// When its kernel no longer has the addresses.
     var addressEnd = 0
     /// When the programs and units that follow them have stopped.
-    var followersEnd = 0
+    var hooksEnd = 0
     /// How long the kernel takes for a change.
     var delay = 0
   }
@@ -44,7 +44,7 @@ struct VotingHosts {
 
   var holders: [Int] { hosts.indices.filter { !isVacant($0) } }
 
-  private func isVacant(_ host: Int) -> Bool { max(hosts[host].addressEnd, hosts[host].followersEnd) <= now }
+  private func isVacant(_ host: Int) -> Bool { max(hosts[host].addressEnd, hosts[host].hooksEnd) <= now }
 
   mutating func start(_ host: Int) {
     starts += 1
@@ -87,7 +87,7 @@ struct VotingHosts {
     if case .holder(let end)? = daemons[host]?.stance {
       if hosts[host].wants, time < end { return }
       hosts[host].addressEnd = min(hosts[host].addressEnd, now + hosts[host].delay)
-      hosts[host].followersEnd = min(hosts[host].followersEnd, now + microseconds(stopTime ?? 0, on: host))
+      hosts[host].hooksEnd = min(hosts[host].hooksEnd, now + microseconds(stopTime ?? 0, on: host))
     }
     let (priority, isVacant) = (Priority(rawValue: hosts[host].wants ? UInt8(250 - host) : 0), isVacant(host))
     daemons[host]?.stand(with: priority, isVacant: isVacant)
@@ -99,7 +99,7 @@ struct VotingHosts {
     // The kernel is a second late, and the machine pauses for 0.3 s.
     hosts[host].addressEnd = now + delay + microseconds(Int(lease.components.seconds) + 1, on: host) + 300_000
     // A vipd that starts at the last moment lets them run for another second.
-    if let stopTime { hosts[host].followersEnd = hosts[host].addressEnd + microseconds(1 + stopTime, on: host) }
+    if let stopTime { hosts[host].hooksEnd = hosts[host].addressEnd + microseconds(1 + stopTime, on: host) }
     if violation == nil, holders.count > 1 { violation = "hosts \(holders) have the addresses at \(now) µs" }
   }
 

@@ -96,8 +96,8 @@ extension NodeStatus {
     status.connections = ConnectionsStatus()
     status.timerDelay = TimerDelayStatus()
     status.strays = StrayStatus(discarded: ["ttl": 0], unexamined: 0, malformedClaims: ["length": 0])
-    status.followers = [
-      FollowerStatus("ingress", role: "backup", isDone: false, since: .zero, failure: "exit status 1")
+    status.hooks = [
+      HookStatus("ingress", role: "backup", isDone: false, since: .zero, failure: "exit status 1")
     ]
     status.addressConflicts = [
       AddressConflictStatus(address: "", hardwareAddress: "", interface: "", since: .zero, lastHeard: .zero, claims: 1)

@@ -15,7 +15,7 @@ final class ScriptRun: Sendable {
   private let state = Mutex(State())
   private let run = Run<CheckResult>()
 
-  convenience init(_ script: Hook, descriptors: any DescriptorWaiting) {
+  convenience init(_ script: Invocation, descriptors: any DescriptorWaiting) {
     self.init { run in await ScriptExecution(script: script, descriptors: descriptors, run: run).result() }
   }
 

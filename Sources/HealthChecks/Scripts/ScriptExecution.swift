@@ -12,7 +12,7 @@ import Synchronization
 import SystemPackage
 
 struct ScriptExecution: Sendable {
-  let script: Hook
+  let script: Invocation
   let descriptors: any DescriptorWaiting
   let run: ScriptRun
   /// Explains why a program could not be started.

@@ -7,14 +7,27 @@ import Status
 import TextOutput
 import VRRP
 
-struct Assignment: Sendable {
-  var order: FollowOrder
-  var router: ClusterConfiguration.VirtualRouter
-  var cluster: String
-  var helper: HelperKind
-  var report: @Sendable (Job.Result) -> Void
+package struct Assignment: Sendable {
+  package var order: HookOrder
+  package let router: ClusterConfiguration.VirtualRouter
+  private let cluster: String
+  /// Those of `notify` for which this helper has the right user.
+  private let programs: [ClusterConfiguration.Program]
+  /// Only that helper starts and stops units.
+  private let isRoot: Bool
+  private(set) var report: @Sendable (HookResult) -> Void
 
-  private var isRoot: Bool { helper == .root }
+  package init(
+    order: HookOrder, router: ClusterConfiguration.VirtualRouter, cluster: String,
+    programs: [ClusterConfiguration.Program], isRoot: Bool, report: @escaping @Sendable (HookResult) -> Void
+  ) {
+    self.order = order
+    self.router = router
+    self.cluster = cluster
+    self.programs = programs
+    self.isRoot = isRoot
+    self.report = report
+  }
 
   enum Step: Sendable {
     case program(ClusterConfiguration.Program)
@@ -27,8 +40,8 @@ struct Assignment: Sendable {
 
   /// Units start last, and stop first.
   var steps: [Step] {
-    let programs = router.notify.filter { program in
-      HelperKind(for: program) == helper && program.roles.contains(order.role)
+    let programs = self.programs.filter { program in
+      program.roles.contains(order.role)
         && NodeName(order.node).map(program.runs) == true
     }.map(Step.program)
     if order.isHolding { return programs + startedUnits.map { .start($0) } }
@@ -38,7 +51,7 @@ struct Assignment: Sendable {
   var startedUnits: [String] { isRoot && order.isHolding ? router.units : [] }
 
   /// What follows this one if vipd does not renew the lease.
-  var abandoned: Assignment {
+  package var abandoned: Assignment {
     var next = self
     (next.order.role, next.order.from, next.order.peer) = (.stop, .active, nil)
     (next.order.isLeaving, next.order.isDone) = (false, false)
@@ -107,13 +120,13 @@ struct Assignment: Sendable {
   }
 
   private func run(_ script: String, _ unit: String) async -> String? {
-    await TrackerHost().run(Hook(["/bin/sh", "-c", script, "sh", unit]), timeout: router.timeout)
+    await TrackerHost().run(Invocation(["/bin/sh", "-c", script, "sh", unit]), timeout: router.timeout)
   }
 
   /// The program gets environment variables, and the same as JSON on standard input.
   ///
   /// Texts from vipd are checked, because a script that runs as root may give them to a shell.
-  private func hook(for program: ClusterConfiguration.Program) -> Hook {
+  private func hook(for program: ClusterConfiguration.Program) -> Invocation {
     let reason = printable(order.reason).filter {
       !isRoot || $0.isASCII && ($0.isLetter || $0.isNumber) || " .,:_".contains($0)
     }
@@ -137,7 +150,7 @@ struct Assignment: Sendable {
     // Text and numbers can always be written as JSON.
     let json = (try? JSON.line(notice)) ?? ""
     let words = ["$STATE": order.role == .active ? "MASTER" : role.uppercased(), "$PRIORITY": "\(order.priority)"]
-    return Hook(
+    return Invocation(
       program.command.map { words[$0] ?? $0 }, user: program.user, environment: environment,
       input: Array((json + "\n").utf8))
   }

@@ -6,7 +6,7 @@ import Testbed
 import Testing
 
 @Suite("What follows the address", .runsClusters, .printsDaemonLogs)
-struct FollowerTests {
+struct HelperTests {
   @Test(
     "keepalived's script runs as root: the newest role wins, the last one may take its time, and it stops without vipd")
   func roles() async throws {
@@ -38,7 +38,7 @@ struct FollowerTests {
       daemon.terminate()
       try await told("ended MASTER\n0 INSTANCE VI_1 STOP 200")
       try await cluster.wait(until: "the script has run for 15 s") {
-        try cluster.status("n1").followers?.first?.since ?? .zero > .seconds(15)
+        try cluster.status("n1").hooks?.first?.since ?? .zero > .seconds(15)
       }
       try node.perform("rm /run/slow-*")
       #expect(try await daemon.wait() == .exited(0))

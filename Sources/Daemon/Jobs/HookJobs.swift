@@ -3,6 +3,7 @@
 
 import Configuration
 import Failover
+import Hooks
 import HostTools
 import NetworkTypes
 import Status
@@ -10,9 +11,9 @@ import TextOutput
 import VRRP
 
 /// The programs and units of one virtual router on this node.
-struct Followers: Sendable {
+struct HookJob: Sendable {
   var vrid: VRID
-  var order: FollowOrder
+  var order: HookOrder
   var hasUnits: Bool
   var progress: [HelperKind: Progress]
   /// When the order was given.
@@ -43,9 +44,9 @@ struct Followers: Sendable {
     }
   }
 
-  func status(of name: String, at now: Instant) -> FollowerStatus {
+  func status(of name: String, at now: Instant) -> HookStatus {
     let failures = HelperKind.allCases.compactMap { if case .failed(let text, _) = progress[$0] { text } else { nil } }
-    return FollowerStatus(
+    return HookStatus(
       name, role: order.isLeaving ? "leaving" : order.role.rawValue, isDone: isDone,
       since: now - (failedSince ?? since),
       failure: failures.isEmpty ? nil : failures.joined(separator: "; "))
@@ -62,31 +63,30 @@ extension NodeDriver {
   }
 
   func repeatPrograms(of vrid: VRID, reason: String) {
-    guard let router = node.routers[vrid]?.configuration, followers[router.name]?.order.isHolding == true else {
+    guard let router = node.routers[vrid]?.configuration, hooks[router.name]?.order.isHolding == true else {
       return
     }
     follow(router, from: .active, to: .active, reason: reason)
   }
 
   /// A virtual router that does not participate has no transition when vipd stops.
-  func stopFaultedFollowers() {
-    for router in node.configurations where followers[router.name]?.order.role == .fault {
+  func stopFaultedHooks() {
+    for router in node.configurations where hooks[router.name]?.order.role == .fault {
       follow(router, from: .initialize, to: .initialize, reason: "vipd is stopping")
     }
   }
 
   /// Handles what has changed without a transition: the file has other programs, or a virtual router has not started.
-  func updateFollowers(because reason: String, of isMeant: (ClusterConfiguration.VirtualRouter) -> Bool = { _ in true })
-  {
+  func updateHooks(because reason: String, of isMeant: (ClusterConfiguration.VirtualRouter) -> Bool = { _ in true }) {
     // Programs that have already run for the stop are forgotten, and would run again.
     guard !isStopping else { return }
-    for (name, old) in followers
+    for (name, old) in hooks
     where node.routers.isActive(old.vrid) && node.routers[old.vrid]?.configuration.name != name {
       // It was renamed.
-      endFollowers(of: name)
+      endHooks(of: name)
     }
-    for entry in configuration.virtualRouters where entry.hasFollowers || followers[entry.name.rawValue] != nil {
-      guard isMeant(entry), followers[entry.name.rawValue]?.order.digest != entry.followerDigest,
+    for entry in configuration.virtualRouters where entry.hasHooks || hooks[entry.name.rawValue] != nil {
+      guard isMeant(entry), hooks[entry.name.rawValue]?.order.digest != entry.hookDigest,
         let state = node.routers[entry.vrid]?.hooks.role,
         let router = node.routers[entry.vrid]?.configuration
       else { continue }
@@ -97,59 +97,59 @@ extension NodeDriver {
   private func follow(
     _ router: VirtualRouterConfiguration, from: StateName, to: StateName, reason: String, peer: String? = nil
   ) {
-    let old = followers[router.name]
-    guard router.followTimeout != nil || old != nil else { return }
+    let old = hooks[router.name]
+    guard router.hookTimeout != nil || old != nil else { return }
     // A virtual router that the file no longer has ends with the programs that it had.
     let entry = configuration.virtualRouters.first { $0.name.rawValue == router.name }
     let helpers = entry?.helpers(on: name) ?? old.map { Array($0.progress.keys) } ?? []
-    endFollowers(of: router.name, except: helpers)
-    guard !helpers.isEmpty, let digest = entry?.followerDigest ?? old?.order.digest else {
-      return handle(.followers(router.vrid, .none))
+    endHooks(of: router.name, except: helpers)
+    guard !helpers.isEmpty, let digest = entry?.hookDigest ?? old?.order.digest else {
+      return handle(.hooks(router.vrid, .none))
     }
-    let order = FollowOrder(
+    let order = HookOrder(
       virtualRouter: router.name, digest: digest, node: name.rawValue,
       role: .init(to, isStopping: isStopping || entry == nil), from: from,
       priority: Int((node.routers[router.vrid]?.participation.priority ?? router.priority).rawValue), reason: reason,
       peer: peer, isLeaving: to == .active && node.routers[router.vrid]?.hooks.areUnitsSuspended == true,
       lease: router.lease, controlSocket: setup.controlSocket)
-    var new = Followers(vrid: router.vrid, order: order, hasUnits: router.maxUnitStopTime > .zero, progress: [:])
+    var new = HookJob(vrid: router.vrid, order: order, hasUnits: router.maxUnitStopTime > .zero, progress: [:])
     for kind in helpers { new.progress[kind] = .running }
-    followers[router.name] = new
-    limitFollowers(of: router.vrid)
+    hooks[router.name] = new
+    limitHooks(of: router.vrid)
     for kind in helpers { send(router.name, to: kind) }
     reportProgress(of: router.name)
-    if nextFollowerReview == nil { nextFollowerReview = .now() }
+    if nextHookReview == nil { nextHookReview = .now() }
   }
 
   /// Call this after each majority.
-  func limitFollowers(of vrid: VRID) {
-    guard let name = node.routers[vrid]?.configuration.name, let end = node.routers[vrid]?.quorum?.followerEnd else {
+  func limitHooks(of vrid: VRID) {
+    guard let name = node.routers[vrid]?.configuration.name, let end = node.routers[vrid]?.quorum?.hookEnd else {
       return
     }
-    for (kind, _) in followers[name]?.progress ?? [:] {
+    for (kind, _) in hooks[name]?.progress ?? [:] {
       helper(kind).start("limit \(name)", .limit(of: "follow \(name)", end)) { _ in }
     }
   }
 
   private func send(_ name: String, to kind: HelperKind) {
-    guard let (order, since) = followers[name].map({ ($0.order, $0.since) }) else { return }
-    followers[name]?.progress[kind] = order.isDone ? .done : .running
-    let hasMajority = followers[name].flatMap { node.routers[$0.vrid] }?.quorum != nil
+    guard let (order, since) = hooks[name].map({ ($0.order, $0.since) }) else { return }
+    hooks[name]?.progress[kind] = order.isDone ? .done : .running
+    let hasMajority = hooks[name].flatMap { node.routers[$0.vrid] }?.quorum != nil
     let isUrgent = hasMajority && order.from == .active && order.role != .active
     helper(kind).start("follow \(name)", .follow(order), isUrgent: isUrgent) { [loop] result in
       loop.execute {
-        self.assumeIsolated { if $0.followers[name]?.since == since { $0.record(result, of: name, from: kind) } }
+        self.assumeIsolated { if $0.hooks[name]?.since == since { $0.record(result, of: name, from: kind) } }
       }
     }
   }
 
-  private func endFollowers(of name: String, except kept: [HelperKind] = []) {
-    guard let old = followers.removeValue(forKey: name) else { return }
+  private func endHooks(of name: String, except kept: [HelperKind] = []) {
+    guard let old = hooks.removeValue(forKey: name) else { return }
     for kind in old.progress.keys where !kept.contains(kind) {
       for job in ["follow", "limit"] { helper(kind).end("\(job) \(name)") }
     }
     guard kept.isEmpty else { return }
-    handle(.followers(old.vrid, old.haveStopped ? .none : FollowerProgress()))
+    handle(.hooks(old.vrid, old.haveStopped ? .none : HookProgress()))
   }
 }
 
@@ -157,15 +157,15 @@ extension NodeDriver {
 
 extension NodeDriver {
   private func record(_ result: Job.Result, of name: String, from kind: HelperKind) {
-    let new: Followers.Progress =
+    let new: HookJob.Progress =
       switch result {
       case .failed(let cause): .failed(printable(cause), isOfUnit: false)
       case .unitFailed(let cause): .failed(printable(cause), isOfUnit: true)
       default: .done
       }
-    guard let old = followers[name], old.progress[kind] != new else { return }
-    followers[name]?.progress[kind] = new
-    if old.isDone { followers[name]?.failedSince = .now() }
+    guard let old = hooks[name], old.progress[kind] != new else { return }
+    hooks[name]?.progress[kind] = new
+    if old.isDone { hooks[name]?.failedSince = .now() }
     if case .failed(let cause, _) = new {
       logger.warning("\(name): \(cause)")
       publish(.hook, "\(name): \(cause)", virtualRouter: name)
@@ -173,54 +173,54 @@ extension NodeDriver {
       logger.notice("\(name): what had failed has succeeded")
       publish(.hook, "\(name): what had failed has succeeded", virtualRouter: name)
     }
-    if case .failed(let cause, _) = new, followers[name]?.units == .failedToStop { lastStopFailure = (cause, .now()) }
+    if case .failed(let cause, _) = new, hooks[name]?.units == .failedToStop { lastStopFailure = (cause, .now()) }
     reportProgress(of: name)
     rearm()
   }
 
   private func reportProgress(of name: String) {
-    guard let followers = followers[name], node.routers[followers.vrid]?.configuration.name == name else { return }
-    var progress = FollowerProgress()
-    progress.areUnfinished = followers.order.role == .active && (!followers.isDone || followers.wasInterrupted)
-    progress.units = followers.units
-    progress.haveStopped = followers.haveStopped
-    handle(.followers(followers.vrid, progress))
+    guard let hooks = hooks[name], node.routers[hooks.vrid]?.configuration.name == name else { return }
+    var progress = HookProgress()
+    progress.areUnfinished = hooks.order.role == .active && (!hooks.isDone || hooks.wasInterrupted)
+    progress.units = hooks.units
+    progress.haveStopped = hooks.haveStopped
+    handle(.hooks(hooks.vrid, progress))
   }
 
   /// Runs twice a second while there are programs or units.
-  func reviewFollowers(at now: Instant) {
-    guard let due = nextFollowerReview, due <= now else { return }
+  func reviewHooks(at now: Instant) {
+    guard let due = nextHookReview, due <= now else { return }
     if !hasToldAllRoles, now - loadedAt >= .seconds(2) {
       hasToldAllRoles = true
-      updateFollowers(because: "this node has not participated since vipd started")
+      updateHooks(because: "this node has not participated since vipd started")
     }
     for helper in helpers.values { helper.sendHeartbeat() }
     // Each program has its own time limit.
     if isStopping { ServiceManager.notify("EXTEND_TIMEOUT_USEC=5000000") }
-    for (name, followers) in followers {
-      let isGone = followers.order.role == .stop || node.routers[followers.vrid]?.configuration.name != name
+    for (name, hooks) in hooks {
+      let isGone = hooks.order.role == .stop || node.routers[hooks.vrid]?.configuration.name != name
       // The programs of a removed virtual router may be gone too, so this has an end.
-      let isOver = followers.isDone || isStopping || now - followers.since > .seconds(600)
-      if isGone, isOver, !followers.isRunning { endFollowers(of: name) }
+      let isOver = hooks.isDone || isStopping || now - hooks.since > .seconds(600)
+      if isGone, isOver, !hooks.isRunning { endHooks(of: name) }
     }
-    nextFollowerReview = followers.isEmpty && hasToldAllRoles ? nil : now + .milliseconds(500)
+    nextHookReview = hooks.isEmpty && hasToldAllRoles ? nil : now + .milliseconds(500)
   }
 
-  var areProgramsRunning: Bool { followers.values.contains(where: \.isRunning) }
+  var areProgramsRunning: Bool { hooks.values.contains(where: \.isRunning) }
 }
 
 // MARK: - Handovers
 
 extension NodeDriver {
   func stopUnits(of vrid: VRID) {
-    guard let name = node.routers[vrid]?.configuration.name, var leaving = followers[name] else { return }
+    guard let name = node.routers[vrid]?.configuration.name, var leaving = hooks[name] else { return }
     logger.notice("\(name): stopping its units before the addresses move")
     leaving.wasInterrupted = !leaving.isDone
     leaving.order.isLeaving = true
     leaving.order.isDone = false
     leaving.since = .now()
     leaving.failedSince = nil
-    followers[name] = leaving
+    hooks[name] = leaving
     for kind in leaving.progress.keys { send(name, to: kind) }
   }
 
@@ -232,7 +232,7 @@ extension NodeDriver {
 }
 
 extension ClusterConfiguration.VirtualRouter {
-  fileprivate var hasFollowers: Bool { !notify.isEmpty || !units.isEmpty }
+  fileprivate var hasHooks: Bool { !notify.isEmpty || !units.isEmpty }
 
   fileprivate func helpers(on node: NodeName) -> [HelperKind] {
     Array(Set(notify.filter { $0.runs(on: node) }.map(HelperKind.init(for:)) + units.map { _ in .root }))

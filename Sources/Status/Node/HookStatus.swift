@@ -3,7 +3,7 @@
 import ProblemTypes
 import TextOutput
 
-public struct FollowerStatus: Codable, Sendable, Hashable {
+public struct HookStatus: Codable, Sendable, Hashable {
   public var virtualRouter: String
   /// `active`, `backup`, `fault`, `stop`, or `leaving` before a planned move.
   public var role: String
@@ -25,7 +25,7 @@ public struct FollowerStatus: Codable, Sendable, Hashable {
   public var isRunning: Bool { !isDone && failure == nil }
 }
 
-extension FollowerStatus {
+extension HookStatus {
   package init(_ virtualRouter: String, role: String, isDone: Bool, since: Duration, failure: String?) {
     self.init(virtualRouter: virtualRouter, role: role, isDone: isDone, since: since, failure: failure)
   }
@@ -34,7 +34,7 @@ extension FollowerStatus {
   var problem: Problem? {
     guard let failure else { return nil }
     return Problem(
-      .failedFollower, virtualRouter: virtualRouter,
+      .failedHook, virtualRouter: virtualRouter,
       "\(virtualRouter): failing since \((Duration.wallClock - since).clockTime), as \(role): \(failure)")
   }
 }

@@ -3,7 +3,7 @@
 import Glibc
 import TextOutput
 
-public struct Hook: Sendable {
+public struct Invocation: Sendable {
   /// The program's absolute path and its arguments; never empty.
   var command: [String]
   /// Its whole environment, except `PATH`.
@@ -25,7 +25,7 @@ extension TrackerHost {
   /// Runs a hook. At the timeout, or if the task is cancelled, its process group gets SIGTERM, and SIGKILL 2 s later.
   ///
   /// - Returns: the error, in one line; nil if it exited with 0.
-  public func run(_ hook: Hook, timeout: Duration) async -> String? {
+  public func run(_ hook: Invocation, timeout: Duration) async -> String? {
     let run = ScriptRun(hook, descriptors: descriptors)
     if let result = await run.result(within: timeout) { return result.verdict == .success ? nil : result.detail }
     let interruption = run.interruption

@@ -7,7 +7,7 @@ import Configuration
 import HealthChecks
 import Synchronization
 
-final class Follower: Sendable {
+package final class HookRunner: Sendable {
   /// The pause after a failure. It doubles each time.
   private static let pauses = Duration.seconds(1) ... .seconds(60)
   /// Time between two questions whether a started unit has failed.
@@ -26,12 +26,14 @@ final class Follower: Sendable {
     var deferred: [ClusterConfiguration.Request: (until: ContinuousClock.Instant, cause: String)] = [:]
   }
 
+  package init() {}
+
   /// Whether a program runs, or is about to.
-  var isBusy: Bool {
+  package var isBusy: Bool {
     state.withLock { $0.hasWorker && ($0.next != nil || $0.running.map { $0.isHolding != nil } ?? true) }
   }
 
-  func follow(_ assignment: Assignment) {
+  package func follow(_ assignment: Assignment) {
     state.withLock { state in
       (state.next, state.isOvertaken) = (assignment, true)
       if state.running?.isHolding != assignment.order.isHolding { state.running?.task.cancel() }
@@ -42,7 +44,7 @@ final class Follower: Sendable {
   }
 
   /// Ends a running program, and leaves everything else as it is.
-  func cancel() {
+  package func cancel() {
     state.withLock { state in
       (state.next, state.isOvertaken) = (nil, true)
       state.running?.task.cancel()
@@ -62,13 +64,13 @@ final class Follower: Sendable {
     var pause = Self.pauses.lowerBound
     if !assignment.order.isDone { await complete(assignment.steps, of: assignment, &pause) }
     guard isCurrent else { return }
-    assignment.report(.followed)
+    assignment.report(.done)
     var hasCrashed = false
     while !assignment.startedUnits.isEmpty, await wait(Self.watchInterval) {
       let failure = await run(assignment.order.isHolding) { await assignment.failedUnit().map(StepFailure.init) }
       guard isCurrent else { return }
       guard let failure else {
-        assignment.report(.followed)
+        assignment.report(.done)
         hasCrashed = false
         pause = Self.pauses.lowerBound
         continue

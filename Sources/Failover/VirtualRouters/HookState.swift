@@ -18,7 +18,7 @@ public enum UnitsState: Sendable, Hashable {
 }
 
 /// How far the programs and units of a virtual router are.
-public struct FollowerProgress: Sendable, Hashable {
+public struct HookProgress: Sendable, Hashable {
   /// Whether this node is Active, and one of them has not succeeded yet.
   public var areUnfinished = false
   public var units = UnitsState.stopped
@@ -28,11 +28,11 @@ public struct FollowerProgress: Sendable, Hashable {
   public init(haveStopped: Bool? = nil) { self.haveStopped = haveStopped }
 
   /// Of a node on which nothing follows the addresses.
-  public static let none = FollowerProgress(haveStopped: true)
+  public static let none = HookProgress(haveStopped: true)
 }
 
-package struct Hooks: Sendable {
-  package private(set) var progress = FollowerProgress()
+package struct HookState: Sendable {
+  package private(set) var progress = HookProgress()
   /// The role that they were last given. It becomes Active only when the kernel has the addresses.
   package private(set) var role = StateName.initialize
   /// Whether the units were told to stop, although the role is still Active.
@@ -97,7 +97,7 @@ package struct Hooks: Sendable {
     return end
   }
 
-  mutating func update(to new: FollowerProgress, at now: Instant) {
+  mutating func update(to new: HookProgress, at now: Instant) {
     progress = new
     let shouldRun = role == .active && !areUnitsSuspended
     if new.units == .failedToStart {
@@ -131,7 +131,7 @@ package struct Hooks: Sendable {
   }
 
   mutating func scheduleRepetitions(_ configuration: VirtualRouterConfiguration, at now: Instant) {
-    guard let timeout = configuration.followTimeout else { return }
+    guard let timeout = configuration.hookTimeout else { return }
     // Longer than the time between hellos: each sign of the other node postpones them.
     let soon = now + max(configuration.memory, PeerTiming.helloInterval * 3 / 2)
     repetitions = [soon, soon + timeout / 4, soon + timeout]
