@@ -38,8 +38,8 @@ exit 0
 systemctl daemon-reload || :
 if [ "$1" -gt 1 ] && systemctl is-active --quiet vipd.service; then
   # A restart moves no address. The old version keeps running if the new one rejects the cluster file, or if
-  # the reload shows that the user vipd cannot read the file or its keys.
-  if vipctl check >/dev/null && vipctl reload >/dev/null; then
+  # the user vipd cannot read it, or if it has an edit that nobody has reloaded.
+  if vipctl check >/dev/null && vipctl reload --dry-run >/dev/null; then
     systemctl restart vipd.service || :
   else
     echo "vipd: the old version is still running (vipctl check, vipctl reload, then systemctl restart vipd)" >&2

@@ -12,7 +12,7 @@ package struct Assignment: Sendable {
   package let router: ClusterConfiguration.VirtualRouter
   private let cluster: String
   /// Those of `notify` for which this helper has the right user.
-  private let programs: [ClusterConfiguration.Program]
+  let programs: [ClusterConfiguration.Program]
   /// Only that helper starts and stops units.
   private let isRoot: Bool
   private(set) var report: @Sendable (HookResult) -> Void
@@ -56,6 +56,7 @@ package struct Assignment: Sendable {
     (next.order.role, next.order.from, next.order.peer) = (.stop, .active, nil)
     (next.order.isLeaving, next.order.isDone) = (false, false)
     next.order.reason = "vipd has ended or hangs, and the lease is over"
+    next.order.haveScriptsRun = nil
     next.report = { _ in }
     return next
   }

@@ -18,6 +18,8 @@ package struct HookOrder: Codable, Sendable {
   package var isLeaving = false
   /// Whether an earlier helper has done it.
   package var isDone = false
+  /// True if the scripts that run once have run for this role, in an earlier helper.
+  package var haveScriptsRun: Bool?
   /// If vipd ends or hangs, the addresses are gone after this time; nil if they stay.
   package var lease: Duration?
   /// Shows whether another vipd has been started then.
@@ -47,6 +49,8 @@ package struct HookOrder: Codable, Sendable {
 package enum HookResult: Sendable {
   /// All are in the wanted role.
   case done
+  /// Nothing is left to do, but a script that runs once has failed.
+  case scriptFailed(String)
   /// It is tried again.
   case failed(String)
   /// The same, and a unit is not in the wanted state.

@@ -1,4 +1,5 @@
-// Brings the programs and units of one virtual router to its newest role: one at a time, and again until they succeed.
+// Brings the programs and units of one virtual router to its newest role: one at a time. Units, requests, and scripts with
+// `retry` are repeated until they succeed. Other scripts run once for each role, because few were written to be repeated.
 //
 // If the node gets or loses the addresses, a running program is ended, because it works for the opposite. Otherwise it may finish. Roles in
 // between are skipped.
@@ -22,8 +23,17 @@ package final class HookRunner: Sendable {
     /// What runs now. `isHolding` is nil for a pause.
     var running: (task: Task<StepFailure?, Never>, isHolding: Bool?)?
     var hasWorker = false
+    /// Nil before the first assignment.
+    var scripts: ScriptLog?
     /// Requests whose server has asked for a pause. It outlasts a change of the role.
     var deferred: [ClusterConfiguration.Request: (until: ContinuousClock.Instant, cause: String)] = [:]
+  }
+
+  /// What has become of the scripts that run once, in the newest role.
+  private struct ScriptLog {
+    let role: ClusterConfiguration.Role
+    var started: Set<ClusterConfiguration.Program> = []
+    var failures: [ClusterConfiguration.Program: String] = [:]
   }
 
   package init() {}
@@ -35,6 +45,11 @@ package final class HookRunner: Sendable {
 
   package func follow(_ assignment: Assignment) {
     state.withLock { state in
+      let order = assignment.order
+      if state.scripts?.role != order.role {
+        let continuesEarlierHelper = state.scripts == nil && (order.isDone || order.haveScriptsRun == true)
+        state.scripts = ScriptLog(role: order.role, started: continuesEarlierHelper ? Set(assignment.programs) : [])
+      }
       (state.next, state.isOvertaken) = (assignment, true)
       if state.running?.isHolding != assignment.order.isHolding { state.running?.task.cancel() }
       guard !state.hasWorker else { return }
@@ -64,13 +79,13 @@ package final class HookRunner: Sendable {
     var pause = Self.pauses.lowerBound
     if !assignment.order.isDone { await complete(assignment.steps, of: assignment, &pause) }
     guard isCurrent else { return }
-    assignment.report(.done)
+    reportEnd(of: assignment)
     var hasCrashed = false
     while !assignment.startedUnits.isEmpty, await wait(Self.watchInterval) {
       let failure = await run(assignment.order.isHolding) { await assignment.failedUnit().map(StepFailure.init) }
       guard isCurrent else { return }
       guard let failure else {
-        assignment.report(.done)
+        reportEnd(of: assignment)
         hasCrashed = false
         pause = Self.pauses.lowerBound
         continue
@@ -105,11 +120,39 @@ package final class HookRunner: Sendable {
     } while await backOff(&pause, atLeast: causes.map(\.retryAfter).min() ?? .zero)
   }
 
-  /// A request that comes before the time in `Retry-After` is not sent, and fails as it did then.
+  private func reportEnd(of assignment: Assignment) {
+    let failures = state.withLock { state in assignment.programs.compactMap { state.scripts?.failures[$0] } }
+    assignment.report(failures.isEmpty ? .done : .scriptFailed(failures.prefix(4).joined(separator: "; ")))
+  }
+
+  /// - Returns: A failure only if the step must be repeated.
   private func perform(_ step: Assignment.Step, of assignment: Assignment) async -> StepFailure? {
-    guard case .program(let program) = step, let request = program.request else {
-      return await assignment.perform(step)
+    guard case .program(let program) = step else { return await assignment.perform(step) }
+    if let request = program.request { return await send(request, as: step, of: assignment) }
+    guard program.runsOnce else { return await assignment.perform(step) }
+    await runOnce(program, of: assignment)
+    return nil
+  }
+
+  private func runOnce(_ script: ClusterConfiguration.Program, of assignment: Assignment) async {
+    let role = assignment.order.role
+    let isDue = state.withLock { $0.scripts?.role == role && $0.scripts?.started.insert(script).inserted == true }
+    guard isDue, let failure = await assignment.perform(.program(script)) else { return }
+    state.withLock { state in
+      guard state.scripts?.role == role else { return }
+      if Task.isCancelled {
+        // A handover has interrupted it. If that fails, its work is still to be done.
+        state.scripts?.started.remove(script)
+      } else {
+        state.scripts?.failures[script] = failure.cause
+      }
     }
+  }
+
+  /// A request that comes before the time in `Retry-After` is not sent, and fails as it did then.
+  private func send(_ request: ClusterConfiguration.Request, as step: Assignment.Step, of assignment: Assignment) async
+    -> StepFailure?
+  {
     let deferred = state.withLock { state in
       state.deferred = state.deferred.filter { _, entry in entry.until > .now }
       return state.deferred[request]

@@ -306,7 +306,18 @@ struct BootedHostsTests {
       try host.must("cmp", "/proc/\(next)/exe", "/tmp/next/usr/sbin/vipd")
       try host.must("systemctl", "reload", "vipd.service")
     }
+    try upgradeAfterEdit(hosts[0])
     try await isActive(hosts[0])
+  }
+
+  private func upgradeAfterEdit(_ host: BootedHost) throws {
+    let pid = try host.unit("MainPID")
+    let digest = try host.status().configuration?.digest
+    try host.must("sh", "-c", "cp /etc/vipd/vipd.yaml /tmp/old && sed -i 's/^cluster: /&edited-/' /etc/vipd/vipd.yaml")
+    try host.must("sh", "-c", "dpkg --install /tmp/next.deb 2>&1 | grep 'has not been reloaded'")
+    #expect(try host.unit("MainPID") == pid)
+    #expect(try host.status().configuration?.digest == digest)
+    try host.must("cp", "/tmp/old", "/etc/vipd/vipd.yaml")
   }
 
   private func kill(_ host: BootedHost) async throws {

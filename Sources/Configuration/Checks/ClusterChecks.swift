@@ -367,6 +367,12 @@ struct ClusterChecks {
         "multicast with IPv4 and IPv6 addresses needs a different priority for each node", at: node["transport"])
     }
     checkPrimary(of: router, members: members, node)
+    let mayGuardData = router.needsMajority || !router.units.isEmpty
+    if mayGuardData, router.notify.contains(where: { $0.runsOnce && $0.retries == nil }) {
+      problems.warn(
+        "if a script fails, it is not repeated, and neither units nor the next holder wait for it", at: node["notify"],
+        hint: "give it 'retry: true' if it guards data, and otherwise 'retry: false'")
+    }
     if !router.units.isEmpty, let owner = members.first(where: { $0.priority == .addressOwner }) {
       problems.error(
         "with priority 255, '\(owner.name)' would start the units before the holder has stopped them",

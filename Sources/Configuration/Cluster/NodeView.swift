@@ -27,6 +27,7 @@ extension ClusterConfiguration {
         password: router.password?.text,
         routes: router.routes.map(router.withSource),
         hookTimeout: router.notify.isEmpty && router.units.isEmpty ? nil : router.timeout,
+        restartTime: restartTime(of: router),
         maxUnitStopTime: router.timeout * router.units.count,
         signing: signing?.signing(interval: router.interval),
         majority: majority,
@@ -182,5 +183,17 @@ extension IPAddress {
     case .v4(let address): address.rawValue >> 24 == 127
     case .v6(let address): address.rawValue == 1
     }
+  }
+}
+
+extension ClusterConfiguration {
+  /// The scripts of all virtual routers with the same check count, so that those stay together.
+  fileprivate func restartTime(of router: VirtualRouter) -> Duration? {
+    // A database that is no longer the primary must lose the addresses at once.
+    guard !router.trackers.contains(where: \.isPrimary) else { return nil }
+    let withScripts = virtualRouters.filter { $0.notify.contains { $0.request == nil && $0.roles.contains(.active) } }
+    let names = Set(withScripts.flatMap(\.trackers).map(\.tracker)).intersection(router.trackers.map(\.tracker))
+    let recovery = trackers.filter { names.contains($0.name) }.map { $0.interval * $0.rise }.max()
+    return recovery.map { .seconds(2) + $0 }
   }
 }

@@ -84,6 +84,12 @@ extension ClusterConfiguration {
     /// Empty for all nodes.
     public var nodes: [NodeName] = []
 
+    /// The key `retry`; nil if the file does not say.
+    public var retries: Bool?
+
+    /// Whether it runs only once for each change of role. A request never does.
+    public var runsOnce: Bool { request == nil && retries != true }
+
     public init(_ command: [String]) { self.command = command }
 
     public func runs(on node: NodeName) -> Bool { nodes.isEmpty || nodes.contains(node) }

@@ -16,7 +16,7 @@ extension ClusterConfiguration.Program {
         .optional(
           Format(read: ClusterConfiguration.Request.keys.read, write: ClusterConfiguration.Request.keys.inline)),
         example: "{url: https://ntfy.sh/my-cluster}",
-        "Instead of a program: an HTTP request. It is repeated like one, and honors `Retry-After`."),
+        "Instead of a program: an HTTP request. It is repeated as with `retry`, and honors `Retry-After`."),
       Key(
         "when", example: "[active]",
         "The roles for which it runs: `active`, `backup`, `fault` (the node cannot participate), `stop` (vipd ends). Default: all for a "
@@ -26,12 +26,18 @@ extension ClusterConfiguration.Program {
       } write: { program, defaults in
         program.roles == defaults.roles && program.request == nil ? nil : rolesFormat.write(program.roles)
       },
+      Key(
+        "retry", \.retries, .optional(.boolean), example: "true",
+        "`true`: the program runs again until it exits with 0, and also after a partition and after a restart of vipd. Units wait "
+          + "for its success. Default: it runs once for each change of role, and a failure is a warning."),
       Key("nodes", \.nodes, .list(of: .name()), example: "[swarm1]", "The nodes on which it runs. Default: all."),
     ] + Key.forUser(\.user, of: "the program")
   ) { node, program in
     try node.requireOne(of: ["run", "http"], hint: "make a list with an entry for each")
     guard program.request != nil else { return }
-    if let key = node["root"] ?? node["user"] { throw key.error("'\(key.key)' is only for 'run'", atKey: true) }
+    if let key = node["root"] ?? node["user"] ?? node["retry"] {
+      throw key.error("'\(key.key)' is only for 'run'", atKey: true)
+    }
     // Otherwise each Backup would ask the cloud for the address.
     if node["when"] == nil { program.roles = [.active] }
   }

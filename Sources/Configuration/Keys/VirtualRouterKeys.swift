@@ -89,8 +89,8 @@ extension ClusterConfiguration.VirtualRouter {
           + "until they have stopped."),
       Key(
         "notify", \.notify, .programs, example: "[/usr/local/bin/on-transition]",
-        "A list of a program's absolute path and its arguments, or a list of such lists or mappings. It runs for each new role, "
-          + "and again until it exits with 0, with `VIPD_CLUSTER`, `VIPD_NODE`, `VIPD_VIRTUAL_ROUTER`, `VIPD_VRID`, `VIPD_ADDRESSES`, "
+        "A list of a program's absolute path and its arguments, or a list of such lists or mappings. It runs once for each new role, "
+          + "with `VIPD_CLUSTER`, `VIPD_NODE`, `VIPD_VIRTUAL_ROUTER`, `VIPD_VRID`, `VIPD_ADDRESSES`, "
           + "`VIPD_FROM`, `VIPD_STATE`, `VIPD_ROLE`, `VIPD_REASON` and `VIPD_PEER` in its environment, and as JSON on its standard input."
       ),
       Key(

@@ -11,6 +11,7 @@ extension NodeDriver {
   package func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {
     case .reload: try await reload().get()
+    case .compareFiles: try await compareFiles()
     case .drain(let request): try await drain(request)
     case .move(let successor, let wanted): try await move(wanted, to: successor)
     case .forget(let voter): try forget(voter)

@@ -95,7 +95,7 @@ extension NodeDriver {
     switch result {
     case .labels(let report): take(report)
     case .failed(let cause): labels.failure = cause
-    case .tracker, .attempt, .followed, .unitFailed, .swarm, .mesh: break
+    case .tracker, .attempt, .followed, .scriptFailed, .unitFailed, .swarm, .mesh: break
     }
     events.wakeListeners()
     rearm()

@@ -84,6 +84,15 @@ extension NodeDriver {
     }
   }
 
+  /// A package asks this before it restarts vipd, which would apply an edit that nobody has reloaded.
+  func compareFiles() async throws(ControlFailure) -> String {
+    let loaded = try await readFile().get()
+    guard loaded.digest == digest, loaded.key.keys == node.members.keys else {
+      throw ControlFailure("\(setup.source.name) or the cluster key was changed, and has not been reloaded")
+    }
+    return "a reload would change nothing"
+  }
+
   /// Reads on another thread, because disks may be slow.
   func readFile() async -> Result<LoadedConfiguration, ControlFailure> {
     let source = setup.source

@@ -6,6 +6,8 @@ import ControlAPI
 package enum ControlCommand: Sendable {
   /// Reads the cluster file again and applies it. A rejected file does not change anything.
   case reload
+  /// Fails if a reload would fail, or would change anything.
+  case compareFiles
   /// Moves this node's addresses to other nodes and keeps it out of elections.
   case drain(DrainRequest)
   /// Moves addresses to a node, which keeps them until it fails.
@@ -16,12 +18,11 @@ package enum ControlCommand: Sendable {
   case forget(node: String)
   /// Ends a drain, or a move to this node.
   case resume
-  /// Switches to the installed version of vipd.
 
   /// Its name in messages.
   var verb: String {
     switch self {
-    case .reload: "reload"
+    case .reload, .compareFiles: "reload"
     case .drain: "drain"
     case .move: "move"
     case .forget(let node): "forget \(node)"
@@ -63,6 +64,15 @@ extension ControlCommand {
       }
     }
     return .drain(request)
+  }
+
+  /// `dry_run=true`, which is optional.
+  static func reload(query: Substring) throws(ControlFailure) -> ControlCommand {
+    switch query {
+    case "": .reload
+    case "dry_run=true": .compareFiles
+    default: throw ControlFailure("\(query.prefix(40)): unknown option (use dry_run=true)")
+    }
   }
 
   /// `to=NODE&only=ADDRESS`. The second one can be repeated, or missing.

@@ -142,7 +142,7 @@ final class ControlConnection: ChannelInboundHandler {
     case .success(.metrics): sendStatus(ControlResponse.metrics)
     case .success(.events): startStream(head)
     case .success(.history): send(clients.assumeIsolated { $0.history })
-    case .success(.reload): perform(.reload)
+    case .success(.reload): perform(query, as: ControlCommand.reload(query:))
     case .success(.resume): perform(.resume)
     case .success(.move): perform(query, as: ControlCommand.move(query:))
     case .success(.forget): perform(query, as: ControlCommand.forget(query:))

@@ -73,9 +73,14 @@ package struct ControlSocket: Sendable, Hashable {
     return unlink(path) == 0
   }
 
+  fileprivate static func directory(of path: String) -> String {
+    guard let slash = path.lastIndex(of: "/") else { return "." }
+    return slash == path.startIndex ? "/" : String(path[..<slash])
+  }
+
   /// Opens the directory of `path`, which is created if it is missing, and locks it until the descriptor is closed.
   private static func lockDirectory(of path: String) throws(ControlFailure) -> CInt {
-    let parent = path.lastIndex(of: "/").map { $0 == path.startIndex ? "/" : String(path[..<$0]) } ?? "."
+    let parent = directory(of: path)
     if mkdir(parent, 0o755) != 0, errno != EEXIST {
       throw ControlFailure(path, "cannot create its directory", errno)
     }
@@ -118,7 +123,8 @@ extension ControlFailure {
   fileprivate init(_ path: String, _ what: String, _ code: CInt) {
     let remedy =
       switch code {
-      case EACCES, EPERM, EROFS: " (start vipd as root, or name a path with --control that this user may write to)"
+      case EROFS: " (vipd needs to write in \(ControlSocket.directory(of: path)); in a container, mount a tmpfs there)"
+      case EACCES, EPERM: " (start vipd as root, or name a path with --control that this user may write to)"
       case ENOENT: " (its parent directory does not exist either; create it, or name another path with --control)"
       default: ""
       }

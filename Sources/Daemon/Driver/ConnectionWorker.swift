@@ -22,6 +22,7 @@ actor ConnectionWorker {
   /// Nil while the thread waits for the kernel's next report.
   private var nextReading: Instant? = .now()
   private var hasLostChanges = false
+  private var hasLastProbePassed = false
   private var failure: HostNetworkFailure?
   /// As of the last check; nil while no connections are tracked.
   private var trackingTable: (entries: Int, limit: Int)?
@@ -157,10 +158,22 @@ extension ConnectionWorker {
     let hadFailed = failure.take() != nil
     attempt { () throws(HostNetworkFailure) in
       try host.prepare()
-      if let probe = connections.firewallProbe { try host.send(probe.packet, for: probe.connection) }
+      try probeFirewall(of: host)
     }
     if failure == nil, hadFailed || hasLostChanges { dump(host, at: now) }
     if failure == nil, hadFailed { connections.handle(.checked(works: true), at: now) }
+  }
+
+  /// A single dropped probe decides nothing, because a firewall may drop everything while it reloads.
+  private func probeFirewall(of host: ConnectionHost) throws(HostNetworkFailure) {
+    guard let probe = connections.firewallProbe else { return }
+    do throws(HostNetworkFailure) {
+      try host.send(probe.packet, for: probe.connection)
+      hasLastProbePassed = true
+    } catch {
+      guard hasLastProbePassed else { throw error }
+      hasLastProbePassed = false
+    }
   }
 
   private func dump(_ host: ConnectionHost, at now: Instant) {

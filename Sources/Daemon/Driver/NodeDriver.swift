@@ -116,7 +116,9 @@ actor NodeDriver {
     let now = Instant.now()
     loadedAt = now
     startedAt = now
-    saved = setup.memory?.load() ?? SavedState()
+    var found = setup.memory?.load() ?? SavedState()
+    if found.boot != BootIdentifier.current { found.hookRoles = nil }
+    saved = found
     keyProblem = setup.configuration.key.problem
     let table = LabelTable(
       setup.configuration.cluster, saved.labels, on: saved.labels == nil ? [] : try host.interfaces())
@@ -212,6 +214,7 @@ extension NodeDriver {
     }
     logger.notice("ending for a restart; the addresses stay until their lease ends")
     handle(.refresh)
+    saveHookRoles()
     (isStopping, isRestarting) = (true, true)
     trackers.cancel()
     endWorker()

@@ -22,6 +22,8 @@ struct HookJob: Sendable {
   var failedSince: Instant?
   /// Whether a planned move began before all had succeeded.
   var wasInterrupted = false
+  /// Of the scripts that run once.
+  var warnings: [HelperKind: String] = [:]
 
   enum Progress: Sendable, Hashable {
     case running, done
@@ -46,11 +48,20 @@ struct HookJob: Sendable {
 
   func status(of name: String, at now: Instant) -> HookStatus {
     let failures = HelperKind.allCases.compactMap { if case .failed(let text, _) = progress[$0] { text } else { nil } }
-    return HookStatus(
+    var status = HookStatus(
       name, role: order.isLeaving ? "leaving" : order.role.rawValue, isDone: isDone,
       since: now - (failedSince ?? since),
       failure: failures.isEmpty ? nil : failures.joined(separator: "; "))
+    status.warning = warnings.isEmpty ? nil : warnings.values.sorted().joined(separator: "; ")
+    return status
   }
+}
+
+/// The roles for which the scripts had run when vipd ended for a restart.
+struct SavedHookRoles: Codable, Sendable, Hashable {
+  var time: Instant
+  /// By the virtual router's name.
+  var roles: [String: ClusterConfiguration.Role]
 }
 
 // MARK: - Roles
@@ -106,12 +117,14 @@ extension NodeDriver {
     guard !helpers.isEmpty, let digest = entry?.hookDigest ?? old?.order.digest else {
       return handle(.hooks(router.vrid, .none))
     }
-    let order = HookOrder(
+    var order = HookOrder(
       virtualRouter: router.name, digest: digest, node: name.rawValue,
       role: .init(to, isStopping: isStopping || entry == nil), from: from,
-      priority: Int((node.routers[router.vrid]?.participation.priority ?? router.priority).rawValue), reason: reason,
+      priority: Int(priorityForScripts(in: router).rawValue), reason: reason,
       peer: peer, isLeaving: to == .active && node.routers[router.vrid]?.hooks.areUnitsSuspended == true,
       lease: router.lease, controlSocket: setup.controlSocket)
+    order.haveScriptsRun =
+      old == nil && saved.hookRoles?.roles.removeValue(forKey: router.name) == order.role && continues(router)
     var new = HookJob(vrid: router.vrid, order: order, hasUnits: router.maxUnitStopTime > .zero, progress: [:])
     for kind in helpers { new.progress[kind] = .running }
     hooks[router.name] = new
@@ -119,6 +132,30 @@ extension NodeDriver {
     for kind in helpers { send(router.name, to: kind) }
     reportProgress(of: router.name)
     if nextHookReview == nil { nextHookReview = .now() }
+  }
+
+  /// A check without a result does not lower it, because keepalived would have waited for that result.
+  private func priorityForScripts(in router: VirtualRouterConfiguration) -> Priority {
+    let isChecked = router.trackers.allSatisfy { node.conditions.trackers[$0.tracker] != nil }
+    guard isChecked, let present = node.routers[router.vrid]?.participation.priority else {
+      return router.healthyPriority
+    }
+    return present
+  }
+
+  /// Whether this vipd has taken a role over from the last one, before the old helpers have given up.
+  private func continues(_ router: VirtualRouterConfiguration) -> Bool {
+    guard let end = saved.hookRoles?.time else { return false }
+    let isQuick = startedAt - end < Timing.minLease - .milliseconds(500)
+    let hasResumed = node.routers[router.vrid]?.statistics.lastTransition?.reason == .resumption
+    return isQuick && (hasResumed || !node.routers.isActive(router.vrid))
+  }
+
+  /// A restart changes no role, so the next vipd must not run the scripts again.
+  func saveHookRoles() {
+    guard !hooks.isEmpty else { return }
+    saved.hookRoles = SavedHookRoles(time: .now(), roles: hooks.filter { !$0.value.isRunning }.mapValues(\.order.role))
+    save()
   }
 
   /// Call this after each majority.
@@ -157,6 +194,11 @@ extension NodeDriver {
 
 extension NodeDriver {
   private func record(_ result: Job.Result, of name: String, from kind: HelperKind) {
+    if case .scriptFailed(let cause) = result, hooks[name]?.warnings.updateValue(printable(cause), forKey: kind) == nil
+    {
+      logger.warning("\(name): \(printable(cause))")
+      publish(.hook, "\(name): \(printable(cause))", virtualRouter: name)
+    }
     let new: HookJob.Progress =
       switch result {
       case .failed(let cause): .failed(printable(cause), isOfUnit: false)

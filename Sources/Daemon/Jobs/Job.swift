@@ -64,6 +64,8 @@ enum Job: Codable, Sendable {
     case attempt(ConnectionAttempt)
     /// Programs and units are in the wanted role.
     case followed
+    /// The same, but a script that runs only once has failed.
+    case scriptFailed(String)
     case swarm(SwarmMembership)
     /// Nil if the Swarm does not answer now.
     case mesh([MeshService]?)
@@ -81,6 +83,8 @@ enum Job: Codable, Sendable {
       return .tracker(digest: digest, wasUp: report.isUp, mesh: mesh)
     case (.follow(var order), _):
       order.isDone = if case .followed = result { true } else { false }
+      if case .scriptFailed = result { order.isDone = true }
+      if case .unitFailed = result { order.haveScriptsRun = true }
       return .follow(order)
     case (.labels(let names), .labels(let report)): return .labels(names: report.services?.map(\.name) ?? names)
     default: return self
@@ -92,6 +96,7 @@ extension Job.Result {
   init(_ result: HookResult) {
     switch result {
     case .done: self = .followed
+    case .scriptFailed(let cause): self = .scriptFailed(cause)
     case .failed(let cause): self = .failed(cause)
     case .unitFailed(let cause): self = .unitFailed(cause)
     }

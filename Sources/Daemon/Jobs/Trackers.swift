@@ -234,7 +234,7 @@ extension TrackerReport {
     case .failed(let cause):
       self.init(pending: tracker)
       (isUp, detail) = (false, cause)
-    case .attempt, .followed, .unitFailed, .swarm, .mesh, .labels: return nil
+    case .attempt, .followed, .scriptFailed, .unitFailed, .swarm, .mesh, .labels: return nil
     }
   }
 }

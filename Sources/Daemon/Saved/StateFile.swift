@@ -24,6 +24,7 @@ struct SavedState: Codable, Sendable, Hashable {
   /// The services in Swarm's routing mesh that trackers check. A Swarm without a leader cannot tell the next vipd.
   var meshServices: [MeshService]?
   var labels: SavedLabels?
+  var hookRoles: SavedHookRoles?
 }
 
 extension SavedState {
@@ -39,7 +40,7 @@ extension SavedState {
     var state = SavedState()
     var losses: [String] = []
 
-    private enum Key: CodingKey { case node, boot, drain, members, meshServices, labels }
+    private enum Key: CodingKey { case node, boot, drain, members, meshServices, labels, hookRoles }
     private enum MemberKey: CodingKey { case vipds, others, isComplete, chosen, voters }
 
     init(from decoder: any Decoder) throws {
@@ -49,6 +50,7 @@ extension SavedState {
       state.drain = read(.drain, in: file, "a drain, which has now ended")
       state.meshServices = read(.meshServices, in: file, "the services in Swarm's routing mesh")
       state.labels = read(.labels, in: file, "the services' labels, until the Swarm answers")
+      state.hookRoles = read(.hookRoles, in: file, "which scripts have run")
       guard file.contains(.members) else { return }
       guard let members = try? file.nestedContainer(keyedBy: MemberKey.self, forKey: .members) else {
         losses.append("all that this node knew about the members")

@@ -101,7 +101,7 @@ package final class Daemon: Sendable {
     let stateFile = state.map { file in StateFile(file) { text in logger.error("\(text)") } }
     let node: NodeName
     do {
-      node = try named ?? findNode(of: loaded.cluster, on: host, after: stateFile?.load())
+      node = try named ?? findNode(of: loaded.cluster, on: host)
     } catch {
       control.removeFile()
       throw error
@@ -176,14 +176,6 @@ package final class Daemon: Sendable {
 // MARK: - Steps
 
 extension Daemon {
-  /// Without its domain.
-  private var hostName: String {
-    var system = utsname()
-    uname(&system)
-    let name = withUnsafeBytes(of: system.nodename) { bytes in Array(bytes.prefix { $0 != 0 }) }
-    return String(decoding: name.prefix { $0 != UInt8(ascii: ".") }, as: UTF8.self)
-  }
-
   private func load(_ swarm: SwarmMembers?) throws -> LoadedConfiguration {
     if let swarm { source.adopt(swarm.managers) }
     do throws(ControlFailure) {
@@ -235,25 +227,20 @@ extension Daemon {
     return name
   }
 
-  /// Finds this host's node in the file: the one whose address this host has, or, if the network is not up yet, the one with the
-  /// host's name or with the name from the last run.
-  private func findNode(
-    of cluster: ClusterConfiguration, on host: LinuxHost, after saved: SavedState?
-  ) throws -> NodeName {
-    let held = Set(try host.interfaces().flatMap { $0.addresses.map(\.address.address) })
-    do throws(NodeSearchError) {
-      return try cluster.node(holding: held).name
-    } catch {
-      guard case .noneFits = error else { throw ConfigurationFailure("\(source.name): \(error)") }
-      if let name = NodeName(hostName), cluster.node(named: name) != nil {
-        logger.notice("this host has no node's address yet; its host name matches node \(name)")
-        return name
+  /// Finds the node whose address this host has, and waits a moment for the network. Neither the host's name nor the
+  /// saved state counts, because a cloned disk has those of another node.
+  private func findNode(of cluster: ClusterConfiguration, on host: LinuxHost) throws -> NodeName {
+    let end = Instant.now() + .seconds(5)
+    while true {
+      let held = Set(try host.interfaces().flatMap { $0.addresses.map(\.address.address) })
+      do throws(NodeSearchError) {
+        return try cluster.node(holding: held).name
+      } catch {
+        guard case .noneFits = error else { throw ConfigurationFailure("\(source.name): \(error)") }
+        // The service manager starts vipd again.
+        guard .now() < end else { throw ControlFailure("\(source.name): \(error)") }
       }
-      // The address may not be configured yet. The service manager starts vipd again.
-      guard let name = saved?.node.flatMap({ NodeName($0) }) else { throw ControlFailure("\(source.name): \(error)") }
-      // Its address may not be configured yet, or the file may no longer name it: `vipctl status` shows which.
-      logger.notice("this host has no node's address; continuing as node \(name), as in the last run")
-      return name
+      usleep(100_000)
     }
   }
 

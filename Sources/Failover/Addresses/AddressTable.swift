@@ -61,6 +61,11 @@ struct AddressTable: Sendable {
     ours.removeAll { $0 == place }
   }
 
+  /// Of an address that vipd did not install.
+  mutating func forgetCopy(at place: AddressPlacement) {
+    entries[place.address.address]?.removeAll { $0.interfaceIndex == place.interfaceIndex && !$0.held.isOurs }
+  }
+
   /// The name of another interface on which the address is, but not from vipd.
   func foreignCopy(of address: IPAddress, besides interfaceIndex: Int) -> String? {
     entries[address]?.first { $0.interfaceIndex != interfaceIndex && !$0.held.isOurs }?.interface

@@ -62,7 +62,7 @@ package struct HostInterfaces: Sendable {
     else { return nil }
     return Problem(
       .unmanagedAddress,
-      "\(entry.held.address) is on \(entry.interface), but was not added by vipd, which will not remove it",
+      "\(entry.held.address) is on \(entry.interface), but was not added by vipd",
       advice: "if it is a leftover: `ip address del \(entry.held.address) dev \(entry.interface)`")
   }
 

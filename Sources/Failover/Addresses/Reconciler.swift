@@ -75,6 +75,9 @@ public struct Reconciler: Sendable {
     prepared.subtract(released)
     if !unwanted.isEmpty || !demoted.isEmpty { remove(unwanted + demoted, on: &kernel, &report) }
 
+    for holding in wanted.holdings where holding.adopts && leases[holding.vrid] == nil {
+      adopt(holding, on: &kernel, &report)
+    }
     let steps = wanted.holdings.compactMap { holding in step(for: holding, at: kernel.now) }
     for step in steps { noteRepair(step, demoted: demoted, &report, at: kernel.now) }
     // Also those that an earlier vipd has installed.
@@ -111,8 +114,25 @@ public struct Reconciler: Sendable {
 
   // MARK: Addresses
 
+  /// Makes an admin's copies count as missing. The installation then gives them vipd's mark and lease, without a gap.
+  private mutating func adopt(
+    _ holding: Wanted.Holding, on kernel: inout some AddressKernel, _ report: inout KernelReport
+  ) {
+    guard step(for: holding, at: kernel.now) != nil else { return }
+    for place in holding.places {
+      // One with a lifetime belongs to a DHCP client, and one on lo to a load balancer's set-up.
+      guard let copy = present[place]?.held, !copy.isOurs, !copy.isLeased,
+        interfaces.contains(where: { $0.index == place.interfaceIndex && !$0.isLocalOnly })
+      else { continue }
+      if copy.address.prefixLength != place.address.prefixLength {
+        remove([AddressPlacement(address: copy.address, interfaceIndex: place.interfaceIndex)], on: &kernel, &report)
+      }
+      present.forgetCopy(at: place)
+    }
+  }
+
   /// Nil if there is nothing to do, or the right to the addresses ends in less than a second. An address that an admin has added counts as
-  /// present, and is never changed.
+  /// present, unless it was adopted.
   private func step(for holding: Wanted.Holding, at now: Instant) -> Step? {
     let lease = holding.end.flatMap { end in MajorityRule.lease(until: end, at: now) }
     guard lease != nil || holding.end == nil else { return nil }

@@ -23,6 +23,8 @@ public struct Wanted: Sendable, Hashable {
     public var end: Instant?
     /// Whether the lease must be over by ``end`` in any case, because the promises of a majority end.
     public var isStrict = false
+    /// Whether vipd makes an admin's copy its own when this holding begins. Otherwise that would stay after the next move.
+    public var adopts = false
 
     public init(vrid: VRID, places: [AddressPlacement], end: Instant?) {
       (self.vrid, self.places, self.end) = (vrid, places, end)

@@ -19,6 +19,7 @@ package struct Participation: Sendable {
   /// When ``assess(_:_:_:at:)`` would give another result.
   private(set) var deadline: Instant?
   private var pin: Pin?
+  private var grace = TakeoverGrace()
 
   /// `vipctl move` gives this node priority 254, so that no other VRRP router takes the addresses back.
   private enum Pin: Equatable {
@@ -54,7 +55,7 @@ package struct Participation: Sendable {
     updateProbation(configuration, situation, at: now)
     updateDamping(configuration, node, situation, at: now)
     updatePin(isHolder: situation.isHolder, at: now)
-    health = node.effectivePriority(in: configuration, isHolder: situation.isHolder)
+    updateHealth(configuration, node, isHolder: situation.isHolder, at: now)
 
     let drain = node.drain.map { Blocker.drained(isForced: $0.isForced) }
     let blockers = [situation.blocker, health.blocker, drain].compactMap(\.self)
@@ -76,7 +77,20 @@ package struct Participation: Sendable {
     if !isOwner, !usesPin { fitness.failback = failback(configuration, node, situation, at: now) }
     if !node.isStarted || blocker?.isLastResort == false { fitness = .absent }
 
-    deadline = earliest(isDamped(at: now) ? dampingEnd : nil, pinEnd, probation.end)
+    deadline = earliest(isDamped(at: now) ? dampingEnd : nil, pinEnd, earliest(probation.end, grace.end))
+  }
+
+  private mutating func updateHealth(
+    _ configuration: VirtualRouterConfiguration, _ node: NodeConditions, isHolder: Bool, at now: Instant
+  ) {
+    if let restartTime = configuration.restartTime {
+      let hasFailedCheck = !node.failedTrackers(of: configuration).isEmpty
+      grace.update(isHolder: isHolder, hasFailedCheck: hasFailedCheck, restartTime: restartTime, at: now)
+      if hasFailedCheck, grace.end != nil { return }
+    } else {
+      grace = TakeoverGrace()
+    }
+    health = node.effectivePriority(in: configuration, isHolder: isHolder)
   }
 
   // MARK: Failbacks

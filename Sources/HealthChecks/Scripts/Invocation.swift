@@ -11,6 +11,8 @@ public struct Invocation: Sendable {
   var input: [UInt8]
   /// As in the cluster file. If there is one, the program is validated before each run, and this process must be root.
   var user: String?
+  /// Whether its background jobs go on after its end. Those of a check do not, because they would pile up.
+  var leavesChildren = false
 
   public init(_ command: [String], user: String? = nil, environment: [String: String] = [:], input: [UInt8] = []) {
     precondition(!command.isEmpty, "empty commands are rejected when the cluster file is read")
@@ -26,6 +28,8 @@ extension TrackerHost {
   ///
   /// - Returns: the error, in one line; nil if it exited with 0.
   public func run(_ hook: Invocation, timeout: Duration) async -> String? {
+    var hook = hook
+    hook.leavesChildren = true
     let run = ScriptRun(hook, descriptors: descriptors)
     if let result = await run.result(within: timeout) { return result.verdict == .success ? nil : result.detail }
     let interruption = run.interruption

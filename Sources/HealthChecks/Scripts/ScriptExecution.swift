@@ -95,7 +95,8 @@ struct ScriptExecution: Sendable {
       }
       // Even if the script has ended, other processes of its group may still run. If there are none, this fails, which is
       // harmless.
-      kill(-process.value, SIGKILL)
+      let hasEndedByItself = blocker == nil && !Task.isCancelled && !run.isTerminated
+      if !script.leavesChildren || !hasEndedByItself { kill(-process.value, SIGKILL) }
       run.setEnded()
       await output
       if let blocker { throw blocker }

@@ -9,8 +9,9 @@ final class ScriptRun: Sendable {
   private struct State {
     var pid: pid_t?
     var output = OutputTail()
-    /// Whether the script has ended and its group was killed.
+    /// Whether the script has ended.
     var hasEnded = false
+    var isTerminated = false
   }
   private let state = Mutex(State())
   private let run = Run<CheckResult>()
@@ -30,8 +31,14 @@ final class ScriptRun: Sendable {
   ///
   /// - Returns: False if it does not run.
   func terminate() -> Bool {
-    state.withLock { state in !state.hasEnded && state.pid.map { Glibc.kill(-$0, SIGTERM) == 0 } ?? false }
+    state.withLock { state in
+      state.isTerminated = true
+      guard !state.hasEnded, let pid = state.pid else { return false }
+      return Glibc.kill(-pid, SIGTERM) == 0
+    }
   }
+
+  var isTerminated: Bool { state.withLock { $0.isTerminated } }
 
   /// Collects a process that has ended unnoticed: if no descriptor was free for its pidfd, Subprocess waits forever.
   func collectIfForgotten() -> Bool {

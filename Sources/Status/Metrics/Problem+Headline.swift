@@ -27,7 +27,7 @@ extension Problem {
     case .clockSkew: "the clock of \(node) differs from another node's"
     case .drainedNode: "\(node) is drained"
     case .tracker: "the health check \(subject.map { name in name + " " } ?? "")fails on \(node)"
-    case .failedHook: "a script or a unit for \(address) fails on \(node)"
+    case .failedHook, .failedScript: "a script or a unit for \(address) fails on \(node)"
     case .blocked: "\(node) cannot hold \(address)"
     case .nodeAddress: "\(node) lacks the address that the cluster file gives it"
     case .firewall: "the firewall of \(node) drops its advertisements"

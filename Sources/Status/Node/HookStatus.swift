@@ -13,9 +13,11 @@ public struct HookStatus: Codable, Sendable, Hashable {
   @Seconds public var since: Duration
   /// What has failed in the last attempt, with its last line of output.
   public var failure: String?
+  /// The same for scripts that run only once.
+  public var warning: String?
 
   enum CodingKeys: String, CodingKey {
-    case role, failure
+    case role, failure, warning
     case virtualRouter = "virtual_router"
     case isDone = "done"
     case since = "since_seconds"
@@ -28,6 +30,13 @@ public struct HookStatus: Codable, Sendable, Hashable {
 extension HookStatus {
   package init(_ virtualRouter: String, role: String, isDone: Bool, since: Duration, failure: String?) {
     self.init(virtualRouter: virtualRouter, role: role, isDone: isDone, since: since, failure: failure)
+  }
+
+  var scriptProblem: Problem? {
+    guard let warning else { return nil }
+    return Problem(
+      .failedScript, virtualRouter: virtualRouter, "\(virtualRouter): a script has failed as \(role): \(warning)",
+      advice: "it runs again at the next change of role; `retry: true` would repeat it")
   }
 
   /// `ingress: failing since 2026-03-01 02:16 UTC, as active: notify /usr/local/bin/assign: exit status 22`

@@ -46,7 +46,9 @@ extension NodeStatus {
       [absence, report.drain].compactMap(\.self) + report.diagnosis.problems + failures
       + hooks.compactMap(\.problem)
     let checksPass = trackers.allSatisfy { tracker in tracker.up || tracker.primary == true && tracker.pending != true }
-    health = NodeHealth(isHealthy: own.isEmpty && checksPass, problems: own + report.diagnosis.foreignProblems)
+    health = NodeHealth(
+      isHealthy: own.isEmpty && checksPass,
+      problems: own + hooks.compactMap(\.scriptProblem) + report.diagnosis.foreignProblems)
   }
 }
 
@@ -142,6 +144,11 @@ private struct StatusReport {
   private func activeRouter(of router: Router, _ family: FamilyConfiguration) -> ActiveRouter? {
     switch router.role {
     case .initialize:
+      // It follows no holder, but must not say that there is none while keepalived advertises.
+      for peer in family.peers {
+        guard let priority = diagnosis.priority(ofPlainHolder: peer, in: router) else { continue }
+        return ActiveRouter(node: peer.node, address: peer.address.description, priority: Int(priority.rawValue))
+      }
       return nil
     case .active:
       return ActiveRouter(

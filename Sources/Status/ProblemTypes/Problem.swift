@@ -151,6 +151,8 @@ extension Problem.Kind {
   public static let tracker: Self = "tracker"
   /// A program or a unit that follows an address fails.
   public static let failedHook: Self = "failed_hook"
+  /// A script that runs only once has failed.
+  public static let failedScript: Self = "failed_script"
   /// The node does not participate, or only as the last resort.
   public static let blocked: Self = "blocked"
   /// A packet filter of this host drops VRRP.

@@ -26,6 +26,8 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
   public var routes: [Route]
   /// The time limit of each program or unit that follows the addresses; nil if there are none on any node.
   public var hookTimeout: Duration?
+  /// How long its checks may need to pass again if a script restarts the service at a takeover; nil without such a script.
+  public var restartTime: Duration?
   /// How long all units together may take to stop; zero if there are none.
   public var maxUnitStopTime: Duration
   /// The same for all virtual routers of a node, except for the window.
@@ -40,7 +42,8 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
     name: String, vrid: VRID, advertisedVRID: VRID? = nil, settings: VirtualRouterSettings = VirtualRouterSettings(),
     priority: Priority, interval: AdvertisementInterval = .oneSecond, families: [FamilyConfiguration],
     trackers: [TrackerWeight] = [], password: SimplePassword? = nil, routes: [Route] = [],
-    hookTimeout: Duration? = nil, maxUnitStopTime: Duration = .zero, signing: Signing? = nil,
+    hookTimeout: Duration? = nil, restartTime: Duration? = nil, maxUnitStopTime: Duration = .zero,
+    signing: Signing? = nil,
     majority: MajorityRule? = nil,
     firstAddresses: [String: [IPAddress]] = [:]
   ) {
@@ -55,6 +58,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
     self.password = password
     self.routes = routes
     self.hookTimeout = hookTimeout
+    self.restartTime = restartTime
     self.maxUnitStopTime = maxUnitStopTime
     self.signing = signing
     self.majority = majority

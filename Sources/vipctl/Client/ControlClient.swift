@@ -33,10 +33,10 @@ struct ControlClient: Sendable {
   }
 
   /// - Returns: a description of the changes.
-  func reload() async throws(ClientFailure) -> String {
+  func reload(isDryRun: Bool = false) async throws(ClientFailure) -> String {
     // Detects a frozen vipd within the normal timeout.
     _ = try await status()
-    return try await withLongTimeout.command("reload")
+    return try await withLongTimeout.command(isDryRun ? "reload?dry_run=true" : "reload")
   }
 
   /// - Returns: a message with the new holders.

@@ -14,7 +14,10 @@ struct ReloadCommand: AsyncParsableCommand {
       configuration stays.
       """)
 
+  @Flag(help: "Apply nothing. Exit with 1 if the file or the key differs from what vipd has.")
+  var dryRun = false
+
   @OptionGroup var daemon: DaemonOptions
 
-  func run() async throws { Terminal.write(printable(try await daemon.client.reload()) + "\n") }
+  func run() async throws { Terminal.write(printable(try await daemon.client.reload(isDryRun: dryRun)) + "\n") }
 }

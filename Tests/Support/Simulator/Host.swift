@@ -48,7 +48,14 @@ package struct Host: Sendable {
   /// This host's own addresses, each with its interface.
   private(set) var ownAddresses: [(address: InterfaceAddress, interface: Int)] = []
   /// vipd's addresses on this host, whether vipd runs or not.
-  var held: [VRID: Holding] = [:]
+  var held: [VRID: Holding] = [:] {
+    didSet {
+      // Installing an address replaces an admin's copy.
+      guard !manual.isEmpty else { return }
+      let installed = held.values.flatMap(\.places).map(\.address)
+      manual.removeAll(where: installed.contains)
+    }
+  }
   /// The virtual addresses that an admin added by hand, without those that vipd held at the time.
   private(set) var manual: [InterfaceAddress] = []
   /// The addresses for which vipd receives other hosts' claims.

@@ -153,6 +153,21 @@ struct ConnectionTests {
     }
   }
 
+  @Test("A firewall that drops one probe while it reloads costs no kept connection", arguments: ["n1", "n2"])
+  func firewallReload(on node: String) async throws {
+    try await Self.withCluster { cluster in
+      let open = try cluster["client"].converse(with: Cluster.address, count: 20)
+      try cluster.command("drain", on: "n1")
+      try cluster.filter("output", "tcp dport 9 counter drop", on: node)
+      try await cluster.wait(until: "a probe was dropped") {
+        try !cluster[node].shell("nft list table inet firewall").contains("packets 0")
+      }
+      try cluster[node].perform("nft delete table inet firewall")
+      try await Task.sleep(for: .seconds(3))
+      #expect(open.allSatisfy { $0.isWhole })
+    }
+  }
+
   @Test("If a firewall prevents forwarding, vipd, doctor, and drain --wait say so")
   func firewall() async throws {
     try await Self.withCluster { cluster in

@@ -10,7 +10,9 @@ struct HelperTests {
   @Test(
     "keepalived's script runs as root: the newest role wins, the last one may take its time, and it stops without vipd")
   func roles() async throws {
-    let file = ClusterFile(more: ["notify: {run: [/run/notify, INSTANCE, VI_1, $STATE, $PRIORITY], root: true}"])
+    let file = ClusterFile(more: [
+      "notify: {run: [/run/notify, INSTANCE, VI_1, $STATE, $PRIORITY], root: true, retry: true}"
+    ])
     try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
       let node = cluster["n1"]
       try node.install(

@@ -131,15 +131,19 @@ struct InterfaceTests {
     }
   }
 
-  @Test("vipd does not remove an address that another program had added before vipd started")
-  func foreignAddress() async throws {
-    try await Cluster.with(ClusterFile(), daemons: false) { cluster in
-      try cluster["n1"].require("ip", ["addr", "add", "10.0.10.39/24", "dev", "eth0"])
-      try cluster.start("n1")
-      try await cluster.wait(until: "n1 is Active") { try cluster.router(on: "n1").state == .active }
+  @Test(
+    "A standby leaves an admin's copy alone, adopts it as the holder, and removes it afterwards",
+    arguments: [["10.0.10.39/24", "fd10::39/64"], ["10.0.10.39/32", "fd10::39/128"]])
+  func adoption(copies: [String]) async throws {
+    try await Cluster.with(ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"]), on: .lan(nodes: 2)) { cluster in
+      try await cluster.holder(is: "n1")
+      for copy in copies { try cluster["n2"].perform("ip address add \(copy) dev eth0") }
+      try await cluster.awaitStatus(on: "n2", saying: "was not added by vipd")
       try await cluster.stop("n1")
-      #expect(cluster["n1"].holds(Cluster.address))
-      #expect(try cluster.daemon("n1").log.contains("10.0.10.39/24 is on eth0, but was not added by vipd"))
+      try await cluster.holder(is: "n2")
+      try cluster.start("n1")
+      try await cluster.holder(is: "n1")
+      #expect(!cluster["n2"].holds(Cluster.address) && !cluster["n2"].holds("fd10::39"))
     }
   }
 

@@ -89,13 +89,24 @@ struct ClusterShapeTests {
     #expect(cluster.virtualRouters[0].notify.map(\.nodes) == [[NodeName("b")!]])
   }
 
+  @Test("A poll stays a poll, and a failback takes three intervals. Improvements are only suggested")
+  func sameMeaning() throws {
+    let (cluster, findings) = try convert(tracking("/usr/bin/killall -0 nginx", "interval 2;weight 2"))
+    #expect(cluster.trackers.map(\.kind) == [.script(.program(path: "/usr/bin/killall", arguments: ["-0", "nginx"]))])
+    #expect(cluster.virtualRouters[0].preemption == .after(.seconds(3)))
+    #expect(findings.contains("a `process` tracker would") && findings.contains("without `preempt`"))
+  }
+
+  @Test("A check that vipd would also run at each restart of its service must fail twice")
+  func watchedPort() throws {
+    #expect(try convert(tracking("/usr/bin/curl -f http://localhost/")).0.trackers[0].fall == 2)
+  }
+
   @Test(
-    "`preempt: true` is written only if a check makes one host take the address from a healthy one",
-    arguments: [("", false), ("@b", true)])
-  func immediatePreemption(hosts: String, isImmediate: Bool) throws {
-    let script = "vrrp_script c {;script /check;weight 20;};"
-    let (cluster, _) = try convert(script + instance("eth0", "10.0.1.9/24", "\(hosts) track_script { c }"))
-    #expect(cluster.virtualRouters[0].preemption == (isImmediate ? .immediate : .standard))
+    "An address in another subnet than the hosts keeps its interface",
+    arguments: [("10.7.0.9/24", "eth0"), ("10.0.1.9/24", nil)] as [(String, String?)])
+  func otherSubnet(address: String, interface: String?) throws {
+    #expect(try convert(instance("eth0", address)).0.virtualRouters[0].addresses[0].interface == interface)
   }
 
   @Test("Hosts whose names differ only in characters that are not allowed stay apart")
@@ -169,6 +180,6 @@ struct ClusterShapeTests {
         "eth0", "10.0.1.9/24",
         "@a state MASTER;nopreempt;unicast_peer 10.0.1.2;authentication {;auth_type PASS;auth_pass x;}"))
     let router = cluster.virtualRouters[0]
-    #expect(router.preemption == .standard && router.transport == .multicast && router.password == nil)
+    #expect(router.preemption == .after(.seconds(3)) && router.transport == .multicast && router.password == nil)
   }
 }

@@ -70,6 +70,7 @@ struct KeepalivedConversionTests {
         timeout 3
         weight -60
         rise 2
+        fall 2
       }
       """
     let conversion = convert(three(keys: "track_script {\n dockerd\n proxy\n }", more: more))
@@ -83,16 +84,18 @@ struct KeepalivedConversionTests {
           - {name: n3, address: [10.0.10.33], priority: 100}
         trackers:
           dockerd:
-            process: dockerd
+            script: [/usr/bin/pgrep, "-x", dockerd]
             weight: -120
             interval: 2s
             fall: 2
+            root: true
           proxy:
             script: [/usr/local/bin/check, "--url", "http://a b/"]
             weight: -60
             interval: 5s
             timeout: 3s
             rise: 2
+            fall: 2
             root: true
         virtual_routers:
           - name: VI_1
@@ -100,6 +103,7 @@ struct KeepalivedConversionTests {
             addresses: [10.0.10.39/24]
             interval: 1s
             track: [dockerd, proxy]
+            preempt: {after: 3s}
 
         """, "\(conversion.text)")
     let outcome = ClusterFile.parse(text: conversion.text, fileName: "c.yaml")
@@ -131,14 +135,15 @@ struct KeepalivedConversionTests {
       Difference(
         testDescription: "pgrep -f", keys: "track_script { a }",
         more: "vrrp_script a {\n script \"pgrep -f 'caddy run'\"\n}", message: "",
-        text: "process: {command_line: \"caddy run\"}"),
+        text: "script: [/usr/bin/env, pgrep, \"-f\", \"caddy run\"]"),
       Difference(
         testDescription: "a part of a name", keys: "track_script { a }",
         more: "vrrp_script a {\n script \"pgrep docker\"\n}", message: "", text: "script: [/usr/bin/env, pgrep, docker]"
       ),
       Difference(
         testDescription: "a redirection", keys: "track_script { a }",
-        more: "vrrp_script a {\n script \"pidof ftpd > /dev/null\"\n}", message: "", text: "process: ftpd"),
+        more: "vrrp_script a {\n script \"pidof ftpd > /dev/null\"\n}", message: "",
+        text: "script: [/usr/bin/env, pidof, ftpd]"),
       Difference(
         testDescription: "another user", keys: "track_script { a }",
         more: "vrrp_script a {\n script /x\n user postgres\n}", message: "",
@@ -146,11 +151,12 @@ struct KeepalivedConversionTests {
       Difference(
         testDescription: "a weight that is too small", keys: "track_script { a }",
         more: "vrrp_script a {\n script /bin/true\n weight -50\n}",
-        message: "weight -50 cannot move the address (a fails on n1: 200 → 150", text: "[/bin/true]\nvirtual_routers"),
+        message: "weight -50 cannot move the address (a fails on n1: 200 → 150",
+        text: "[/bin/true]\n    root: true\nvirtual_routers"),
       Difference(
         testDescription: "a weight that lifts all to 254", keys: "track_script { a }",
         more: "vrrp_script a {\n script /bin/true\n weight 200\n}", message: "weight 200 cannot move",
-        text: "[/bin/true]\nvirtual_routers"),
+        text: "[/bin/true]\n    root: true\nvirtual_routers"),
       Difference(
         testDescription: "a weight in the instance", keys: "track_script { a weight -70 }",
         more: "vrrp_script a {\n script /bin/true\n weight -2\n}", message: "", text: "weight: -70"),
@@ -222,7 +228,7 @@ struct KeepalivedConversionTests {
         testDescription: "excluded addresses", keys: "virtual_ipaddress_excluded {\n 10.0.10.50/24\n }",
         message: "excluded addresses too: stop keepalived on all hosts first", text: "10.0.10.50/24"),
       Difference(
-        testDescription: "a hook for one state", keys: "notify_master \"/up.sh a;b 'c d'\"", message: "safe to repeat",
+        testDescription: "a hook for one state", keys: "notify_master \"/up.sh a;b 'c d'\"", message: "one at a time",
         text: "notify: [{run: [/up.sh, \"a;b\", \"c d\"], when: [active], root: true}]"),
       Difference(
         testDescription: "a hook for all states", keys: "notify /tell.sh nobody", message: "",

@@ -49,7 +49,7 @@ final class FakeDaemon: ControlSource {
 
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {
-    case .reload: return try await reload().get()
+    case .reload, .compareFiles: return try await reload().get()
     case .forget: return "forgotten"
     case .move(let node, let wanted): return ([node] + wanted).joined(separator: " ")
     case .drain(let request):

@@ -96,7 +96,8 @@ struct HookTests {
   func afterConflict() async throws {
     let listener = try Listener("echo \"$VIPD_FROM $VIPD_STATE $VIPD_REASON\" >>heard")
     let bench = try Bench(
-      Bench.clusterFile(interval: "2s", priorities: [255, 150, 100], keys: ["notify: [\(listener.program)]"]))
+      Bench.clusterFile(
+        interval: "2s", priorities: [255, 150, 100], keys: ["notify: {run: [\(listener.program)], retry: true}"]))
     try await eventually("Active") { await isActive(bench) }
     // The last advertisement of the previous holder must not make the hook run again.
     bench.hear(from: "10.0.0.2", priority: priority(50))

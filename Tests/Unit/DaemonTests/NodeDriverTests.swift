@@ -241,14 +241,12 @@ import VRRP
     await bench.end()
   }
 
-  @Test("An address that existed before vipd started is installed after another program removes it")
+  @Test("An address that existed before vipd started gets vipd's mark at the takeover")
   func addedByHand() async throws {
     var interface = Bench.eth0
     interface.addresses.append(Bench.held("10.0.0.9/24"))
     let bench = try Bench(interfaces: [interface])
     try await bench.becomesActive()
-    #expect(!bench.host.calls.contains(.installed(["10.0.0.9/24"])))
-    bench.host.change { $0[0].addresses.removeAll { $0.address.description == "10.0.0.9/24" } }
     try await eventually("installed") { bench.host.calls.contains(.installed(["10.0.0.9/24"])) }
     await bench.end()
   }
@@ -349,10 +347,12 @@ import VRRP
     await bench.end()
   }
 
-  @Test("An address that another program added is neither installed nor removed", arguments: ["/24", "/32"])
+  @Test("An address from DHCP is neither installed nor removed", arguments: ["/24", "/32"])
   func foreignAddress(_ prefix: String) async throws {
     var interface = Bench.eth0
-    interface.addresses.append(Bench.held("10.0.0.9" + prefix))
+    var fromDHCP = Bench.held("10.0.0.9" + prefix)
+    fromDHCP.isLeased = true
+    interface.addresses.append(fromDHCP)
     let bench = try Bench(interfaces: [interface])
     try await bench.becomesActive()
     #expect(await bench.agent.status().health.problems.map(\.kind).contains(.unmanagedAddress))

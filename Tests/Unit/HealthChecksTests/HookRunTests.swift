@@ -21,6 +21,15 @@ struct HookRunTests {
     #expect(directory.text("heard") == "a b|active|{}\n")
   }
 
+  @Test("A background job outlives its hook, and the hook does not wait for it")
+  func backgroundJob() async throws {
+    let directory = try TemporaryDirectory()
+    let job = "cd \(directory.path); (for _ in $(seq 600); do [ -e go ] && break; sleep 0.1; done; echo done >heard) &"
+    #expect(await host.run(Invocation(["/bin/sh", "-c", job]), timeout: .seconds(30)) == nil)
+    let wait = "cd \(directory.path); touch go; until [ -e heard ]; do sleep 0.1; done"
+    #expect(await host.run(Invocation(["/bin/sh", "-c", wait]), timeout: .seconds(30)) == nil)
+  }
+
   @Test("A hook can ignore a long input")
   func unread() async throws {
     let hook = Invocation(["/bin/true"], input: [UInt8](repeating: UInt8(ascii: "x"), count: 1 << 20))

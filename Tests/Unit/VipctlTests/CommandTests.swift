@@ -251,7 +251,7 @@ private final class FakeSource: ControlSource {
 
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {
-    case .reload:
+    case .reload, .compareFiles:
       try? await Task.sleep(for: reloadTime.withLock { $0 })
       guard refusesReloads.withLock({ $0 }) else { return "nothing changed" }
       throw ControlFailure("vipd.yaml:3:5: unknown key\nvipd.yaml:7:1: no addresses")

@@ -132,7 +132,8 @@ extension Merger {
     for member in members where member.instance.effectivePriority == 255 {
       let cause = member.instance.priority == nil ? "no priority with 'state MASTER' means 255" : "priority 255"
       say(
-        .note, "\(cause), the address owner, which no check can lower; the new file has 254", at: member.instance.place)
+        .warning, "\(cause), the address owner, which no check can lower; the new file has 254",
+        at: member.instance.place)
     }
     for (index, node) in cluster.nodes.enumerated() {
       cluster.nodes[index].priority = Priority(clamping: members.first { $0.host.name == node.name }?.priority ?? 1)
@@ -155,7 +156,7 @@ extension Merger {
 
   mutating func renumberNodes(because reason: String, at place: KeepalivedPlace) {
     for index in cluster.nodes.indices { cluster.nodes[index].priority = Priority(clamping: 250 - 5 * index) }
-    say(.note, "new priorities, because \(reason); the first host that runs vipd may take the address", at: place)
+    say(.warning, "new priorities, because \(reason); the first host that runs vipd may take the address", at: place)
   }
 
   /// Empty if all nodes participate, in the file's order.

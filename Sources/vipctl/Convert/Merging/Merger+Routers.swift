@@ -18,10 +18,9 @@ extension Merger {
     setProtocol(of: &entry, router)
     setNetwork(of: &entry, router)
     separate(&entry, router)
-    let preemption = preemption(of: router)
+    entry.preemption = preemption(of: router, at: entry.interval)
     entry.routes = routes(of: router)
     entry.trackers = trackers(of: router)
-    entry.preemption = preemption == .immediate && !hasTakeoverTrigger(entry) ? .standard : preemption
     entry.notify = programs(of: router)
     // keepalived has no limit.
     if !entry.notify.isEmpty { entry.timeout = .seconds(120) }
@@ -112,9 +111,12 @@ extension Merger {
         let written = same.dropFirst(repetitions).first
         return member.instance.realInterface(written?.interface)
       }
-      if isSame, virtual.address.family == entry.families[0], names == router.members.map(\.instance.interface) {
-        continue
-      }
+      let isOnVRRPsLink =
+        isSame && virtual.address.family == entry.families[0] && names == router.members.map(\.instance.interface)
+      // Unless the file names its interface, vipd takes such an address for a typing error.
+      let isInOtherSubnet =
+        virtual.address.showsNetwork && !own.compactMap(\.self).allSatisfy(virtual.address.network(contains:))
+      if isOnVRRPsLink, !isInOtherSubnet { continue }
       if Set(names).count == 1 {
         entry.addresses[index].interface = names[0]
       } else {
@@ -230,7 +232,7 @@ extension Merger {
   }
 
   /// That of the best host, which is the one that comes back and preempts.
-  private mutating func preemption(of router: Router) -> Preemption {
+  private mutating func preemption(of router: Router, at interval: AdvertisementInterval) -> Preemption {
     let best = router.members[0]
     for member in router.members
     where member.instance.isInitialMaster && (!member.instance.preempts || member.instance.preemptDelay > 0) {
@@ -240,19 +242,16 @@ extension Merger {
     }
     for member in router.members where member.preemption != best.preemption {
       say(
-        .note, "nopreempt or preempt_delay differs from \(best.host.name), whose setting all nodes get (see `preempt`)",
+        .warning,
+        "nopreempt or preempt_delay differs from \(best.host.name), whose setting all nodes get (see `preempt`)",
         about: "\(member.host.name)", at: member.instance.place)
     }
-    return best.preemption
-  }
-
-  /// Whether a check on only some hosts raises their priority, to take the address from a healthy holder. That must not wait. In
-  /// all other cases, vipd's default only delays the failback.
-  private func hasTakeoverTrigger(_ entry: Entry) -> Bool {
-    entry.trackers.contains { tracked in
-      guard let tracker = cluster.tracker(named: tracked.tracker) else { return false }
-      return !tracker.nodes.isEmpty && (tracker.weight ?? 0) > 0
-    }
+    guard best.preemption == .immediate else { return best.preemption }
+    say(
+      .note, "without `preempt`, a host would take the address back only after 10 s of good health",
+      at: best.instance.place)
+    // keepalived is a Backup for three intervals first, and a notify_backup script may need that time.
+    return .after(interval.duration * 3)
   }
 
   /// vipd has one set of keys for the cluster.

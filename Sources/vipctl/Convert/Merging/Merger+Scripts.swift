@@ -26,14 +26,19 @@ extension Merger {
     -> ClusterConfiguration.Program
   {
     say(
-      .note,
-      "notify scripts run again until they exit with 0, so they must be safe to repeat; their background jobs end with them (use setsid)",
+      .warning,
+      "unlike keepalived, vipd runs notify scripts one at a time, and ends one after 120 s or when the node gets or loses the address. "
+        + "It runs those for STOP after a crash too, closes their output at their end, and ignores failed checks for some seconds after a takeover",
       at: hook.place)
     let command = Self.absolute(withoutShell(hook.command, at: hook.place))
     var program = ClusterConfiguration.Program(command + (hook.role == nil ? arguments + ["$STATE", "$PRIORITY"] : []))
     program.user = user(named: hook.user ?? host.meaning.scriptUser, at: hook.place)
     if let role = hook.role { program.roles = [role] }
-    inspect(command, user: program.user, at: hook.place)
+    if inspect(command, user: program.user, at: hook.place).contains(where: Self.startsBackgroundJob) {
+      say(
+        .warning, "a background job cannot write to the script's output after its end (add >/dev/null 2>&1)",
+        about: command[0], at: hook.place)
+    }
     return program
   }
 
@@ -41,18 +46,27 @@ extension Merger {
     ClusterConfiguration.TrackerKind, user: String?
   ) {
     let words = withoutShell(script.command, at: script.place)
-    if let match = Self.processSearch(words) { return (.process(.init(match)), nil) }
+    let isProcessSearch = ["pidof", "pgrep", "pkill", "killall"].contains(words[0].baseName)
+    if isProcessSearch {
+      say(
+        .note, "a `process` tracker would notice a crash at once, but also each restart", about: script.name,
+        at: script.place)
+    }
     let name = words[0].baseName
     if name == "curl", !words.contains(where: { $0.prefixMatch(of: /--fail|-[a-zA-Z]*f/) != nil }) {
       say(
         .note, "curl without -f succeeds with any HTTP status (add it, or use an `http` tracker)", about: script.name,
         at: script.place)
     }
-    let isHarmless =
-      Self.harmless.contains(name) && !words.dropFirst().contains { $0.hasPrefix("/") && $0 != "/dev/null" }
-    let (command, user) = (Self.absolute(words), isHarmless ? nil : user(named: named, at: script.place))
+    let (command, user) = (Self.absolute(words), user(named: named, at: script.place))
     let texts = inspect(command, user: user, at: script.place)
-    if texts.count == 1, !isHarmless, !["test", "[", "killall", "systemctl", "pgrep"].contains(name) {
+    if texts.contains(where: Self.startsBackgroundJob) {
+      say(.warning, "the background jobs of a check end with it (use setsid)", about: script.name, at: script.place)
+    }
+    if script.fall == 1, !isProcessSearch {
+      say(.warning, "a check that hangs fails at its second timeout, and in keepalived at its first", at: script.place)
+    }
+    if texts.count == 1, !Self.knownPrograms.contains(name) {
       say(
         .note,
         "if the script stops keepalived to move the address, it must exit with 1 instead (`vipctl doctor` reads it on each host)",
@@ -61,11 +75,15 @@ extension Merger {
     return (.script(.program(path: command[0], arguments: Array(command.dropFirst()))), user)
   }
 
-  /// Programs that need no privileges, unless they read a file.
-  private static let harmless = ["curl", "nc", "ncat", "dig", "nslookup", "pgrep", "true", "false"]
+  /// These do not stop keepalived.
+  private static let knownPrograms = [
+    "curl", "nc", "ncat", "dig", "nslookup", "pgrep", "pkill", "pidof", "killall", "true", "false", "test", "[",
+    "systemctl",
+  ]
+
+  private static func startsBackgroundJob(_ text: String) -> Bool { text.contains(#/[^&>|]&(\s|\)|$)/#) }
 
   /// - Returns: The command line, and the scripts that were found.
-  @discardableResult
   private mutating func inspect(_ command: [String], user: String?, at place: KeepalivedPlace) -> [String] {
     let result = inspector.inspect(command, user, place.file)
     for warning in result.warnings { say(.warning, warning, at: place) }
@@ -117,19 +135,6 @@ extension Merger {
   /// env searches the PATH, and replaces itself, so that `pgrep -f` does not find it.
   private static func absolute(_ words: [String]) -> [String] {
     words[0].hasPrefix("/") ? words : ["/usr/bin/env"] + words
-  }
-
-  /// A command that only checks whether a process runs. A tracker for the process notices its end immediately.
-  private static func processSearch(_ words: [String]) -> ClusterConfiguration.ProcessCheck.Match? {
-    guard words.count > 1, let name = words.last, name.wholeMatch(of: /\w[\w -]*/) != nil else { return nil }
-    switch ([words[0].baseName] + words.dropFirst().dropLast()).joined(separator: " ") {
-    case "pidof", "pgrep -x", "killall -0": return .name(name)
-    case "pgrep -f": return .commandLine(name)
-    // It matches any part of a name: `pgrep docker` finds dockerd.
-    case "pgrep", "pkill -0":
-      return ["dockerd", "haproxy", "nginx", "traefik", "caddy", "envoy"].contains(name) ? .name(name) : nil
-    default: return nil
-    }
   }
 }
 

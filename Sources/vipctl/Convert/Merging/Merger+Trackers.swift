@@ -79,7 +79,7 @@ extension Merger {
       let old =
         member.preemption == .never ? "never moves the address with nopreempt" : "moves the address after preempt_delay"
       say(
-        .note, "in keepalived, a check with a weight \(old); in vipd, it does so immediately", about: track.name,
+        .warning, "in keepalived, a check with a weight \(old); in vipd, it does so immediately", about: track.name,
         at: track.place)
     }
     return tracker
@@ -97,9 +97,18 @@ extension Merger {
       let (kind, user) = check(script, user: script.user ?? meaning.scriptUser)
       var tracker = Tracker(
         name: name, kind: kind, weight: track.weight ?? script.weight, interval: duration(script.interval),
-        timeout: kind.reportsImmediately ? nil : duration(script.timeout ?? script.interval), rise: script.rise,
+        timeout: duration(script.timeout ?? script.interval), rise: script.rise,
         fall: script.fall)
       tracker.user = user
+      if tracker.fall == 1, case .script(let check) = kind,
+        ClusterConfiguration.ScriptCheck.port(in: check.words) != nil
+      {
+        tracker.fall = 2
+        say(
+          .warning,
+          "vipd also runs this check when its port closes, so it gets `fall: 2`, and a quick restart moves nothing",
+          about: script.name, at: script.place)
+      }
       return tracker
     case .process:
       guard let process = meaning.processes.first(where: { $0.name == track.name }) else { return nil }
@@ -119,7 +128,8 @@ extension Merger {
   private mutating func tracker(_ name: TrackerName, for file: KeepalivedMeaning.TrackFile, weight: Int) -> Tracker {
     guard weight != 1 else {
       say(
-        .note, "the tracker fails unless the user vipd-checks can read a number there", about: file.path, at: file.place
+        .warning, "the tracker fails unless the user vipd-checks can read a number there", about: file.path,
+        at: file.place
       )
       return Tracker(name: name, kind: .file(.init(path: file.path, holdsWeight: true)))
     }

@@ -83,22 +83,27 @@ enum KeepalivedKeywords {
       """
       snmp_socket enable_snmp_vrrp enable_snmp_checker enable_snmp_rfc enable_snmp_rfcv2 enable_snmp_rfcv3 enable_snmp_keepalived
       enable_traps notification_email notification_email_from email_faults no_email_faults smtp_server smtp_helo_name
-      smtp_connect_timeout smtp_alert smtp_alert_vrrp smtp_alert_checker no_checker_emails snmp_rs_stats_update_interval
+      smtp_connect_timeout smtp_alert_checker no_checker_emails snmp_rs_stats_update_interval
       snmp_vs_stats_update_interval
       """
     ),
     (
-      .note, "not carried over (use `preempt: {after: …}`, or `rise` and `fall`)",
+      .warning, "not carried over (use `preempt: {after: …}`, or `rise` and `fall`)",
       "interface_up_down_delays vrrp_startup_delay vrrp_delay_after_boot delay fork_delay terminate_delay"
     ),
     (
-      .note, "not carried over (use `ipvsadm --start-daemon`)",
+      .warning, "not carried over (use `ipvsadm --start-daemon`)",
       "lvs_sync_daemon lvs_sync_daemon_interface"
     ),
     (
+      .warning, "not carried over, so the address may move at other moments than before",
+      "quorum_max param_match down_timer_adverts vrrp_down_timer_adverts dont_track_primary"
+    ),
+    (.warning, "vipd has no mail (use its alert rules, or a `notify` program)", "smtp_alert smtp_alert_vrrp"),
+    (
       .note, "vipd has no such option, and works without",
       """
-      quorum_max param_match down_timer_adverts vrrp_down_timer_adverts dont_track_primary use_ipvlan brd broadcast scope label peer
+      use_ipvlan brd broadcast scope label peer
       home mngtmpaddr noprefixroute autojoin
       """
     ),

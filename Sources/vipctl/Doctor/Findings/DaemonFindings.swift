@@ -74,6 +74,7 @@ struct DaemonFindings: Sendable {
     case .severalHolders, .splitBrain: "clients may reach either one"
     case .missingAddress, .unhealthyHolder, .unreachable, .partlyReachable, .neverReached: "clients may get no answer"
     case .stateDisk: "failover works without it, but a drained node may take the address back after a restart"
+    case .failedScript: "a part of its work may be undone"
     case .cutOff: "the others cannot reach this node"
     case .unreadyStandby: "if the holder fails now, clients may get no answer"
     case .silentNode, .stoppedNode, .plainVRRP:

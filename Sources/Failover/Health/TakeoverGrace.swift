@@ -1,0 +1,31 @@
+// A script that runs at a takeover often restarts the service. Its check then fails for a moment, the next node takes
+// over, and its script does the same, for ever. `FlapDamping` cannot end that loop, because it only delays failbacks.
+//
+// So on a new holder with such a script, a check that fails counts only when this grace is over. The grace doubles each
+// time that a check ends a short tenure nevertheless, until it covers the restart.
+
+import NetworkTypes
+
+struct TakeoverGrace: Sendable {
+  /// Nil while it does not apply.
+  private(set) var end: Instant?
+  private var tenure: (since: Instant, hasCheckFailed: Bool)?
+  private var factor = 1
+
+  private static let maxLength = Duration.seconds(60)
+  private static let maxFactor = 32
+
+  /// - Parameter restartTime: the first grace.
+  mutating func update(isHolder: Bool, hasFailedCheck: Bool, restartTime: Duration, at now: Instant) {
+    _ = end.takeIfDue(at: now)
+    if hasFailedCheck { tenure?.hasCheckFailed = true }
+    if isHolder, tenure == nil {
+      tenure = (now, false)
+      end = now + min(restartTime * factor, Self.maxLength)
+    } else if !isHolder, let ended = tenure.take() {
+      let mayBeLoop = ended.hasCheckFailed && now - ended.since < Self.maxLength * 2
+      factor = mayBeLoop ? min(factor * 2, Self.maxFactor) : 1
+      end = nil
+    }
+  }
+}
