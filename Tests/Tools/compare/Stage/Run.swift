@@ -9,6 +9,8 @@ struct Run: Sendable {
   private static let aftermath = Duration.seconds(15)
   /// Until both daemons have repeated their first announcements, which would otherwise help clients after the fault.
   private static let settlingTime = Duration.seconds(7)
+  /// For each node, while the clients are served.
+  private static let probeInterval = Duration.seconds(8)
 
   let subject: Case
   let contender: Contender
@@ -89,6 +91,15 @@ struct Run: Sendable {
           return []
         }
       }
+      for node in stage.nodes where subject.fault == .helperKill {
+        group.addTask {
+          while .now() < end {
+            try await Task.sleep(for: .milliseconds(200))
+            try node.superviseDaemon()
+          }
+          return []
+        }
+      }
       for node in stage.nodes {
         group.addTask { try await probe(node, beside: clients, until: end) }
       }
@@ -99,11 +110,12 @@ struct Run: Sendable {
   /// Two probes a second cost as much CPU time as the rest of the stage, so they are rare while the clients are served.
   private func probe(_ node: StageNode, beside clients: Clients, until end: Instant) async throws -> [ProbeAnswer] {
     var answers: [ProbeAnswer] = []
-    var lastProbe = Instant.now()
+    // At random, because all stages start together.
+    var nextProbe = Instant.now() + Self.probeInterval * Double.random(in: 0..<1)
     while .now() < end {
       let lastJudged = Instant.now() - ClientRecord.maxWait * 1.2
-      if clients.record.failingTime(at: lastJudged) > .seconds(2) || .now() - lastProbe > .seconds(4) {
-        lastProbe = .now()
+      if clients.record.failingTime(at: lastJudged) > .seconds(2) || nextProbe < .now() {
+        nextProbe = .now() + Self.probeInterval
         if let answer = try await node.probe(until: end) { answers.append(answer) }
       }
       try await Task.sleep(until: min(.now() + .milliseconds(500), end))

@@ -50,6 +50,11 @@ final class StageNode: Sendable {
     try startDaemon()
   }
 
+  /// vipd ends with this status if it has lost its launcher, so that its supervisor starts it again.
+  func superviseDaemon() throws {
+    if process?.exitStatus == .exited(71) { try startDaemon() }
+  }
+
   func stopDaemon() { process?.terminate() }
 
   /// vipd.service has `RestartKillSignal=SIGUSR2`.
