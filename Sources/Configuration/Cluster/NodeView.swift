@@ -194,6 +194,7 @@ extension ClusterConfiguration {
     let withScripts = virtualRouters.filter { $0.notify.contains { $0.request == nil && $0.roles.contains(.active) } }
     let names = Set(withScripts.flatMap(\.trackers).map(\.tracker)).intersection(router.trackers.map(\.tracker))
     let recovery = trackers.filter { names.contains($0.name) }.map { $0.interval * $0.rise }.max()
-    return recovery.map { .seconds(2) + $0 }
+    // A real failure waits as long, so a large `rise` must not count in full.
+    return recovery.map { min(.seconds(2) + $0, .seconds(5)) }
   }
 }

@@ -21,6 +21,8 @@ struct Verifier {
 
   /// Reports each attempt, until the task is cancelled.
   func run(report: (ConnectionAttempt) -> Void) async {
+    // Many addresses often lead to one service, which must not get all attempts at the same moment.
+    try? await Task.sleep(for: Self.interval * Double.random(in: 0..<1))
     while !Task.isCancelled {
       let next = ContinuousClock.now + Self.interval
       let attempt = await attemptAll()

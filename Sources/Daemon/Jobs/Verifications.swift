@@ -60,7 +60,8 @@ final class Verifications: Sendable {
       history.add([AddressMove(outage, of: name, seenFrom: node, endedAt: .wallClock)])
     }
     let message = "\(name): \(change.reachability.sentence(from: node))"
-    logger.log(level: change.reachability.isFailure ? .warning : .info, "\(message)")
+    let isOutage = change.reachability.isFailure && change.reachability.hasSucceeded
+    logger.log(level: isOutage ? .warning : .info, "\(message)")
     events.publish(ControlEvent(kind: .address, message: message, virtualRouter: name))
   }
 }

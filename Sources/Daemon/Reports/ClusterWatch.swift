@@ -35,7 +35,8 @@ package actor ClusterWatch {
   private var node: String?
   private var fileDigest: String?
   private var received: [String: Received] = [:]
-  private var summary: ClusterSummary?
+  /// What the log has last said about each virtual router's successor.
+  private var outlooks: [String: AddressSummary] = [:]
   /// What `systemctl status` shows.
   private var serviceLine = ""
   /// The nodes that are silent or stopped.
@@ -102,8 +103,8 @@ package actor ClusterWatch {
       isAsking = false
       guard timer != nil else { return }
       let status = review(own)
-      let isTroubled =
-        status.summary.map { !$0.problems.isEmpty || $0.addresses.contains(where: \.hasJustMoved) } ?? false
+      let isSettling = status.summary?.addresses.contains(where: \.hasJustMoved) == true
+      let isTroubled = isSettling || status.summary?.problems.isEmpty == false
       review(in: isReviewDue ? Self.leastDistance : isTroubled ? Self.troubledInterval : Self.quietInterval)
     }
   }
@@ -251,13 +252,14 @@ package actor ClusterWatch {
 
   /// Logs and publishes changes in which node is next, and whether it is ready.
   private func note(_ new: ClusterSummary) {
-    defer { summary = new }
-    guard let summary else { return }
+    let known = exchange(&outlooks, with: [:])
     for address in new.addresses {
+      let old = known[address.virtualRouter]
+      // The predecessor's report as a standby is still to come.
+      let isEarly = address.hasJustMoved && address.next == nil
+      outlooks[address.virtualRouter] = isEarly ? old ?? address : address
       // The reason may change at each check: "exited 12 seconds ago".
-      guard let old = summary.addresses.first(where: { $0.virtualRouter == address.virtualRouter }),
-        old.next != address.next || old.isReady != address.isReady
-      else { continue }
+      guard let old, !isEarly, old.next != address.next || old.isReady != address.isReady else { continue }
       // The reason may be another host's text.
       let outlook = address.holders.isEmpty ? "no holder is known at the moment" : address.outlook
       let text = printable("\(address.virtualRouter): \(outlook)")

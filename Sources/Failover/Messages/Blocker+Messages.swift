@@ -11,6 +11,7 @@ extension Blocker {
     switch self {
     case .addressNotHeld(let address), .addressNotOn(_, let address):
       Problem(.nodeAddress, address: "\(address)", situation)
+    case .firewall: Problem(.firewall, subject: Problem.allPackets, situation, advice: advice)
     default: Problem(.blocked, situation, advice: advice)
     }
   }

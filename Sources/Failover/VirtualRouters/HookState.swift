@@ -65,7 +65,8 @@ package struct HookState: Sendable {
   ) {
     let stopsUnits = phase.handover?.stopsUnits == true
     if phase.role != role {
-      guard phase.role != .active || hasAddresses && !stopsUnits else { return }
+      let mayStart = hasAddresses && !stopsUnits
+      guard phase.role != .active || mayStart else { return }
       outbox.add(.follow(Transition(from: role, to: phase.role, reason: reason), of: configuration))
       role = phase.role
       areUnitsSuspended = false

@@ -29,9 +29,10 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
     self.problems = problems.worstFirst
     self.addresses = addresses
     verdict = Self.verdict(on: addresses)
+    let awaitsReport = problems.isEmpty && addresses.contains { $0.state == .unknown }
     if problems.contains(where: { $0.severity == .critical }) {
       level = .critical
-    } else if addresses.contains(where: { $0.state == .starting || $0.state == .unknown && problems.isEmpty }) {
+    } else if addresses.contains(where: { $0.state == .starting }) || awaitsReport {
       level = .starting
     } else {
       level = problems.isEmpty ? .ok : .warning
@@ -159,8 +160,11 @@ public struct AddressSummary: Codable, Sendable, Hashable {
     return " from \(outsideView.reachers.inWords)" + (checks == .absent ? " (no health check)" : "")
   }
 
-  /// What `verify` reports until then may be about the previous holder: the wait for an attempt, and two timeouts.
-  package var hasJustMoved: Bool { since.map { $0 < .milliseconds(3300) } ?? false }
+  /// What `verify` reports may then still be about the previous holder.
+  package var hasJustMoved: Bool {
+    guard let since else { return false }
+    return since < OutsideView.settlingTime
+  }
 
   /// `web2 is next, and ready`
   public var outlook: String {

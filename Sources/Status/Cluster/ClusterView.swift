@@ -128,6 +128,8 @@ extension ClusterView {
     var view = OutsideView(nodes: [:], hasSucceeded: all.contains(where: \.hasSucceeded))
     guard !summary.holders.isEmpty, !summary.hasJustMoved else { return view }
     for member in members where !summary.holders.contains(member.node) && !isSilent(member.node) {
+      // Its own link may have been down a moment ago.
+      guard member.since >= OutsideView.settlingTime else { continue }
       view.nodes[member.node] = member.role.reachability
     }
     return view
@@ -214,10 +216,11 @@ extension ClusterView {
     return role.checks == .passing ? .healthy : .held
   }
 
-  /// Whether this node has just started, and has not waited long enough for a holder yet.
+  /// Whether this node has just started or got its link back, and has not waited long enough for a holder yet.
   private func isElecting(_ router: String) -> Bool {
-    let interval = status.virtualRouters.first { $0.name == router }?.interval ?? .zero
-    return status.uptime < max(.seconds(2), interval * 4 + .milliseconds(500))
+    guard let own = status.virtualRouters.first(where: { $0.name == router }) else { return false }
+    let waited = own.state == .backup ? own.since : status.uptime
+    return waited < max(.seconds(2), (own.interval ?? .zero) * 4 + .milliseconds(500))
   }
 
   private func problems(of summary: AddressSummary) -> [Problem] {

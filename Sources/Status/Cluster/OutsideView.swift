@@ -4,6 +4,9 @@ import ProblemTypes
 import TextOutput
 
 public struct OutsideView: Codable, Sendable, Hashable {
+  /// Until a result no longer tells of the time before a change: the wait for an attempt, and two timeouts.
+  static let settlingTime = Duration.milliseconds(3300)
+
   /// By the node's name. Empty while there is no holder, and for a moment after a move.
   public var nodes: [String: Reachability]
   /// Whether any node has had an answer since its vipd started.
@@ -40,8 +43,9 @@ public struct OutsideView: Codable, Sendable, Hashable {
 
   /// Nil if no attempts fail, unless none was ever possible.
   func problem(of summary: AddressSummary, on holder: String) -> Problem? {
-    let isBlind = state == nil && !nodes.isEmpty && nodes.values.allSatisfy { $0.detail != nil }
-    guard state?.isFailure == true || isBlind && !hasSucceeded else { return nil }
+    let wasNeverPossible =
+      !hasSucceeded && state == nil && !nodes.isEmpty && nodes.values.allSatisfy { $0.detail != nil }
+    guard state?.isFailure == true || wasNeverPossible else { return nil }
     let inside = summary.checks == .passing ? "\(holder) holds it and its checks pass" : "\(holder) holds it"
     guard hasSucceeded else {
       return summary.problem(

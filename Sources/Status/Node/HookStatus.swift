@@ -36,7 +36,7 @@ extension HookStatus {
     guard let warning else { return nil }
     return Problem(
       .failedScript, virtualRouter: virtualRouter, "\(virtualRouter): a script has failed as \(role): \(warning)",
-      advice: "it runs again at the next change of role; `retry: true` would repeat it")
+      advice: "repair it; it runs again at the next change of role")
   }
 
   /// `ingress: failing since 2026-03-01 02:16 UTC, as active: notify /usr/local/bin/assign: exit status 22`

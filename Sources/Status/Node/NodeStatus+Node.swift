@@ -35,6 +35,10 @@ extension NodeStatus {
         DrainStatus(forced: $0.isForced, remaining: $0.end.map { max(.zero, $0 - now) })
       })
     self.hooks = hooks
+    let entries = Dictionary(configuration.virtualRouters.map { ($0.name.rawValue, $0.trackers) }) { $1 }
+    for (index, router) in virtualRouters.enumerated() {
+      virtualRouters[index].trackers = entries[router.name]?.map(\.tracker.rawValue)
+    }
     signing = configuration.signing?.summary
     fingerprint = node.members.keys?.sealing.fingerprint
     nodeNames = configuration.nodes.map(\.name.rawValue)
@@ -101,7 +105,7 @@ private struct StatusReport {
       oneWayLinks: links.map { OneWayLinkStatus($0) }, settings: isBrief ? nil : configuration.settings.lines,
       majority: router.quorum.map { MajorityStatus($0.majority, at: now) },
       primaryTracker: configuration.trackers.first(where: \.isPrimary)?.tracker, service: configuration.service,
-      successor: router.nextHolder(at: now), trackers: configuration.trackers.map(\.tracker), checks: checks(of: router)
+      successor: router.nextHolder(at: now), checks: checks(of: router)
     )
   }
 

@@ -99,7 +99,9 @@ package struct AttemptLog: Sendable {
       lastFailure = NodeReport.short(cause)
       append(isAnswered: false)
     }
-    let endedOutage = outage == nil ? oldOutage : nil
+    var endedOutage = outage == nil ? oldOutage : nil
+    // For example, this node has taken over. It cannot know whether clients get answers now.
+    if let cause = endedOutage?.cause, attempt != .answered { endedOutage?.cause = "perhaps for longer: \(cause)" }
     guard latest.result != oldResult || endedOutage != nil else { return nil }
     return Change(reachability: latest, endedOutage: endedOutage)
   }

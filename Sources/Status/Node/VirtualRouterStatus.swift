@@ -96,7 +96,7 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var service: String?
   /// The node that takes over next, as the holder says; nil if it knows none.
   public var successor: String?
-  /// The names of its trackers on this node.
+  /// The names of its trackers on any node.
   public var trackers: [String]?
   public var checks: CheckSummary?
   /// What this node sees of the addresses from outside; nil without `verify`.

@@ -39,6 +39,9 @@ public struct Problem: Codable, Sendable, Hashable, CustomStringConvertible {
     fix = Fix(advice: advice, commands: [])
   }
 
+  /// The subject of a ``Kind/firewall`` that refuses the UDP datagrams between the nodes as well as VRRP.
+  public static let allPackets = "VRRP and UDP"
+
   /// The text, and the advice in parentheses.
   public var sentence: String { text + (fix.advice.map { advice in " (\(advice))" } ?? "") }
 

@@ -13,6 +13,9 @@ struct ProbeResult: Sendable, Hashable {
     case unknown = 3
   }
 
+  /// Monitoring systems cut off long lines.
+  private static let maxDetails = 6
+
   let level: Level
   /// `VIPD OK - swarm-prod: 10.0.10.39 is healthy; 10.0.10.39 on swarm1 | active=1;;;0;1 …`
   let line: String
@@ -27,7 +30,9 @@ struct ProbeResult: Sendable, Hashable {
       case .critical: .critical
       }
     let places = summary.addresses.map { "\($0.title) on \($0.holders.first ?? "no node")" }
-    let text = [summary.verdict] + (summary.problems.isEmpty ? places : summary.problems.merged.map(\.description))
+    let details = summary.problems.isEmpty ? places : summary.problems.merged.map(\.description)
+    var text = [summary.verdict] + details.prefix(Self.maxDetails)
+    if details.count > Self.maxDetails { text.append("and \(details.count - Self.maxDetails) more") }
     line = Self.line(level, "\(status.cluster): \(text.joined(separator: "; "))", Self.performanceData(status))
   }
 

@@ -101,7 +101,8 @@ struct DoctorTests {
       let made = try cluster[node].run("sh", ["-c", rules])
       try #require(made.status.isSuccess, "\(made.output)")
       try cluster.startAll()
-      let words = node == "n1" ? "cannot send advertisements" : "advertisements of n1 reach this host"
+      let outgoing = rules.hasSuffix("OUTPUT DROP") ? "refuses all of vipd's IP packets" : "cannot send advertisements"
+      let words = node == "n1" ? outgoing : "advertisements of n1 reach this host"
       try await cluster.doctor.cure("firewall", on: node, saying: words)
       try await cluster.wait(until: "n2 receives n1's advertisements") {
         try cluster.router(on: "n2").oneWayLinks?.isEmpty ?? true

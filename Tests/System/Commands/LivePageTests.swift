@@ -83,7 +83,7 @@ struct LivePageTests {
         in: browser)
       try await see("192.168.20.39\nholder for", on: "swarm1", in: browser)
       try await dwell()
-      try browser.resize(width: 960, height: 500)
+      try browser.resize(width: 960, height: 492)
       try record("live-page", browser)
       try browser.imitatePhone()
       #expect(try browser.run("return String(document.documentElement.scrollWidth)") == "390", "nothing is cut off")

@@ -44,7 +44,7 @@ struct WireTests {
       #expect(v4.count >= 6 && v6.count >= 6)
       for packet in all {
         #expect(packet["vrrp.version"] == "3" && packet["vrrp.type"] == "1" && packet["vrrp.virt_rtr_id"] == "12")
-        #expect(packet["vrrp.short_adver_int"] == "30", "centiseconds")
+        #expect(packet["vrrp.short_adver_int"] == "100", "centiseconds")
         #expect(packet["vrrp.reserved_mbz"] == "0")
       }
       for packet in v4 {

@@ -13,7 +13,7 @@ struct FRRouter {
   var vrid = 12
   var priority: Int
   /// In milliseconds, a multiple of 10.
-  var interval = 300
+  var interval = 1000
   var ipv4 = "10.0.10.39/24"
   /// The first one is link-local.
   var ipv6 = ["fe80::39/64", "fd10::39/64"]

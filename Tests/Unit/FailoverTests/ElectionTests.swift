@@ -240,6 +240,16 @@ struct ElectionTests {
       ])
   }
 
+  @Test("A holder that wakes just in time does not step back a moment later, before its next advertisement")
+  func wakesInTime() {
+    var bench = Bench(as: .active)
+    _ = bench.update(at: 3900)
+    for milliseconds in [6890, 6910] {
+      _ = bench.election.handle(.conditions, under: bench.conditions, at: time(milliseconds))
+    }
+    #expect(bench.election.phase.role == .active)
+  }
+
   @Test("FSM-12: at most one reply in 10 ms. A router that yields advertises once more, to the winner")
   func replies() {
     var bench = Bench(as: .active)

@@ -34,11 +34,7 @@ extension Merger {
     var program = ClusterConfiguration.Program(command + (hook.role == nil ? arguments + ["$STATE", "$PRIORITY"] : []))
     program.user = user(named: hook.user ?? host.meaning.scriptUser, at: hook.place)
     if let role = hook.role { program.roles = [role] }
-    if inspect(command, user: program.user, at: hook.place).contains(where: Self.startsBackgroundJob) {
-      say(
-        .warning, "a background job cannot write to the script's output after its end (add >/dev/null 2>&1)",
-        about: command[0], at: hook.place)
-    }
+    _ = inspect(command, user: program.user, at: hook.place)
     return program
   }
 

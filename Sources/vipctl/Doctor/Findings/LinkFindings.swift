@@ -53,6 +53,11 @@ struct LinkFindings: Sendable {
   private func firewall(_ hook: FirewallTool.Hook, seen: String) async -> Problem {
     let tools = await FirewallTool.ofThisHost(hook, context.vrrpInterfaces)
     var commands = tools.flatMap { $0.commands(accepting: hosts(at: hook), at: hook) }
+    // Such a node is a standby, and sends no advertisements. Only its datagrams can show it that the firewall has opened.
+    if hook == .output, status.health.problems.contains(where: { $0.subject == Problem.allPackets }) {
+      let peers = context.peers.flatMap(\.addresses).map(\.description)
+      commands += tools.flatMap { $0.commands(accepting: peers, at: hook, .channel) }
+    }
     // Also drops packets if the route to their sender uses another interface.
     let isStrict = hook == .input && KernelSettings(context: context).hasStrictReversePathFilter
     if isStrict { commands.append("ip route") }

@@ -19,6 +19,18 @@ enum FirewallTool: Sendable, Hashable {
     case output
   }
 
+  /// A kind of packets, in the words of each tool.
+  struct Traffic {
+    static let vrrp = Traffic(iptables: "-p 112", nftables: "meta l4proto 112", firewalld: "--add-protocol=vrrp")
+    static let channel = Traffic(
+      iptables: "-p udp --dport \(port)", nftables: "udp dport \(port)", firewalld: "--add-port=\(port)/udp")
+    private static let port = EnvelopeCarrier.udpPort
+
+    let iptables: String
+    let nftables: String
+    let firewalld: String
+  }
+
   /// The tools that have a chain at this hook. Empty if the host has no firewall there.
   ///
   /// - Parameter interfaces: those that VRRP uses.
@@ -67,10 +79,10 @@ enum FirewallTool: Sendable, Hashable {
     }
   }
 
-  /// Shell commands that accept VRRP from these hosts, or to them, before all other rules.
+  /// Shell commands that accept packets from these hosts, or to them, before all other rules.
   ///
   /// - Parameter hosts: addresses or networks.
-  func commands(accepting hosts: [String], at hook: Hook) -> [String] {
+  func commands(accepting hosts: [String], at hook: Hook, _ traffic: Traffic = .vrrp) -> [String] {
     let byFamily = IPFamily.allCases.map { family in
       (family, hosts.filter { $0.contains(":") == (family == .ipv6) })
     }.filter { !$0.1.isEmpty }
@@ -79,23 +91,24 @@ enum FirewallTool: Sendable, Hashable {
     case .firewalld(let interface):
       let zone = "\"$(firewall-cmd --get-zone-of-interface=\(interface) 2>/dev/null)\""
       // Not `--reload`, which drops the rules that are not permanent.
-      return ["", "--permanent "].map { "firewall-cmd \($0)--zone=\(zone) --add-protocol=vrrp" }
+      return ["", "--permanent "].map { "firewall-cmd \($0)--zone=\(zone) \(traffic.firewalld)" }
     case .ufw:
       // `ufw allow proto vrrp` needs ufw 0.36.2.
       return byFamily.map { family, hosts in
         let version = family == .ipv4 ? "" : "6"
-        let rule = "-A ufw\(version)-before-\(hook.rawValue) -p 112 \(side) \(hosts.joined(separator: ",")) -j ACCEPT"
+        let rule =
+          "-A ufw\(version)-before-\(hook.rawValue) \(traffic.iptables) \(side) \(hosts.joined(separator: ",")) -j ACCEPT"
         return "sed -i '/^# End required lines/a \(rule)' /etc/ufw/before\(version).rules"
       } + ["ufw reload"]
     case .iptables(let command):
       return byFamily.filter { command.hasPrefix("ip6") == ($0.0 == .ipv6) }.map { _, hosts in
-        "\(command) -I \(hook.rawValue.uppercased()) -p 112 \(side) \(hosts.joined(separator: ",")) -j ACCEPT"
+        "\(command) -I \(hook.rawValue.uppercased()) \(traffic.iptables) \(side) \(hosts.joined(separator: ",")) -j ACCEPT"
       }
     case .nftables(let chain):
       return byFamily.filter { chain.hasPrefix("inet ") || chain.hasPrefix($0.0 == .ipv4 ? "ip " : "ip6 ") }
         .map { family, hosts in
           let field = (family == .ipv4 ? "ip " : "ip6 ") + (hook == .input ? "saddr" : "daddr")
-          return "nft insert rule \(chain) \(field) '{ \(hosts.joined(separator: ", ")) }' meta l4proto 112 accept"
+          return "nft insert rule \(chain) \(field) '{ \(hosts.joined(separator: ", ")) }' \(traffic.nftables) accept"
         }
     }
   }
