@@ -128,7 +128,11 @@ extension ClusterView {
     var view = OutsideView(nodes: [:], hasSucceeded: all.contains(where: \.hasSucceeded))
     guard !summary.holders.isEmpty, !summary.hasJustMoved else { return view }
     for member in members where !summary.holders.contains(member.node) && !isSilent(member.node) {
-      // Its own link may have been down a moment ago.
+      // A node without its link, now or a moment ago, or behind a closed firewall, is no witness against the holder.
+      let isBlocked = member.known.report.health.problems.contains { problem in
+        [.blocked, .firewall].contains(problem.kind) && problem.virtualRouter == summary.virtualRouter
+      }
+      if isBlocked, member.role.reachability?.isFailure == true { continue }
       guard member.since >= OutsideView.settlingTime else { continue }
       view.nodes[member.node] = member.role.reachability
     }

@@ -309,6 +309,14 @@ struct ClusterViewTests {
     #expect(ClusterView(status, reports: ["swarm2": standby]).summary.verdict == "10.0.10.39 is \(expected)")
   }
 
+  @Test("A standby that has lost its own link does not make the address unreachable")
+  func brokenObserver() {
+    var standby = Self.standby
+    standby.report.virtualRouters[0].reachability = Reachability(result: .unreachable, hasSucceeded: true)
+    standby.report.health.problems = [Problem(.blocked, virtualRouter: "ingress", "eth0 is down")]
+    #expect(ClusterView(Self.status(), reports: ["swarm2": standby]).summary.addresses.map(\.state) == [.held])
+  }
+
   @Test("The first line names the address that fails")
   func oneOfTwo() {
     var status = Self.status()
