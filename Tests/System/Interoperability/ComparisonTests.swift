@@ -40,6 +40,6 @@ struct ComparisonTests {
   func probe() async throws {
     let outcome = try await play("service-crash/holder/for-good/plain", with: .vipd)
     #expect(outcome.secondsWithoutService > 10)
-    #expect(!outcome.hasFalseOK && !outcome.hasFalseAlarm)
+    #expect(!outcome.hasFalseOk && !outcome.hasFalseAlarm)
   }
 }

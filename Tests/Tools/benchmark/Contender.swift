@@ -33,7 +33,6 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     }
   }
 
-
   func daemon(_ setup: Setup, for nodes: [TestbedNode]) -> DaemonUnderTest {
     switch self {
     case .vipd where setup.isRealTime: .vipd(file: Self.clusterFile(setup))

@@ -96,7 +96,7 @@ struct JudgmentTests {
     let answers = lines.compactMap { ProbeAnswer(line: $0, at: Instant(sinceBoot: .seconds(time))) }
     let outcome = Outcome(record, moves: 0, probeAnswers: answers)
     #expect(outcome.hasFalseAlarm == !(2...10).contains(time))
-    #expect(outcome.hasFalseOK == isWrong)
+    #expect(outcome.hasFalseOk == isWrong)
     #expect(outcome.secondsWithoutService == 2.5 && outcome.failed == 0)
   }
 }

@@ -17,7 +17,7 @@ struct Outcome: Sendable, Codable {
   /// Whether the preferred node should have had the address back by the end, and had not. That move is not counted.
   var isFailbackPending = false
   /// Whether `vipctl probe` said OK or "reachable" on any node when clients had been failing for more than 3 s.
-  var hasFalseOK = false
+  var hasFalseOk = false
   /// Whether it said that the address fails when clients had been served for more than 3 s.
   var hasFalseAlarm = false
   /// The longest time for which the clients themselves did not run. The other numbers are no more exact than this.
@@ -47,7 +47,7 @@ extension Outcome {
       opened: record.visits.count,
       secondsWithoutService: record.timeWithoutService.inSeconds,
       moves: moves,
-      hasFalseOK: probeAnswers.contains { $0.claim == .works && record.failingTime(at: $0.time) > .seconds(3) },
+      hasFalseOk: probeAnswers.contains { $0.claim == .works && record.failingTime(at: $0.time) > .seconds(3) },
       hasFalseAlarm: probeAnswers.contains { $0.claim == .fails && record.wasServed(for: .seconds(3), until: $0.time) },
       secondsStalled: record.maxStall.inSeconds)
   }
@@ -86,7 +86,7 @@ struct CaseResult: Sendable, Decodable {
   }
 
   /// Whether that happened in any run.
-  var hasFalseOK: Bool { runs.contains(where: \.vipd.hasFalseOK) }
+  var hasFalseOk: Bool { runs.contains(where: \.vipd.hasFalseOk) }
   var hasFalseAlarm: Bool { runs.contains(where: \.vipd.hasFalseAlarm) }
 
   /// Zero without runs.

@@ -27,7 +27,7 @@ struct Report {
     "Beside keepalived \(results.keepalivedVersion), vipd \(results.vipdVersion) is better in \(cases(.better).count) "
       + "of \(results.cases.count) cases, the same in \(cases(.same).count), and worse in \(cases(.worse).count). "
       + "Losses that are not on the list of accepted ones: \(unlistedLosses.count). "
-      + "Cases with a false OK: \(results.cases.count(where: \.hasFalseOK)). "
+      + "Cases with a false OK: \(results.cases.count(where: \.hasFalseOk)). "
       + "With a false alarm: \(results.cases.count(where: \.hasFalseAlarm))."
   }
 
@@ -71,7 +71,7 @@ extension CaseResult {
       "\(median(\.vipd.delayed)) / \(median(\.keepalived.delayed))",
       seconds.map(\.withOneDecimal).joined(separator: " / "),
       "\(moves(of: \.vipd)) / \(moves(of: \.keepalived))",
-      [hasFalseOK ? "false OK" : nil, hasFalseAlarm ? "false alarm" : nil].compactMap(\.self).joined(separator: ", "),
+      [hasFalseOk ? "false OK" : nil, hasFalseAlarm ? "false alarm" : nil].compactMap(\.self).joined(separator: ", "),
     ]
   }
 
