@@ -158,11 +158,12 @@ extension Election {
   /// Rules 7 and 9
   private mutating func giveUpIfOverdue(at now: Instant) {
     guard let tenure = phase.tenure else { return }
-    let absence = now - max(tenure.lastAdvertisement, tenure.lastWakeUp ?? tenure.since)
+    let absence = now - tenure.lastAdvertisement
     if !conditions.hasQuorum {
       run(.shutdown, at: now)
       stepDown(for: nil, because: .noMajority, at: now)
     } else if isAdvertising, absence >= conditions.maxAbsence {
+      if let wakeUp = tenure.lastWakeUp, now - wakeUp < Timing.answerTime { return }
       stepDown(for: nil, because: .absence(absence), at: now)
     } else if router.deadline.isDue(at: now) {
       phase.updateTenure { $0.lastWakeUp = now }

@@ -86,6 +86,10 @@ package struct Router: Sendable {
 
   mutating func handle(_ event: RouterEvent, _ outbox: inout Outbox, at now: Instant) {
     let wasActive = isActive
+    // An overdue announcement may call back the clients of a stand-in that this node has not heard of yet.
+    if let tenure = election.phase.tenure, now - tenure.lastAdvertisement > configuration.memory {
+      reportContest(&outbox, at: now)
+    }
     var input = store(event, &outbox, at: now)
     // Health depends on the role, so a new role is assessed too.
     while true {

@@ -91,6 +91,7 @@ struct StabilityChecker: Checker {
     guard let file = picture[name]?.configuration(of: vrid) else { return false }
     return file.families.flatMap(\.peers).allSatisfy { peer in
       guard let other = picture[peer.node], let priority = picture.effectivePriority(other, vrid), !other.isFrozen,
+        !other.hasOwnTrouble,
         picture.time > other.lastChange + picture.settlingTime
       else { return false }
       return picture.isHealthy(other, at: priority, vrid) && !picture.hasAnotherFile(other, than: file, vrid)
