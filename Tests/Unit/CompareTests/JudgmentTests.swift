@@ -51,16 +51,16 @@ struct JudgmentTests {
   @Test("Each accepted loss has a reason, and names cases that exist")
   func acceptedLosses() throws {
     #expect(throws: InputError.self) { try AcceptedLosses(text: "stall/*\n") }
-    let setups = ["plain"] + Feature.allCases.map(\.rawValue)
-    var names: [String] = []
+    var situations: [String] = []
     for fault in Fault.allCases {
       for place in Place.allCases {
-        for length in fault.lengths {
-          names += setups.map { "\(fault.rawValue)/\(place.rawValue)/\(length.rawValue)/\($0)" }
-        }
+        situations += fault.lengths.map { "\(fault.rawValue)/\(place.rawValue)/\($0.rawValue)" }
       }
     }
     for pattern in try AcceptedLosses.committed().entries.flatMap(\.patterns) {
+      let features = Feature.allCases.map(\.rawValue).filter { pattern.contains($0) }
+      let setup = features.isEmpty ? "plain" : features.joined(separator: "+")
+      let names = situations.map { "\($0)/\(setup)" }
       let isUsed = names.contains(where: AcceptedLosses.Entry(patterns: [pattern]).matches)
       #expect(isUsed, "\(pattern)")
     }
