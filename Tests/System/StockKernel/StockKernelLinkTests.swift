@@ -105,7 +105,7 @@ struct StockKernelLinkTests {
     ]
     try await Testbed.with(Self.layout) { testbed in
       try Self.build(Stack.bond(named: "bond0", options) + upper, on: testbed["n1"], number: 31)
-      let file = try testbed["n1"].write(ClusterFile().text(for: .lan(nodes: 2)), toRun: "vipd.yaml")
+      let file = try testbed["n1"].write(ClusterFile(interval: "300ms").text(for: .lan(nodes: 2)), toRun: "vipd.yaml")
       let examination = try DoctorTestbed(testbed: testbed).examine("n1", ["--config", file, "--listen", "0"])
       #expect(examination["bond"].map(\.text) == [finding].compactMap(\.self))
       #expect(examination["bond"].allSatisfy { $0.subject == "bond0" && $0.severity == .warning })
