@@ -47,7 +47,8 @@ package final class HookRunner: Sendable {
     state.withLock { state in
       let order = assignment.order
       if state.scripts?.role != order.role {
-        let continuesEarlierHelper = state.scripts == nil && (order.isDone || order.haveScriptsRun == true)
+        let haveScriptsRun = order.isDone || order.haveScriptsRun == true
+        let continuesEarlierHelper = state.scripts == nil && haveScriptsRun
         state.scripts = ScriptLog(role: order.role, started: continuesEarlierHelper ? Set(assignment.programs) : [])
       }
       (state.next, state.isOvertaken) = (assignment, true)

@@ -87,6 +87,7 @@ extension NodeDriver {
     } while held.contains { checks.isHandingOver($0.vrid) || awaitsVotes(in: $0, since: begin) }
     let kept = held.filter { node.routers.isActive($0.vrid) }
     guard !kept.isEmpty else { return saved.drain?.isForced == true ? nil : await failureOfSuccessors(in: held) }
+    if saved.drain == nil { return "the drain was ended before the handover was over" }
     return handoverFailure(in: kept, since: begin) ?? "\(names(kept)): no other node took over"
   }
 

@@ -148,7 +148,8 @@ extension NodeDriver {
     guard let end = saved.hookRoles?.time else { return false }
     let isQuick = startedAt - end < Timing.minLease - .milliseconds(500)
     let hasResumed = node.routers[router.vrid]?.statistics.lastTransition?.reason == .resumption
-    return isQuick && (hasResumed || !node.routers.isActive(router.vrid))
+    let hasTakenOverAnew = node.routers.isActive(router.vrid) && !hasResumed
+    return isQuick && !hasTakenOverAnew
   }
 
   /// A restart changes no role, so the next vipd must not run the scripts again.

@@ -60,7 +60,8 @@ extension Problem {
   fileprivate func belongs(to address: AddressSummary, among routers: [VirtualRouterStatus]) -> Bool {
     guard kind == .tracker, let subject else { return virtualRouter == address.virtualRouter }
     let users = Set(routers.filter { $0.trackers?.contains(subject) == true }.map(\.name))
-    return users.contains(address.virtualRouter) && (users.count == 1 || address.state.isFailure)
+    guard users.contains(address.virtualRouter) else { return false }
+    return users.count == 1 || address.state.isFailure
   }
 
   fileprivate func withoutName(of summary: AddressSummary) -> Problem {

@@ -128,7 +128,7 @@ extension ClusterView {
     var view = OutsideView(nodes: [:], hasSucceeded: all.contains(where: \.hasSucceeded))
     guard !summary.holders.isEmpty, !summary.hasJustMoved else { return view }
     for member in members where !summary.holders.contains(member.node) && !isSilent(member.node) {
-      // A node without its link, now or a moment ago, or behind a closed firewall, is no witness against the holder.
+      // A node without its link, now or a moment ago, or behind a closed firewall, says nothing about the holder.
       let isBlocked = member.known.report.health.problems.contains { problem in
         [.blocked, .firewall].contains(problem.kind) && problem.virtualRouter == summary.virtualRouter
       }

@@ -34,9 +34,8 @@ public struct OutsideView: Codable, Sendable, Hashable {
   /// `port 443 times out from web2 and web3`. The nodes that cannot look are named only if all cannot.
   public var sentence: String {
     let shown = nodes.filter { state == nil || $0.value.result != .unknown }
-    let groups = Dictionary(grouping: shown.keys.sorted()) {
-      Reachability(result: shown[$0]?.result ?? .unknown, detail: shown[$0]?.detail)
-    }
+    let findings = shown.mapValues { Reachability(result: $0.result, detail: $0.detail) }
+    let groups = Dictionary(grouping: findings, by: \.value).mapValues { $0.map(\.key).sorted() }
     let parts = groups.map { reachability, names in reachability.sentence(from: names.inWords) }
     return parts.isEmpty ? "no other node has verified it" : parts.sorted().joined(separator: "; ")
   }

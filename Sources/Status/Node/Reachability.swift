@@ -106,7 +106,10 @@ package struct AttemptLog: Sendable {
     return Change(reachability: latest, endedOutage: endedOutage)
   }
 
-  private func isCurrent(at now: Instant) -> Bool { lastAttempt.map { now - $0 < Self.maxAge } ?? false }
+  private func isCurrent(at now: Instant) -> Bool {
+    guard let lastAttempt else { return false }
+    return now - lastAttempt < Self.maxAge
+  }
 
   /// The time before the first answer is none: each cluster begins without a holder.
   private var outage: Outage? {
