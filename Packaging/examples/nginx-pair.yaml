@@ -16,7 +16,7 @@ trackers:
     interval: 2s                    # and does it respond?
     timeout: 1s
     rise: 2
-    fall: 2                         # one slow response does not move the address, two do
+    fall: 2                         # one failed request does not move the address, two in a row do
 
 virtual_routers:
   - name: web

@@ -27,4 +27,4 @@ virtual_routers:
       # On the private network, where the application's own servers reach the proxy; it moves together with the other.
       - 10.20.0.10/24
     track: [haproxy, port]
-    verify: {tcp: 443}
+    verify: {tcp: 443}              # the standby needs a route to the public address for this

@@ -183,7 +183,7 @@ package enum PrometheusMetrics {
     let services = addresses.split(
       by: { router, _ in [router.service].compactMap(\.self) }, labels: { ["service": $0] })
     page.add(
-      "service_address_info", "Always 1; the labels name the Swarm service that has asked for an address.", services)
+      "service_address_info", "Always 1; the labels name the Docker service that has asked for an address.", services)
     page.add("virtual_router_transitions_total", "Changes of state.", all, value: \.transitions)
   }
 
