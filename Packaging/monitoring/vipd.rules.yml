@@ -49,7 +49,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: {{ $labels.node }} has been drained for a day"
           action: "`vipctl resume` on that node, if it was forgotten."
-      # The only one that vipd cannot tell.
+      # A vipd that does not run cannot report that itself.
       - alert: VipdDown
         expr: up{job=~".*vipd.*"} == 0
         for: 1m
