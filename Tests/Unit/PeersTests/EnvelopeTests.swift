@@ -147,6 +147,13 @@ struct EnvelopeTests {
     #expect(PeerMessage(decoding: wire.encoded)?.hello?.routers.map(\.vrid) == [vrid(2)])
   }
 
+  @Test("A hello that needs many envelopes requests only one reply")
+  func oneRequest() {
+    let hellos = PeerMessage.bodies(of: Self.hello(routers: 250)).compactMap { PeerMessage(decoding: $0)?.hello }
+    #expect(hellos.count > 5)
+    #expect(hellos.count(where: \.requestsReply) == 1)
+  }
+
   @Test("The longest hello, status, and list fit into datagrams on every IPv6 link")
   func sizes() {
     let status = StatusPart.all(of: Array(repeating: 1, count: StatusPart.maxStatusSize))

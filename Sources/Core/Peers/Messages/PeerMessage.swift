@@ -73,16 +73,20 @@ extension PeerMessage {
 
   /// The encoded bodies of a hello: more than one if there are many virtual routers. Each is a valid hello, so losing
   /// one does not affect the others.
+  ///
+  /// Only the first body requests a reply. The reply is as long as the hello, and may be a request too, so a reply to
+  /// each body would multiply the traffic in each round.
   package static func bodies(of hello: Hello, status: [StatusPart] = []) -> [[UInt8]] {
-    let common = WireMessage.with { $0.hello = hello.wire }.encoded
+    var continuation = hello
+    continuation.requestsReply = false
     let routers = hello.routers.map { router in WireMessage.with { $0.routers = [router.wire] }.encoded }
     let statusParts = status.map { part in WireMessage.with { $0.statusParts = [part.wire] }.encoded }
     var full: [[UInt8]] = []
-    var body = common
+    var body = WireMessage.with { $0.hello = hello.wire }.encoded
     for part in routers + statusParts {
       if body.count + part.count > maxBodySize {
         full.append(body)
-        body = common
+        body = WireMessage.with { $0.hello = continuation.wire }.encoded
       }
       body += part
     }
