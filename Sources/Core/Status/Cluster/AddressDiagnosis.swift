@@ -19,7 +19,7 @@ struct AddressDiagnosis {
   private var router: String { summary.virtualRouter }
   private var members: [ReportedRole] { cluster.members(of: router) }
   /// This node's own status of the virtual router, in its first address family.
-  private var ownRouter: VirtualRouterStatus? { cluster.status.virtualRouters.first { $0.name == router } }
+  private var ownRouter: VirtualRouterStatus? { cluster.families(of: router).first }
 
   /// The problems of the addresses. A missing or failing holder hides all lesser problems.
   var problems: [Problem] {
@@ -131,7 +131,7 @@ struct AddressDiagnosis {
   /// The problem that this node is the holder, but its kernel lacks one of the addresses.
   private func missingAddress(on holder: String) -> Problem? {
     guard holder == cluster.status.node else { return nil }
-    let activeFamilies = cluster.status.virtualRouters.lazy.filter { $0.name == router && $0.state == .active }
+    let activeFamilies = cluster.families(of: router).filter { $0.state == .active }
     guard let missing = activeFamilies.flatMap(\.addresses).first(where: { !$0.installed }) else { return nil }
     var text = "\(holder) holds it, but \(missing.address) is not on the host"
     if let cause = missing.problem { text += ": \(cause)" }
@@ -140,7 +140,7 @@ struct AddressDiagnosis {
 
   /// The problem that the check for a database's primary passes on a standby too.
   private func severalPrimaries(besides holder: String) -> Problem? {
-    let followsPrimary = cluster.status.virtualRouters.contains { $0.name == router && $0.primaryTracker != nil }
+    let followsPrimary = cluster.families(of: router).contains { $0.primaryTracker != nil }
     guard followsPrimary else { return nil }
     // A node whose primary check fails does not participate, so each Backup is a primary too. Backups that are new do
     // not count: in a switchover, the check may pass on two nodes for a moment.

@@ -19,7 +19,7 @@ struct AddressLocator {
   init(of router: String, in cluster: ClusterReports) {
     self.cluster = cluster
     self.router = router
-    families = cluster.status.virtualRouters.filter { $0.name == router }
+    families = cluster.families(of: router)
     members = cluster.members(of: router)
   }
 

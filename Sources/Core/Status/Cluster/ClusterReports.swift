@@ -25,6 +25,14 @@ final class ClusterReports {
   let reports: [String: ClusterView.KnownReport]
   /// All nodes, in the cluster file's order.
   let nodes: [ClusterNodeStatus]
+  /// Whether this node is a plain VRRP router. It then knows the other nodes only by the holder's advertisements.
+  let lacksKey: Bool
+
+  // There may be hundreds of virtual routers, so the summary of one must not search through all of them.
+  private let familiesByRouter: [String: [VirtualRouterStatus]]
+  private let membersByRouter: [String: [ReportedRole]]
+  /// The nodes whose advertisements this node follows.
+  private let advertisingNodes: Set<String>
 
   /// - Parameter wallClock: the time since 1970.
   init(_ status: NodeStatus, peerReports: [String: ClusterView.KnownReport], wallClock: Duration) {
@@ -42,12 +50,21 @@ final class ClusterReports {
     }
     self.status = status
     self.reports = reports
+
+    lacksKey = status.health.problems.contains { $0.kind == .noKey }
+    familiesByRouter = Dictionary(grouping: status.virtualRouters, by: \.name)
+    let liveRoles = names.flatMap { name in reports[name]?.liveRoles(of: name) ?? [] }
+    membersByRouter = Dictionary(grouping: liveRoles, by: \.role.name)
+    let backups = status.virtualRouters.filter { $0.state == .backup }
+    advertisingNodes = Set(backups.compactMap(\.activeRouter?.node))
   }
 
   var nodeNames: [String] { nodes.map(\.node) }
 
-  /// Whether this node is a plain VRRP router. It then knows the other nodes only by the holder's advertisements.
-  var lacksKey: Bool { status.health.problems.contains { $0.kind == .noKey } }
+  /// This node's own status of a virtual router, for each address family.
+  func families(of router: String) -> [VirtualRouterStatus] {
+    familiesByRouter[router, default: []]
+  }
 
   /// Whether this node has no network, and no other node has answered since. Then the others may well serve.
   var isCutOff: Bool {
@@ -67,28 +84,24 @@ final class ClusterReports {
 
   /// A node's report; nil if there is none, or if the node's hellos have timed out.
   func liveReport(of node: String) -> ClusterView.KnownReport? {
-    guard let known = reports[node], known.age < PeerTiming.peerTimeout else { return nil }
+    guard let known = reports[node], known.isLive else { return nil }
     return known
   }
 
   /// A node's part in a virtual router; nil without a live report that has this virtual router.
   func member(_ node: String, in router: String) -> ReportedRole? {
-    guard let known = liveReport(of: node),
-      let role = known.report.virtualRouters.first(where: { $0.name == router })
-    else { return nil }
-    return ReportedRole(node: node, known: known, role: role, since: known.since[router] ?? known.unchanged)
+    members(of: router).first { $0.node == node }
   }
 
   /// The nodes whose live reports have this virtual router, in the cluster file's order.
   func members(of router: String) -> [ReportedRole] {
-    nodes.compactMap { member($0.node, in: router) }
+    membersByRouter[router, default: []]
   }
 
   /// Whether a node does not answer.
   func isSilent(_ node: String) -> Bool {
     // After a restart, a node's reports follow a moment after its advertisements.
-    let isAdvertising = status.virtualRouters.contains { $0.state == .backup && $0.activeRouter?.node == node }
-    if isAdvertising { return false }
+    if advertisingNodes.contains(node) { return false }
     guard let known = liveReport(of: node), known.report.isStopped != true else { return true }
     guard known.age > Self.replacedHolderTimeout else { return false }
     return known.report.virtualRouters.contains { role in
@@ -114,7 +127,7 @@ final class ClusterReports {
   ///
   /// - Returns: Nil for a virtual router of the cluster file, and if no cause is known.
   func groupedCauses(of nodes: [String], in router: String) -> String? {
-    let isFromLabel = status.virtualRouters.contains { $0.name == router && $0.service != nil }
+    let isFromLabel = families(of: router).contains { $0.service != nil }
     guard isFromLabel else { return nil }
     let causes = nodes.compactMap { node -> (node: String, text: String)? in
       guard let member = member(node, in: router) else {
@@ -127,6 +140,18 @@ final class ClusterReports {
       return "\(affected.inWords): \(text)"
     }
     return lines.isEmpty ? nil : lines.joined(separator: "; ")
+  }
+}
+
+extension ClusterView.KnownReport {
+  /// Whether the node's hellos have not timed out.
+  fileprivate var isLive: Bool { age < PeerTiming.peerTimeout }
+
+  fileprivate func liveRoles(of node: String) -> [ReportedRole] {
+    guard isLive else { return [] }
+    return report.virtualRouters.map { role in
+      ReportedRole(node: node, known: self, role: role, since: since[role.name] ?? unchanged)
+    }
   }
 }
 
