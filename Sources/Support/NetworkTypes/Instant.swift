@@ -21,15 +21,15 @@ public struct Instant: Sendable, Hashable, Codable, InstantProtocol {
   public static func - (later: Instant, earlier: Instant) -> Duration { earlier.duration(to: later) }
 }
 
-/// The first of several deadlines; nil if none is set. Needed after each event, so it does not build an array without
-/// the nils.
+/// The first of several deadlines; nil if none is set.
 public func earliest(_ deadlines: Instant?...) -> Instant? {
-  var first: Instant?
-  for case let deadline? in deadlines {
-    if let first, first <= deadline { continue }
-    first = deadline
-  }
-  return first
+  deadlines.reduce(nil) { first, next in earliest(first, next) }
+}
+
+/// The first of two deadlines; nil if neither is set. Each packet needs this many times, and it needs no array.
+public func earliest(_ one: Instant?, _ other: Instant?) -> Instant? {
+  guard let one, let other else { return one ?? other }
+  return min(one, other)
 }
 
 extension Instant: CustomStringConvertible {

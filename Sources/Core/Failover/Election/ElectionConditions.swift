@@ -39,8 +39,10 @@ package struct ElectionConditions: Sendable {
 
   /// The members that a holder can ask to take over. A node that the file no longer names is better than no holder.
   func candidates(at now: Instant) -> [Candidate] {
-    let reachable = members.filter { $0.isStandby(at: now) && $0.receivesThisNode }
-    return reachable.filter { $0.isConfigured || fitness.priority == 0 }.map(\.candidate)
+    members.compactMap { member in
+      guard member.isStandby(at: now), member.receivesThisNode else { return nil }
+      return member.isConfigured || fitness.priority == 0 ? member.candidate : nil
+    }
   }
 
   /// The successor's state; nil for plain VRRP, and for a member that has fallen silent.

@@ -25,13 +25,18 @@ public struct Candidate: Sendable, Hashable {
 /// The node to which a holder hands over; nil if it stays. For a holder that is ``Fitness/absent``, that is the node
 /// which is next.
 public func successor(of holder: Fitness, among candidates: [Candidate]) -> Candidate? {
-  let ranking = candidates.sorted { $0.outranks($1) }
-  if let best = ranking.first(where: { $0.fitness.shouldReplace(holder) }), best.fitness.rescues(from: holder) {
+  func best(where isSuitable: (Fitness) -> Bool) -> Candidate? {
+    var best: Candidate?
+    for candidate in candidates where isSuitable(candidate.fitness) {
+      if let best, !candidate.outranks(best) { continue }
+      best = candidate
+    }
     return best
   }
+  if let rescuer = best(where: { $0.shouldReplace(holder) }), rescuer.fitness.rescues(from: holder) { return rescuer }
   // Nothing is wrong with the holder, so it waits for the best node's delay. Otherwise the addresses would move twice.
-  let best = ranking.first { [nil, .delay].contains($0.fitness.obstacle(toReplacing: holder)) }
-  return best?.fitness.shouldReplace(holder) == true ? best : nil
+  let preferred = best { $0.shouldReplace(holder) || $0.obstacle(toReplacing: holder) == .delay }
+  return preferred?.fitness.shouldReplace(holder) == true ? preferred : nil
 }
 
 extension Fitness {

@@ -7,6 +7,8 @@ import VRRP
 
 /// One task for the driver. Directives are performed in order, except that packets do not wait for the kernel's
 /// addresses.
+///
+/// The large cases are `indirect`, so that the directive for an advertisement is cheap to copy.
 public enum Directive: Sendable, Hashable {
   case send(Transmission)
 
@@ -44,12 +46,12 @@ public enum Directive: Sendable, Hashable {
   case drainEnded
 
   /// For observers: the role has changed. This runs no hooks.
-  case transition(Transition, of: VirtualRouterConfiguration)
+  indirect case transition(Transition, of: VirtualRouterConfiguration)
   /// Run the hooks (programs and units) for a new role. For the Active role, this comes only when the kernel has the
   /// addresses.
-  case follow(Transition, of: VirtualRouterConfiguration)
+  indirect case follow(Transition, of: VirtualRouterConfiguration)
   /// Add this to the history of the cluster.
-  case moved(Move)
+  indirect case moved(Move)
   /// Run the programs of the Active role once more.
   case repeatScripts(VRID, reason: String)
   /// Step 2 of a handover. Answered by ``NodeEvent/hooks(_:_:)``.

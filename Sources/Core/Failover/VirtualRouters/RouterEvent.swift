@@ -7,25 +7,26 @@ import RouterTypes
 import TextOutput
 import VRRP
 
+/// An enum is as large as its largest case, and each advertisement copies one. So the large cases are `indirect`.
 enum RouterEvent {
   // MARK: The node
 
   /// vipd has started, or the file or the host's interfaces have changed.
-  case setup(RouterSetup, Surroundings)
-  case surroundings(Surroundings)
+  indirect case setup(RouterSetup, Surroundings)
+  indirect case surroundings(Surroundings)
   /// ``Router/deadline`` is due, and all packets that have arrived were handled.
   case deadline
   /// This node may have stood still, and must not act on a right that it has lost.
   case wakeUp
   /// Once a second: what the members have said grows old.
-  case tick(Members)
+  indirect case tick(Members)
   /// Advertise now, so that the next vipd has time to start.
   case refresh
 
   // MARK: Other hosts
 
   case advertisement(Reception.Accepted)
-  case hello(Hello.RouterReport, RouterMembers.Origin)
+  indirect case hello(Hello.RouterReport, RouterMembers.Origin)
   /// The node asks a silent holder's kernel now. See ``HolderProbe/ask(hostAnswer:pause:rank:at:)``.
   case probeSent(hostAnswer: Instant?, pause: Duration)
   /// A host has answered for the addresses. `suspects` are the members that may still have them. `isAssumed` means that
@@ -33,7 +34,7 @@ enum RouterEvent {
   case probeAnswered(suspects: [Member], isAssumed: Bool)
   /// Another host has claimed the addresses without speaking VRRP to this node.
   case addressConflict
-  case ballot(Ballot, from: Member)
+  indirect case ballot(Ballot, from: Member)
   /// The ballots may be sent. `isKernelSettled`: the kernel has confirmed that it has no address but the wanted ones.
   case voting(isKernelSettled: Bool)
 
@@ -43,7 +44,7 @@ enum RouterEvent {
   case kernel(KernelReport.Outcome?, hasAddresses: Bool)
   case hooks(HookProgress)
   /// `isTotal`: no copy of the advertisement has left this host.
-  case notSent(Problem, IPFamily, isTotal: Bool)
+  indirect case notSent(Problem, IPFamily, isTotal: Bool)
 
   // MARK: An admin
 
