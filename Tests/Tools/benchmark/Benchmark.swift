@@ -13,9 +13,9 @@ import Testbed
     discussion: "Needs root, for network namespaces. For faults, see Tests/Tools/compare/run.")
 
   @Flag(inversion: .prefixedNo, help: "Measure keepalived too, side by side.") var keepalived = true
-  @Option(help: "Advertisement intervals, in milliseconds.") var intervals = [1000, 300, 10]
+  @Option(help: "Advertisement intervals, in milliseconds.") var intervals = [1000, 100]
   @Option(help: "For how many seconds false transitions are counted; 0 leaves that out.") var stability = 60
-  @Option(help: "For how many seconds false moves are counted at the default interval under load; 0 leaves that out.")
+  @Option(help: "For how many seconds false moves are counted at 300 ms under load; 0 leaves that out.")
   var endurance = 0
   @Option(help: "For how many seconds idle processor time is counted; 0 leaves that out.") var idle = 20
   @Option(help: "With how many virtual routers at 100 ms the daemons are measured; 0 leaves that out.") var routers =
@@ -76,13 +76,14 @@ struct Program: Sendable {
       }
     }
     if endurance > .zero {
-      progress.say("vipd: the default interval under load")
+      progress.say("vipd: 300 ms under load")
       report.endurance = try await Endurance.measure(for: endurance)
     }
     if idle > .zero {
-      for interval in intervals {
-        progress.say("footprint at \(interval) ms")
-        report.footprints += try await Footprint.measure(contenders, interval: interval, for: idle)
+      let withChecks = [.typical, .scripts].map { Contender.Setup(interval: 1000, checks: $0) }
+      for setup in withChecks + intervals.map({ Contender.Setup(interval: $0) }) {
+        progress.say("footprint at \(setup.interval) ms, checks: \(setup.checks)")
+        report.footprints += try await Footprint.measure(contenders, setup, for: idle)
       }
     }
     for contender in contenders where routers > 0 {

@@ -16,7 +16,10 @@ final class BenchmarkCluster {
     self.setup = setup
     daemon = contender.daemon(setup, for: testbed.nodes)
     do {
-      for node in testbed.nodes { try await node.startHTTPService() }
+      for node in testbed.nodes {
+        try await node.startHTTPService()
+        if setup.checks != .none { try node.startProcess(named: "dockerd") }
+      }
       // The holder comes first. Otherwise hundreds of virtual routers of keepalived compete without end.
       try startDaemon(on: testbed.nodes[0])
       try await settle()

@@ -6,12 +6,26 @@ enum Contender: String, Sendable, CaseIterable, Codable {
   case vipd
   case keepalived
 
+  /// How each node checks dockerd and its proxy, once a second.
+  enum Checks: String, Sendable, Codable {
+    case none
+    /// As each daemon's guides do it: vipd with its trackers `process` and `http`, and keepalived with scripts.
+    case typical
+    /// Both daemons run the same scripts.
+    case scripts
+  }
+
+  private static let scripts = [
+    (name: "docker", command: ["/usr/bin/pgrep", "dockerd"]),
+    (name: "proxy", command: ["/usr/bin/curl", "--silent", "--fail", "http://127.0.0.1/"]),
+  ]
+
   /// One cluster's configuration, independent of the daemon.
   struct Setup: Sendable {
     /// In milliseconds.
     var interval: Int
-    /// With more than one, their addresses begin at 10.0.10.101.
     var virtualRouters = 1
+    var checks = Checks.none
     /// Whether vipd's file has `connections: keep`.
     var keepsConnections = false
     /// Whether vipd may use real-time scheduling.
@@ -30,6 +44,11 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       case ...100: "10.0.10.\(101 + number)"
       default: "10.0.20.\(1 + number)"
       }
+    }
+
+    /// The same with its prefix length. Hundreds of addresses do not fit into the nodes' network.
+    func interfaceAddress(_ number: Int) -> String {
+      address(number) + (virtualRouters <= 100 ? "/24" : "/32")
     }
   }
 
@@ -57,30 +76,47 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     let nodes = names.indices.map {
       "  - {name: \(names[$0]), address: 10.0.10.3\($0 + 1), priority: \(Setup.priorities[$0])}"
     }
+    let trackers = trackers(for: setup.checks)
     let routers = (0..<setup.virtualRouters).map { number in
-      "  - {name: router\(number), vrid: \(number + 1), addresses: [\(setup.address(number))/24], "
-        + "interval: \(setup.interval)ms, connections: \(setup.keepsConnections ? "keep" : "ignore")}"
+      var fields = [
+        "name: router\(number)", "vrid: \(number + 1)", "addresses: [\(setup.interfaceAddress(number))]",
+        "interval: \(setup.interval)ms",
+      ]
+      if setup.keepsConnections { fields.append("connections: keep") }
+      if !trackers.isEmpty { fields.append("track: [docker, proxy]") }
+      return "  - {\(fields.joined(separator: ", "))}"
     }
     return """
       cluster: benchmark
       nodes:
       \(nodes.joined(separator: "\n"))
+      trackers: {\(trackers.joined(separator: ", "))}
       virtual_routers:
       \(routers.joined(separator: "\n"))
 
       """
   }
 
+  private static func trackers(for checks: Checks) -> [String] {
+    switch checks {
+    case .none: []
+    case .typical: ["docker: {process: dockerd}", "proxy: {http: 'http://127.0.0.1/'}"]
+    case .scripts: scripts.map { "\($0.name): {script: \($0.command)}" }
+    }
+  }
+
   /// Repeats the `vrrp_instance` block for each virtual router. What comes before the first one is written only once.
-  static func keepalivedConfiguration(_ setup: Setup, for node: TestbedNode, among nodes: [TestbedNode])
-    -> String
-  {
+  static func keepalivedConfiguration(_ setup: Setup, for node: TestbedNode, among nodes: [TestbedNode]) -> String {
     let priorities = Dictionary(uniqueKeysWithValues: zip(nodes.map(\.name), Setup.priorities))
     let blocks = (0..<setup.virtualRouters).map { number in
-      var instance = KeepalivedInstance(priorities: priorities, addresses: ["\(setup.address(number))/24"])
+      var instance = KeepalivedInstance(priorities: priorities, addresses: [setup.interfaceAddress(number)])
       instance.vrid = number + 1
-      instance.interval =
-        "\(setup.interval / 1000).\(setup.interval % 1000 / 10 < 10 ? "0" : "")\(setup.interval % 1000 / 10)"
+      instance.interval = "\(Double(setup.interval) / 1000)"
+      if setup.checks != .none {
+        instance.scripts = scripts.map { name, command in
+          KeepalivedInstance.Script(name: name, command: command.joined(separator: " "), interval: "1", weight: 0)
+        }
+      }
       return instance.configuration(for: node, among: nodes).replacing("VI_1", with: "VI_\(number + 1)")
     }
     return blocks.enumerated().map { number, text in

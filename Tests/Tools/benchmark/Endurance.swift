@@ -1,4 +1,4 @@
-// The default interval on a host that is as busy as it can be: counts how often a node takes over from a healthy holder.
+// A web proxy's interval on a host that is as busy as it can be: counts takeovers from a healthy holder.
 
 import Testbed
 

@@ -9,13 +9,13 @@ struct Footprint: Sendable, Codable {
   var contender: Contender
   /// In milliseconds.
   var interval: Int
+  var checks: Contender.Checks
   /// The role in one virtual router.
   var role: Role
   var processes: Int
   var threads: Int
+  /// See ``ProcessFamily/residentKiB``.
   var residentKiB: Int
-  /// Memory that no other process shares.
-  var privateKiB: Int
   /// Share of one core, in consecutive periods.
   var processorShares: [Double]
 
@@ -27,10 +27,9 @@ struct Footprint: Sendable, Codable {
   }
 
   enum CodingKeys: String, CodingKey {
-    case contender, role, processes, threads
+    case contender, checks, role, processes, threads
     case interval = "interval_ms"
     case residentKiB = "resident_kib"
-    case privateKiB = "private_kib"
     case processorShares = "processor_shares"
   }
 
@@ -40,13 +39,16 @@ struct Footprint: Sendable, Codable {
   /// The length of the periods in `processorShares`.
   static let period = Duration.seconds(10)
 
-  /// All contenders run at the same time: on a virtual machine, the cost of waking a thread can double from one minute to the next.
-  static func measure(_ contenders: [Contender], interval: Int, for duration: Duration) async throws -> [Footprint] {
+  /// All contenders run at the same time: on a virtual machine, the cost of waking a thread can double from one minute
+  /// to the next.
+  static func measure(_ contenders: [Contender], _ setup: Contender.Setup, for duration: Duration) async throws
+    -> [Footprint]
+  {
     var clusters: [BenchmarkCluster] = []
     defer { for cluster in clusters { cluster.testbed.close() } }
     var daemons: [Daemon: NodeProcess] = [:]
     for contender in contenders {
-      let cluster = try await BenchmarkCluster(contender, .init(interval: interval))
+      let cluster = try await BenchmarkCluster(contender, setup)
       clusters.append(cluster)
       daemons[Daemon(contender: contender, role: .active)] = cluster.daemons["n1"]
       daemons[Daemon(contender: contender, role: .backup)] = cluster.daemons["n2"]
@@ -61,10 +63,9 @@ struct Footprint: Sendable, Codable {
         let daemon = Daemon(contender: contender, role: role)
         guard let family = daemons[daemon].map({ ProcessFamily(of: $0.processIdentifier) }) else { return nil }
         return Footprint(
-          contender: contender, interval: interval, role: role, processes: family.members.count,
-          threads: family.threads, residentKiB: family.sum("Rss:"),
-          privateKiB: family.sum("Private_Clean:") + family.sum("Private_Dirty:"),
-          processorShares: periods.compactMap { $0[daemon] })
+          contender: contender, interval: setup.interval, checks: setup.checks, role: role,
+          processes: family.members.count,
+          threads: family.threads, residentKiB: family.residentKiB, processorShares: periods.compactMap { $0[daemon] })
       }
     }
   }
@@ -92,23 +93,39 @@ struct ProcessFamily {
 
   var threads: Int { members.reduce(0) { $0 + ProcessFiles.names("/proc/\($1)/task").count } }
 
-  /// The sum of a `smaps_rollup` field over all processes, in KiB.
-  func sum(_ field: String) -> Int {
-    members.reduce(0) { sum, process in
-      let lines = (ProcessFiles.text("/proc/\(process)/smaps_rollup") ?? "").split(separator: "\n")
-      let line = lines.first { $0.hasPrefix(field) }
-      return sum + (line?.split(separator: " ").dropFirst().first.flatMap { Int($0) } ?? 0)
-    }
+  /// The memory that the processes would need on a host of their own. They run the same program, so its pages count
+  /// once. The kernel's own figure (PSS) would also divide those pages among the nodes of this machine.
+  var residentKiB: Int {
+    let heapsAndStacks = members.map { Self.kibibytes("Pss_Anon:", of: $0) }
+    let programs = members.map { Self.kibibytes("Rss:", of: $0) - Self.kibibytes("Anonymous:", of: $0) }
+    return heapsAndStacks.reduce(0, +) + (programs.max() ?? 0)
   }
 
-  /// CPU time of all threads since they started, in nanosecond resolution.
+  /// A field of `smaps_rollup`; 0 if the process has ended.
+  private static func kibibytes(_ field: String, of process: pid_t) -> Int {
+    let lines = ProcessFiles.text("/proc/\(process)/smaps_rollup")?.split(separator: "\n")
+    guard let line = lines?.first(where: { $0.hasPrefix(field) }) else { return 0 }
+    return Int(line.filter(\.isNumber)) ?? 0
+  }
+
+  /// The CPU time of all processes since they started, with that of the scripts that they have run.
   var processorTime: Duration {
-    members.reduce(.zero) { sum, process in
-      ProcessFiles.names("/proc/\(process)/task").reduce(sum) { sum, thread in
-        let text = ProcessFiles.text("/proc/\(process)/task/\(thread)/schedstat") ?? ""
-        return sum + .nanoseconds(text.split(separator: " ").first.flatMap { Int64($0) } ?? 0)
-      }
-    }
+    members.reduce(.zero) { sum, process in sum + Self.ownTime(of: process) + Self.timeOfEndedChildren(of: process) }
+  }
+
+  private static func ownTime(of process: pid_t) -> Duration {
+    var clock = clockid_t()
+    var time = timespec()
+    guard clock_getcpuclockid(process, &clock) == 0, clock_gettime(clock, &time) == 0 else { return .zero }
+    return Duration(time)
+  }
+
+  /// The fields 16 and 17, `cutime` and `cstime`, of proc_pid_stat(5). Field 3 is the first after the name.
+  private static func timeOfEndedChildren(of process: pid_t) -> Duration {
+    guard let afterName = ProcessFiles.text("/proc/\(process)/stat")?.split(separator: ")").last else { return .zero }
+    let fields = afterName.split(separator: " ").dropFirst(16 - 3).prefix(2)
+    let ticks = fields.compactMap { Int($0) }.reduce(0, +)
+    return .seconds(ticks) / sysconf(Int32(_SC_CLK_TCK))
   }
 
   /// The share of one core that each node's daemon uses during the next `duration`.

@@ -85,15 +85,12 @@ extension Report {
   private var footprintTable: String? {
     guard !footprints.isEmpty else { return nil }
     let titles = [
-      "one virtual router", "interval", "role", "processes", "threads", "resident",
-      "private", "CPU time", "least and most in \(Footprint.period.components.seconds) s",
+      "one virtual router", "interval", "checks", "role", "processes", "memory", "CPU time",
     ]
     let rows = footprints.map {
       [
-        title($0.contender), "\($0.interval) ms", $0.role.rawValue, "\($0.processes)", "\($0.threads)",
-        Self.mebibytes($0.residentKiB),
-        Self.mebibytes($0.privateKiB), Self.percent($0.processorShare),
-        [$0.processorShares.min(), $0.processorShares.max()].map { Self.percent($0 ?? 0) }.joined(separator: " – "),
+        title($0.contender), "\($0.interval) ms", $0.checks.rawValue, $0.role.rawValue, "\($0.processes)",
+        Self.mebibytes($0.residentKiB), Self.percent($0.processorShare),
       ]
     }
     return Self.table(titles, rows)

@@ -33,6 +33,7 @@ struct ScaleMeasurement: Sendable, Codable {
     defer { cluster.testbed.close() }
     self.contender = contender
     self.virtualRouters = virtualRouters
+    try await Task.sleep(for: Footprint.start)
     let shares = try await ProcessFamily.processorShares(of: cluster.daemons, during: duration)
     activeShare = shares["n1"] ?? 0
     backupShare = shares["n2"] ?? 0
