@@ -126,7 +126,7 @@ struct DrainCommands {
   }
 
   private func confirmation(of request: DrainRequest, handedOver: [VirtualRouterConfiguration]) -> String {
-    let end = request.duration.map { "for \($0.inWords)" } ?? "until `vipctl resume`"
+    let end = request.duration.map { "for \($0.inWords)" } ?? "until `vipctl resume` or its next boot"
     let handover = handedOver.isEmpty ? "it held no address" : "\(handedOver.names) handed over"
     let isWitness = context.cluster.labels == nil && driver.node.routers.allSatisfy(\.isWitness)
     let outlook =

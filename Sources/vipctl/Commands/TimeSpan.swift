@@ -27,6 +27,9 @@ extension TimeSpan: ExpressibleByArgument {
     guard let duration = Duration(written: argument), duration <= Self.maxDuration else { return nil }
     self.duration = duration
   }
+}
 
-  var defaultValueDescription: String { duration.written }
+extension TimeSpan: CustomStringConvertible {
+  /// As on the command line. The help shows defaults in this form.
+  var description: String { duration.written }
 }
