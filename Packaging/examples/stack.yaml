@@ -11,7 +11,7 @@ services:
     image: vipd
     networks: [hostnet]             # `network_mode: host` has no effect in a stack
     cap_add: [NET_ADMIN]
-    volumes: ["/var/run/docker.sock:/var/run/docker.sock"]
+    volumes: ["/var/run/docker.sock:/var/run/docker.sock", "vipd:/var/lib/vipd"]
     configs: [{source: vipd, target: /etc/vipd/vipd.yaml}]
     secrets: [vipd-key]             # the cluster key
     # Only for VRRP version 2, beside keepalived, add the secret vrrp. In vipd.yaml: `version: 2, password: {credential: vrrp}`.
@@ -22,6 +22,8 @@ services:
       restart_policy: {delay: 1s}
 networks:
   hostnet: {external: true, name: host}
+volumes:
+  vipd:                             # drains and the history outlive the container
 configs:
   vipd: {file: vipd.yaml, name: "vipd-${REVISION:-1}"}    # a config cannot change: for a new file, raise REVISION
 secrets:
