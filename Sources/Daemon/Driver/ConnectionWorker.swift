@@ -170,9 +170,12 @@ extension ConnectionWorker {
     nextCheck = now + Self.checkInterval
     trackingTable = connections.scope.addresses.isEmpty ? nil : host.trackingTable
     let hadFailed = failure.take() != nil
-    attempt { () throws(HostNetworkFailure) in
+    // Not with `attempt`: Swift 6.2 sees a data race in a closure that uses both `host` and this actor.
+    do throws(HostNetworkFailure) {
       try host.prepare()
       try probeFirewall(of: host)
+    } catch {
+      record(error)
     }
     if failure == nil, hadFailed || hasLostChanges { dump(host, at: now) }
     // The dump may have failed too.
@@ -232,16 +235,21 @@ extension ConnectionWorker {
     }
   }
 
-  /// Runs `change`, and records its failure. After a failure, connections are not kept until the next check succeeds.
+  /// Runs `change`, and records its failure.
   private func attempt(_ change: () throws(HostNetworkFailure) -> Void) {
     do throws(HostNetworkFailure) {
       try change()
     } catch {
-      guard failure == nil else { return }
-      failure = error
-      nextCheck = .now() + Self.checkInterval
-      connections.handle(.checked(works: false), at: .now())
+      record(error)
     }
+  }
+
+  /// After a failure, connections are not kept until the next check succeeds.
+  private func record(_ error: HostNetworkFailure) {
+    guard failure == nil else { return }
+    failure = error
+    nextCheck = .now() + Self.checkInterval
+    connections.handle(.checked(works: false), at: .now())
   }
 
   private func publish(_ new: ConnectionsStatus) {

@@ -3,7 +3,7 @@
 import NetworkTypes
 
 extension ClusterConfiguration.Program {
-  static let keys = Mapping(
+  static let keys = Mapping<Self>(
     path: "virtual_routers.notify", title: "A program, in full", defaults: Self([]),
     keys: [
       Key(
@@ -32,7 +32,7 @@ extension ClusterConfiguration.Program {
         "`true`: the program runs again until it exits with 0, and also after a partition and after a restart of vipd. Units wait "
           + "for its success. Default: it runs once for each change of role, and a failure is a warning."),
       Key("nodes", \.nodes, .list(of: .name()), example: "[swarm1]", "The nodes on which it runs. Default: all."),
-    ] + Key.forUser(\.user, of: "the program"),
+    ] + Key<Self>.forUser(\.user, of: "the program"),
     finish: { node, program in
       try node.requireOne(of: ["run", "http"], hint: "make a list with an entry for each")
       guard program.request != nil else { return }
