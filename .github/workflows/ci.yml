@@ -27,6 +27,16 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
 
+  # Package.swift claims this version, and all other jobs use a newer one.
+  oldest-swift:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    container: swift:6.2-bookworm
+    steps:
+      - uses: actions/checkout@v5
+      - run: Packaging/scripts/dependencies build
+      - run: swift build --product vipd
+
   build:
     strategy:
       fail-fast: false
