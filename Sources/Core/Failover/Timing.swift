@@ -19,6 +19,15 @@ package enum Timing {
   /// The minimum time between two replies to one member, unless the advertisement interval needs more of them.
   static let minAnswerDistance = Duration.milliseconds(20)
 
+  /// The minimum time between long hellos, even if they are urgent or replies.
+  ///
+  /// Each hello describes all virtual routers, 25 to an envelope, and each envelope that arrives can cause a new hello.
+  /// Without this limit, a handover of hundreds leaves no CPU time for advertisements. It is zero for a single
+  /// envelope, and always less than ``answerTime``.
+  static func longHelloDistance(routers: Int) -> Duration {
+    minHelloDistance * (routers / 25)
+  }
+
   // MARK: The election
 
   /// The time within which a member replies to a request, also on a busy host.

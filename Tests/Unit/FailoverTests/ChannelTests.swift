@@ -41,6 +41,31 @@ struct ChannelTests {
     #expect(sent.count >= 27 && sent.allSatisfy { $0.count < 240 })
   }
 
+  @Test("A handover of 250 virtual routers takes a few hellos, and not one for each envelope that arrives")
+  func manyRouters() {
+    var bench = Bench.pair()
+    for host in 0...1 {
+      let routers = (1...250 as ClosedRange<UInt8>).map { number in
+        var router = Bench.file(of: host + 1)
+        router.name = "r\(number)"
+        router.vrid = vrid(number)
+        router.advertisedVRID = router.vrid
+        router.families[0].addresses = [VirtualAddress(InterfaceAddress("198.51.100.\(number)/32")!)]
+        return router
+      }
+      bench.tell(host, .file(routers))
+      bench.run(for: .seconds(2))
+    }
+    #expect(bench.hosts[0].node?.routers.count(where: \.isActive) == 250)
+
+    let before = bench.sent.count
+    bench.tell(0, .drain(Drain(isForced: false)))
+    bench.run(for: .milliseconds(500))
+    #expect(bench.hosts[1].node?.routers.count(where: \.isActive) == 250)
+    let envelopes = Set(bench.sent[before...].map(\.envelope.bytes))
+    #expect(envelopes.count < 220)
+  }
+
   @Test("A host without the key never takes a dead member's place, and a new machine with the key does so at once")
   func impostor() {
     var bench = Bench.pair()

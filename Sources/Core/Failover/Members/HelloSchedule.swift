@@ -18,6 +18,8 @@ struct HelloSchedule: Sendable {
   /// When hellos are sent once more, in case the first ones were lost.
   private var repetition: Instant?
   private var lastSent: Instant?
+  /// See ``Timing/longHelloDistance(routers:)``.
+  var minDistance = Duration.zero
 
   var deadline: Instant? { next.flatMap { earliest($0, repetition) } }
 
@@ -40,8 +42,8 @@ struct HelloSchedule: Sendable {
     let isUrgent = outbox.take(.urgentHellos)
     let isRepeated = outbox.take(.repeatedHellos)
     let isRequested = outbox.take(.hellos)
-    if isRequested || isRepeated { send(at: earliestSendTime(at: now)) }
-    if isUrgent { send(at: now) }
+    if isRequested || isRepeated { send(keeping: max(minDistance, Timing.minHelloDistance), at: now) }
+    if isUrgent { send(keeping: minDistance, at: now) }
     if isUrgent || isRepeated { repeatLater(at: now) }
   }
 
@@ -55,9 +57,13 @@ struct HelloSchedule: Sendable {
     return requestsReplies ? .requests : .statements
   }
 
-  private func earliestSendTime(at now: Instant) -> Instant {
-    guard let lastSent else { return now }
-    return max(now, lastSent + Timing.minHelloDistance)
+  /// Sends the next hellos as soon as the last ones are `distance` ago.
+  private mutating func send(keeping distance: Duration, at now: Instant) {
+    if let lastSent, now < lastSent + distance {
+      send(at: lastSent + distance)
+    } else {
+      send(at: now)
+    }
   }
 
   /// Whether the regular hellos may be sent a little early, because the thread is awake anyway.

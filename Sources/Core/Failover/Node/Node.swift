@@ -226,6 +226,7 @@ public struct Node: Sendable {
       updated[index].handle(.setup(setup, surroundings(of: setup, isWaiting: isWaiting)), &outbox, at: now)
     }
     routers = Routers(updated)
+    hellos.minDistance = Timing.longHelloDistance(routers: routers.count)
     rememberVoters()
   }
 
@@ -419,7 +420,7 @@ public struct Node: Sendable {
   /// Sends a hello to one member, now or in a moment. A Backup asks in the last interval before it would take over.
   private mutating func reply(to member: Int, at now: Instant) {
     let distance = min(Timing.minAnswerDistance, (minInterval ?? PeerTiming.helloInterval) / 2)
-    if let later = members.claimReply(to: member, distance: distance, at: now) {
+    if let later = members.claimReply(to: member, distance: max(distance, hellos.minDistance), at: now) {
       hellos.send(at: later)
       return
     }
