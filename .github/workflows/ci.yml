@@ -50,6 +50,16 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: Packaging/scripts/artifacts ${{ matrix.artifact }} "$RUNNER_TEMP/release"
+      # The tests boot a package of their own build. This is the one that users get.
+      - name: Install the package on Debian 12 and 13
+        if: matrix.artifact == 'deb'
+        run: |
+          for version in 12 13; do
+            docker run --rm --volume "$RUNNER_TEMP/release:/release:ro" "debian:$version" sh -ec '
+              apt-get update
+              apt-get install --yes /release/*.deb
+              vipctl init 192.0.2.10/24 --nodes 192.0.2.11,192.0.2.12'
+          done
       - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.artifact }}-${{ matrix.runner }}

@@ -19,7 +19,9 @@ struct ReleaseTests {
   func workflow() throws {
     let workflow = try Self.text(of: ".github/workflows/ci.yml")
     let programs = workflow.matches(of: /- run: (\S+)/).map(\.output.1)
-    #expect(programs == ["git", ".ci/run", "Packaging/scripts/artifacts", "Packaging/scripts/artifacts", "gh"])
+    let artifacts: Substring = "Packaging/scripts/artifacts"
+    let dependencies: Substring = "Packaging/scripts/dependencies"
+    #expect(programs == ["git", ".ci/run", dependencies, "swift", artifacts, artifacts, "gh"])
     let dockerfile = try Self.text(of: "Packaging/docker/Dockerfile")
     #expect(workflow.contains("artifact: [deb, image, rpm]"))
     let swift = try #require(Self.text(of: "README.md").firstMatch(of: /Swift ([0-9]+\.[0-9]+)/)).output.1
