@@ -28,7 +28,7 @@ struct InitCommand: AsyncParsableCommand {
   @Option(
     help: ArgumentHelp(
       "The hosts in order of preference, with commas between them. Names are optional.", valueName: "name=address"))
-  var nodes: String
+  var nodes: [String]
 
   @Option(
     help:
@@ -55,15 +55,30 @@ struct InitCommand: AsyncParsableCommand {
     guard let virtualAddress = InterfaceAddress(address) else {
       throw CommandFailure("\(printable(address)): not an address with its prefix length, such as 192.168.20.10/24")
     }
-    let hosts = try nodes.split { $0 == "," || $0.isWhitespace }.map(NodeArgument.init)
+    let entries = nodes.joined(separator: ",").split { $0 == "," || $0.isWhitespace }
+    let hosts = try entries.map(NodeArgument.init)
     let file = StarterFile(cluster: cluster, address: virtualAddress, nodes: hosts, checks: check)
     let outcome = ClusterFile.parse(text: file.text, fileName: filePath)
     for diagnostic in outcome.diagnostics {
       let hint = diagnostic.hint.map { " (\($0))" } ?? ""
       Terminal.report(printable(diagnostic.message + hint))
     }
-    guard outcome.configuration != nil else { throw CommandFailure("nothing was written") }
+    guard let configuration = outcome.configuration else { throw CommandFailure("nothing was written") }
+    try refuseChecks(in: configuration, ofOneAmong: hosts)
     return file
+  }
+
+  /// A check of one node's address has the same result on all nodes, so it could never move the virtual address.
+  private func refuseChecks(in configuration: ClusterConfiguration, ofOneAmong nodes: [NodeArgument]) throws {
+    let checkedAddresses = configuration.trackers.compactMap { tracker in
+      switch tracker.kind {
+      case .http(let check): IPAddress(check.service.host)
+      case .tcp(let service): IPAddress(service.host)
+      default: IPAddress?.none
+      }
+    }
+    guard let node = nodes.first(where: { checkedAddresses.contains($0.address) }) else { return }
+    throw CommandFailure("--check: every node would check \(node.name), and not its own service (write 127.0.0.1)")
   }
 
   private func writeFiles(_ file: StarterFile) throws {
@@ -103,7 +118,8 @@ struct InitCommand: AsyncParsableCommand {
     if !lacking.isEmpty {
       text += step("Copy both files to the other nodes, after you have installed vipd there:", lacking.map(copyCommand))
     }
-    return text + step("Start vipd on every node:", ["systemctl enable --now vipd"])
+    return text
+      + step("On every node, check the host, and start vipd:", ["vipctl doctor", "systemctl enable --now vipd"])
   }
 
   private func firewallStep(_ opening: FirewallOpening) -> String {

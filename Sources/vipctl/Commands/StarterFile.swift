@@ -86,12 +86,20 @@ struct CheckArgument {
       value = "{service: \(rest.yaml)}"
     } else if prefix == "script" {
       kind = prefix
-      value = "[\(rest.yaml)]"
+      value = try Self.commandList(rest)
     } else if Self.plainKinds.contains(prefix) {
       kind = prefix
       value = rest.yaml
     } else {
       throw ValidationError("write a URL, tcp=PORT, process=NAME, unit=NAME, script=PATH, or docker=SERVICE")
     }
+  }
+
+  /// A program and its arguments, as a YAML list.
+  private static func commandList(_ command: String) throws -> String {
+    let needsShell = command.contains { "\"'\\$`|&;<>".contains($0) }
+    guard !needsShell else { throw ValidationError("no shell runs this command (put it into a script, and name that)") }
+    let words = command.split(separator: " ").map { String($0).yaml }
+    return "[\(words.joined(separator: ", "))]"
   }
 }

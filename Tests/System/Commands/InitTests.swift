@@ -18,14 +18,16 @@ struct InitTests {
     try await Testbed.with(.lan(nodes: 1)) { testbed in
       let node = testbed["n1"]
       let checks = [
-        "http://127.0.0.1/?a=b", "tcp=25", "tcp=26", "process=nginx", "unit=a.service", "script=/bin/true",
+        "http://127.0.0.1/?a=b", "tcp=25", "tcp=26", "process=nginx", "unit=a.service", "script=/bin/test -e /run",
         "docker=proxy",
       ]
-      let result = try initialize(Self.usual + checks.flatMap { ["--check", $0] }, on: node)
+      let result = try initialize(
+        Self.usual + ["--nodes", "n3=10.0.10.33"] + checks.flatMap { ["--check", $0] }, on: node)
       try #require(result.status.isSuccess, "\(result)")
       let text = try node.run("cat", ["/run/new/vipd.yaml"]).output
       let cluster = try Configuration.ClusterFile.parse(text: text, fileName: "vipd.yaml").get()
-      #expect(cluster.nodes.map(\.name.rawValue) == ["n1", "10.0.10.32"])
+      #expect(cluster.nodes.map(\.name.rawValue) == ["n1", "10.0.10.32", "n3"])
+      #expect(text.replacing("\"", with: "").contains("[/bin/test, -e, /run]"), "\(text)")
       #expect(
         cluster.virtualRouters[0].trackers.map(\.tracker.rawValue) == [
           "http", "tcp", "tcp2", "process", "unit", "script", "docker",
@@ -54,6 +56,8 @@ struct InitTests {
         (["10.0.10.39/24", "--nodes", "web1,web2"], "write NAME=ADDRESS"),
         (Self.usual + ["--check", "nginx"], "process=NAME"),
         (Self.usual + ["--check", "unit=nginx"], "nginx.service"),
+        (Self.usual + ["--check", "http://10.0.10.31/"], "every node would check n1"),
+        (Self.usual + ["--check", "script=/bin/ps | grep nginx"], "no shell"),
       ] {
         let result = try initialize(arguments, on: node)
         #expect(!result.status.isSuccess && result.output.contains(message), "\(result)")
