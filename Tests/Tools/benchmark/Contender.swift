@@ -9,7 +9,8 @@ enum Contender: String, Sendable, CaseIterable, Codable {
   /// How each node checks dockerd and its proxy, once a second.
   enum Checks: String, Sendable, Codable {
     case none
-    /// As each daemon's guides do it: vipd with its trackers `process` and `http`, and keepalived with scripts.
+    /// vipd uses its trackers `process` and `http`. keepalived runs scripts, as in the published set-ups: its own
+    /// `vrrp_track_process` needs process events, which Linux sends only to the first network namespace.
     case typical
     /// Both daemons run the same scripts.
     case scripts
