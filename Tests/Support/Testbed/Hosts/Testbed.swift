@@ -125,7 +125,10 @@ extension Testbed {
 
   /// Cuts the power: first the link, then all processes. Otherwise the kernel could still answer for the host.
   public func killHost(_ node: TestbedNode) throws(TestbedError) {
-    try cutLink(of: node)
+    // Links go down one after another. The daemon must not notice the first, and hand over through another one.
+    let ports = try node.ports()
+    let silenceOthers = ports.dropFirst().map { "link set \($0) nomaster" }
+    try onWire(silenceOthers + ports.map { "link set \($0) down" })
     node.powerOff(leavesNetwork: true)
   }
 
