@@ -47,10 +47,10 @@ extension Report {
       connections.map { [title($0.contender), "\($0.finished)", "\($0.broken)", "\($0.refused)"] }) + "\n"
       + Self.table(
         ["death, \(idle) idle clients", "told", "ms after the takeover: half / all", "CPU: holder / backup"],
-        connections.map {
+        connections.map { row in
           [
-            title($0.contender), "\($0.told)", $0.delays.map(Self.number).joined(separator: " / "),
-            $0.shares.map(Self.percent).joined(separator: " / "),
+            title(row.contender), "\(row.told)", row.delays.map(Self.number).joined(separator: " / "),
+            row.shares.map(Self.percent).joined(separator: " / "),
           ]
         })
   }
@@ -61,10 +61,10 @@ extension Report {
       "ten virtual routers at 10 ms, \(stabilitySeconds) s", "processors", "false transitions", "processor time",
       "machine stood still",
     ]
-    let rows = stability.map {
+    let rows = stability.map { row in
       [
-        title($0.contender), $0.isBusy ? "busy" : "free", "\($0.falseTransitions)", Self.percent($0.processorShare),
-        "\($0.standstills) times, at most \($0.longestStandstill.rounded()) ms",
+        title(row.contender), row.isBusy ? "busy" : "free", "\(row.falseTransitions)", Self.percent(row.processorShare),
+        "\(row.standstills) times, at most \(row.longestStandstill.rounded()) ms",
       ]
     }
     return Self.table(titles, rows)
@@ -74,10 +74,10 @@ extension Report {
     guard let first = endurance.first else { return nil }
     return Self.table(
       ["\(first.seconds) s with busy processors, disk, and network changes", "transitions", "longest stall"],
-      endurance.map {
+      endurance.map { row in
         [
-          "\($0.isRealTime ? "with" : "without") real-time scheduling", "\($0.transitions)",
-          "\(Self.number($0.longestStandstill)) ms",
+          "\(row.isRealTime ? "with" : "without") real-time scheduling", "\(row.transitions)",
+          "\(Self.number(row.longestStandstill)) ms",
         ]
       })
   }
@@ -87,10 +87,10 @@ extension Report {
     let titles = [
       "one virtual router", "interval", "checks", "role", "processes", "memory", "CPU time",
     ]
-    let rows = footprints.map {
+    let rows = footprints.map { row in
       [
-        title($0.contender), "\($0.interval) ms", $0.checks.rawValue, $0.role.rawValue, "\($0.processes)",
-        Self.mebibytes($0.residentKiB), Self.percent($0.processorShare),
+        title(row.contender), "\(row.interval) ms", row.checks.rawValue, row.role.rawValue, "\(row.processes)",
+        Self.mebibytes(row.residentKiB), Self.percent(row.processorShare),
       ]
     }
     return Self.table(titles, rows)
@@ -102,11 +102,11 @@ extension Report {
       "\(first.virtualRouters) virtual routers at \(ScaleMeasurement.interval) ms", "active", "backup", "jitter (p99)",
       "last address beyond timers",
     ]
-    let rows = scale.map {
+    let rows = scale.map { row in
       [
-        title($0.contender), Self.percent($0.activeShare), Self.percent($0.backupShare),
-        "\(Self.hundredths($0.jitter)) ms",
-        "\(Self.hundredths($0.lastAddress)) ms",
+        title(row.contender), Self.percent(row.activeShare), Self.percent(row.backupShare),
+        "\(Self.hundredths(row.jitter)) ms",
+        "\(Self.hundredths(row.lastAddress)) ms",
       ]
     }
     return Self.table(titles, rows)
