@@ -44,6 +44,11 @@ package struct HookAssignment: Sendable {
       return true
     }
 
+    var runsOnce: Bool {
+      guard case .program(let program) = self else { return false }
+      return program.runsOnce
+    }
+
     var isStart: Bool {
       guard case .start = self else { return false }
       return true
@@ -56,6 +61,23 @@ package struct HookAssignment: Sendable {
     if order.isHolding { return programSteps + startedUnits.map(Step.start) }
     let stopSteps = isRoot ? router.units.reversed().map(Step.stop) : []
     return order.isLeaving ? stopSteps : stopSteps + programSteps
+  }
+
+  /// Whether this assignment ends a step that still runs for an earlier order, instead of waiting for it.
+  ///
+  /// A step that works for the opposite role is ended. But a script that runs once may be between the stop and the
+  /// start of a service, which would then stay down. So it may finish, unless something depends on the new role.
+  func interrupts(_ step: Step, of earlier: HookOrder) -> Bool {
+    guard earlier.isHolding != order.isHolding else { return false }
+    return !step.runsOnce || isAwaited
+  }
+
+  /// Whether clients or the next holder may depend on the completion of this assignment.
+  private var isAwaited: Bool {
+    if order.isHolding { return !steps.isEmpty }
+    let mayGuardData = router.needsQuorum || !router.units.isEmpty
+    let hasRequiredStep = !steps.allSatisfy(\.runsOnce)
+    return mayGuardData || hasRequiredStep
   }
 
   /// Whether the cluster file wants a program to run in this role and on this node.

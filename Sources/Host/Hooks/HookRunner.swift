@@ -2,8 +2,8 @@
 // a program is a script or an HTTP request. Units, requests, and scripts with `retry` are repeated until they succeed.
 // Other scripts run once for each role, because few were written to be repeated.
 //
-// If the node gets or loses the addresses, a running program is ended, because it works for the opposite role.
-// Otherwise it may finish. Roles in between are skipped.
+// A newer role waits for the running step, unless it interrupts that step: see `HookAssignment.interrupts`. Roles in
+// between are skipped.
 
 import Configuration
 import HealthChecks
@@ -20,10 +20,22 @@ package final class HookRunner: Sendable {
   private let state = Mutex(State())
 
   /// What the running task does.
-  private enum Activity: Equatable {
+  private enum Activity {
     case sleeping
-    /// The task works for an order with this value of ``HookOrder/isHolding``.
-    case working(isHolding: Bool)
+    case checkingUnits
+    case performing(HookAssignment.Step, of: HookOrder)
+
+    var isSleeping: Bool {
+      guard case .sleeping = self else { return false }
+      return true
+    }
+
+    func isInterrupted(by assignment: HookAssignment) -> Bool {
+      switch self {
+      case .sleeping, .checkingUnits: true
+      case .performing(let step, let order): assignment.interrupts(step, of: order)
+      }
+    }
   }
 
   private struct State {
@@ -56,7 +68,7 @@ package final class HookRunner: Sendable {
       guard state.hasWorker else { return false }
       // A worker that has a waiting assignment, or is between two tasks, is about to run something.
       guard state.next == nil, let running = state.running else { return true }
-      return running.activity != .sleeping
+      return !running.activity.isSleeping
     }
   }
 
@@ -75,8 +87,7 @@ package final class HookRunner: Sendable {
       }
       state.next = assignment
       state.isSuperseded = true
-      let mayFinish = state.running?.activity == .working(isHolding: order.isHolding)
-      if !mayFinish { state.running?.task.cancel() }
+      if let running = state.running, running.activity.isInterrupted(by: assignment) { running.task.cancel() }
       guard !state.hasWorker else { return }
       state.hasWorker = true
       Task {
@@ -118,7 +129,7 @@ package final class HookRunner: Sendable {
   private func superviseUnits(of assignment: HookAssignment, _ backoff: inout Duration) async {
     var hasCrashed = false
     while !assignment.startedUnits.isEmpty, await wait(Self.watchInterval) {
-      let failure = await run(.working(isHolding: assignment.order.isHolding)) {
+      let failure = await run(.checkingUnits) {
         await assignment.failedUnit().map(StepFailure.init)
       }
       guard isCurrent else { return }
@@ -152,7 +163,7 @@ package final class HookRunner: Sendable {
           stepsToRetry.append(step)
           continue
         }
-        let failure = await run(.working(isHolding: assignment.order.isHolding)) {
+        let failure = await run(.performing(step, of: assignment.order)) {
           await self.perform(step, of: assignment)
         }
         if let failure {
@@ -193,14 +204,16 @@ package final class HookRunner: Sendable {
       let insertion = state.scripts?.started.insert(script)
       return insertion?.inserted == true
     }
-    guard isDue, let failure = await assignment.perform(.program(script)) else { return }
+    guard isDue else { return }
+    let failure = await assignment.perform(.program(script))
     state.withLock { state in
       guard state.scripts?.role == role else { return }
-      if Task.isCancelled {
+      if failure != nil, Task.isCancelled {
         // A handover has interrupted the script. If the handover fails, the script's work is still to be done.
         state.scripts?.started.remove(script)
       } else {
-        state.scripts?.failures[script] = failure.cause
+        // If the role has left and returned during an earlier run, a success replaces that run's failure.
+        state.scripts?.failures[script] = failure?.cause
       }
     }
   }

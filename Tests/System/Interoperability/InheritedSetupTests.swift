@@ -9,11 +9,11 @@ import Testing
 struct InheritedSetupTests {
   private static let notify = "notify: {run: [/run/notify, $STATE], root: true}"
 
-  /// Two nodes whose notify script writes each state into /run/told, and then runs `rest`.
+  /// Two nodes whose notify script writes each state into /run/told, and then runs `rest`. Its timeout outlasts a test.
   private func withScript(
     _ rest: String, trackers: KeyValuePairs<String, String> = [:], _ body: (Cluster) async throws -> Void
   ) async throws {
-    let file = ClusterFile(trackers: trackers, more: [Self.notify])
+    let file = ClusterFile(trackers: trackers, more: [Self.notify, "timeout: 5m"])
     try await Cluster.with(file, on: .lan(nodes: 2), services: false, daemons: false) { cluster in
       for node in cluster.testbed.nodes {
         try node.install("#!/bin/sh\necho $1 >>/run/told\n\(rest)", as: "notify")
@@ -40,6 +40,45 @@ struct InheritedSetupTests {
 
       try cluster["n2"].perform("rm /run/up")
       try await cluster.holder(is: "n1")
+    }
+  }
+
+  enum Departure: CaseIterable {
+    case move, stop, lostLink, failedCheck
+  }
+
+  @Test("A script finishes its restart of the service although the address leaves", arguments: Departure.allCases)
+  func departureDuringRestart(_ departure: Departure) async throws {
+    let restart = "[ $1 != MASTER ] || { until [ -e /run/go ]; do sleep 0.05; done; echo restarted >>/run/told; }"
+    try await withScript(restart, trackers: ["nginx": "file: /run/up"]) { cluster in
+      let node = cluster["n1"]
+      try await cluster.awaitStatus(on: "n1", saying: "n2, ready")
+      try await cluster.wait(until: "the script runs") { try states(on: node).last == "MASTER" }
+      switch departure {
+      case .move: #expect(try node.ask("/v1/move?to=n2", method: "POST").status == 200)
+      case .stop: try cluster.daemon("n1").terminate()
+      case .lostLink: try cluster.testbed.cutLink(of: node)
+      case .failedCheck: try node.perform("rm /run/up")
+      }
+      try await cluster.holder(is: "n2")
+      try await cluster.wait(until: "n2 runs its script") { try states(on: cluster["n2"]).last == "MASTER" }
+
+      try node.perform("touch /run/go")
+      try await cluster.wait(until: "the script has run for the next role") {
+        try ["BACKUP", "FAULT", "STOP"].contains(states(on: node).last)
+      }
+      #expect(try states(on: node).contains(["MASTER", "restarted"]))
+    }
+  }
+
+  @Test("A script that hangs on a standby does not delay the script of a takeover")
+  func takeoverDuringScript() async throws {
+    try await withScript("[ $1 != BACKUP ] || sleep 1000") { cluster in
+      try await cluster.wait(until: "the script hangs") { try states(on: cluster["n2"]).last == "BACKUP" }
+      try cluster.testbed.cutLink(of: cluster["n1"])
+      try await cluster.wait(until: "the script runs for the takeover") {
+        try states(on: cluster["n2"]).last == "MASTER"
+      }
     }
   }
 

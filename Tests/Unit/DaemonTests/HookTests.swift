@@ -135,6 +135,25 @@ struct HookTests {
     try await bench.endAndWait()
   }
 
+  @Test("If the addresses leave and return during a run that fails, a successful run leaves no warning")
+  func returnDuringRun() async throws {
+    let listener = try Listener("[ -e go ] && exit; echo first >heard; until [ -e go ]; do sleep 0.01; done; exit 3")
+    let keys = ["notify: {run: [\(listener.program)], when: [active]}", "timeout: 5m"]
+    let bench = try Bench(Bench.clusterFile(keys: keys))
+    try await eventually("the script runs") { !listener.heard.isEmpty }
+    let before = try #require(await bench.agent.status().virtualRouters.first?.transitions)
+    bench.hear(from: "10.0.0.2", priority: priority(250))
+    try await eventually("the addresses have left and returned") {
+      let status = await bench.agent.status()
+      return status.virtualRouters[0].transitions >= before + 2 && status.hooks?.first?.role == "active"
+    }
+
+    close(open("\(listener.directory)/go", O_CREAT | O_CLOEXEC, 0o644))
+    try await eventually("the script has run again") { await bench.agent.status().hooks?.first?.isDone == true }
+    #expect(await bench.agent.status().hooks?.first?.warning == nil)
+    try await bench.endAndWait()
+  }
+
   @Test("A helper runs only what its own cluster file has for it, whatever vipd asks", arguments: HelperKind.allCases)
   func refusal(_ kind: HelperKind) async throws {
     @Sendable func file(_ program: String) -> ClusterSource {
