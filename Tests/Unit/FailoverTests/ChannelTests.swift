@@ -41,12 +41,12 @@ struct ChannelTests {
     #expect(sent.count >= 27 && sent.allSatisfy { $0.count < 240 })
   }
 
-  @Test("A handover of 250 virtual routers takes a few hellos, and not one for each envelope that arrives")
-  func manyRouters() {
+  /// Two nodes with 250 virtual routers, which the first one holds.
+  private func crowdedPair(every centiseconds: Int = 30) -> Bench {
     var bench = Bench.pair()
     for host in 0...1 {
       let routers = (1...250 as ClosedRange<UInt8>).map { number in
-        var router = Bench.file(of: host + 1)
+        var router = Bench.file(of: host + 1, every: centiseconds)
         router.name = "r\(number)"
         router.vrid = vrid(number)
         router.advertisedVRID = router.vrid
@@ -57,7 +57,33 @@ struct ChannelTests {
       bench.run(for: .seconds(2))
     }
     #expect(bench.hosts[0].node?.routers.count(where: \.isActive) == 250)
+    return bench
+  }
 
+  @Test("Long hellos replace blocked advertisements, also at an interval of 100 ms")
+  func manyRoutersWithoutVRRP() {
+    var bench = crowdedPair(every: 10)
+    for _ in 1...200 {
+      bench.run(for: .milliseconds(10))
+      #expect(bench.hosts[1].node?.routers.count(where: \.isActive) == 0)
+    }
+  }
+
+  @Test("After a reload has removed most virtual routers, a handover is as fast as if they had never existed")
+  func fewerRouters() {
+    var bench = crowdedPair()
+    for host in [1, 0] { bench.tell(host, .file([Bench.file(of: host + 1)])) }
+    bench.run(for: .seconds(4))
+    #expect(bench.isActive(0) && !bench.isActive(1))
+
+    bench.tell(0, .drain(Drain(isForced: false)))
+    bench.run(for: .milliseconds(50))
+    #expect(bench.isActive(1))
+  }
+
+  @Test("A handover of 250 virtual routers takes a few hellos, and not one for each envelope that arrives")
+  func manyRouters() {
+    var bench = crowdedPair()
     let before = bench.sent.count
     bench.tell(0, .drain(Drain(isForced: false)))
     bench.run(for: .milliseconds(500))

@@ -18,8 +18,6 @@ struct HelloSchedule: Sendable {
   /// When hellos are sent once more, in case the first ones were lost.
   private var repetition: Instant?
   private var lastSent: Instant?
-  /// See ``Timing/longHelloDistance(routers:)``.
-  var minDistance = Duration.zero
 
   var deadline: Instant? { next.flatMap { earliest($0, repetition) } }
 
@@ -37,7 +35,9 @@ struct HelloSchedule: Sendable {
   mutating func repeatLater(at now: Instant) { repetition = now + Timing.helloRepetition }
 
   /// Removes the follow-ups that concern hellos from the outbox, and schedules those hellos.
-  mutating func scheduleFollowUps(_ outbox: inout Outbox, at now: Instant) {
+  ///
+  /// - Parameter minDistance: the time that even urgent hellos keep from the last ones.
+  mutating func scheduleFollowUps(_ outbox: inout Outbox, minDistance: Duration, at now: Instant) {
     if outbox.take(.replyRequests) { requestsReplies = true }
     let isUrgent = outbox.take(.urgentHellos)
     let isRepeated = outbox.take(.repeatedHellos)

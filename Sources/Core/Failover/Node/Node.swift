@@ -226,7 +226,6 @@ public struct Node: Sendable {
       updated[index].handle(.setup(setup, surroundings(of: setup, isWaiting: isWaiting)), &outbox, at: now)
     }
     routers = Routers(updated)
-    hellos.minDistance = Timing.longHelloDistance(routers: routers.count)
     rememberVoters()
   }
 
@@ -417,10 +416,12 @@ public struct Node: Sendable {
 
   // MARK: - Hellos and ballots
 
+  private var longHelloDistance: Duration { Timing.longHelloDistance(routers: routers.count) }
+
   /// Sends a hello to one member, now or in a moment. A Backup asks in the last interval before it would take over.
   private mutating func reply(to member: Int, at now: Instant) {
     let distance = min(Timing.minAnswerDistance, (minInterval ?? PeerTiming.helloInterval) / 2)
-    if let later = members.claimReply(to: member, distance: max(distance, hellos.minDistance), at: now) {
+    if let later = members.claimReply(to: member, distance: max(distance, longHelloDistance), at: now) {
       hellos.send(at: later)
       return
     }
@@ -487,13 +488,13 @@ public struct Node: Sendable {
     sendDesiredState(at: now)
     for index in routers.voting { pass(.voting(isKernelSettled: leases.areSettled), to: index, at: now) }
     sendDesiredState(at: now)
-    hellos.scheduleFollowUps(&outbox, at: now)
+    hellos.scheduleFollowUps(&outbox, minDistance: longHelloDistance, at: now)
     if let kind = hellos.takeIfDue(at: now) {
       tick(at: now)
       sendHellos(kind, at: now)
       // The hellos that were just sent include what the tick has changed.
       _ = outbox.take(.hellos)
-      hellos.scheduleFollowUps(&outbox, at: now)
+      hellos.scheduleFollowUps(&outbox, minDistance: longHelloDistance, at: now)
       sendDesiredState(at: now)
     }
     if routers.forgetRemoved() { reception.setFilter(for: routers.map(\.configuration), &outbox) }
