@@ -76,6 +76,14 @@ struct ChannelBench {
     tell(hosts.count - 1, .start(interfaces))
   }
 
+  /// Plugs in or pulls out both cables of a host.
+  mutating func setLinks(of host: Int, up isUp: Bool) {
+    hosts[host].wiring = isUp ? [Self.inner: Self.inner, Self.outer: Self.outer] : [:]
+    var interfaces = hosts[host].node?.host.interfaces ?? []
+    for index in interfaces.indices { interfaces[index].isUp = isUp }
+    tell(host, .interfaces(interfaces))
+  }
+
   mutating func run(for duration: Duration) {
     let end = now + duration
     while now < end {

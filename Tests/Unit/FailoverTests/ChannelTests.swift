@@ -41,6 +41,22 @@ struct ChannelTests {
     #expect(sent.count >= 27 && sent.allSatisfy { $0.count < 240 })
   }
 
+  @Test("When a link returns, the first hello brings the status that was lost meanwhile", arguments: [0, 1])
+  func statusAfterOutage(unplugged: Int) {
+    var bench = Bench.pair()
+    bench.tell(0, .status(Array("before".utf8)))
+    bench.run(for: .seconds(2))
+    bench.setLinks(of: unplugged, up: false)
+    bench.run(for: .seconds(5))
+    bench.tell(0, .status(Array("after".utf8)))
+    bench.run(for: .milliseconds(300))
+
+    bench.setLinks(of: unplugged, up: true)
+    for _ in 1...1000 where !bench.believes(1, 0) { bench.run(for: .milliseconds(1)) }
+    #expect(bench.believes(1, 0))
+    #expect(bench.member(of: 1)?.status.encoded == Array("after".utf8))
+  }
+
   /// Two nodes with 250 virtual routers, which the first one holds.
   private func crowdedPair(every centiseconds: Int = 30) -> Bench {
     var bench = Bench.pair()

@@ -230,7 +230,7 @@ public struct Node: Sendable {
   }
 
   private mutating func findMembers(of setups: [RouterSetup], at now: Instant) {
-    if networks.update(setups, at: now) { members.forgetProbes() }
+    if networks.update(setups, at: now) { members.linkReturned() }
     var roster = members.roster
     let file = setups.filter { !$0.isRemoved }.map(\.configuration)
     roster.read(file, leaving: setups.filter(\.isRemoved).map(\.configuration), of: conditions.name)

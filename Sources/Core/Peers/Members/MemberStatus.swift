@@ -45,6 +45,7 @@ package struct MemberStatus: Sendable {
     return own
   }
 
-  /// Lets the next hello carry this node's status. A member that has started again needs it at once.
+  /// Lets the next hello carry this node's status. After an outage, a hello without it would make the member show the
+  /// status from before the outage as the present one.
   mutating func forgetSent() { sent = nil }
 }

@@ -217,7 +217,6 @@ extension Members {
 
     unansweredSince = nil
     if isOnFirstNetwork { setHardwareAddress(hello.hardwareAddress, of: index) }
-    if isNewIncarnation { all[index].status.forgetSent() }
     let isFirstContact = !all[index].runsVipd
     if isFirstContact || hello.carriers != all[index].paths.outgoing { changes.isChannelNew = true }
     if all[index].isConfigured {
@@ -226,6 +225,8 @@ extension Members {
     }
     let networksBefore = all[index].networks.map(\.digest)
     all[index].update(from: hello, made: made, wallClock: wallClock(at: made))
+    let hasReturned = !wasAlive && all[index].isAlive(at: now)
+    if isNewIncarnation || hasReturned { all[index].status.forgetSent() }
     return .hello(hello, made: made, hasOtherNetworks: all[index].networks.map(\.digest) != networksBefore)
   }
 
@@ -292,11 +293,6 @@ extension Members {
     return due
   }
 
-  /// Lets every member be probed again at once. A member may have started while this node had no link.
-  package mutating func forgetProbes() {
-    for index in all.indices { all[index].probed = nil }
-  }
-
   /// Records that a host has replied to a probe for a member's first address. Any host can forge such a reply, so its
   /// hardware address is used only while the member's own envelopes do not arrive on that network.
   ///
@@ -325,6 +321,14 @@ extension Members {
   package mutating func setStatus(_ encoded: [UInt8]) -> Bool {
     let old = exchange(&status, with: StatusPart.all(of: encoded))
     return old.first?.digest != status.first?.digest
+  }
+
+  /// Lets probes and this node's status be sent again at once. Those that were sent without a link are lost.
+  package mutating func linkReturned() {
+    for index in all.indices {
+      all[index].probed = nil
+      all[index].status.forgetSent()
+    }
   }
 
   /// Records that all members get a request now.
