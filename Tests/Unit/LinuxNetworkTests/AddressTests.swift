@@ -128,6 +128,8 @@ struct AddressTests {
     let host = try Host(addressDetection: true)
     let farLink = try LinuxHost.inside(host.far).waitForLink("far0")
     try host.far.ip("address add 2001:db8::7/64 dev \(farLink.name) nodad")
+    // Detection without a duplicate must outlast the test.
+    try host.namespace.inside { try writeFile("/proc/sys/net/ipv6/conf/public0/dad_transmits", "100") }
     try host.namespace.ip("address add 2001:db8::7/64 dev public0")
     try host.namespace.ip("address add 2001:db8::8/64 dev public0")
     #expect(try host.shown(.ipv6, "tentative").contains("2001:db8::8/64"))

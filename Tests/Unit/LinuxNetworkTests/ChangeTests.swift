@@ -100,6 +100,7 @@ struct ChangeTests {
     let pair = try quietPair()
     let leased = ["192.0.2.50/24", "2001:db8::50/64"].map { placement($0, on: pair.leftLink) }
     _ = pair.left.install(leased, lease: .seconds(60))
+    try TestPair.waitForRoutes(of: ip("2001:db8::50"), in: pair.leftNamespace)
     #expect(changed(pair))
     _ = try pair.left.interfaces()
     for _ in 0..<10 { _ = pair.left.install(leased, lease: .seconds(60)) }

@@ -86,9 +86,7 @@ struct GroupTests {
     try accept(vrid: 12, on: pair.right)
     _ = pair.right.setMemberships(memberships(on: pair.rightLink), sampled: [])
     try pair.rightNamespace.ip("link set right down")
-    try pair.rightNamespace.ip("link set right up")
-    _ = try pair.right.waitForLink("right")
-    _ = try pair.left.waitForLink("left")
+    try pair.restoreLink()
     try pair.left.send(
       advertisement(vrid: 12), from: TestPair.left4, to: Self.group4, interfaceIndex: pair.leftLink.index)
     #expect(pair.right.waitForDatagram()?.source == TestPair.left4)

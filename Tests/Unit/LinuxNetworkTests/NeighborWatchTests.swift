@@ -27,15 +27,15 @@ struct NeighborWatchTests {
     let pair = try TestPair()
     let other = address == TestPair.right4 ? ip("192.0.2.77") : ip("2001:db8::77")
     let claim = claimFrame(of: address, from: hardware(9))
-    try pair.left.sendFrame(claim, interfaceIndex: pair.leftLink.index)
+    try pair.deliver(claim)
     try pair.right.watchNeighbors(for: [try watched(address, on: pair.rightLink)])
 
-    try pair.left.sendFrame(claimFrame(of: other, from: hardware(9)), interfaceIndex: pair.leftLink.index)
+    try pair.deliver(claimFrame(of: other, from: hardware(9)))
     let own = try #require(pair.rightLink.hardwareAddress)
-    try pair.left.sendFrame(claimFrame(of: address, from: own), interfaceIndex: pair.leftLink.index)
+    try pair.deliver(claimFrame(of: address, from: own))
     try pair.right.sendFrame(claim, interfaceIndex: pair.rightLink.index)
     let marked = claimFrame(of: address, from: hardware(10))
-    try pair.left.sendFrame(marked, interfaceIndex: pair.leftLink.index)
+    try pair.deliver(marked)
     // The earlier frames are not reported: one was sent before the watch, one has another address, one has our hardware address,
     // and one was sent by this host.
     let frame = try self.claim(heardBy: pair.right)
@@ -83,18 +83,18 @@ struct NeighborWatchTests {
     let pair = try TestPair()
     try pair.right.watchNeighbors(for: [try watched(TestPair.right4, on: pair.rightLink)])
     let other = claimFrame(of: ip("192.0.2.77"), from: hardware(9))
-    for _ in 0..<20_000 { try pair.left.sendFrame(other, interfaceIndex: pair.leftLink.index) }
+    for _ in 0..<20_000 { try pair.deliver(other) }
     #expect(pair.right.nextFrame() == nil)
 
     let ours = claimFrame(of: TestPair.right4, from: hardware(9))
-    for _ in 0..<20_000 { try pair.left.sendFrame(ours, interfaceIndex: pair.leftLink.index) }
+    for _ in 0..<20_000 { try pair.deliver(ours) }
     _ = try claim(heardBy: pair.right)
     var count = 1
     while pair.right.nextFrame() != nil { count += 1 }
     #expect((2..<1000).contains(count), "the kernel keeps some dozens: \(count)")
 
     try pair.right.watchNeighbors(for: [])
-    try pair.left.sendFrame(ours, interfaceIndex: pair.leftLink.index)
+    try pair.deliver(ours)
     #expect(pair.right.nextFrame() == nil, "no address is watched any longer")
   }
 
@@ -120,11 +120,9 @@ struct NeighborWatchTests {
     let pair = try TestPair()
     try pair.right.watchNeighbors(for: [try watched(TestPair.right4, on: pair.rightLink)])
     try pair.rightNamespace.ip("link set right down")
-    try pair.rightNamespace.ip("link set right up")
-    _ = try pair.right.waitForLink("right")
+    try pair.restoreLink()
     #expect(pair.right.nextFrame() == nil)
-    try pair.left.sendFrame(
-      claimFrame(of: TestPair.right4, from: hardware(9)), interfaceIndex: pair.leftLink.index)
+    try pair.deliver(claimFrame(of: TestPair.right4, from: hardware(9)))
     _ = try claim(heardBy: pair.right)
   }
 }

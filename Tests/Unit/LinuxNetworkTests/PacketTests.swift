@@ -159,7 +159,7 @@ struct PacketTests {
     }
     for _ in 0..<2 { try pair.right.watchNeighbors(for: watched) }
     let claim = claimFrame(of: ip(texts[texts.count - 1]), from: hardware(9))
-    try pair.left.sendFrame(claim, interfaceIndex: pair.leftLink.index)
+    try pair.deliver(claim)
     #expect(waitUntilReadable(pair.right.frameDescriptors))
     #expect(pair.right.nextFrame()?.bytes == claim)
   }
@@ -187,17 +187,7 @@ struct PacketTests {
     let packets = 5_000
     let frame = pair.forgedFrame(
       advertisement(vrid: 12), from: ip("192.0.2.66"), to: TestPair.right4, hopLimit: 255)
-    var sent = 0
-    while sent < packets {
-      do throws(HostNetworkFailure) {
-        try pair.left.sendFrame(frame, interfaceIndex: pair.leftLink.index)
-        sent += 1
-      } catch {
-        // With one processor, the socket is full until the kernel's thread has delivered the earlier frames.
-        guard error.code == EAGAIN else { throw error }
-        await Task.yield()
-      }
-    }
+    for _ in 0..<packets { try pair.deliver(frame) }
     try pair.forge(advertisement(vrid: 12), from: TestPair.left4, to: TestPair.right4)
     #expect(pair.right.waitForDatagram()?.source == TestPair.left4)
     #expect(pair.right.nextDatagram() == nil)
@@ -229,9 +219,7 @@ struct PacketTests {
     try pair.acceptFromLeft()
     try pair.rightNamespace.ip("link set right down")
     #expect(pair.right.nextDatagram() == nil)
-    try pair.rightNamespace.ip("link set right up")
-    _ = try pair.left.waitForLink("left")
-    _ = try pair.right.waitForLink("right")
+    try pair.restoreLink()
     try pair.left.send(
       advertisement(vrid: 12), from: TestPair.left4, to: TestPair.right4, interfaceIndex: pair.leftLink.index)
     #expect(pair.right.waitForDatagram()?.source == TestPair.left4)

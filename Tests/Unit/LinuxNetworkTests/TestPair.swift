@@ -13,6 +13,7 @@ struct TestPair {
   let right: LinuxHost
   let leftLink: NetworkInterface
   let rightLink: NetworkInterface
+  private let marker: DeliveryMarker
 
   static let left4 = ip("192.0.2.1")
   static let right4 = ip("192.0.2.2")
@@ -31,12 +32,14 @@ struct TestPair {
     right = try rightNamespace.inside { try LinuxHost() }
     leftLink = try left.waitForLink("left")
     rightLink = try right.waitForLink("right")
-    try Self.waitForRoutes(of: TestPair.left6, in: leftNamespace)
-    try Self.waitForRoutes(of: TestPair.right6, in: rightNamespace)
+    marker = try DeliveryMarker(receivedIn: rightNamespace)
+    let linkLocal = try linkLocals()
+    for address in [Self.left6, linkLocal.left] { try Self.waitForRoutes(of: address, in: leftNamespace) }
+    for address in [Self.right6, linkLocal.right] { try Self.waitForRoutes(of: address, in: rightNamespace) }
   }
 
   /// The kernel adds IPv6 addresses in the background. Packets reach an address when it is in the table of local routes.
-  private static func waitForRoutes(of address: IPAddress, in namespace: TestNamespace) throws {
+  static func waitForRoutes(of address: IPAddress, in namespace: TestNamespace) throws {
     let limit = ContinuousClock.now + .seconds(10)
     while try !namespace.ip("-6 route show table local").contains("local \(address) ") {
       try #require(ContinuousClock.now < limit, "\(address) does not come up")
@@ -48,6 +51,20 @@ struct TestPair {
   func acceptFromLeft(vrids: [UInt8] = [12]) throws {
     let sources = leftLink.addresses.map(\.address.ip)
     try right.setReceptionFilter(ReceptionFilter(sources: sources, vrids: vrids, versions: [3]))
+  }
+
+  /// Sends a frame from left to right, and waits until the right host's kernel has queued or dropped it.
+  func deliver(_ frame: [UInt8]) throws {
+    try left.sendFrame(frame, interfaceIndex: leftLink.index)
+    try left.sendFrame(DeliveryMarker.frame, interfaceIndex: leftLink.index)
+    try marker.waitForArrival()
+  }
+
+  /// Turns the right interface on again, and waits until both ends carry packets.
+  func restoreLink() throws {
+    try rightNamespace.ip("link set right up")
+    _ = try right.waitForLink("right")
+    _ = try left.waitForLink("left")
   }
 
   /// A frame from left to right with any headers.
@@ -62,7 +79,7 @@ struct TestPair {
     _ payload: [UInt8], from source: IPAddress, to destination: IPAddress, hopLimit: UInt8 = 255
   ) throws {
     let frame = forgedFrame(payload, from: source, to: destination, hopLimit: hopLimit)
-    try left.sendFrame(frame, interfaceIndex: leftLink.index)
+    try deliver(frame)
   }
 }
 
