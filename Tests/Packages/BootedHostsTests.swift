@@ -54,6 +54,39 @@ struct BootedHostsTests {
     }
   }
 
+  @Test("The README's installation works, and the steps that `vipctl init` prints succeed in their order")
+  func firstSteps() async throws {
+    let readme = try String(contentsOfFile: "\(Repository.root)/README.md", encoding: .utf8)
+      .replacing("192.168.20", with: "10.0.10").replacing("\\\n", with: "")
+    func command(_ start: String) throws -> String {
+      try "cd /packages && " + #require(readme.split(separator: "\n").first { $0.hasPrefix(start) })
+    }
+    try await Testbed.with { testbed in
+      var hosts: [BootedHost] = []
+      for node in testbed.nodes {
+        let host = try await BootedHost.boot(on: node)
+        try await node.startHTTPService()
+        try host.must("sh", "-c", "cp /bin/sleep /usr/bin/dockerd && systemd-run dockerd infinity")
+        try host.must("sh", "-c", command("apt-get install"))
+        hosts.append(host)
+      }
+      let output = try hosts[0].must("sh", "-c", command("vipctl init"))
+      let steps = output.split(separator: "\n").filter { $0.hasPrefix("  ") }.map(String.init)
+      try #require(steps.count == 4, "\(output)")
+      for (copy, host) in zip(steps, hosts.dropFirst()) {
+        let sides = copy.split(separator: /\| ssh \S+/)
+        let archive = try hosts[0].must("sh", "-c", "\(sides[0]) | base64 -w 0")
+        try host.must("sh", "-c", "echo \(archive) | base64 -d | \(sides[1])")
+      }
+      for host in hosts {
+        for step in steps.dropFirst(2) { try host.must("sh", "-c", step) }
+      }
+      try await eventually(within: .seconds(60), "the probe says OK") {
+        try hosts[0].run("vipctl", "probe").status.isSuccess
+      }
+    }
+  }
+
   @Test("Removing the package hands the address over, and only a purge deletes its files")
   func removal() async throws {
     try await withInstalledHosts(count: 2) { testbed, hosts, package in

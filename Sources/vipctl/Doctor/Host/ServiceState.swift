@@ -7,7 +7,8 @@ enum ServiceState {
   static func findings(for context: DoctorContext) async -> [Problem] {
     guard context.status == nil,
       let result = await Programs.run(
-        "systemctl", ["show", "vipd.service", "--property=UnitFileState,ActiveState"]), result.isSuccess
+        "systemctl", ["show", "vipd.service", "--property=UnitFileState,ActiveState,ConditionResult"]),
+      result.isSuccess
     else { return [] }
     return findings(in: result.output)
   }
@@ -17,6 +18,9 @@ enum ServiceState {
     guard properties.value(of: "UnitFileState") == "enabled", let state = properties.value(of: "ActiveState"),
       state != "active"
     else { return [] }
+    // The package enables the unit before there is a cluster file, and systemd skips the start without one.
+    let awaitsFirstStart = state == "inactive" && properties.value(of: "ConditionResult") == "no"
+    guard !awaitsFirstStart else { return [] }
     return [
       Problem(
         .daemon, state == "failed" ? .error : .warning, "vipd.service", seen: "it is enabled but \(state)",
