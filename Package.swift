@@ -247,8 +247,8 @@ let package = Package(
     module("Tests/Support/Repository"),
     // What a test needs, and when it may run. It is a test target, because only those can import Testing.
     .testTarget(
-      name: "TestTraits", dependencies: ["Testbed", "HostTools", "NetworkTypes"], path: "Tests/Support/TestTraits",
-      swiftSettings: strict),
+      name: "TestTraits", dependencies: ["Testbed", "Repository", "HostTools", "NetworkTypes"],
+      path: "Tests/Support/TestTraits", swiftSettings: strict),
     // System calls that only tests need.
     .target(name: "CTestTools", path: "Tests/Support/CTestTools"),
     // A clock that a test can set for one process alone.

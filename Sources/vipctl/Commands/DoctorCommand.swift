@@ -190,8 +190,9 @@ extension Problem {
     if kind == .firewall {
       // A container cannot see which tool manages the host's rules.
       let others =
-        "If the host uses ufw, run `ufw allow from NODE_ADDRESS` for each node instead, and with firewalld, "
-        + "`firewall-cmd --add-protocol=vrrp`, also with `--permanent`"
+        "If the host uses ufw 0.36.2 or later, run `ufw allow proto vrrp from NODE_ADDRESS` and "
+        + "`ufw allow proto udp from NODE_ADDRESS to any port 9112` for each node instead, "
+        + "and with firewalld, `firewall-cmd --add-protocol=vrrp`, also with `--permanent`"
       finding.fix.advice = [fix.advice, others].compactMap(\.self).joined(separator: ". ")
     }
     finding.fix.commands = fix.commands.compactMap { command in

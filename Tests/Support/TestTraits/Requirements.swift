@@ -1,10 +1,15 @@
-// What a test needs beyond Swift. If that is missing, the test is skipped, and names the command that runs it.
+// What a test needs beyond Swift. If that is missing, the test is skipped, and says why.
 
 import Glibc
+import HostTools
+import Repository
 import Testing
 
-/// The tests that need more than iproute2, nftables, and keepalived. `Tests/run integration` runs them by group.
-package enum IntegrationGroup {
+/// The second tier of tests. `Tests/run integration` runs them by group.
+package enum IntegrationGroup: String, Sendable {
+  /// Floods, tests of the measuring tools, and other clusters that take too long to run before each commit. All other
+  /// groups need more packages than iproute2, nftables, and keepalived.
+  case slow
   /// Small programs of other projects: nginx, iptables, tshark, promtool, and the like.
   case tools
   case frr
@@ -20,12 +25,28 @@ package enum IntegrationGroup {
 }
 
 extension Trait where Self == ConditionTrait {
-  /// The test makes namespaces or mounts, or acts as another user.
-  package static var needsRoot: Self { .enabled(if: geteuid() == 0, "needs root: sudo Tests/run") }
+  /// The test acts as another user.
+  package static var needsRoot: Self { .enabled(if: geteuid() == 0, "not root (run it with sudo)") }
+
+  /// The test makes namespaces or mounts. Root is not enough for that in an ordinary container.
+  package static var needsNamespaces: Self {
+    .enabled(if: namespaceObstacle == nil, "needs namespaces: \(namespaceObstacle ?? "")")
+  }
 
   /// Puts a suite or a test into a group. `Tests/run` finds a group's members by this text in the sources.
   package static func integration(_ group: IntegrationGroup) -> Self {
-    .enabled(
-      if: getenv("VIPD_INTEGRATION") != nil, "needs root and more packages: sudo Tests/run integration \(group)")
+    let isSelected = ["all", group.rawValue].contains(Terminal.variable("VIPD_INTEGRATION"))
+    return .enabled(if: isSelected, "belongs to the second tier (sudo Tests/run integration \(group))")
   }
 }
+
+/// Why this process cannot make the namespaces of a test bed, with the remedy; nil if it can. `Tests/run` asks the same
+/// script before it builds.
+private let namespaceObstacle: String? = {
+  let script = "\(Repository.root)/Packaging/scripts/namespaces"
+  guard let output = popen("'\(script)' check 2>&1", "re") else { return "cannot run \(script)" }
+  var bytes = [UInt8](repeating: 0, count: 1024)
+  let count = fread(&bytes, 1, bytes.count, output)
+  guard pclose(output) != 0 else { return nil }
+  return String(decoding: bytes[..<count], as: UTF8.self).split(separator: "\n").joined(separator: " ")
+}()

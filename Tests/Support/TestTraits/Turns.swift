@@ -15,7 +15,7 @@ extension Trait where Self == UsesRealTime {
 }
 
 extension Trait where Self == RunsClusters {
-  /// The test makes hosts in network namespaces. It needs root, gets a thread of its own, and waits for a free slot.
+  /// The test makes hosts in network namespaces. It gets a thread of its own, and waits for a free slot.
   package static var runsClusters: Self { RunsClusters() }
 }
 
@@ -38,7 +38,7 @@ package struct RunsClusters: TestTrait, SuiteTrait, TestScoping {
 
   package var isRecursive: Bool { true }
 
-  package func prepare(for test: Test) async throws { try await ConditionTrait.needsRoot.prepare(for: test) }
+  package func prepare(for test: Test) async throws { try await ConditionTrait.needsNamespaces.prepare(for: test) }
 
   package func provideScope(
     for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void

@@ -52,16 +52,15 @@ struct LivePageTests {
 
   @Test("The holder's host dies and returns: a Backup's page shows each step and its reason")
   func failover() async throws {
-    var file = ClusterFile(addresses: ["192.168.20.39/24"], trackers: ["proxy": "tcp: 80"], more: ["verify: {tcp: 80}"])
-    file.priorities = nil
-    let text = file.text(for: Self.layout).replacing("system-test", with: "swarm-prod")
-    try await Cluster.with(text: text, on: Self.layout) { cluster in
-      try await cluster.holder(is: "swarm1")
+    try await Cluster.with(text: DocumentationPage.swarmExample(), on: Self.layout, daemons: false) { cluster in
+      for node in cluster.testbed.nodes { try node.startProcess(named: "dockerd") }
+      try cluster.startAll()
+      try await cluster.holder(of: "main", is: "swarm1")
       let browser = try await Browser(on: cluster["swarm3"])
       try browser.open("http://127.0.0.1:9112/")
       try await see(
         "as swarm3 sees it", "✓ OK, 192.168.20.39 is reachable from swarm2 and swarm3", " → swarm1\n", in: browser)
-      try await see("192.168.20.39\nholder for", "✓ proxy", on: "swarm1", in: browser)
+      try await see("192.168.20.39\nholder for", "✓ dockerd", "✓ traefik", on: "swarm1", in: browser)
       try await see("192.168.20.39\nnext, ready", on: "swarm2", in: browser)
 
       try await dwell()
@@ -76,6 +75,7 @@ struct LivePageTests {
       try await dwell()
       try cluster.testbed.bootHost(cluster["swarm1"])
       try await cluster["swarm1"].startHTTPService()
+      try cluster["swarm1"].startProcess(named: "dockerd")
       try cluster.start("swarm1")
       try await see(
         "✓ OK",
@@ -83,7 +83,7 @@ struct LivePageTests {
         in: browser)
       try await see("192.168.20.39\nholder for", on: "swarm1", in: browser)
       try await dwell()
-      try browser.resize(width: 960, height: 492)
+      try browser.fitPage(width: 960)
       try record("live-page", browser)
       try browser.imitatePhone()
       #expect(try browser.run("return String(document.documentElement.scrollWidth)") == "390", "nothing is cut off")
@@ -147,7 +147,7 @@ struct LivePageTests {
       "✗ CRITICAL, 10.0.10.39 is unhealthy", "stayed on n1\nunhealthy: proxy fails", in: browser)
     try await see("✗ holder, unhealthy", on: "n1", in: browser)
     try await dwell()
-    try browser.resize(width: 960, height: 520)
+    try browser.fitPage(width: 960)
     try record("live-page-outage", browser)
     try await cluster["n1"].startHTTPService()
     try await see("! WARNING, 10.0.10.39 is healthy", "stayed on n1\nhealthy again", in: browser)

@@ -4,7 +4,6 @@
 import FoundationEssentials
 import Glibc
 import HostTools
-import Repository
 import TestTraits
 import Testing
 
@@ -43,8 +42,6 @@ struct RehearseCommandTests {
     var virtual_routers: [Router]
   }
 
-  private static let example = Repository.root + "/Packaging/examples/swarm.yaml"
-
   /// A rehearsal waits for real failback delays, and takes as long as its steps add up to. It hangs only if it reports no further step.
   private func waitWhileItProceeds(_ command: NodeProcess) async throws -> ProgramExit {
     while command.isRunning {
@@ -56,10 +53,13 @@ struct RehearseCommandTests {
     return try await command.wait()
   }
 
-  @Test("The Swarm example runs completely, and writes a JSON report and an SVG picture")
+  @Test("The Swarm example runs completely with checks that ask Docker, and writes a JSON report and an SVG picture")
   func whole() async throws {
     try await Testbed.with(.lan(nodes: 1)) { outer in
-      let file = Self.example
+      let text = try DocumentationPage.swarmExample()
+        .replacing("process: dockerd", with: "swarm: on").replacing(
+          /traefik: \{http: "[^"]*"/, with: "traefik: {docker: {service: proxy}")
+      let file = try outer.client.write(text, toRun: "cluster.yaml")
       let command = try outer.client.spawn(
         "sh",
         [
@@ -78,9 +78,31 @@ struct RehearseCommandTests {
       #expect(
         rows.contains { $0.open_connection == "continued" } && rows.contains { $0.open_connection == "ended" },
         "\(rows)")
-      #expect(rows.first?.what == "proxy: container killed", "\(rows)")
-      #expect(command.log.contains("[11/11] ingress: link restored on swarm1"))
+      #expect(rows.first?.what == "traefik killed", "\(rows)")
+      #expect(command.log.contains(" link restored on swarm1"))
       #expect((SmallFile.text("\(outer.client.runDirectory)/out.svg") ?? "").contains("</svg>"))
+      try expectNothingLeft(outer.client)
+    }
+  }
+
+  @Test("Without root, the example prints one line for each step, with the event first")
+  func withoutRoot() async throws {
+    try await Testbed.with(.lan(nodes: 1)) { outer in
+      try outer.client.shareClone()
+      let line = """
+        exec setpriv --reuid 2001 --regid 2001 --clear-groups /mnt/Packaging/scripts/namespaces enter \
+        /mnt/.build/debug/rehearse /mnt/Packaging/examples/swarm.yaml --only service --only host --svg /dev/null
+        """
+      let command = try outer.client.spawn("sh", ["-c", line])
+      _ = try await waitWhileItProceeds(command)
+      let steps = command.log.matches(of: /\n[✓✗] (.+?)\s{2,}(.+?)\s{2}/).map { "\($0.output.1): \($0.output.2)" }
+      let expected = [
+        "traefik killed on swarm1: moves to swarm2", "traefik started on swarm1: moves to swarm1",
+        "power cut on swarm1: moves to swarm2", "power restored on swarm1: moves to swarm1",
+      ]
+      #expect(steps == expected, "\(command.log)")
+      // A busy machine can miss a predicted time.
+      #expect(command.log.ranges(of: "predicted: ").count == command.log.ranges(of: "✗").count, "\(command.log)")
       try expectNothingLeft(outer.client)
     }
   }
@@ -104,7 +126,7 @@ struct RehearseCommandTests {
       let file = try outer.client.write(Self.cluster, toRun: "cluster.yaml")
       let command = try outer.client.spawn(Programs.beside("rehearse"), [file, "--svg", "/run/out.svg"])
       try await eventually(within: .seconds(60), "the rehearsal has begun: \(command.log)") {
-        command.log.contains("[2/11]") || !command.isRunning
+        command.log.contains("EVENT") || !command.isRunning
       }
       command.send(SIGINT)
       #expect(try await command.wait(within: .seconds(20)) == .exited(130), "\(command.log)")
@@ -114,7 +136,7 @@ struct RehearseCommandTests {
     }
   }
 
-  @Test("Invalid files, unknown virtual routers, and missing privileges are errors")
+  @Test("Invalid files and unknown virtual routers are errors")
   func refused() async throws {
     try await Testbed.with(.lan(nodes: 1)) { outer in
       let rehearse = try Programs.beside("rehearse")
@@ -126,10 +148,6 @@ struct RehearseCommandTests {
       let file = try outer.client.write(Self.cluster, toRun: "cluster.yaml")
       let unknown = try outer.client.run(rehearse, [file, "--virtual-router", "egress"])
       #expect(unknown.status == .exited(1) && unknown.output.contains("no virtual router egress"), "\(unknown.output)")
-      let unprivileged = try outer.client.run(
-        "setpriv", ["--reuid", "65534", "--clear-groups", rehearse, file])
-      #expect(unprivileged.status == .exited(1), "\(unprivileged.output)")
-      #expect(unprivileged.output.contains("not root (run it with sudo)"), "\(unprivileged.output)")
     }
   }
 

@@ -143,7 +143,7 @@ struct CleanupTests {
     let command = try node.spawn(Programs.beside("rehearse"), [file, "--svg", "/run/out.svg"])
     try await eventually("the rehearsal's test bed is up") {
       try #require(command.isRunning, "\(command.log)")
-      return command.log.contains("waiting until the addresses are held")
+      return command.log.contains("EVENT")
     }
     return command
   }

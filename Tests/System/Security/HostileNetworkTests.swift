@@ -10,7 +10,7 @@ import Testing
 import TextOutput
 
 /// A flood takes a core of its own, and would starve other tests. So these have the machine to themselves.
-@Suite("A flood of forged packets", .needsRoot, .usesRealTime, .serialized, .printsDaemonLogs)
+@Suite("A flood of forged packets", .needsNamespaces, .usesRealTime, .serialized, .printsDaemonLogs)
 struct HostileNetworkTests {
   private static let file = ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"])
   /// n1's hardware address. The test bed assigns them in order.

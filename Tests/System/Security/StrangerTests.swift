@@ -102,7 +102,7 @@ struct StrangerTests {
 }
 
 /// A flood takes a core of its own, so these have the machine to themselves.
-@Suite("Floods of frames", .needsRoot, .usesRealTime, .serialized, .printsDaemonLogs)
+@Suite("Floods of frames", .needsNamespaces, .usesRealTime, .serialized, .printsDaemonLogs)
 struct FrameFloodTests {
   @Test(
     "Forged and replayed frames cost next to no CPU time, and the member's own frames still arrive",

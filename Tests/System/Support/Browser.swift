@@ -66,6 +66,13 @@ struct Browser: Sendable {
       #"{"width": \#(width), "height": \#(height), "deviceScaleFactor": 1, "mobile": false}"#)
   }
 
+  /// Makes the window exactly as high as the page, so that a screenshot cuts nothing off.
+  func fitPage(width: Int) throws {
+    try resize(width: width, height: 1)
+    let height = try run("return String(document.documentElement.scrollHeight)")
+    try resize(width: width, height: Int(height) ?? 1)
+  }
+
   private func emulate(_ name: String, _ parameters: String) throws {
     struct Nothing: Decodable {}
     let _: Nothing = try command(

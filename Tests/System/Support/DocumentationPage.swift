@@ -90,12 +90,19 @@ extension DocumentationPage.Command {
       .replacing(/\d+(\.\d+)? (ms|s|min|h)\b( \d+ (s|min)\b)?/, with: "DURATION")
       // A check that meets a server in the middle of its stop gets another error than the next check.
       .replacing(/:80: .*?(?= CLOCK| ADDRESS|$)/, with: ":80: ERROR")
+      // A process that has exited may not have been reaped yet.
+      .replacing(/\s\((pid \d+ has ended|ended, not yet reaped.*?)\)/, with: "")
       .replacing(/Hostname: \w+/, with: "CONTAINER").replacing(/pid \d+/, with: "PID")
       .split(separator: " ").map(String.init)
   }
 }
 
 extension DocumentationPage {
+  /// The cluster file of the README.
+  static func swarmExample() throws -> String {
+    try String(contentsOfFile: "\(Repository.root)/Packaging/examples/swarm.yaml", encoding: .utf8)
+  }
+
   /// The first code block of a page that contains a text.
   static func block(of page: String, with text: String) throws -> String {
     let whole = try #require(try all().first { $0.name == page }).text

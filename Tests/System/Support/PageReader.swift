@@ -12,11 +12,15 @@ struct PageReader {
   /// What runs on the hosts before the reader begins.
   enum Environment: String {
     case vipd, keepalived, nginx, swarm, compose
+    /// vipd, with Packaging/examples/swarm.yaml.
+    case example
+    /// A Swarm with Traefik, and neither vipd nor keepalived.
+    case managers
 
     var layout: TestbedLayout {
       let (prefix, count, base) =
         switch self {
-        case .vipd, .swarm: ("swarm", 3, 30)
+        case .vipd, .example, .managers, .swarm: ("swarm", 3, 30)
         case .keepalived: ("lb", 3, 30)
         case .compose: ("dns", 2, 30)
         case .nginx: ("web", 2, 10)
@@ -24,8 +28,9 @@ struct PageReader {
       let nodes = (1...count).map { number in
         TestbedLayout.Node("\(prefix)\(number)", [.init(addresses: ["192.168.20.\(base + number)/24"])])
       }
+      let client = [.example, .managers].contains(self) ? "monitor" : "laptop"
       return TestbedLayout(
-        nodes: nodes, client: TestbedLayout.Node("laptop", [.init(addresses: ["192.168.20.250/24"])]))
+        nodes: nodes, client: TestbedLayout.Node(client, [.init(addresses: ["192.168.20.250/24"])]))
     }
   }
 
@@ -56,7 +61,7 @@ struct PageReader {
       }
       if command.isRepeatable {
         // The answer may depend on containers that Docker is still starting.
-        let patience = [.swarm, .compose].contains(environment) ? DockerEngine.patience : .seconds(90)
+        let patience = [.swarm, .managers, .compose].contains(environment) ? DockerEngine.patience : .seconds(90)
         try await eventually(within: patience, "\(place) prints what the page says, not:\n\(last?.output ?? "")") {
           try isAnswered()
         }
@@ -113,8 +118,8 @@ struct PageReader {
     for node in testbed.nodes {
       try doctor.makeConfigurationPrivate(on: node.name)
       // A tutorial must tell its reader to make the key.
-      if environment != .vipd { try node.removeKey() }
-      if [.nginx, .keepalived].contains(environment) { try node.addAccounts() }
+      if ![.vipd, .example].contains(environment) { try node.removeKey() }
+      if [.nginx, .keepalived, .managers].contains(environment) { try node.addAccounts() }
       try doctor.standIn("systemctl", on: node.name, Self.serviceManager)
       try doctor.standIn("apt-get", on: node.name, Self.packageManager)
       try doctor.standIn("scp", on: node.name, #"[ "$1" != -r ] || shift; echo "$1 $2" >>/run/copies"#)
@@ -122,10 +127,16 @@ struct PageReader {
       try doctor.standIn("hostname", on: node.name, "echo \(node.name)")
     }
     switch environment {
-    case .vipd: try await prepareDaemons()
+    case .vipd: try await prepareDaemons(file: Self.smallFile, port: 443)
+    case .example:
+      for node in testbed.nodes { try node.startProcess(named: "dockerd") }
+      try await prepareDaemons(file: DocumentationPage.swarmExample(), port: 80)
+    case .managers: try await prepareSwarm()
     case .keepalived: try await prepareKeepalived()
     case .nginx: try prepareNginx()
-    case .swarm: try await prepareSwarm()
+    case .swarm:
+      try await prepareSwarm()
+      try await prepareKeepalived()
     case .compose: try await prepareCompose()
     }
   }
@@ -133,7 +144,11 @@ struct PageReader {
   /// What the package's scripts do.
   private static let packageManager = """
     case $1 in
-      install) mkdir -p /etc/vipd; sysctl -qp \(Repository.root)/Packaging/files/sysctl.conf ;;
+      install)
+        mount -t tmpfs tmpfs /usr/share/doc
+        mkdir -p /etc/vipd /usr/share/doc/vipd
+        cp -r \(Repository.root)/Packaging/examples /usr/share/doc/vipd
+        sysctl -qp \(Repository.root)/Packaging/files/sysctl.conf ;;
       purge) systemctl stop vipd 2>/dev/null; rm -r /etc/vipd ;;
     esac
     """
@@ -147,6 +162,7 @@ struct PageReader {
       vipd) daemon="vipd --config /etc/vipd/vipd.yaml --control /run/vipd/vipd.sock" ready="test -S /run/vipd/vipd.sock" ;;
       keepalived) daemon="keepalived -n -l -D -f /etc/keepalived/keepalived.conf -p /run/keepalived.pid -r /run/keepalived_vrrp.pid" ready=true ;;
       nginx) daemon="nginx -e stderr -c /run/nginx.conf" ready="curl --silent 127.0.0.1" ;;
+      docker) daemon=$(cat /run/docker.command) ready=true ;;
       *) exit 1 ;;
     esac
     lives() { [ -e /proc/$1 ] && ! grep -qs '^State:.Z' /proc/$1/status; }
@@ -158,28 +174,30 @@ struct PageReader {
         for try in $(seq 250); do $ready >/dev/null 2>&1 && exit 0; sleep 0.1; done
         cat /run/$2.log
         exit 1 ;;
+      reload) vipctl reload ;;
       stop)
         kill $(cat /run/$2.main)
         while lives $(cat /run/$2.main); do sleep 0.05; done ;;
     esac
     """
 
-  /// A healthy cluster with vipd on each node.
-  private func prepareDaemons() async throws {
-    let file = """
-      cluster: swarm-prod
-      nodes:
-        - {name: swarm1, address: 192.168.20.31}
-        - {name: swarm2, address: 192.168.20.32}
-        - {name: swarm3, address: 192.168.20.33}
-      virtual_routers:
-        - {name: ingress, vrid: 12, addresses: [192.168.20.39/24], track: [proxy]}
-      trackers:
-        proxy: {tcp: 443}
+  private static let smallFile = """
+    cluster: swarm-prod
+    nodes:
+      - {name: swarm1, address: 192.168.20.31}
+      - {name: swarm2, address: 192.168.20.32}
+      - {name: swarm3, address: 192.168.20.33}
+    virtual_routers:
+      - {name: ingress, vrid: 12, addresses: [192.168.20.39/24], track: [proxy]}
+    trackers:
+      proxy: {tcp: 443}
 
-      """
+    """
+
+  /// A healthy cluster with vipd and a web server on each node.
+  private func prepareDaemons(file: String, port: UInt16) async throws {
     for node in testbed.nodes {
-      try await node.startHTTPService(port: 443)
+      try await node.startHTTPService(port: port)
       try require("apt-get install vipd", on: node.name)
       try node.require("sh", ["-c", "mkdir -p /etc/vipd && cat >/etc/vipd/vipd.yaml"], input: file)
       try require("systemctl start vipd", on: node.name)
@@ -242,18 +260,20 @@ struct PageReader {
     }
   }
 
-  /// Three managers with keepalived, and a stand-in for Traefik, which Debian does not have.
+  /// Three managers with a stand-in for Traefik, which Debian does not have.
   private func prepareSwarm() async throws {
     let swarm = SwarmHosts(testbed)
     for node in testbed.nodes {
-      try await swarm.join(node.name, servesHTTP: false)
+      try await swarm.join(node.name, hasImage: environment == .swarm, servesHTTP: false)
+      try node.write(DockerEngine.command(on: node).joined(separator: " "), toRun: "docker.command")
+      try node.perform("cp /run/docker.pid /run/docker.main")
+      try node.write("OK", toRun: "web/www/ping")
       try swarm.makeWebImage("traefik", on: node.name, page: "Hostname: \(node.name)")
     }
     try require("docker secret rm vipd-key", on: "swarm1")
     try require(
       "docker service create --no-resolve-image --name web_traefik --mode global --publish mode=host,target=80,published=80 traefik",
       on: "swarm1")
-    try await prepareKeepalived()
   }
 
   /// Two hosts with Docker, on which dnsmasq stands in for Pi-hole, and the example's file on the first one.

@@ -32,7 +32,6 @@ import Testbed
     guard intervals.allSatisfy({ (10...40950).contains($0) && $0 % 10 == 0 }) else {
       throw ValidationError("--intervals: 10 to 40950 ms, in steps of 10 (VRRPv3 counts centiseconds)")
     }
-    guard geteuid() == 0 else { throw ValidationError("needs root, for network namespaces (sudo)") }
   }
 
   func run() async throws {

@@ -1,5 +1,6 @@
-// Shows the progress of a rehearsal on standard error: one updated line on a terminal, otherwise a line for each step.
+// Prints the steps of a rehearsal as they finish. On a terminal, one more line shows the step that is under way.
 
+import Glibc
 import HostTools
 import NetworkTypes
 import Synchronization
@@ -7,7 +8,9 @@ import Testbed
 import TextOutput
 
 final class RehearsalProgress: Sendable {
-  private let isTerminal: Bool
+  private let text: RehearsalText
+  private let leavesStandardOutput: Bool
+  private let isTerminal = isatty(STDERR_FILENO) == 1
   private let state = Mutex(State())
 
   private struct State {
@@ -17,7 +20,11 @@ final class RehearsalProgress: Sendable {
     var shownAt = Instant(sinceBoot: .zero)
   }
 
-  init(isTerminal: Bool) { self.isTerminal = isTerminal }
+  /// - Parameter leavesStandardOutput: whether the steps go to standard error, because JSON follows.
+  init(_ text: RehearsalText, leavesStandardOutput: Bool) {
+    self.text = text
+    self.leavesStandardOutput = leavesStandardOutput
+  }
 
   func tell(_ news: RehearsalRun.News) {
     state.withLock { state in
@@ -25,20 +32,17 @@ final class RehearsalProgress: Sendable {
       case .step(let number, let count, let text):
         state.place = "[\(number)/\(count)]"
         state.step = text
-        isTerminal ? show("\(state.place) \(text)", &state) : Terminal.writeToStandardError("\(state.place) \(text)")
+        show("\(state.place) \(text)", &state)
       case .live(let text):
         // The measurement comes first, since a narrow terminal truncates the line.
         if Instant.now() - state.shownAt > .milliseconds(100) { show("\(state.place) \(text) · \(state.step)", &state) }
-      case .row(let row):
-        let mark = row.complaints.isEmpty ? "✓" : "✗"
-        let after = row.after.isEmpty ? "no node holds the address" : "held by \(row.after.joined(separator: " and "))"
-        let complaints = row.complaints.isEmpty ? "" : " (\(row.complaints.joined(separator: "; ")))"
-        line(
-          "  \(mark) \(row.happening) on \(row.node): \(after), no answer for \(row.outage.inWords)\(complaints)",
-          &state)
+      case .began(let router): write(text.heading(of: router), &state)
+      case .row(let row): write(text.step(row), &state)
       case .kept(let commands):
-        line("The cluster stays up until Ctrl-C. To look around in it:", &state)
-        for (node, command) in commands { line("  \(node): \(command)", &state) }
+        write("The cluster stays up until Ctrl-C. To look around in it:\n", &state)
+        for (node, command) in commands { write("  \(node): \(command)\n", &state) }
+        let vipctl = (try? Programs.beside("vipctl")) ?? "vipctl"
+        write("On a node, try: \(vipctl) status\n", &state)
       }
     }
   }
@@ -57,8 +61,12 @@ final class RehearsalProgress: Sendable {
     state.shownAt = .now()
   }
 
-  private func line(_ text: String, _ state: inout State) {
+  private func write(_ lines: String, _ state: inout State) {
     show("", &state)
-    Terminal.writeToStandardError(text)
+    if leavesStandardOutput {
+      Terminal.writeToStandardError(lines, terminator: "")
+    } else {
+      Terminal.write(lines)
+    }
   }
 }

@@ -14,17 +14,7 @@ struct RehearseCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "rehearse",
     abstract: "Run the cluster on this machine, inject failures, and measure each outage.",
-    discussion: """
-      Runs the real vipd for each node of the file, in a network namespace with the node's own addresses, and a client that sends \
-      a request to each virtual address every millisecond. Then the holder loses its proxy, dockerd, vipd, power and link, one \
-      after another, and gets each back. The host's own network is not used, and everything is removed at the end. Needs root \
-      and the `ip` program.
-
-      Each measurement is compared with a prediction from the cluster file. Each failure counts as the node's first one: in \
-      production, a node that fails repeatedly gets the addresses back later.
-
-      Exit codes: 0 every address moved as predicted; 1 one did not, or the rehearsal failed.
-      """)
+    discussion: "Start it with Packaging/rehearse, whose --help says more.")
 
   @Argument(help: "The cluster file.")
   var file = Repository.root + "/Packaging/examples/swarm.yaml"
@@ -49,6 +39,9 @@ struct RehearseCommand: AsyncParsableCommand {
       "Write the picture to this path. Default: rehearsal-CLUSTER.svg in this directory.", valueName: "path"))
   var svg: String?
 
+  @Flag(help: "Show the prediction for each step, and what became of an open connection.")
+  var predictions = false
+
   @Flag(help: "Print the report as JSON.")
   var json = false
 
@@ -56,6 +49,7 @@ struct RehearseCommand: AsyncParsableCommand {
   var keep = false
 
   private var style: TextStyle { TextStyle(isColored: Terminal.wantsColors) }
+  private var text: RehearsalText { RehearsalText(showsPredictions: predictions, style: style) }
 
   mutating func validate() throws {
     guard (1...1000).contains(runs) else { throw ValidationError("--runs \(runs): give a number from 1 to 1000") }
@@ -88,7 +82,7 @@ struct RehearseCommand: AsyncParsableCommand {
     let executable = try vipd.map(Files.absolutePath) ?? Programs.beside("vipd")
     // Not the file itself: standard input cannot be read twice, and the nodes have no Docker to ask for the managers of a Swarm.
     let daemon = DaemonUnderTest.vipd(file: configuration.withoutHooks.fileText, executable: executable)
-    let progress = RehearsalProgress(isTerminal: isatty(STDERR_FILENO) == 1)
+    let progress = RehearsalProgress(text, leavesStandardOutput: json)
     var run = RehearsalRun(configuration, daemon: daemon) { progress.tell($0) }
     run.routers = Set(routers)
     run.faults = Set(only)
@@ -106,8 +100,7 @@ struct RehearseCommand: AsyncParsableCommand {
   private func publish(_ report: RehearsalReport) throws {
     let picture = svg ?? "rehearsal-\(report.cluster).svg"
     try Files.write(report.picture(), to: picture)
-    let text = report.text(width: Terminal.columns, style: style)
-    Terminal.write(json ? try report.json() : text + "Timeline: \(picture)\n")
+    Terminal.write(json ? try report.json() : text.summary(of: report) + "Timeline: \(picture)\n")
   }
 }
 

@@ -27,13 +27,15 @@ import VRRP
     }
   }
 
-  /// The installation guide and the package have the same example, which `Packaging/rehearse` rehearses.
-  @Test("The installation guide shows the same cluster as the Swarm example")
-  func isTheSame() throws {
-    let page = "Packaging/Documentation/guides/Installation.md"
+  /// `Packaging/rehearse` and the README's screenshot use that example too.
+  @Test(
+    "The README and the first tutorial show the same cluster as the Swarm example",
+    arguments: ["README.md", "Packaging/Documentation/tutorials/SwarmManagers.md"])
+  func isTheSame(page: String) throws {
     let text = try String(contentsOfFile: "\(Repository.root)/\(page)", encoding: .utf8)
     let lines = text.split(separator: "\n")
-    let example = lines.drop { !$0.hasPrefix("cluster: ") }.prefix { $0 != "```" }
+    let start = try #require(lines.lastIndex { $0.hasPrefix("cluster: ") })
+    let example = lines[start...].prefix { $0 != "```" && $0 != "END" }
     let cluster = try ClusterFile.parse(text: example.joined(separator: "\n") + "\n", fileName: page).get()
     #expect(try cluster == load(example: "swarm").get())
   }

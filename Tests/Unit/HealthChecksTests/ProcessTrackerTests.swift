@@ -172,7 +172,7 @@ import Watches
   }
 
   /// With the /proc of another PID namespace, there are no pidfds. The tracker still searches once in each interval.
-  @Test("With the /proc of another PID namespace, the end of a process is still noticed", .needsRoot)
+  @Test("With the /proc of another PID namespace, the end of a process is still noticed", .needsNamespaces)
   func foreignProc() async throws {
     let directory = try TemporaryDirectory()
     let name = uniqueName()

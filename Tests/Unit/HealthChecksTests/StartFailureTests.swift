@@ -71,7 +71,7 @@ import TextOutput
     #expect(try await detail(none) == "\(none): bad interpreter: no program after #!")
   }
 
-  @Test("The error says that the script's file system is mounted noexec", .needsRoot)
+  @Test("The error says that the script's file system is mounted noexec", .needsNamespaces)
   func noexec() async throws {
     let directory = try TemporaryDirectory()
     let mount = try TestProcess("/bin/mount", ["-t", "tmpfs", "-o", "noexec", "tmpfs", directory.path])

@@ -6,7 +6,7 @@ import NetworkTypes
 import TestTraits
 import Testing
 
-@Suite("Addresses", .needsRoot, .usesRealTime)
+@Suite("Addresses", .needsNamespaces, .usesRealTime)
 struct AddressTests {
   /// A host whose interface `public0` leads to an otherwise empty network.
   struct Host {

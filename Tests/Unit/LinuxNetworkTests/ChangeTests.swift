@@ -6,7 +6,7 @@ import NetworkTypes
 import TestTraits
 import Testing
 
-@Suite("Changes of links and addresses", .needsRoot, .usesRealTime)
+@Suite("Changes of links and addresses", .needsNamespaces, .usesRealTime)
 struct ChangeTests {
   /// A host that has read its interfaces and has no pending notification.
   private func quietPair() throws -> TestPair {

@@ -7,7 +7,7 @@ import NetworkTypes
 import TestTraits
 import Testing
 
-@Suite("Failure messages", .needsRoot, .usesRealTime)
+@Suite("Failure messages", .needsNamespaces, .usesRealTime)
 struct FailureTests {
   @Test("A missing capability: the message names interface, address, cause, and capability")
   func withoutNetAdmin() throws {

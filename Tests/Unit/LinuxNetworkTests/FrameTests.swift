@@ -7,7 +7,7 @@ import NetworkTypes
 import TestTraits
 import Testing
 
-@Suite("Frames", .needsRoot, .usesRealTime)
+@Suite("Frames", .needsNamespaces, .usesRealTime)
 struct FrameTests {
   @Test("A frame arrives unchanged")
   func roundTrip() throws {

@@ -6,7 +6,7 @@ import NetworkTypes
 import TestTraits
 import Testing
 
-@Suite("Multicast groups", .needsRoot, .usesRealTime)
+@Suite("Multicast groups", .needsNamespaces, .usesRealTime)
 struct GroupTests {
   static let group4 = ip("224.0.0.18")
   static let group6 = ip("ff02::12")

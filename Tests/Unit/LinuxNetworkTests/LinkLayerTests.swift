@@ -6,7 +6,7 @@ import Testing
 
 @testable import LinuxNetwork
 
-@Suite("VRRP at the link layer", .needsRoot, .usesRealTime)
+@Suite("VRRP at the link layer", .needsNamespaces, .usesRealTime)
 struct LinkLayerTests {
   @Test("Packets that the firewall drops reach a listener, but not vipd", arguments: [IPFamily.ipv4, .ipv6])
   func firewall(family: IPFamily) throws {

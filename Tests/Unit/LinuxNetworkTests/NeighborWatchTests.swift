@@ -7,7 +7,7 @@ import NetworkTypes
 import TestTraits
 import Testing
 
-@Suite("Address conflicts", .needsRoot, .usesRealTime)
+@Suite("Address conflicts", .needsNamespaces, .usesRealTime)
 struct NeighborWatchTests {
   private func watched(_ address: IPAddress, on link: NetworkInterface) throws -> WatchedAddress {
     WatchedAddress(

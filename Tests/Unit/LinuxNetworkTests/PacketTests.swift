@@ -6,7 +6,7 @@ import NetworkTypes
 import TestTraits
 import Testing
 
-@Suite("VRRP packets", .needsRoot, .usesRealTime)
+@Suite("VRRP packets", .needsNamespaces, .usesRealTime)
 struct PacketTests {
   @Test("TX-1, TX-3: a packet arrives with source, destination, interface, and TTL or hop limit 255")
   func roundTrip() throws {

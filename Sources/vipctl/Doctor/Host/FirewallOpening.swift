@@ -1,6 +1,7 @@
 // The firewall rules that a new node needs, for `vipctl init`.
 
 import NetworkTypes
+import TextOutput
 
 package struct FirewallOpening {
   /// Shell commands that accept VRRP and vipd's own messages. Empty if this host has no firewall.
@@ -13,9 +14,11 @@ package struct FirewallOpening {
     let ownInterfaces = interfaces.filter { interface in interface.addresses.contains { nodes.contains($0.ip) } }
     let tools = await FirewallTool.ofThisHost(.input, ownInterfaces)
     let hosts = nodes.map(\.description)
-    commands = tools.flatMap { tool in
+    let all = tools.flatMap { tool in
       tool.commands(accepting: hosts, at: .input, .vrrp) + tool.commands(accepting: hosts, at: .input, .channel)
     }
+    // `ufw reload` is needed only once, after the last rule.
+    commands = Array(all.reversed()).uniqued.reversed()
     isTemporary = tools.contains(where: \.isTemporary)
   }
 }

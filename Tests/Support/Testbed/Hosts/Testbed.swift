@@ -16,9 +16,6 @@ public final class Testbed: Sendable {
 
   /// Creates the namespaces and connects them. First removes what test beds of ended processes left behind.
   public init(_ layout: TestbedLayout) throws(TestbedError) {
-    guard geteuid() == 0 else {
-      throw TestbedError("cannot make network namespaces", cause: "not root", remedy: "run it with sudo")
-    }
     let directory = try TestbedDirectory()
     let hosts = (layout.nodes + [layout.client, .init("wire", [])]).enumerated().map {
       TestbedNode($1, index: $0, in: directory)

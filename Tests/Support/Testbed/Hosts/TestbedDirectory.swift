@@ -28,9 +28,9 @@ package final class TestbedDirectory: Sendable {
     flock(lock.number, LOCK_EX)
   }
 
-  /// `/run/vipd-testbeds`, or the same name in `/tmp` if that is not writable.
+  /// Holds the directories of all test beds. Without root, `Packaging/scripts/namespaces` provides a writable /run.
   package static func base() throws(TestbedError) -> String {
-    let path = access("/run", W_OK) == 0 ? "/run/vipd-testbeds" : "/tmp/vipd-testbeds"
+    let path = "/run/vipd-testbeds"
     try Files.makeDirectory(path)
     return path
   }

@@ -16,7 +16,6 @@ public struct TestbedError: Error, Sendable, Hashable, CustomStringConvertible {
 
   /// A failed system call.
   package init(_ subject: String, errno number: Int32, remedy: String? = nil) {
-    let remedy = remedy ?? (number == EPERM || number == EACCES ? "needs root" : nil)
     self.init(subject, cause: systemError(number), remedy: remedy)
   }
 

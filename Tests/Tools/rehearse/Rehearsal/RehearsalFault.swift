@@ -18,33 +18,37 @@ enum RehearsalFault: Sendable, Hashable {
     case container
     case engine(socket: String)
 
-    fileprivate var words: (keyword: Keyword, subject: String) {
+    fileprivate var keyword: Keyword {
       switch self {
-      case .service(let port): (.service, "service on port \(port)")
-      case .process(let name): (.process, name)
-      case .container: (.service, "container")
-      case .engine: (.engine, "container engine")
+      case .service, .container: .service
+      case .process: .process
+      case .engine: .engine
+      }
+    }
+
+    /// A service is named after the trackers that check it.
+    fileprivate func name(checkedBy trackers: [TrackerName]) -> String {
+      switch self {
+      case .service, .container: trackers.map(\.rawValue).joined(separator: ", ")
+      case .process(let name): name
+      case .engine: "Docker"
       }
     }
   }
 
   private var words: (keyword: Keyword, subject: String, happening: String, repair: String) {
     switch self {
-    case .stubKilled(let stub, _): (stub.words.keyword, stub.words.subject, "killed", "back")
+    case .stubKilled(let stub, let trackers): (stub.keyword, stub.name(checkedBy: trackers), "killed", "started")
     case .node(.daemonStopped): (.stop, "vipd", "stopped", "started")
     case .node(.daemonKilled): (.stop, "vipd", "killed", "started")
-    case .node(.hostKilled): (.host, "host", "killed", "booted")
+    case .node(.hostKilled): (.host, "power", "cut", "restored")
     case .node(.linkCut): (.link, "link", "cut", "restored")
     case .node(.partition): (.partition, "network", "partitioned", "healed")
     }
   }
 
   /// The text before "on swarm1".
-  var happening: String {
-    let text = "\(words.subject) \(words.happening)"
-    guard case .stubKilled(_, let trackers) = self else { return text }
-    return "\(trackers.map(\.rawValue).joined(separator: ", ")): \(text)"
-  }
+  var happening: String { "\(words.subject) \(words.happening)" }
 
   /// The same for the repair.
   var repair: String { "\(words.subject) \(words.repair)" }
@@ -99,7 +103,7 @@ extension ClusterConfiguration.TrackerKind {
       if case .name(let name) = check.match { [.process(name: name)] } else { [] }
     case .http(let check): check.socket == nil && !check.isSecure ? [.service(port: check.service.port)] : []
     case .tcp(let service): [.service(port: service.port)]
-    case .docker(let check): [.engine(socket: check.socket), .container]
+    case .docker(let check): [.engine(socket: check.socket)] + (check.service == nil ? [] : [.container])
     case .swarm(let check): [.engine(socket: check.socket)]
     case .script(let check): Self.stubs(forCommand: check.words)
     case .unit, .file, .interface: []

@@ -26,6 +26,8 @@ struct RehearsalRun: Sendable {
     case step(Int, of: Int, String)
     /// The state of the step; changes several times a second.
     case live(String)
+    /// A virtual router has its holder, and the faults follow.
+    case began(RehearsalReport.Router)
     case row(RehearsalReport.Row)
     /// The cluster keeps running: the command that opens a shell in each node.
     case kept([(node: String, command: String)])
@@ -82,8 +84,10 @@ struct RehearsalRun: Sendable {
   }
 
   private func wait(in testbed: Testbed) async throws {
+    // Without root, the cluster is in a user namespace.
+    let options = geteuid() == 0 ? "-n -m -u -i -p" : "-U --preserve-credentials -n -m -u -i -p"
     let commands = (testbed.nodes + [testbed.client]).compactMap { node in
-      (try? node.living()).map { (node.name, "nsenter -t \($0.first.processIdentifier) -n -m -u -i -p") }
+      (try? node.living()).map { (node.name, "nsenter -t \($0.first.processIdentifier) \(options)") }
     }
     tell(.kept(commands))
     while !Task.isCancelled { try? await Task.sleep(for: .seconds(3600)) }

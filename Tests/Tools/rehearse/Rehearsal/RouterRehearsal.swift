@@ -45,6 +45,7 @@ struct RouterRehearsal {
     _ faults: [RehearsalFault], runs: Int, step: Int, of steps: Int
   ) async throws -> RehearsalReport.Router {
     let failed = try await waitForHolder()
+    tell(.began(report))
     for run in 1...max(1, runs) {
       for fault in faults {
         guard let node = holder, let name = NodeName(node) else { break }

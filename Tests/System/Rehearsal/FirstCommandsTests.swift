@@ -1,0 +1,54 @@
+// What the README's two commands say before they build, to users and in containers that cannot run a cluster.
+
+import Repository
+import TestTraits
+import Testbed
+import Testing
+
+@Suite("The two commands for a clone", .runsClusters)
+struct FirstCommandsTests {
+  private static let asUser = "setpriv --reuid 2001 --regid 2001 --clear-groups"
+  private static let asContainerRoot = "setpriv --bounding-set -sys_admin --inh-caps -sys_admin"
+
+  /// Runs a line in a chroot, where the kernel refuses user namespaces.
+  private func run(_ line: String) async throws -> CommandResult {
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      try testbed.client.shareClone()
+      try testbed.client.perform("mount --rbind / /media")
+      return try testbed.client.run("chroot", ["/media", "sh", "-c", "cd /mnt && \(line)"])
+    }
+  }
+
+  @Test(
+    "A command that cannot make namespaces names the cause and the remedy",
+    arguments: ["Packaging/rehearse", "Tests/run integration", ".ci/run"],
+    [(asUser, "not root (run it with sudo)"), (asContainerRoot, "root lacks CAP_SYS_ADMIN here")])
+  func refusal(command: String, caller: (prefix: String, cause: String)) async throws {
+    let result = try await run("\(caller.prefix) \(command)")
+    #expect(result.status == .exited(1), "\(result)")
+    #expect(result.output.contains("cannot make network namespaces: \(caller.cause)"), "\(result)")
+  }
+
+  @Test("In an ordinary container, a test that needs namespaces is skipped, and says why")
+  func skip() async throws {
+    let tests = ".build/debug/vipdPackageTests.xctest --testing-library swift-testing --filter SystemTests.InitTests"
+    let result = try await run("\(Self.asContainerRoot) \(tests)")
+    #expect(result.status.isSuccess, "\(result)")
+    #expect(result.output.contains("needs namespaces: root lacks CAP_SYS_ADMIN"), "\(result)")
+  }
+
+  @Test("Any user gets help, and the help of rehearse has all options of its program")
+  func help() async throws {
+    let tests = try await run("\(Self.asUser) Tests/run --help")
+    #expect(tests.status.isSuccess && tests.output.contains("Tests/run integration"), "\(tests)")
+    let script = try await run("\(Self.asUser) Packaging/rehearse --help")
+    let program = try await run(".build/debug/rehearse --help")
+    let options = [script, program].map { result in Set(result.output.matches(of: /--[a-z-]+/).map(\.output)) }
+    #expect(script.status.isSuccess && options[0] == options[1])
+  }
+}
+
+extension TestbedNode {
+  /// Mounts the clone on /mnt, because it may be in a directory that other users cannot enter.
+  func shareClone() throws { try require("mount", ["--bind", Repository.root, "/mnt"]) }
+}
