@@ -7,7 +7,7 @@ import TextOutput
 
 @testable import Status
 
-@Suite("vipctl doctor", .runsClusters, .printsDaemonLogs)
+@Suite("vipctl doctor", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct DoctorTests {
   /// Runs `body` before vipd is started. The cluster file is in place.
   private func beforeSetUp(

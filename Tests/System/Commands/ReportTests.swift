@@ -6,7 +6,7 @@ import Testing
 
 @testable import Status
 
-@Suite("Reports between nodes", .runsClusters, .printsDaemonLogs)
+@Suite("Reports between nodes", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct ReportTests {
   private func waitForStandby(_ outlook: String, in cluster: Cluster) async throws {
     for node in cluster.testbed.nodes where node.isAlive {

@@ -5,7 +5,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("The status for people", .runsClusters, .printsDaemonLogs)
+@Suite("The status for people", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct StatusLayoutTests {
   /// In descending order. No node can hold .105, only n1 can hold .107, and .101 has `verify`.
   static let elevenAddresses = {

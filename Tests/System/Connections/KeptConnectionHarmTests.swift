@@ -7,7 +7,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("No harm from kept connections", .runsClusters, .printsDaemonLogs)
+@Suite("No harm from kept connections", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct KeptConnectionHarmTests {
   /// Runs `body` with gateways between the client and the host `inside`, at 192.168.50.9. All have the echo service.
   private func withGateways(_ body: (Cluster) async throws -> Void) async throws {

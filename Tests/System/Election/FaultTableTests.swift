@@ -16,7 +16,9 @@ struct FaultTableTests {
 
 /// A restart must be over before a standby takes over. A dozen other clusters on the same cores can delay it for
 /// longer than that, so these rows have the machine to themselves.
-@Suite("The restarts of the fault table", .needsNamespaces, .usesRealTime, .serialized)
+@Suite(
+  "The restarts of the fault table", .integration(.slow), .needsNamespaces, .usesRealTime, .serialized,
+  .printsDaemonLogs)
 struct FaultTableRestartTests {
   @Test("A restart moves no address", arguments: restarts)
   func row(_ faultCase: FaultCase) async throws { try await expectMoves(of: faultCase) }

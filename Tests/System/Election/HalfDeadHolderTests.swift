@@ -6,7 +6,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@Suite("Holders that only seem to work", .runsClusters, .printsDaemonLogs)
+@Suite("Holders that only seem to work", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct HalfDeadHolderTests {
   @Test(
     "A holder that sends, but receives nothing, is replaced in one move",

@@ -4,7 +4,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("A host in trouble", .runsClusters, .printsDaemonLogs)
+@Suite("A host in trouble", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct HostTroubleTests {
   @Test(
     "The address stays if the disk with vipd's files and its log hangs, and if another program empties these files",

@@ -8,7 +8,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("One holder in any partition", .runsClusters, .printsDaemonLogs)
+@Suite("One holder in any partition", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct MajorityTests {
   /// n3 is a witness.
   private static func file(_ nodes: [Int] = [1, 2, 3], _ more: String = "") -> String {
@@ -160,7 +160,7 @@ struct MajorityTests {
         Programs.beside("rehearse"), ["/run/db.yaml", "--only", "partition", "--svg", "/run/out.svg"])
       try await command.wait(within: .seconds(120))
       #expect(
-        command.log.contains("partitioned on n1: held by n2") && command.log.contains("healed on n1: held by n1"),
+        command.log.contains(/partitioned on n1 +moves to n2/) && command.log.contains(/healed on n1 +moves to n1/),
         "\(command.log)")
     }
   }

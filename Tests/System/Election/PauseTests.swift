@@ -7,7 +7,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("A holder that stands still", .runsClusters, .printsDaemonLogs)
+@Suite("A holder that stands still", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct PauseTests {
   private static let addresses = ConnectionTests.addresses
 

@@ -6,7 +6,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("Stability", .runsClusters, .printsDaemonLogs)
+@Suite("Stability", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct StabilityTests {
   @Test("Ten virtual routers while all processors and much memory are in use: no transition")
   func tenRouters() async throws {

@@ -5,7 +5,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("The end of a container", .runsClusters, .printsDaemonLogs)
+@Suite("The end of a container", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct ContainerEndTests {
   private static let container = "0123456789abcdef"
 

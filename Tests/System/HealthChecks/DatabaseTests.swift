@@ -9,7 +9,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@Suite("An address for a primary", .runsClusters, .printsDaemonLogs)
+@Suite("An address for a primary", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct DatabaseTests {
   @Test("The address is only where the check passes, and the cluster is OK while that is one node")
   func verdicts() async throws {

@@ -5,7 +5,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("What follows the address", .runsClusters, .printsDaemonLogs)
+@Suite("What follows the address", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct HelperTests {
   @Test("A notify script always ends up in the node's latest role, also if vipd hangs or dies")
   func roles() async throws {

@@ -7,7 +7,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@Suite("Scripts and their users", .runsClusters, .printsDaemonLogs)
+@Suite("Scripts and their users", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct ScriptUserTests {
   private func withNode(_ file: ClusterFile, _ body: (Cluster, TestbedNode) async throws -> Void) async throws {
     try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in

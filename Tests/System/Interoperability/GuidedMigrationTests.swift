@@ -8,7 +8,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("A migration with only vipctl", .runsClusters)
+@Suite("A migration with only vipctl", .integration(.slow), .runsClusters)
 struct GuidedMigrationTests {
   /// /etc/keepalived/keepalived.conf, which is the same on each node and has conditions.
   private static let grown = """

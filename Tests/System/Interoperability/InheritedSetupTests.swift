@@ -5,7 +5,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("What worked with keepalived", .runsClusters, .printsDaemonLogs)
+@Suite("What worked with keepalived", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct InheritedSetupTests {
   private static let notify = "notify: {run: [/run/notify, $STATE], root: true}"
 

@@ -9,7 +9,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@Suite("Rolling migration", .runsClusters)
+@Suite("Rolling migration", .integration(.slow), .runsClusters)
 struct MigrationTests {
   /// A form of VRRP, configured in both daemons.
   struct Dialect: Sendable {

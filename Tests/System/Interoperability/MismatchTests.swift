@@ -7,7 +7,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@Suite("Mismatches with keepalived", .runsClusters, .printsDaemonLogs)
+@Suite("Mismatches with keepalived", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct MismatchTests {
   struct Mismatch: Sendable, CustomTestStringConvertible {
     var testDescription: String

@@ -5,7 +5,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@Suite("Addresses and their interfaces", .runsClusters, .printsDaemonLogs)
+@Suite("Addresses and their interfaces", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct AddressScopeTests {
   @Test("A node's address on lo is refused by check, and vipd logs it; it works once the network has it too")
   func ownAddressOnLoopback() async throws {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Status
 
-@Suite("The channel between nodes", .runsClusters, .printsDaemonLogs)
+@Suite("The channel between nodes", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct ChannelTests {
   private static let dropFrames =
     "table netdev fw { chain c { type filter hook ingress device eth0 priority 0; ether type 0x88b5 drop; }; }"

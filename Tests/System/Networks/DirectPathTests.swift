@@ -8,7 +8,7 @@ import TextOutput
 
 @testable import Status
 
-@Suite("A Backup asks before it takes over", .runsClusters, .printsDaemonLogs)
+@Suite("A Backup asks before it takes over", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct DirectPathTests {
   @Test("A Backup's firewall drops VRRP: nothing moves, both nodes report it, and a planned move still works")
   func standbyFirewall() async throws {

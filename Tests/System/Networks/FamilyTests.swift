@@ -51,7 +51,7 @@ struct FamilyTests {
   }
 }
 
-@Suite("Announcements", .runsClusters, .printsDaemonLogs)
+@Suite("Announcements", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct AnnouncementTests {
   private static let second = "02:00:00:00:01:00"
 

@@ -6,7 +6,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@Suite("Multicast and version 2", .runsClusters, .printsDaemonLogs)
+@Suite("Multicast and version 2", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct GroupTests {
   struct Dialect: Sendable, CustomTestStringConvertible {
     var testDescription: String

@@ -6,7 +6,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@Suite("No harm to hosts", .runsClusters, .printsDaemonLogs)
+@Suite("No harm to hosts", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct HostHarmTests {
   @Test("A node that boots passes duplicate address detection while the others ask for it")
   func duplicateAddressDetection() async throws {

@@ -12,7 +12,7 @@ import VRRP
 
 @testable import Status
 
-@Suite("Networks", .runsClusters, .printsDaemonLogs)
+@Suite("Networks", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct NetworkTests {
   // MARK: One LAN
 

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Testbed
 
-@Suite("Faults", .runsClusters)
+@Suite("Faults", .integration(.slow), .runsClusters)
 struct FaultTests {
   /// Runs `body` with a node that runs a service, and a client that gets its answers.
   private func withTraffic(

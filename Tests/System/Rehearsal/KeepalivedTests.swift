@@ -6,7 +6,7 @@ import Testing
 
 @testable import Testbed
 
-@Suite("The test bed and its client, checked with keepalived", .runsClusters)
+@Suite("The test bed and its client, checked with keepalived", .integration(.slow), .runsClusters)
 struct KeepalivedTests {
   private enum Fault: String, CaseIterable, CustomTestStringConvertible {
     case stop = "SIGTERM"

@@ -10,7 +10,7 @@ import Testing
 @testable import Testbed
 
 /// A rehearsal sends a thousand requests a second, so only one runs at a time.
-@Suite("The program rehearse", .runsClusters, .serialized)
+@Suite("The program rehearse", .integration(.slow), .runsClusters, .serialized)
 struct RehearseCommandTests {
   static let cluster = """
     cluster: rehearsed

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Testbed
 
-@Suite("Test bed", .runsClusters)
+@Suite("Test bed", .integration(.slow), .runsClusters)
 struct TestbedTests {
   @Test("Each node has its own name, processes, and /run")
   func nodesAreHosts() async throws {
@@ -71,7 +71,7 @@ struct TestbedTests {
   }
 }
 
-@Suite("A test bed leaves nothing behind", .runsClusters)
+@Suite("A test bed leaves nothing behind", .integration(.slow), .runsClusters)
 struct CleanupTests {
   @Test("Closing a test bed removes its processes, files, and control groups")
   func closed() async throws {

@@ -106,7 +106,7 @@ struct TrafficTallyTests {
   }
 }
 
-@Suite("HTTP service of a node", .runsClusters)
+@Suite("HTTP service of a node", .integration(.slow), .runsClusters)
 struct AnsweringServiceTests {
   @Test("A request that arrives in pieces is answered when it is complete, and no connection is reset")
   func pieces() async throws {
@@ -124,7 +124,7 @@ struct AnsweringServiceTests {
   }
 }
 
-@Suite("Traffic client", .runsClusters)
+@Suite("Traffic client", .integration(.slow), .runsClusters)
 struct TrafficClientTests {
   @Test("Each of thousands of requests gets an answer", arguments: ["10.0.10.31", "fd10::31"])
   func requests(_ address: String) async throws {

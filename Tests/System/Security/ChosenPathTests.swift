@@ -6,7 +6,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("Paths that another user chooses", .runsClusters, .printsDaemonLogs)
+@Suite("Paths that another user chooses", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct ChosenPathTests {
   @Test("A process named keepalived cannot make the doctor read /dev/zero", arguments: ["daemon", "root"])
   func falseKeepalived(user: String) async throws {

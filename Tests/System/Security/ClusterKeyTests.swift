@@ -7,7 +7,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@Suite("The cluster key", .runsClusters, .printsDaemonLogs)
+@Suite("The cluster key", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct ClusterKeyTests {
   static let otherKey = String(repeating: "c3", count: 32)
 

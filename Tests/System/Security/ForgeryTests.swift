@@ -7,7 +7,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("Forged advertisements", .runsClusters, .printsDaemonLogs)
+@Suite("Forged advertisements", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct ForgeryTests {
   struct Forgery: Sendable, CustomTestStringConvertible {
     var testDescription: String

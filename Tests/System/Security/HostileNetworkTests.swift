@@ -10,7 +10,8 @@ import Testing
 import TextOutput
 
 /// A flood takes a core of its own, and would starve other tests. So these have the machine to themselves.
-@Suite("A flood of forged packets", .needsNamespaces, .usesRealTime, .serialized, .printsDaemonLogs)
+@Suite(
+  "A flood of forged packets", .integration(.slow), .needsNamespaces, .usesRealTime, .serialized, .printsDaemonLogs)
 struct HostileNetworkTests {
   private static let file = ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"])
   /// n1's hardware address. The test bed assigns them in order.
@@ -210,7 +211,7 @@ struct HostileNetworkTests {
   }
 }
 
-@Suite("One address on two hosts", .runsClusters, .printsDaemonLogs)
+@Suite("One address on two hosts", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct DuplicateAddressTests {
   @Test(
     "vipd finds another host with its address by probing, in both families",

@@ -5,7 +5,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("Router advertisements", .runsClusters, .printsDaemonLogs)
+@Suite("Router advertisements", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct RouterAdvertisementTests {
   private static let layout = TestbedLayout("n", count: 2, client: .init(network: "outer", addresses: ["fd01::9/64"])) {
     number in

@@ -5,7 +5,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("Signing", .runsClusters, .printsDaemonLogs)
+@Suite("Signing", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct SigningTests {
   @Test("Signing is turned on, and its key is replaced, without a move")
   func rotation() async throws {

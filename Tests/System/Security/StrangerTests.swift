@@ -10,7 +10,7 @@ import Testbed
 import Testing
 import VRRP
 
-@Suite("Attackers without the key", .runsClusters, .printsDaemonLogs)
+@Suite("Attackers without the key", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct StrangerTests {
   private static let strangersHardware: [UInt8] = [2, 0, 0, 0, 0x66, 6]
 
@@ -102,7 +102,7 @@ struct StrangerTests {
 }
 
 /// A flood takes a core of its own, so these have the machine to themselves.
-@Suite("Floods of frames", .needsNamespaces, .usesRealTime, .serialized, .printsDaemonLogs)
+@Suite("Floods of frames", .integration(.slow), .needsNamespaces, .usesRealTime, .serialized, .printsDaemonLogs)
 struct FrameFloodTests {
   @Test(
     "Forged and replayed frames cost next to no CPU time, and the member's own frames still arrive",

@@ -8,7 +8,7 @@ import TestTraits
 import Testbed
 import Testing
 
-@Suite("Unit file", .runsClusters, .printsDaemonLogs)
+@Suite("Unit file", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct UnitFileTests {
   /// The capabilities in a line of the unit file, such as `CAP_NET_ADMIN CAP_NET_RAW`.
   private func capabilities(of key: String) throws -> [String] {

@@ -6,7 +6,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@Suite("Addresses from labels", .runsClusters, .printsDaemonLogs)
+@Suite("Addresses from labels", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct AddressLabelTests {
   private static let all = ["n1", "n2", "n3"]
 

@@ -5,7 +5,7 @@ import Testbed
 import Testing
 import TextOutput
 
-@Suite("Swarm's routing mesh", .runsClusters, .printsDaemonLogs)
+@Suite("Swarm's routing mesh", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct RoutingMeshTests {
   private static let file = ClusterFile(trackers: ["proxy": "docker: {service: proxy}"])
 
