@@ -202,7 +202,7 @@ let package = Package(
       ]
         + support
         + nio),
-    tests("CompareTests", ["compare", "NetworkTypes", "TextOutput"]),
+    tests("CompareTests", ["compare", "Testbed", "NetworkTypes", "TextOutput"]),
     tests("FuzzTargetsTests", ["FuzzTargets", "Simulator"]),
 
     // MARK: Tests of whole clusters
@@ -264,9 +264,9 @@ let package = Package(
         + support),
     program("Tests/Tools/stub", ["Testbed"], linker: standalone),
     program(
-      "Tests/Tools/compare", ["Testbed", "Simulator", "Repository", "CLinux", "CTestTools", argumentParser] + support,
-      exclude: ["run", "accepted-losses.txt"]),
-    program("Tests/Tools/benchmark", ["Testbed", "ControlAPI", "Status", argumentParser] + support, exclude: ["run"]),
+      "Tests/Tools/compare", ["Testbed", "Simulator", "Repository", "CLinux", argumentParser] + support,
+      exclude: ["run", "fetch-keepalived", "accepted-losses.txt"]),
+    program("Tests/Tools/benchmark", ["Testbed", argumentParser] + support, exclude: ["run"]),
     program("Tests/Tools/explore", ["SimulatedScenarios", "Simulator", "CLinux"], exclude: ["run"]),
     program("Tests/Tools/draw", ["Testbed"]),
     // For `swift build --target programs`.

@@ -108,15 +108,11 @@ struct VerifyTests {
   func plannedMoves() async throws {
     try await withReachableAddress(Self.file.keepingConnections, on: .lan(nodes: 2)) { cluster in
       try cluster["n1"].startEchoService()
-      var connections: TenConnections?
-      try await cluster.wait(until: "n1 has connections") {
-        connections = try TenConnections(from: cluster["client"], to: [Cluster.address])
-        return true
-      }
+      let connections = try await Clients.connected(on: cluster["client"], to: [Cluster.address])
       try cluster["n2"].filterInput("tcp dport 80 drop")
       let drain = try vipctl("drain", on: cluster["n1"])
       #expect(drain.status == .exited(1) && drain.output.contains("on n2: port 80 times out from n1"), "\(drain)")
-      #expect(connections?.countBroken() == 0)
+      #expect(try await connections.finish().brokenOpenConnections == 0)
 
       try cluster["n2"].openInput()
       #expect(try vipctl("resume", on: cluster["n1"]).status.isSuccess)

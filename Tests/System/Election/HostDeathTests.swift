@@ -6,20 +6,6 @@ import Testing
 
 @Suite("The holder's death", .runsClusters, .printsDaemonLogs)
 struct HostDeathTests {
-  enum Fault: String, CaseIterable, CustomTestStringConvertible {
-    case hostDeath = "host death"
-    case linkCut = "link cut"
-
-    var testDescription: String { rawValue }
-
-    func happen(to node: TestbedNode, in testbed: Testbed) throws {
-      switch self {
-      case .hostDeath: try testbed.killHost(node)
-      case .linkCut: try testbed.cutLink(of: node)
-      }
-    }
-  }
-
   struct Case: CustomTestStringConvertible {
     var fault: Fault
     var addresses = ["10.0.10.39/24"]
@@ -30,13 +16,13 @@ struct HostDeathTests {
   @Test(
     "The next node takes over because it receives no advertisements",
     arguments: [
-      Case(fault: .hostDeath), Case(fault: .linkCut), Case(fault: .hostDeath, addresses: ["fd10::39/64"]),
+      Case(fault: .hostCrash), Case(fault: .linkDown), Case(fault: .hostCrash, addresses: ["fd10::39/64"]),
     ])
   func nextNode(_ test: Case) async throws {
     try await Cluster.with(ClusterFile(addresses: test.addresses)) { cluster in
       try await cluster.holder(is: "n1")
       let address = String(test.addresses[0].prefix { $0 != "/" })
-      try await cluster.expectMove(of: address) { try test.fault.happen(to: cluster["n1"], in: cluster.testbed) }
+      try await cluster.expectMove(of: address) { try await cluster.inject(test.fault, on: "n1") }
       let reason = try cluster.router(on: "n2").reason
       #expect(reason.contains("no advertisement from"), "\(reason)")
     }
@@ -48,9 +34,7 @@ struct HostDeathTests {
       try await cluster.holder(is: "n1")
       try cluster.testbed.killHost(cluster["n1"])
       try await cluster.holder(is: "n2")
-      try cluster.testbed.bootHost(cluster["n1"])
-      try await cluster["n1"].startHTTPService()
-      try cluster.start("n1")
+      try await cluster.boot("n1")
       try await cluster.holder(is: "n1")
       _ = try await cluster.client()
     }

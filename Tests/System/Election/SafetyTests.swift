@@ -7,7 +7,7 @@ import Testing
 
 @Suite("A holder whose vipd fails", .runsClusters, .printsDaemonLogs)
 struct SafetyTests {
-  enum Fault: String, CaseIterable, CustomTestStringConvertible {
+  enum Failure: String, CaseIterable, CustomTestStringConvertible {
     case kill = "SIGKILL without restart"
     case suspend = "SIGSTOP"
     case freeze = "a frozen cgroup"
@@ -33,8 +33,8 @@ struct SafetyTests {
 
   @Test(
     "The kernel removes the address before the next node takes it, and the address returns in one move",
-    arguments: Fault.allCases, ["1s", "100ms"])
-  func lease(_ fault: Fault, interval: String) async throws {
+    arguments: Failure.allCases, ["1s", "100ms"])
+  func lease(_ fault: Failure, interval: String) async throws {
     try await Cluster.with(ClusterFile(interval: interval)) { cluster in
       try await cluster.holder(is: "n1")
       let watch = try HolderWatch(cluster.testbed)

@@ -18,7 +18,7 @@ struct ComparisonTests {
   func noHarm(name: String) async throws {
     async let vipd = play(name, with: .vipd)
     async let keepalived = play(name, with: .keepalived)
-    let pair = try await RunPair(vipd: vipd, keepalived: keepalived)
+    let pair = try await Round(vipd: vipd, keepalived: keepalived)
     #expect(!pair.vipd.isWorse(than: pair.keepalived), "\(pair)")
   }
 
@@ -28,6 +28,20 @@ struct ComparisonTests {
     #expect(outcome.failedOpen == 20 && outcome.failedNew >= 20, "\(outcome)")
     #expect(outcome.secondsWithoutService > 1 && outcome.failedNew < outcome.opened / 2, "\(outcome)")
     #expect(outcome.moves == 1)
+  }
+
+  @Test("A backend that fails everywhere takes keepalived's address away, unless the check has a weight")
+  func sharedFailure() async throws {
+    async let plain = play("backend-failure/all/2s/script", with: .keepalived)
+    async let weighted = play("backend-failure/all/2s/script", with: .weightedKeepalived)
+    let outcomes = try await [plain, weighted]
+    #expect(outcomes[0].secondsWithoutService > 1 && outcomes[1].failed == 0 && outcomes[1].moves == 0, "\(outcomes)")
+  }
+
+  @Test("A drill hits each new holder")
+  func drill() async throws {
+    let outcome = try await play("service-crash/holder/drill/script+notify-log", with: .keepalived)
+    #expect(outcome.moves == 6, "\(outcome)")
   }
 
   @Test("A reload of a mixed cluster of gateways costs no connection")

@@ -8,51 +8,45 @@ import Testing
 
 @Suite("The test bed and its client, checked with keepalived", .integration(.slow), .runsClusters)
 struct KeepalivedTests {
-  private enum Fault: String, CaseIterable, CustomTestStringConvertible {
-    case stop = "SIGTERM"
-    case linkCut = "link cut"
-    case hostDeath = "host death"
-
-    var testDescription: String { rawValue }
-  }
-
   /// Three nodes with the priorities 200, 150, and 100. n1 is the holder.
   private func withCluster(
     interval: String, address: String = "10.0.10.39/24",
-    _ body: (Testbed, TrafficClient, [NodeProcess]) async throws -> Void
+    _ body: (Testbed, TrafficClient, Cluster) async throws -> Void
   ) async throws {
     try await Testbed.with { testbed in
       var instance = KeepalivedInstance(priorities: ["n1": 200, "n2": 150, "n3": 100], addresses: [address])
       instance.interval = interval
       let nodes = testbed.nodes
       let daemon = DaemonUnderTest.keepalived { [instance] in instance.configuration(for: $0, among: nodes) }
-      for node in nodes { try await node.startHTTPService() }
-      let processes = try nodes.map { try daemon.start($0) }
+      let cluster = try await Cluster(on: testbed) { _ in
+        daemon
+      } services: {
+        try await $0.startHTTPService()
+      }
+      try cluster.startAll()
       let plain = String(address.prefix { $0 != "/" })
       let client = try TrafficClient(from: testbed.client, to: plain)
       // Another node may be Active first, until n1 preempts it.
       try await client.waitForAnswer(from: "n1", for: .milliseconds(200), within: .seconds(60))
       try await eventually("only n1 holds the address") { testbed.holders(of: plain).map(\.name) == ["n1"] }
-      try await body(testbed, client, processes)
+      try await body(testbed, client, cluster)
     }
   }
 
   /// The client's record of a fault that happens to the holder, until n2 takes over.
   private func measure(_ fault: Fault, interval: String, address: String) async throws -> TrafficRecord {
     var measured: TrafficRecord?
-    try await withCluster(interval: interval, address: address) { testbed, client, processes in
-      switch fault {
-      case .stop: processes[0].terminate()
-      case .linkCut: try testbed.cutLink(of: testbed["n1"])
-      case .hostDeath: try testbed.killHost(testbed["n1"])
-      }
+    try await withCluster(interval: interval, address: address) { _, client, cluster in
+      try await cluster.inject(fault, on: "n1")
       try await client.waitForAnswer(from: "n2")
       measured = client.stop()
     }
     return try #require(measured)
   }
 
-  @Test("The client sees the address move from n1 to n2", arguments: Fault.allCases, ["10.0.10.39/24", "fd10::39/64"])
+  @Test(
+    "The client sees the address move from n1 to n2", arguments: [Fault.stop, .linkDown, .hostCrash],
+    ["10.0.10.39/24", "fd10::39/64"])
   private func failover(_ fault: Fault, _ address: String) async throws {
     let record = try await measure(fault, interval: "0.1", address: address)
     #expect(Set(record.responders).isSuperset(of: ["n1", "n2"]))

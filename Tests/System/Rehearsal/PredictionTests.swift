@@ -74,11 +74,11 @@ struct PredictionTests {
   @Test(
     "A client waits for the service until the address has moved, and for a dead host until its successor takes over")
   func outages() throws {
-    #expect(predict(.node(.daemonStopped), oneSecond).fault.outage == .zero ... .zero)
-    #expect(predict(.node(.daemonStopped), oneSecond).fault.movedWithin == .zero)
-    let death = try #require(predict(.node(.hostKilled), oneSecond).fault.outage)
+    #expect(predict(.node(.stop), oneSecond).fault.outage == .zero ... .zero)
+    #expect(predict(.node(.stop), oneSecond).fault.movedWithin == .zero)
+    let death = try #require(predict(.node(.hostCrash), oneSecond).fault.outage)
     #expect(skew.contains(death.lowerBound - .seconds(2)) && skew.contains(death.upperBound - .seconds(3)))
-    #expect(predict(.node(.linkCut), oneSecond).fault.holder == "swarm2")
+    #expect(predict(.node(.linkDown), oneSecond).fault.holder == "swarm2")
     let dead = try #require(predict(service, oneSecond).fault.outage)
     #expect(dead == .zero ... .seconds(1))
     #expect(predict(process, oneSecond).fault.outage == .zero ... .zero)
@@ -113,22 +113,22 @@ struct PredictionTests {
   func faults() {
     func faults(_ cluster: ClusterConfiguration) -> [RehearsalFault] { cluster.faults(of: cluster.virtualRouters[0]) }
     func port(_ cluster: ClusterConfiguration) -> UInt16 { cluster.servicePort(of: cluster.virtualRouters[0]) }
-    #expect(faults(.swarm) == [service, process, .node(.daemonStopped), .node(.hostKilled), .node(.linkCut)])
+    #expect(faults(.swarm) == [service, process, .node(.stop), .node(.hostCrash), .node(.linkDown)])
     #expect(port(.swarm) == 443)
     let shell = ClusterConfiguration.swarm(
       docker: "script: [/usr/bin/systemctl, is-active, docker]",
       proxy: "script: \"/usr/bin/pgrep -x traefik\", shell: true")
     #expect(
       faults(shell) == [
-        .stubKilled(.process(name: "traefik"), trackers: [Self.proxy]), .node(.daemonStopped), .node(.hostKilled),
-        .node(.linkCut),
+        .stubKilled(.process(name: "traefik"), trackers: [Self.proxy]), .node(.stop), .node(.hostCrash),
+        .node(.linkDown),
       ])
     #expect(port(.swarm(proxy: "script: \"curl -fsS http://127.0.0.1:8080/ping\", shell: true")) == 8080)
   }
 
   @Test("Differences from the prediction are reported")
   func complaints() {
-    let prediction = predict(.node(.hostKilled), oneSecond).fault
+    let prediction = predict(.node(.hostCrash), oneSecond).fault
     func complaints(after: [String], outage: Duration, moves: Int) -> [String] {
       RehearsalReport.Row.complaints(
         after: after, movedAfter: outage, outage: outage, moves: moves, beforeWas: "swarm1", prediction)

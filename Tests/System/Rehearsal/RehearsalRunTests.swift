@@ -1,5 +1,6 @@
 // A whole rehearsal with keepalived instead of vipd: the faults, the measurements, and the report.
 
+import Configuration
 import Glibc
 import Synchronization
 import TestTraits
@@ -20,8 +21,8 @@ struct RehearsalRunTests {
       .init(name: "docker", command: "/usr/bin/pgrep -x dockerd", interval: "1", weight: -120),
       .init(name: "proxy", command: "/usr/lib/vipd-test/check-proxy --port 443", interval: "1", weight: -120),
     ]
-    let addresses = ["swarm1": "10.0.10.31", "swarm2": "10.0.10.32", "swarm3": "10.0.10.33"]
-    return .keepalived { [instance] node in instance.configuration(forNode: node.name, addresses: addresses) }
+    let file = KeepalivedFile([instance])
+    return .keepalived { node in file.text(for: node.name, among: ClusterConfiguration.swarm.testbedLayout.nodes) }
   }()
 
   @Test("Every fault moves the address to the next node, and every repair moves it back")
@@ -34,7 +35,7 @@ struct RehearsalRunTests {
       #expect(row.before == [row.isRepair ? "swarm2" : "swarm1"], "\(row.happening)")
       #expect(row.after == [row.isRepair ? "swarm1" : "swarm2"], "\(row.happening)")
     }
-    for row in rows where row.fault == .node(.hostKilled) && !row.isRepair {
+    for row in rows where row.fault == .node(.hostCrash) && !row.isRepair {
       // Uses the kernels' reports, because a client that stalled on a busy machine may have missed the outage. keepalived's
       // last advertisement may have been late, so the time has no other lower limit.
       #expect(try #require(row.movedAfter) > .zero)

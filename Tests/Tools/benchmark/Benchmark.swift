@@ -1,97 +1,72 @@
-// `benchmark`: measures the CPU time, the memory, and the stability of vipd and keepalived, also with many connections and
-// virtual routers. What clients see in a fault is the subject of `compare`.
-//
-// Everything runs in a temporary cluster of three nodes on this machine. Results are saved only with --output.
+// `benchmark`: measures the CPU time and the memory of vipd and keepalived, each in a temporary cluster of three nodes.
+// What clients see is the subject of `compare`.
 
 import ArgumentParser
 import Glibc
+import HostTools
 import Testbed
+import TextOutput
 
 @main struct Benchmark: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "benchmark", abstract: "Measures false transitions, many connections, and the daemon's footprint.",
+    commandName: "benchmark", abstract: "Measures the CPU time and the memory of vipd and keepalived.",
     discussion: "Needs root, for network namespaces. For faults, see Tests/Tools/compare/run.")
 
-  @Flag(inversion: .prefixedNo, help: "Measure keepalived too, side by side.") var keepalived = true
-  @Option(help: "Advertisement intervals, in milliseconds.") var intervals = [1000, 100]
-  @Option(help: "For how many seconds false transitions are counted; 0 leaves that out.") var stability = 60
-  @Option(help: "For how many seconds false moves are counted at 300 ms under load; 0 leaves that out.")
-  var endurance = 0
-  @Option(help: "For how many seconds idle processor time is counted; 0 leaves that out.") var idle = 20
-  @Option(help: "With how many virtual routers at 100 ms the daemons are measured; 0 leaves that out.") var routers =
-    250
-  @Option(help: "With how many open connections a reboot and a death are measured; 0 leaves that out.")
+  @Flag(inversion: .prefixedNo, help: "Measure keepalived too, side by side.")
+  var keepalived = true
+
+  @Option(help: "For how many seconds CPU time is counted in each set-up.")
+  var seconds = 20
+
+  @Option(help: "The number of virtual routers in the set-up with many of them; 0 leaves it out.")
+  var routers = 250
+
+  @Option(help: "The number of open connections in the set-up with many of them; 0 leaves it out.")
   var connections = 10_000
-  @Flag(help: "Print JSON instead of tables.") var json = false
-  @Option(help: "Also write the JSON to this file.") var output: String?
+
+  @Flag(help: "Print JSON instead of a table.")
+  var json = false
 
   func validate() throws {
-    guard stability >= 0, endurance >= 0, idle >= 0, connections >= 0, (0...250).contains(routers) else {
-      throw ValidationError("a number must not be negative, and --routers not above 250")
-    }
-    guard intervals.allSatisfy({ (10...40950).contains($0) && $0 % 10 == 0 }) else {
-      throw ValidationError("--intervals: 10 to 40950 ms, in steps of 10 (VRRPv3 counts centiseconds)")
-    }
+    guard seconds > 0 else { throw ValidationError("--seconds must be at least 1.") }
+    guard (0...250).contains(routers) else { throw ValidationError("--routers must be from 0 to 250.") }
+    guard connections >= 0 else { throw ValidationError("--connections must not be negative.") }
   }
 
   func run() async throws {
-    let program = Program(
-      contenders: keepalived ? [.vipd, .keepalived] : [.vipd], intervals: intervals,
-      stability: .seconds(stability), endurance: .seconds(endurance), idle: .seconds(idle), routers: routers,
-      connections: connections)
-    let report: Report
     do {
-      report = try await Interruption.cancelling { try await program.perform() }
+      let report = try await Interruption.cancelling { [self] in try await measure() }
+      Terminal.write(json ? try JSON.document(report) : report.text)
+      if !report.failures.isEmpty { throw ExitCode.failure }
     } catch is CancellationError {
-      throw ExitCode(130)  // the exit status that shells use for SIGINT
+      throw ExitCode(128 + SIGINT)
     }
-    print(json ? try report.json() : report.text, terminator: "")
-    if let output { try report.save(to: output) }
   }
-}
 
-struct Program: Sendable {
-  var contenders: [Contender]
-  var intervals: [Int]
-  var stability: Duration
-  var endurance: Duration
-  var idle: Duration
-  var routers: Int
-  var connections: Int
+  private var setups: [Contender.Setup] {
+    var setups: [Contender.Setup] = [.init(checks: .typical), .init(checks: .scripts), .init(), .init(intervalMs: 100)]
+    if connections > 0 { setups.append(.init(intervalMs: 300, connections: connections)) }
+    if routers > 0 { setups.append(.init(intervalMs: 100, virtualRouters: routers)) }
+    return setups
+  }
 
-  func perform() async throws -> Report {
-    var report = Report(stabilitySeconds: Int(stability.components.seconds))
+  private func measure() async throws -> Report {
+    let contenders: [Contender] = keepalived ? [.vipd, .keepalived] : [.vipd]
+    var report = Report()
     for contender in contenders { report.versions[contender.rawValue] = try contender.version() }
-    let progress = Progress(total: 0)
+    let progress = Progress(total: setups.count)
     defer { progress.end() }
-    for contender in contenders where connections > 0 {
-      progress.say("\(contender.rawValue): \(connections) open connections")
-      report.connections.append(try await ConnectionMeasurement(contender, clients: connections))
-    }
-    for contender in contenders where stability > .zero {
-      for isBusy in [false, true] {
-        progress.say("\(contender.rawValue): ten virtual routers at 10 ms\(isBusy ? ", processors busy" : "")")
-        report.stability.append(try await StabilityMeasurement(contender, for: stability, isBusy: isBusy))
+    for setup in setups {
+      progress.say(setup.name)
+      // Two clusters with hundreds of routers or thousands of connections would overload a small machine.
+      for group in setup.isHeavy ? contenders.map({ [$0] }) : [contenders] {
+        do {
+          report.footprints += try await Footprint.measure(group, setup, for: .seconds(seconds))
+        } catch let error as TestbedError {
+          report.failures.append("\(group.map(\.rawValue).inWords), \(setup.name): \(error)")
+        }
       }
-    }
-    if endurance > .zero {
-      progress.say("vipd: 300 ms under load")
-      report.endurance = try await Endurance.measure(for: endurance)
-    }
-    if idle > .zero {
-      let withChecks = [.typical, .scripts].map { Contender.Setup(interval: 1000, checks: $0) }
-      for setup in withChecks + intervals.map({ Contender.Setup(interval: $0) }) {
-        progress.say("footprint at \(setup.interval) ms, checks: \(setup.checks)")
-        report.footprints += try await Footprint.measure(contenders, setup, for: idle)
-      }
-    }
-    for contender in contenders where routers > 0 {
-      progress.say("\(contender.rawValue): \(routers) virtual routers at \(ScaleMeasurement.interval) ms")
-      do {
-        report.scale.append(try await ScaleMeasurement(contender, virtualRouters: routers, for: .seconds(10)))
-      } catch let error as TestbedError {
-        report.failures.append("\(contender.rawValue), \(routers) virtual routers: \(error)")
-      }
+      progress.advance(by: 1)
     }
     return report
   }

@@ -22,21 +22,23 @@ enum Contender: String, Sendable, CaseIterable, Codable {
   ]
 
   /// One cluster's configuration, independent of the daemon.
-  struct Setup: Sendable {
-    /// In milliseconds.
-    var interval: Int
+  struct Setup: Sendable, Encodable {
+    var intervalMs = 1000
     var virtualRouters = 1
     var checks = Checks.none
-    /// Whether vipd's file has `connections: keep`.
-    var keepsConnections = false
-    /// Whether vipd may use real-time scheduling.
-    var isRealTime = true
+    /// The number of idle connections. If there are any, clients also open 500 a second, and vipd has `connections: keep`.
+    var connections = 0
+
+    var isHeavy: Bool { virtualRouters > 1 || connections > 0 }
+
+    var name: String {
+      if virtualRouters > 1 { return "\(intervalMs) ms, \(virtualRouters) virtual routers" }
+      if connections > 0 { return "\(intervalMs) ms, \(connections) connections" }
+      return "\(intervalMs) ms, checks: \(checks)"
+    }
 
     /// The priorities of n1, n2, and n3: vipd's defaults.
     static let priorities = [250, 240, 230]
-
-    /// The Skew_Time of n2, in milliseconds. RFC 9568 §6.1
-    static func skewTime(interval: Int) -> Double { Double(interval * (256 - priorities[1])) / 256 }
 
     /// The virtual address of a virtual router, counted from 0, without the prefix length.
     func address(_ number: Int = 0) -> String {
@@ -53,26 +55,35 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     }
   }
 
-  func daemon(_ setup: Setup, for nodes: [TestbedNode]) -> DaemonUnderTest {
-    switch self {
-    case .vipd where setup.isRealTime: .vipd(file: Self.clusterFile(setup))
-    case .vipd:
-      DaemonUnderTest("vipd") { node in
-        let limits = "prlimit --rtprio=0 --memlock=65536 setpriv --bounding-set -sys_nice,-sys_resource,-ipc_lock"
-        let script = try node.write("#!/bin/sh\nexec \(limits) \(Programs.beside("vipd")) \"$@\"\n", toRun: "limited")
-        try node.require("chmod", ["755", script])
-        return try DaemonUnderTest.vipd(file: Self.clusterFile(setup), executable: script).start(node)
+  /// Starts three nodes with their services, and returns when n1 holds all addresses.
+  func startCluster(_ setup: Setup, in testbed: Testbed) async throws -> Cluster {
+    let nodes = testbed.layout.nodes
+    let daemon: DaemonUnderTest =
+      switch self {
+      case .vipd: .vipd(file: Self.clusterFile(setup))
+      case .keepalived: .keepalived { node in Self.keepalivedFile(setup).text(for: node.name, among: nodes) }
       }
-    case .keepalived:
-      .keepalived { node in Self.keepalivedConfiguration(setup, for: node, among: nodes) }
+    let cluster = try await Cluster(on: testbed) { _ in
+      daemon
+    } services: { node in
+      try await node.startHTTPService()
+      if setup.connections > 0 { try node.startEchoService() }
+      if setup.checks != .none { try node.startProcess(named: "dockerd") }
     }
+    // One node after another. Otherwise hundreds of virtual routers of keepalived compete without end.
+    let addresses = [setup.address(), setup.address(setup.virtualRouters - 1)]
+    for node in nodes {
+      try cluster.start(node.name)
+      try await cluster.waitForHolders(of: addresses, for: .seconds(1)) { $0 == ["n1"] }
+    }
+    return cluster
   }
 
   func version() throws -> String {
     try Programs.version(of: self == .vipd ? Programs.beside("vipd") : "keepalived")
   }
 
-  static func clusterFile(_ setup: Setup) -> String {
+  private static func clusterFile(_ setup: Setup) -> String {
     let names = ["n1", "n2", "n3"]
     let nodes = names.indices.map {
       "  - {name: \(names[$0]), address: 10.0.10.3\($0 + 1), priority: \(Setup.priorities[$0])}"
@@ -81,9 +92,9 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     let routers = (0..<setup.virtualRouters).map { number in
       var fields = [
         "name: router\(number)", "vrid: \(number + 1)", "addresses: [\(setup.interfaceAddress(number))]",
-        "interval: \(setup.interval)ms",
+        "interval: \(setup.intervalMs)ms",
       ]
-      if setup.keepsConnections { fields.append("connections: keep") }
+      if setup.connections > 0 { fields.append("connections: keep") }
       if !trackers.isEmpty { fields.append("track: [docker, proxy]") }
       return "  - {\(fields.joined(separator: ", "))}"
     }
@@ -106,22 +117,19 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     }
   }
 
-  /// Repeats the `vrrp_instance` block for each virtual router. What comes before the first one is written only once.
-  static func keepalivedConfiguration(_ setup: Setup, for node: TestbedNode, among nodes: [TestbedNode]) -> String {
-    let priorities = Dictionary(uniqueKeysWithValues: zip(nodes.map(\.name), Setup.priorities))
-    let blocks = (0..<setup.virtualRouters).map { number in
+  private static func keepalivedFile(_ setup: Setup) -> KeepalivedFile {
+    let priorities = Dictionary(uniqueKeysWithValues: zip(["n1", "n2", "n3"], Setup.priorities))
+    let instances = (0..<setup.virtualRouters).map { number in
       var instance = KeepalivedInstance(priorities: priorities, addresses: [setup.interfaceAddress(number)])
       instance.vrid = number + 1
-      instance.interval = "\(Double(setup.interval) / 1000)"
+      instance.interval = "\(Double(setup.intervalMs) / 1000)"
       if setup.checks != .none {
         instance.scripts = scripts.map { name, command in
           KeepalivedInstance.Script(name: name, command: command.joined(separator: " "), interval: "1", weight: 0)
         }
       }
-      return instance.configuration(for: node, among: nodes).replacing("VI_1", with: "VI_\(number + 1)")
+      return instance
     }
-    return blocks.enumerated().map { number, text in
-      number == 0 ? text : "vrrp_instance" + (text.split(separator: "vrrp_instance", maxSplits: 1).last ?? "")
-    }.joined()
+    return KeepalivedFile(instances)
   }
 }

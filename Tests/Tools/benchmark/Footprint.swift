@@ -1,78 +1,69 @@
-// The memory, threads, and CPU time that an idle daemon uses.
+// The memory, threads, and CPU time that a daemon uses while nothing fails.
 
 import Glibc
 import HostTools
 import NetworkTypes
 import Testbed
 
-struct Footprint: Sendable, Codable {
+struct Footprint: Sendable, Encodable {
   var contender: Contender
-  /// In milliseconds.
-  var interval: Int
-  var checks: Contender.Checks
-  /// The role in one virtual router.
+  var setup: Contender.Setup
   var role: Role
   var processes: Int
   var threads: Int
   /// See ``ProcessFamily/residentKiB``.
-  var residentKiB: Int
-  /// Share of one core, in consecutive periods.
-  var processorShares: [Double]
+  var residentKib: Int
+  /// The share of one core.
+  var processorShare: Double
 
-  var processorShare: Double { processorShares.reduce(0, +) / Double(processorShares.count) }
+  enum Role: String, Sendable, Encodable, CaseIterable {
+    case holder
+    case standby
 
-  enum Role: String, Sendable, Codable, CaseIterable {
-    case active
-    case backup
-  }
-
-  enum CodingKeys: String, CodingKey {
-    case contender, checks, role, processes, threads
-    case interval = "interval_ms"
-    case residentKiB = "resident_kib"
-    case processorShares = "processor_shares"
+    var node: String { self == .holder ? "n1" : "n2" }
   }
 
   /// Not counted: the nodes meet, and the holder repeats its announcements.
-  static let start = Duration.seconds(15)
+  private static let warmUp = Duration.seconds(15)
 
-  /// The length of the periods in `processorShares`.
-  static let period = Duration.seconds(10)
-
-  /// All contenders run at the same time: on a virtual machine, the cost of waking a thread can double from one minute
+  /// The contenders run at the same time: on a virtual machine, the cost of waking a thread can double from one minute
   /// to the next.
   static func measure(_ contenders: [Contender], _ setup: Contender.Setup, for duration: Duration) async throws
     -> [Footprint]
   {
-    var clusters: [BenchmarkCluster] = []
-    defer { for cluster in clusters { cluster.testbed.close() } }
-    var daemons: [Daemon: NodeProcess] = [:]
-    for contender in contenders {
-      let cluster = try await BenchmarkCluster(contender, setup)
-      clusters.append(cluster)
-      daemons[Daemon(contender: contender, role: .active)] = cluster.daemons["n1"]
-      daemons[Daemon(contender: contender, role: .backup)] = cluster.daemons["n2"]
-    }
-    try await Task.sleep(for: start)
-    var periods: [[Daemon: Double]] = []
-    for _ in 0..<Int((duration / period).rounded(.up)) {
-      periods.append(try await ProcessFamily.processorShares(of: daemons, during: period))
-    }
-    return contenders.flatMap { contender in
-      Role.allCases.compactMap { role in
-        let daemon = Daemon(contender: contender, role: role)
-        guard let family = daemons[daemon].map({ ProcessFamily(of: $0.processIdentifier) }) else { return nil }
-        return Footprint(
-          contender: contender, interval: setup.interval, checks: setup.checks, role: role,
-          processes: family.members.count,
-          threads: family.threads, residentKiB: family.residentKiB, processorShares: periods.compactMap { $0[daemon] })
+    try await withThrowingTaskGroup(of: [Footprint].self) { group in
+      for contender in contenders {
+        group.addTask(executorPreference: OwnThreadExecutor()) {
+          try await Testbed.with { testbed in try await measure(contender, setup, in: testbed, for: duration) }
+        }
       }
+      let footprints = try await group.reduce([], +)
+      return contenders.flatMap { contender in footprints.filter { $0.contender == contender } }
     }
   }
 
-  private struct Daemon: Hashable {
-    var contender: Contender
-    var role: Role
+  private static func measure(
+    _ contender: Contender, _ setup: Contender.Setup, in testbed: Testbed, for duration: Duration
+  ) async throws -> [Footprint] {
+    let cluster = try await contender.startCluster(setup, in: testbed)
+    let connections = try testbed.client.converse(with: setup.address(), count: setup.connections)
+    let requests =
+      connections.isEmpty ? nil : try TrafficClient(from: testbed.client, to: setup.address(), period: .milliseconds(2))
+    defer { withExtendedLifetime((connections, requests)) {} }
+    try await Task.sleep(for: warmUp)
+
+    func family(_ role: Role) throws -> ProcessFamily {
+      ProcessFamily(of: try cluster.daemon(role.node).processIdentifier)
+    }
+    let begin = Instant.now()
+    let earlierTimes = try Role.allCases.map { try family($0).processorTime }
+    try await Task.sleep(for: duration)
+    return try zip(Role.allCases, earlierTimes).map { role, earlierTime in
+      let family = try family(role)
+      return Footprint(
+        contender: contender, setup: setup, role: role, processes: family.members.count, threads: family.threads,
+        residentKib: family.residentKiB, processorShare: (family.processorTime - earlierTime) / (.now() - begin))
+    }
   }
 }
 
@@ -84,14 +75,14 @@ struct ProcessFamily {
     var members = [ancestor]
     var next = 0
     while next < members.count {
-      let children = ProcessFiles.text("/proc/\(members[next])/task/\(members[next])/children") ?? ""
+      let children = SmallFile.text("/proc/\(members[next])/task/\(members[next])/children") ?? ""
       members += children.split(separator: " ").compactMap { pid_t($0) }
       next += 1
     }
     self.members = members
   }
 
-  var threads: Int { members.reduce(0) { $0 + ProcessFiles.names("/proc/\($1)/task").count } }
+  var threads: Int { members.reduce(0) { $0 + SmallFile.names(in: "/proc/\($1)/task").count } }
 
   /// The memory that the processes would need on a host of their own. They run the same program, so its pages count
   /// once. The kernel's own figure (PSS) would also divide those pages among the nodes of this machine.
@@ -103,7 +94,7 @@ struct ProcessFamily {
 
   /// A field of `smaps_rollup`; 0 if the process has ended.
   private static func kibibytes(_ field: String, of process: pid_t) -> Int {
-    let lines = ProcessFiles.text("/proc/\(process)/smaps_rollup")?.split(separator: "\n")
+    let lines = SmallFile.text("/proc/\(process)/smaps_rollup")?.split(separator: "\n")
     guard let line = lines?.first(where: { $0.hasPrefix(field) }) else { return 0 }
     return Int(line.filter(\.isNumber)) ?? 0
   }
@@ -122,56 +113,9 @@ struct ProcessFamily {
 
   /// The fields 16 and 17, `cutime` and `cstime`, of proc_pid_stat(5). Field 3 is the first after the name.
   private static func timeOfEndedChildren(of process: pid_t) -> Duration {
-    guard let afterName = ProcessFiles.text("/proc/\(process)/stat")?.split(separator: ")").last else { return .zero }
+    guard let afterName = SmallFile.text("/proc/\(process)/stat")?.split(separator: ")").last else { return .zero }
     let fields = afterName.split(separator: " ").dropFirst(16 - 3).prefix(2)
     let ticks = fields.compactMap { Int($0) }.reduce(0, +)
     return .seconds(ticks) / sysconf(Int32(_SC_CLK_TCK))
-  }
-
-  /// The share of one core that each node's daemon uses during the next `duration`.
-  static func processorShares<Key>(
-    of daemons: [Key: NodeProcess], during duration: Duration
-  ) async throws -> [Key: Double] {
-    func times() -> [Key: Duration] {
-      daemons.mapValues { Self(of: $0.processIdentifier).processorTime }
-    }
-    let begin = Instant.now()
-    let before = times()
-    try await Task.sleep(for: duration)
-    let span = Instant.now() - begin
-    return times().merging(before) { $0 - $1 }.mapValues { $0 / span }
-  }
-}
-
-enum Processors {
-  static var count: Int { max(1, Int(sysconf(Int32(_SC_NPROCESSORS_ONLN)))) }
-}
-
-private enum ProcessFiles {
-  /// Nil if the file cannot be read, for example because the process has ended.
-  static func text(_ path: String) -> String? {
-    guard let file = fopen(path, "r") else { return nil }
-    defer { fclose(file) }
-    var bytes: [UInt8] = []
-    var chunk = [UInt8](repeating: 0, count: 4096)
-    while true {
-      let count = fread(&chunk, 1, chunk.count, file)
-      guard count > 0 else { return String(decoding: bytes, as: UTF8.self) }
-      bytes += chunk[..<count]
-    }
-  }
-
-  /// The entries whose names are numbers.
-  static func names(_ path: String) -> [Int] {
-    guard let directory = opendir(path) else { return [] }
-    defer { closedir(directory) }
-    var names: [Int] = []
-    while let entry = readdir(directory) {
-      let name = withUnsafePointer(to: &entry.pointee.d_name) {
-        $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-      }
-      if let number = Int(name) { names.append(number) }
-    }
-    return names
   }
 }

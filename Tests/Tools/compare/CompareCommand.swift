@@ -1,6 +1,6 @@
 // `compare`: judges vipd by what clients see, beside keepalived.
 //
-// Cases/ has what can be played, Stage/ plays it, Clients/ measures it, and Report/ judges it.
+// Cases/ has what can be played, Stage/ plays it, and Report/ judges it.
 
 import ArgumentParser
 import FoundationEssentials
@@ -15,7 +15,7 @@ import TextOutput
     commandName: "Tests/Tools/compare/run",
     abstract: "Plays the same faults with vipd and with keepalived, and counts what clients lose.",
     discussion: """
-      Without names and without --seed, it plays the fixed set in about 12 minutes, and writes the results into \
+      Without names and without --seed, it plays the fixed set in about 15 minutes, and writes the results into \
       \(BenchmarksPage.path). That page also explains the names and the numbers.
 
       Exit status: 1 if vipd is worse in a case that is not in \(AcceptedLosses.path); otherwise 2 if a case could \
@@ -33,8 +33,11 @@ import TextOutput
   @Option(help: "How many cases --seed draws.")
   var count = 40
 
-  @Option(help: "How many pairs of clusters run at the same time.")
+  @Option(help: "How many cases run at the same time.")
   var jobs = 12
+
+  @Flag(help: "Leave keepalived's timers and options at their defaults, and do not tune it.")
+  var keepalivedDefaults = false
 
   @Flag(help: "Print the names of the cases, and play nothing.")
   var list = false
@@ -80,7 +83,7 @@ import TextOutput
     Terminal.write(json ? try JSON.document(measured) : report.text(style: TextStyle(isColored: Terminal.wantsColors)))
 
     let isFixedSet = try measured.cases.map(\.name) == Case.fixedSet().map(\.name)
-    if isFixedSet, report.cases(.unknown).isEmpty {
+    if isFixedSet, measured.tuning == .expert, report.cases(.unknown).isEmpty {
       try BenchmarksPage(report: report).write()
       Terminal.writeToStandardError("Wrote the table and the chart of \(BenchmarksPage.path).")
     }
@@ -94,10 +97,11 @@ import TextOutput
 
   private func measure(_ cases: [Case]) async throws -> Results {
     Descriptors.raiseLimit()
-    let comparison = Comparison(cases: cases, jobs: jobs, logDirectory: Self.outputDirectory)
+    let tuning: Tuning = keepalivedDefaults ? .defaults : .expert
+    let comparison = Comparison(cases: cases, tuning: tuning, jobs: jobs, logDirectory: Self.outputDirectory)
     let results = Results(
       vipdVersion: try Programs.version(of: Programs.beside("vipd")),
-      keepalivedVersion: try Programs.version(of: "keepalived"),
+      keepalivedVersion: try Programs.version(of: Setup.keepalivedPath), tuning: tuning,
       cases: try await Interruption.cancelling { try await comparison.play() })
     try Files.write(JSON.document(results), to: "\(Self.outputDirectory)/results.json")
     Terminal.writeToStandardError("results.json and the daemons' logs are in \(Self.outputDirectory).")

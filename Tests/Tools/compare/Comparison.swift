@@ -1,4 +1,4 @@
-// Plays each case three times with each daemon. The two daemons always run at the same time, so they meet the same load.
+// Plays each case three times with each contender. The contenders always run at the same time, so they meet the same load.
 
 import HostTools
 import Testbed
@@ -10,7 +10,8 @@ struct Comparison: Sendable {
   static let phases: [Duration] = [.milliseconds(250), .milliseconds(450), .milliseconds(650)]
 
   let cases: [Case]
-  /// How many pairs of clusters run at the same time.
+  let tuning: Tuning
+  /// How many cases run at the same time.
   let jobs: Int
   /// Gets a file with the daemons' logs for each run.
   let logDirectory: String
@@ -22,25 +23,26 @@ struct Comparison: Sendable {
     progress.say("playing each case three times, with vipd and with keepalived")
     let slots = Slots(count: jobs)
 
-    return try await withThrowingTaskGroup(of: (Case, Result<RunPair, TestbedError>).self) { group in
+    return try await withThrowingTaskGroup(of: (Case, Result<Round, TestbedError>).self) { group in
       for phase in Self.phases {
-        for subject in cases {
+        // Cases with check scripts need the most CPU time, and are neighbors in the list.
+        for subject in cases.shuffled() {
           group.addTask {
-            let pair = try await slots.withSlot { try await playPair(subject, phase: phase) }
+            let round = try await slots.withSlot { try await playRound(subject, phase: phase) }
             progress.advance(by: 1)
             progress.say(subject.name)
-            return (subject, pair)
+            return (subject, round)
           }
           // Building a cluster takes much more CPU time than running it, so they do not all begin together.
           try await Task.sleep(for: .seconds(1))
         }
       }
 
-      var runs: [Case: [RunPair]] = [:]
+      var runs: [Case: [Round]] = [:]
       var errors: [Case: [String]] = [:]
-      for try await (subject, pair) in group {
-        switch pair {
-        case .success(let pair): runs[subject, default: []].append(pair)
+      for try await (subject, round) in group {
+        switch round {
+        case .success(let round): runs[subject, default: []].append(round)
         case .failure(let error): errors[subject, default: []].append(error.description)
         }
       }
@@ -50,23 +52,26 @@ struct Comparison: Sendable {
     }
   }
 
-  private func playPair(_ subject: Case, phase: Duration) async throws -> Result<RunPair, TestbedError> {
+  private func playRound(_ subject: Case, phase: Duration) async throws -> Result<Round, TestbedError> {
     try Task.checkCancellation()
     do {
-      async let vipd = play(Run(subject: subject, contender: .vipd, phase: phase))
-      async let keepalived = play(Run(subject: subject, contender: .keepalived, phase: phase))
-      return .success(try await RunPair(vipd: vipd, keepalived: keepalived))
+      let hasWeightedRun = tuning == .expert && subject.setup.allowsWeight
+      async let vipd = play(subject, with: .vipd, phase: phase)
+      async let keepalived = play(subject, with: .keepalived, phase: phase)
+      async let weighted = hasWeightedRun ? play(subject, with: .weightedKeepalived, phase: phase) : nil
+      return .success(try await Round(vipd: vipd, keepalived: keepalived, weightedKeepalived: weighted))
     } catch let error as TestbedError {
       return .failure(error)
     }
   }
 
-  private func play(_ run: Run) async throws -> Outcome {
-    let directory = "\(logDirectory)/\(run.subject.name)"
+  private func play(_ subject: Case, with contender: Contender, phase: Duration) async throws -> Outcome {
+    let run = Run(subject: subject, contender: contender, phase: phase, tuning: tuning)
+    let directory = "\(logDirectory)/\(subject.name)"
     try Files.makeDirectory(directory)
     return try await run.play { log in
       do {
-        try Files.write(log, to: "\(directory)/\(run.contender)-\(run.phase.written).log")
+        try Files.write(log, to: "\(directory)/\(contender.rawValue)-\(phase.written).log")
       } catch {
         Terminal.report("\(error)")
       }

@@ -1,5 +1,6 @@
 // The names of the comparison's cases, and which cases are played.
 
+import Testbed
 import Testing
 
 @testable import compare
@@ -31,6 +32,8 @@ struct CaseTests {
       ("host-pause/master/2s/plain", "'master' is none of holder, standby, all"),
       ("host-pause/holder/2s/script+unit", "script and unit exclude each other"),
       ("unit-failure/holder/2s/plain", "unit-failure needs unit"),
+      ("service-crash/all/drill/script", "a drill follows the holder"),
+      ("nothing/all/for-good/isolated", "isolated needs two-networks"),
       ("reload/all/5s/plain", "the length of reload is moment or repeated"),
     ])
   func wrongName(name: String, advice: String) throws {
@@ -38,11 +41,27 @@ struct CaseTests {
     #expect(error.description.contains(advice))
   }
 
-  @Test("Neither file sets a timer or a weight, except for the web proxy's settings")
+  private static let setups = Case.drawn(count: 100, seed: 1).map(\.setup)
+
+  @Test("vipd has its defaults, except for the web proxy's settings, and so has keepalived on request")
   func defaults() {
-    for setup in Case.drawn(count: 100, seed: 1).map(\.setup) where !setup.has(.webProxy) {
-      let files = setup.vipdFile + setup.keepalivedFile(forNode: 1)
-      #expect(!files.contains(/interval|advert_int|timeout|delay|weight|lease|connections/), "\(files)")
+    for setup in Self.setups {
+      #expect(setup.has(.webProxy) || !setup.vipdFile.contains(/interval|timeout|weight|lease|connections/))
+      let file = setup.keepalivedFile(for: "n1", .defaults, isWeighted: false)
+      #expect(!file.contains(/advert_int 0|timeout|delay|weight -|higher_prio|garp/), "\(file)")
+    }
+  }
+
+  @Test("The tuned keepalived has vipd's interval, and never a weight together with a delay or nopreempt")
+  func tuned() {
+    for setup in Self.setups {
+      for isWeighted in [false, setup.allowsWeight] {
+        let file = setup.keepalivedFile(for: "n1", .expert, isWeighted: isWeighted)
+        #expect(file.contains("vrrp_higher_prio_send_advert true"))
+        #expect(file.contains("advert_int 0.3") == setup.vipdFile.contains("interval: 300ms"))
+        #expect(file.contains("weight -") == isWeighted)
+        #expect(file.contains(/preempt_delay|nopreempt/) != isWeighted, "\(file)")
+      }
     }
   }
 }

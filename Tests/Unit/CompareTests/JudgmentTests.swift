@@ -5,6 +5,7 @@ import NetworkTypes
 import Repository
 import Testing
 
+@testable import Testbed
 @testable import compare
 
 struct JudgmentTests {
@@ -13,7 +14,7 @@ struct JudgmentTests {
   /// - Parameter failed: vipd's failed connections in each run. keepalived has 40.
   private func result(_ name: String = "a", failed: [Int], errors: [String] = []) -> CaseResult {
     let outcomes = failed.map { Outcome(failedNew: $0, secondsWithoutService: 2.3) }
-    return CaseResult(name: name, runs: outcomes.map { RunPair(vipd: $0, keepalived: Self.baseline) }, errors: errors)
+    return CaseResult(name: name, runs: outcomes.map { Round(vipd: $0, keepalived: Self.baseline) }, errors: errors)
   }
 
   private func report(_ cases: CaseResult...) throws -> Report {
@@ -36,8 +37,27 @@ struct JudgmentTests {
     #expect(result(failed: [60, 0, 60]).verdict == .worse)
     #expect(result(failed: [0, 0, 60]).verdict == .better)
     #expect(result(failed: [0, 0], errors: ["no holder"]).verdict == .unknown)
-    let stalled = RunPair(vipd: Outcome(secondsStalled: 1), keepalived: Self.baseline)
+    let stalled = Round(vipd: Outcome(secondsStalled: 1), keepalived: Self.baseline)
     #expect(CaseResult(name: "a", runs: [stalled, stalled, stalled], errors: []).verdict == .unknown)
+  }
+
+  @Test(
+    "vipd is judged against the better of keepalived's two configurations, and both are reported",
+    arguments: [(100, 0, CaseResult.Verdict.worse), (0, 100, .worse), (100, 50, .same), (100, 80, .better)])
+  func rivals(plain: Int, weighted: Int, verdict: CaseResult.Verdict) {
+    let round = Round(
+      vipd: Outcome(failedNew: 50), keepalived: Outcome(failedNew: plain),
+      weightedKeepalived: Outcome(failedNew: weighted))
+    let result = CaseResult(name: "a", runs: [round, round, round], errors: [])
+    #expect(result.verdict == verdict)
+    #expect(result.median(\.failed, of: result.bestRival) == min(plain, weighted))
+    #expect(result.columns[0] == "50 / \(plain) / \(weighted)")
+  }
+
+  @Test("A failback that vipd has only postponed is no win")
+  func pendingFailback() {
+    let round = Round(vipd: Outcome(isFailbackPending: true), keepalived: Self.baseline)
+    #expect(CaseResult(name: "a", runs: [round, round, round], errors: []).verdict == .same)
   }
 
   @Test("A loss that is not on the list exits with 1, and a case that was not played with 2")
@@ -74,7 +94,8 @@ struct JudgmentTests {
     let report = try report(result("pause/x", failed: [70, 90, 80]), result("stall/x", failed: [90, 90, 90]))
     let page = try BenchmarksPage(report: report).inserted(into: committed)
     #expect(
-      page.contains("| `pause/x` | 80 / 40 | 0 / 0 | 2.3 / 2.3 | 0 / 0 |") && page.contains("The lease has ended."))
+      page.contains("| `pause/x` | 80 / 40 | 0 / 0 | 0 / 0 | 2.3 / 2.3 | 0 / 0 |")
+        && page.contains("The lease has ended."))
     #expect(try BenchmarksPage(report: report).inserted(into: page) == page)
     #expect(Chart(report: report).svg.contains(">pause/x<"))
   }

@@ -5,9 +5,16 @@ import TextOutput
 
 /// How to start a daemon on a node.
 public struct DaemonUnderTest: Sendable {
+  /// The name of its process.
   public var name: String
   /// Starts the daemon and returns immediately.
   public var start: @Sendable (TestbedNode) throws -> NodeProcess
+  /// The path of its configuration file on a node.
+  public private(set) var filePath = ""
+  /// The text of vipd's cluster file; empty for other daemons.
+  public private(set) var clusterFile = ""
+  /// What `systemctl restart` sends.
+  public private(set) var restartSignal = SIGTERM
 
   public init(_ name: String, start: @escaping @Sendable (TestbedNode) throws -> NodeProcess) {
     self.name = name
@@ -18,13 +25,32 @@ public struct DaemonUnderTest: Sendable {
   ///
   /// - Parameter executable: Default: the one in the running program's directory.
   public static func vipd(file: String, executable: String? = nil) -> DaemonUnderTest {
-    DaemonUnderTest("vipd") { node in
-      let path = try node.write(file, toRun: "rehearsal/vipd.yaml")
+    let fileName = "rehearsal/vipd.yaml"
+    var daemon = DaemonUnderTest("vipd") { node in
+      let path = try node.write(file, toRun: fileName)
       try Files.makeDirectory("\(node.runDirectory)/vipd")
       return try node.spawn(
         executable ?? Programs.beside("vipd"),
         ["--config", path, "--node", node.name, "--control", "/run/vipd/vipd.sock"])
     }
+    daemon.filePath = "/run/\(fileName)"
+    daemon.clusterFile = file
+    daemon.restartSignal = SIGUSR2
+    return daemon
+  }
+
+  /// keepalived, with a separate configuration for each node.
+  public static func keepalived(
+    executable: String = "keepalived", _ configuration: @escaping @Sendable (TestbedNode) -> String
+  ) -> DaemonUnderTest {
+    let fileName = "keepalived.conf"
+    var daemon = DaemonUnderTest("keepalived") { node in
+      let path = try node.write(configuration(node), toRun: fileName)
+      return try node.spawn(
+        executable, ["-n", "-l", "-D", "-f", path, "-p", "/run/keepalived.pid", "-r", "/run/keepalived_vrrp.pid"])
+    }
+    daemon.filePath = "/run/\(fileName)"
+    return daemon
   }
 }
 

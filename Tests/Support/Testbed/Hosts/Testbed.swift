@@ -6,13 +6,14 @@
 import Glibc
 
 public final class Testbed: Sendable {
+  public let layout: TestbedLayout
   public let nodes: [TestbedNode]
   /// The node that sends the traffic.
   public let client: TestbedNode
   /// The host with the bridges, one for each network.
   package let wire: TestbedNode
 
-  private let networks: [String]
+  private var networks: [String] { layout.networks }
 
   /// Creates the namespaces and connects them. First removes what test beds of ended processes left behind.
   public init(_ layout: TestbedLayout) throws(TestbedError) {
@@ -20,7 +21,7 @@ public final class Testbed: Sendable {
     let hosts = (layout.nodes + [layout.client, .init("wire", [])]).enumerated().map {
       TestbedNode($1, index: $0, in: directory)
     }
-    networks = layout.networks
+    self.layout = layout
     nodes = hosts.dropLast(2)
     client = hosts[nodes.count]
     wire = hosts[nodes.count + 1]
@@ -76,7 +77,7 @@ public final class Testbed: Sendable {
     let process = try node.living().first.processIdentifier
     for (number, (interface, port)) in zip(node.layout.interfaces, try node.ports()).enumerated() {
       let network = networks.firstIndex(of: interface.network) ?? 0
-      let hardwareAddress = "02:00:00" + [network, node.index, number].map { ":" + String($0, radix: 16) }.joined()
+      let hardwareAddress = hardwareAddress(of: node, interface: number)
       wireCommands += [
         "link add \(port) type veth peer name \(interface.name) address \(hardwareAddress) netns \(process)",
         "link set \(port) master br\(network) up",
@@ -86,6 +87,12 @@ public final class Testbed: Sendable {
     }
     try onWire(wireCommands)
     try node.require("ip", ["-batch", "-"], input: nodeCommands.joined(separator: "\n"))
+  }
+
+  /// The MAC address of a node's interface, which is counted from 0.
+  func hardwareAddress(of node: TestbedNode, interface number: Int) -> String {
+    let network = networks.firstIndex(of: node.layout.interfaces[number].network) ?? 0
+    return "02:00:00" + [network, node.index, number].map { ":" + String($0, radix: 16) }.joined()
   }
 
   /// Runs commands of `ip` on the host with the bridges. They can name processes of this machine.

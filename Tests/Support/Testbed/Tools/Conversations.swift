@@ -162,7 +162,7 @@ public struct IdleClients: Sendable {
 
 /// A constant number of slow transfers. Each one that ends is replaced.
 public final class Transfers: Sendable {
-  private let state = Mutex((finished: 0, broken: 0, firstBreak: Instant?.none, isStopping: false))
+  private let state = Mutex((finished: 0, broken: 0, isStopping: false))
   private let thread = Mutex<HostThread?>(nil)
 
   public init(from node: TestbedNode, to address: String, count: Int, lasting duration: Duration) throws {
@@ -193,19 +193,15 @@ public final class Transfers: Sendable {
       if isWhole {
         state.finished += 1
       } else {
-        (state.broken, state.firstBreak) = (state.broken + 1, state.firstBreak ?? .now())
+        state.broken += 1
       }
     }
     return true
   }
 
-  var firstBreak: Instant? { state.withLock { $0.firstBreak } }
-
-  func beginToStop() { state.withLock { $0.isStopping = true } }
-
   @discardableResult
   public func stop() -> (finished: Int, broken: Int) {
-    beginToStop()
+    state.withLock { $0.isStopping = true }
     thread.withLock { $0 }?.join()
     return state.withLock { ($0.finished, $0.broken) }
   }

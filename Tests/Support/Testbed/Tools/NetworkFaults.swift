@@ -36,6 +36,18 @@ extension Testbed {
     try filter("flush chain bridge tests loss\n" + (percent > 0 ? rules.joined() : ""))
   }
 
+  /// Lets the nodes' first interfaces reach only the client, as in a private VLAN. That also holds after a boot.
+  public func isolateFirstInterfaces(of nodes: [TestbedNode]) throws(TestbedError) {
+    let senders = nodes.map { hardwareAddress(of: $0, interface: 0) }.joined(separator: ", ")
+    try filterAtSwitch(table: "isolation", ["ether saddr { \(senders) } oifname != \(client.ports()[0]) drop"])
+  }
+
+  /// Adds an nftables table with rules for the frames that the bridges forward.
+  public func filterAtSwitch(table: String, _ rules: [String]) throws(TestbedError) {
+    let chain = (["type filter hook forward priority 0"] + rules).joined(separator: "; ")
+    try wire.require("nft", ["table bridge \(table) { chain forward { \(chain); }; }"])
+  }
+
   private static func directions(from sender: TestbedNode, to receiver: TestbedNode) throws(TestbedError) -> [String] {
     let ports = try receiver.ports()
     return try sender.ports().flatMap { from in ports.map { "\"\(from)\" . \"\($0)\"" } }

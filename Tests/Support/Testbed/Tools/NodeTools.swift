@@ -22,6 +22,11 @@ extension TestbedNode {
     try require("sh", ["-c", "kill -\(signal) -1; :"])
   }
 
+  /// Signals the processes whose name matches a regular expression. A host sees only its own, and there may be none.
+  public func signal(_ signal: Int32, to name: String) throws(TestbedError) {
+    try perform("pkill --signal \(signal) --exact '\(name)' || [ $? = 1 ]")
+  }
+
   /// Whether the node has an address now, which is given without prefix length.
   public func holds(_ address: String) -> Bool { addresses.contains { $0.address == address } }
 

@@ -1,6 +1,7 @@
 // One point in the product of all dimensions. Its name says everything, so the name is enough to play it again.
 
 import Simulator
+import Testbed
 
 struct Case: Hashable, Sendable {
   let fault: Fault
@@ -11,6 +12,9 @@ struct Case: Hashable, Sendable {
   /// `host-pause/holder/2s/three+script`
   var name: String { "\(fault.rawValue)/\(place.rawValue)/\(length.rawValue)/\(setup.name)" }
 
+  /// Where clients connect to. A loss of IPv6 is a fault only if it takes IPv4 with it.
+  var clientAddresses: [String] { fault == .ipv6Loss ? [setup.serviceAddresses[0]] : setup.serviceAddresses }
+
   /// Why this case cannot be played; nil if it can.
   private var contradiction: String? {
     if let contradiction = setup.contradiction { return contradiction }
@@ -18,6 +22,7 @@ struct Case: Hashable, Sendable {
     guard fault.lengths.contains(length) else {
       return "the length of \(fault.rawValue) is \(fault.lengths.map(\.rawValue).joined(separator: " or "))"
     }
+    if length == .drill, place != .holder { return "a drill follows the holder" }
     return nil
   }
 }
@@ -59,15 +64,18 @@ extension Case {
     var random = SplitMix64(seed: seed)
     var cases: [Case] = []
     while cases.count < count {
-      let candidate = Case(using: &random)
-      if candidate.contradiction == nil, !cases.contains(candidate) { cases.append(candidate) }
+      // The fault is drawn first. Otherwise one that needs a certain set-up would hardly ever come up.
+      let fault = random.one(of: Fault.allCases)
+      var candidate = Case(fault, using: &random)
+      while candidate.contradiction != nil { candidate = Case(fault, using: &random) }
+      if !cases.contains(candidate) { cases.append(candidate) }
     }
     return cases
   }
 
   /// Half of the faults hit the holder, and each dimension of the set-up is plain more often than not.
-  private init(using random: inout SplitMix64) {
-    fault = random.one(of: Fault.allCases)
+  private init(_ fault: Fault, using random: inout SplitMix64) {
+    self.fault = fault
     place = random.one(of: [.holder, .holder, .standby, .all])
     length = random.one(of: fault.lengths)
     var features: Set<Feature> = []

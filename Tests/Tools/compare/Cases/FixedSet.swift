@@ -13,6 +13,7 @@ extension Case {
     host-crash/holder/for-good/keepalived-second
     host-crash/holder/5s/plain
     host-crash/holder/5s/no-preempt
+    host-crash/holder/drill/three
     host-crash/standby/5s/three
     host-crash/all/2s/three+script
 
@@ -52,6 +53,13 @@ extension Case {
     port-blocked/standby/5s/plain
     port-blocked/all/5s/plain
 
+    port-drops-ip/holder/for-good/plain
+    port-drops-ip/standby/5s/plain
+
+    ipv6-loss/all/for-good/dual-stack
+
+    firewall/holder/1s/plain
+    firewall/all/1s/three
     firewall/holder/for-good/script
     firewall/standby/5s/plain
 
@@ -78,6 +86,11 @@ extension Case {
     service-crash/holder/for-good/script+vrrp-only
     service-crash/holder/for-good/plain
     service-crash/holder/repeated/script+nat
+    service-crash/holder/for-good/script+notify-restart
+    service-crash/holder/for-good/script+two-networks+isolated
+    service-crash/holder/drill/script
+    service-crash/holder/drill/script+notify-log
+    service-crash/holder/drill/script+notify-restart
     service-crash/all/2s/three+script
 
     service-stall/holder/2s/script
@@ -87,6 +100,10 @@ extension Case {
 
     unit-failure/holder/5s/unit
     unit-failure/holder/for-good/unit
+
+    backend-failure/all/2s/three+script
+    backend-failure/all/2s/script+web-proxy
+    backend-stall/all/5s/script
 
     start/holder/moment/plain
     start/standby/moment/plain
@@ -102,5 +119,9 @@ extension Case {
     stop/holder/5s/dual-stack+keepalived-second
 
     reload/all/repeated/script+dual-stack+gateway
+    rejected-reload/holder/moment/script
+
+    nothing/all/for-good/three+script+notify-log+web-proxy
+    nothing/all/for-good/two-networks+isolated
     """
 }

@@ -5,7 +5,10 @@ enum Feature: String, CaseIterable, Sendable {
   case threeNodes = "three"
   case script
   case unit
+  case notifyLog = "notify-log"
+  case notifyRestart = "notify-restart"
   case twoNetworks = "two-networks"
+  case isolated
   case dualStack = "dual-stack"
   case nat
   case gateway
@@ -17,8 +20,8 @@ enum Feature: String, CaseIterable, Sendable {
 
   /// The features by dimension. A set-up has at most one feature of each dimension.
   static let dimensions: [[Feature]] = [
-    [.threeNodes], [.script, .unit], [.twoNetworks], [.dualStack], [.nat, .gateway], [.noPreempt], [.webProxy],
-    [.keepalivedFirst, .keepalivedSecond], [.vrrpOnly],
+    [.threeNodes], [.script, .unit], [.notifyLog, .notifyRestart], [.twoNetworks], [.isolated], [.dualStack],
+    [.nat, .gateway], [.noPreempt], [.webProxy], [.keepalivedFirst, .keepalivedSecond], [.vrrpOnly],
   ]
 
   var meaning: String {
@@ -26,12 +29,15 @@ enum Feature: String, CaseIterable, Sendable {
     case .threeNodes: "three nodes"
     case .script: "a script checks the service every second"
     case .unit: "the service is a unit that runs only on the holder"
+    case .notifyLog: "a notify script logs each change of role"
+    case .notifyRestart: "a notify script restarts the service on each new holder"
     case .twoNetworks: "VRRP runs on a private network, and the address is on a public one"
+    case .isolated: "the nodes' public ports reach the clients, but not each other"
     case .dualStack: "an IPv4 and an IPv6 address, each with half of the clients"
     case .nat: "the service is behind a published port, as in Docker"
     case .gateway: "the nodes are the clients' NAT gateway, and the service is beyond them"
     case .noPreempt: "`preempt: false`, and keepalived's `nopreempt`"
-    case .webProxy: "vipd has `interval: 300ms` and `connections: keep`"
+    case .webProxy: "the interval is 300 ms, and vipd has `connections: keep`"
     case .keepalivedFirst: "in vipd's cluster, the first node runs keepalived"
     case .keepalivedSecond: "in vipd's cluster, the second node runs keepalived"
     case .vrrpOnly: "between the nodes, the switch passes only VRRP, ARP, and ICMPv6"
@@ -51,6 +57,9 @@ struct Setup: Hashable, Sendable {
 
   /// The nodes are n1, n2, and n3, in order of preference.
   var nodeNumbers: ClosedRange<Int> { has(.threeNodes) ? 1...3 : 1...2 }
+  var nodes: [String] { nodeNumbers.map { "n\($0)" } }
+
+  var hasCheck: Bool { has(.script) || has(.unit) }
 
   /// Why no such cluster can be built; nil if it can.
   var contradiction: String? {
@@ -58,19 +67,35 @@ struct Setup: Hashable, Sendable {
       return "\(dimension.map(\.rawValue).joined(separator: " and ")) exclude each other"
     }
     if has(.gateway), has(.unit) { return "a service beyond a gateway cannot be a unit on the nodes" }
+    if has(.notifyRestart), has(.gateway) || has(.unit) { return "notify-restart needs a service on every node" }
+    if has(.isolated), !has(.twoNetworks) { return "isolated needs two-networks" }
     return nil
   }
 
-  /// The daemon that a node runs in a contender's cluster.
-  func daemon(onNode number: Int, for contender: Contender) -> Contender {
-    if number == 1, has(.keepalivedFirst) { return .keepalived }
-    if number == 2, has(.keepalivedSecond) { return .keepalived }
-    return contender
+  /// With `nopreempt`, a weight would never cause a failover.
+  var allowsWeight: Bool { hasCheck && !has(.noPreempt) }
+
+  /// What a node runs in a contender's cluster.
+  func contender(on node: String, inClusterOf contender: Contender) -> Contender {
+    let isForeign = node == "n1" && has(.keepalivedFirst) || node == "n2" && has(.keepalivedSecond)
+    guard contender == .vipd, isForeign else { return contender }
+    // vipd's check has a weight, so its peer must not have `preempt_delay`.
+    return allowsWeight ? .weightedKeepalived : .keepalived
   }
 }
 
-/// The daemons that are compared. The raw value is also the name of a daemon's process.
+/// What is compared.
 enum Contender: String, Sendable {
   case vipd
+  /// Leaves a failed service at once, but drops the address if the check fails on all nodes.
   case keepalived
+  /// Keeps the address then, but needs three intervals to leave a failed service.
+  case weightedKeepalived = "weighted-keepalived"
+}
+
+/// How keepalived is configured.
+enum Tuning: String, Sendable, Codable {
+  /// With vipd's interval and tolerance, and with the options that repair its known weaknesses.
+  case expert
+  case defaults
 }

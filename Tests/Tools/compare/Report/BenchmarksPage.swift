@@ -44,13 +44,27 @@ struct BenchmarksPage {
       table(["fault", "what happens"], Fault.allCases.map { ["`\($0.rawValue)`", $0.meaning] }),
       table(["set-up", "difference from `plain`"], Feature.allCases.map { ["`\($0.rawValue)`", $0.meaning] }),
     ]
-    return paragraphs
+    return paragraphs + files
+  }
+
+  private var files: [String] {
+    let setup = Setup(features: [.script])
+    return [
+      "### The configuration files",
+      "This is vipd's file in the set-up `script`:",
+      "```yaml\n\(setup.vipdFile)```",
+      "This is keepalived's file on n1:",
+      "```text\n\(setup.keepalivedFile(for: "n1", .expert, isWeighted: false))```",
+      "The weighted variant has a weight, and no `preempt_delay`:",
+      "```text\n\(setup.keepalivedFile(for: "n1", .expert, isWeighted: true))```",
+    ]
   }
 
   private func table(of results: [CaseResult]) -> String {
     guard !results.isEmpty else { return "In no case." }
     let titles = [
-      "case", "failed connections: vipd / keepalived", "delayed", "seconds without service", "moves", "probe",
+      "case", "failed connections: vipd / keepalived / weighted", "delayed", "no reset", "seconds without service",
+      "moves", "probe",
     ]
     return table(titles, results.map { ["`\($0.name)`"] + $0.columns })
   }

@@ -23,16 +23,16 @@ struct Chart {
   private let panels = [
     Panel(
       title: "failed connections", x: 440,
-      values: { [Double($0.median(\.vipd.failed)), Double($0.median(\.keepalived.failed))] },
+      values: { result in [.vipd, result.bestRival].map { Double(result.median(\.failed, of: $0)) } },
       label: { "\(Int($0))" }),
     Panel(
       title: "seconds without service", x: 720,
-      values: { [$0.median(\.vipd.secondsWithoutService), $0.median(\.keepalived.secondsWithoutService)] },
+      values: { result in [.vipd, result.bestRival].map { result.median(\.secondsWithoutService, of: $0) } },
       label: \.withOneDecimal),
   ]
 
   /// The name and the style's class of each daemon.
-  private let series = [(name: "vipd", style: "n0"), (name: "keepalived", style: "n2")]
+  private let series = [(name: "vipd", style: "n0"), (name: "keepalived, in its better configuration", style: "n2")]
 
   private var sections: [(title: String, cases: [CaseResult])] {
     [

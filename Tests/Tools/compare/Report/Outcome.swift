@@ -1,6 +1,7 @@
 // What one run has cost the clients, and the rule that says when one daemon is worse than the other.
 
 import NetworkTypes
+import Testbed
 import TextOutput
 
 struct Outcome: Sendable, Codable {
@@ -10,6 +11,8 @@ struct Outcome: Sendable, Codable {
   var failedNew = 0
   /// Connections that hung for more than a second while they were open, and did not fail.
   var delayed = 0
+  /// The idle connections among the failed ones that got no reset. They do not count in the verdict.
+  var lostSilently = 0
   /// All new connections.
   var opened = 0
   var secondsWithoutService = 0.0
@@ -44,7 +47,8 @@ extension Outcome {
       failedOpen: record.brokenOpenConnections,
       failedNew: record.failedVisits,
       delayed: record.delayedConnections,
-      opened: record.visits.count,
+      lostSilently: record.silentlyLostConnections,
+      opened: record.visitCount,
       secondsWithoutService: record.timeWithoutService.inSeconds,
       moves: moves,
       hasFalseOk: probeAnswers.contains { $0.claim == .works && record.failingTime(at: $0.time) > .seconds(3) },
@@ -53,13 +57,25 @@ extension Outcome {
   }
 }
 
-/// The two runs that were played at the same time, with the same phase.
-struct RunPair: Sendable, Codable {
+/// The runs that were played at the same time, with the same phase.
+struct Round: Sendable, Codable {
   var vipd: Outcome
   var keepalived: Outcome
+  /// Nil if the set-up has no check that could have a weight.
+  var weightedKeepalived: Outcome?
+
+  subscript(contender: Contender) -> Outcome {
+    switch contender {
+    case .vipd: vipd
+    case .keepalived: keepalived
+    case .weightedKeepalived: weightedKeepalived ?? keepalived
+    }
+  }
 
   /// False if the machine was so busy that the clients could not measure.
-  var isReliable: Bool { max(vipd.secondsStalled, keepalived.secondsStalled) < ClientRecord.maxWait.inSeconds }
+  var isReliable: Bool {
+    [vipd, keepalived, self[.weightedKeepalived]].allSatisfy { $0.secondsStalled < ClientRecord.maxWait.inSeconds }
+  }
 }
 
 /// All runs of one case.
@@ -71,15 +87,35 @@ struct CaseResult: Sendable, Decodable {
   }
 
   let name: String
-  let runs: [RunPair]
+  let runs: [Round]
   /// Why runs could not be played.
   let errors: [String]
 
+  /// The configurations of keepalived that have run.
+  var rivals: [Contender] {
+    runs.first?.weightedKeepalived == nil ? [.keepalived] : [.keepalived, .weightedKeepalived]
+  }
+
+  /// The rival against which vipd does worst. Of two with the same verdict, the one with fewer failed connections.
+  var bestRival: Contender {
+    let byFailures = rivals.sorted { median(\.failed, of: $0) < median(\.failed, of: $1) }
+    for wanted in [Verdict.worse, .unknown, .same] {
+      if let rival = byFailures.first(where: { verdict(against: $0) == wanted }) { return rival }
+    }
+    return byFailures[0]
+  }
+
+  var verdict: Verdict { verdict(against: bestRival) }
+
   /// What at least two reliable runs say about vipd.
-  var verdict: Verdict {
+  private func verdict(against rival: Contender) -> Verdict {
     let reliable = runs.filter(\.isReliable)
-    let losses = reliable.count { $0.vipd.isWorse(than: $0.keepalived) }
-    let wins = reliable.count { $0.keepalived.isWorse(than: $0.vipd) }
+    let losses = reliable.count { $0.vipd.isWorse(than: $0[rival]) }
+    let wins = reliable.count { round in
+      // A failback that vipd has only postponed will cost connections too.
+      let hasUncountedMove = round.vipd.isFailbackPending && !round[rival].isFailbackPending
+      return !hasUncountedMove && round[rival].isWorse(than: round.vipd)
+    }
     if losses >= 2 { return .worse }
     guard errors.isEmpty, reliable.count - losses >= 2 else { return .unknown }
     return wins >= 2 ? .better : .same
@@ -90,8 +126,10 @@ struct CaseResult: Sendable, Decodable {
   var hasFalseAlarm: Bool { runs.contains(where: \.vipd.hasFalseAlarm) }
 
   /// Zero without runs.
-  func median<Value: Comparable & AdditiveArithmetic>(_ value: KeyPath<RunPair, Value>) -> Value {
-    let sorted = runs.map { $0[keyPath: value] }.sorted()
+  func median<Value: Comparable & AdditiveArithmetic>(_ value: KeyPath<Outcome, Value>, of contender: Contender)
+    -> Value
+  {
+    let sorted = runs.map { $0[contender][keyPath: value] }.sorted()
     return sorted.isEmpty ? .zero : sorted[sorted.count / 2]
   }
 }

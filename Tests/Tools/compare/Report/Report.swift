@@ -6,6 +6,7 @@ import TextOutput
 struct Results: Sendable, Codable {
   var vipdVersion: String
   var keepalivedVersion: String
+  var tuning = Tuning.expert
   var cases: [CaseResult]
 }
 
@@ -24,7 +25,9 @@ struct Report {
   }
 
   var summary: String {
-    "Beside keepalived \(results.keepalivedVersion), vipd \(results.vipdVersion) is better in \(cases(.better).count) "
+    let rival = results.tuning == .expert ? "a tuned keepalived" : "the defaults of keepalived"
+    return
+      "Beside \(rival) \(results.keepalivedVersion), vipd \(results.vipdVersion) is better in \(cases(.better).count) "
       + "of \(results.cases.count) cases, the same in \(cases(.same).count), and worse in \(cases(.worse).count). "
       + "Losses that are not on the list of accepted ones: \(unlistedLosses.count). "
       + "Cases with a false OK: \(results.cases.count(where: \.hasFalseOk)). "
@@ -33,7 +36,7 @@ struct Report {
 
   /// For a terminal. Names are never truncated, because they are needed to play a case again.
   func text(style: TextStyle) -> String {
-    var table = TextTable("VIPD IS", "FAILED", "DELAYED", "NO SERVICE", "MOVES", "PROBE", "CASE")
+    var table = TextTable("VIPD IS", "FAILED", "DELAYED", "NO RESET", "NO SERVICE", "MOVES", "PROBE", "CASE")
     for result in results.cases {
       table.addRow([verdictCell(result)] + (result.columns + [result.name]).map { TextTable.Cell($0) })
       for error in result.errors.uniqued { table.addNote(error, .bad) }
@@ -43,7 +46,8 @@ struct Report {
     }
     return """
       \(table.rendered(width: 250, style: style))
-      Each cell is vipd / keepalived, the median of three runs. FAILED and DELAYED are connections, and NO SERVICE is seconds.
+      Each cell is vipd / keepalived / keepalived with a weighted check, the median of three runs.
+      FAILED, DELAYED, and NO RESET are connections, and NO SERVICE is seconds.
       A + after the moves means that the failback had not happened by the end.
       \(summary)
 
@@ -62,22 +66,23 @@ struct Report {
 }
 
 extension CaseResult {
-  /// Failed and delayed connections, seconds without service, moves, and the probe.
+  /// Failed, delayed, and silently lost connections, seconds without service, moves, and the probe.
   var columns: [String] {
-    guard verdict != .unknown else { return ["", "", "", "", ""] }
-    let seconds = [median(\.vipd.secondsWithoutService), median(\.keepalived.secondsWithoutService)]
+    guard verdict != .unknown else { return Array(repeating: "", count: 6) }
+    func cell(_ value: (Contender) -> String) -> String { ([.vipd] + rivals).map(value).joined(separator: " / ") }
     return [
-      "\(median(\.vipd.failed)) / \(median(\.keepalived.failed))",
-      "\(median(\.vipd.delayed)) / \(median(\.keepalived.delayed))",
-      seconds.map(\.withOneDecimal).joined(separator: " / "),
-      "\(moves(of: \.vipd)) / \(moves(of: \.keepalived))",
+      cell { "\(median(\.failed, of: $0))" },
+      cell { "\(median(\.delayed, of: $0))" },
+      cell { "\(median(\.lostSilently, of: $0))" },
+      cell { median(\.secondsWithoutService, of: $0).withOneDecimal },
+      cell(moves),
       [hasFalseOk ? "false OK" : nil, hasFalseAlarm ? "false alarm" : nil].compactMap(\.self).joined(separator: ", "),
     ]
   }
 
-  private func moves(of contender: KeyPath<RunPair, Outcome>) -> String {
-    let isFailbackPending = runs.count { $0[keyPath: contender].isFailbackPending } >= 2
-    return "\(median(contender.appending(path: \.moves)))" + (isFailbackPending ? "+" : "")
+  private func moves(of contender: Contender) -> String {
+    let isFailbackPending = runs.count { $0[contender].isFailbackPending } >= 2
+    return "\(median(\.moves, of: contender))" + (isFailbackPending ? "+" : "")
   }
 }
 

@@ -1,13 +1,24 @@
-// One set-up in the language of each daemon, side by side. Timers and weights are left to each daemon's defaults,
-// except that `web-proxy` has what vipd's examples advise.
+// One set-up in the language of each daemon, side by side. vipd has its defaults, except that `web-proxy` has what its
+// examples advise. keepalived has what an expert would give it to match that.
 //
 // keepalived gets vipd's priorities, and speaks version 3 to unicast peers as vipd does, so that a cluster can have both.
 
 import NetworkTypes
+import Repository
 import Testbed
 
 extension Setup {
   private static let vrid = 39
+
+  /// Debian 13's, which `fetch-keepalived` unpacks.
+  static let keepalivedPath = "\(Repository.root)/.build/keepalived/keepalived"
+
+  func program(of contender: Contender, _ tuning: Tuning) -> DaemonUnderTest {
+    guard contender != .vipd else { return .vipd(file: vipdFile) }
+    return .keepalived(executable: Self.keepalivedPath) { node in
+      keepalivedFile(for: node.name, tuning, isWeighted: contender == .weightedKeepalived)
+    }
+  }
 
   var vipdFile: String {
     var lines = ["cluster: comparison", "nodes:"]
@@ -15,7 +26,7 @@ extension Setup {
       let addresses = families.map { address(ofNode: number, $0) }
       lines.append("  - {name: n\(number), address: \(addresses)}")
     }
-    if has(.script) { lines.append("trackers: {service: {script: [\(Service.checkPath)]}}") }
+    if has(.script) { lines.append("trackers: {service: {script: [\(EchoUnit.serviceCheckPath)]}}") }
 
     let addresses = families.map { family in
       let address = "'\(Subnet.public.addressWithPrefix(of: Subnet.Host.virtual, family))'"
@@ -23,50 +34,68 @@ extension Setup {
     }
     var keys = ["name: service", "vrid: \(Self.vrid)", "addresses: [\(addresses.joined(separator: ", "))]"]
     if has(.script) { keys.append("track: [service]") }
-    // A gateway has no service on the virtual address.
-    if !has(.gateway) { keys.append("verify: {tcp: \(Conversation.port)}") }
+    // A gateway has no service on the virtual address, and an isolated standby cannot reach it.
+    if !has(.gateway), !has(.isolated) { keys.append("verify: {tcp: \(Conversation.port)}") }
     if has(.unit) { keys.append("units: [echo.service]") }
+    if has(.notifyLog) { keys.append("notify: [\(EchoUnit.logScriptPath), $STATE]") }
+    if has(.notifyRestart) {
+      keys.append("notify: [{run: [\(EchoUnit.systemctlPath), restart], when: [active], root: true}]")
+    }
     if has(.noPreempt) { keys.append("preempt: false") }
     if has(.webProxy) { keys += ["interval: 300ms", "connections: keep"] }
-    lines.append("virtual_routers: [{\(keys.joined(separator: ", "))}]")
+    lines += ["virtual_routers:", "  - " + keys.joined(separator: "\n    ")]
     return lines.joined(separator: "\n") + "\n"
   }
 
   /// keepalived needs an instance for each family, and a group to move them together.
-  func keepalivedFile(forNode number: Int) -> String {
-    var lines = block("global_defs", ["vrrp_version 3", "script_user root", "enable_script_security"])
-    if has(.script) { lines += block("vrrp_script service", ["script \(Service.checkPath)"]) }
-    if has(.dualStack) { lines += block("vrrp_sync_group both", block("group", families.map(\.rawValue))) }
-    for family in families { lines += keepalivedInstance(forNode: number, family) }
-    return lines.joined(separator: "\n") + "\n"
+  func keepalivedFile(for node: String, _ tuning: Tuning, isWeighted: Bool) -> String {
+    var file = KeepalivedFile(families.map(keepalivedInstance))
+    file.isSyncGroup = has(.dualStack)
+    if tuning == .expert {
+      // After a split brain, the winner learns of the loser, and announces the address again.
+      file.globals = ["vrrp_higher_prio_send_advert true", "vrrp_garp_master_refresh 60"]
+      for index in file.instances.indices { tune(&file.instances[index], isWeighted: isWeighted) }
+    }
+    return file.text(for: node, among: layout.nodes.filter { nodes.contains($0.name) })
   }
 
-  private func keepalivedInstance(forNode number: Int, _ family: IPFamily) -> [String] {
-    let peers = nodeNumbers.filter { $0 != number }.map { address(ofNode: $0, family) }
-    let virtualAddress = Subnet.public.addressWithPrefix(of: Subnet.Host.virtual, family)
-    var lines = [
-      "interface \(vrrpSubnet.interface)",
-      "virtual_router_id \(Self.vrid)",
-      "priority \(260 - 10 * number)",
-      "unicast_src_ip \(address(ofNode: number, family))",
-      "unicast_ttl 255",
-    ]
-    lines += block("unicast_peer", peers)
-    lines += block("virtual_ipaddress", ["\(virtualAddress) dev \(Subnet.public.interface)"])
-    if has(.script) { lines += block("track_script", ["service"]) }
-    if has(.noPreempt) { lines.append("nopreempt") }
-    if has(.unit), family == .ipv4 {
-      lines.append("notify_master \"\(Service.systemctlPath) start\"")
-      lines += ["backup", "fault", "stop"].map { role in "notify_\(role) \"\(Service.systemctlPath) stop\"" }
-    }
-    return block("vrrp_instance \(family.rawValue)", lines)
+  private func keepalivedInstance(_ family: IPFamily) -> KeepalivedInstance {
+    let address = Subnet.public.addressWithPrefix(of: Subnet.Host.virtual, family)
+    var instance = KeepalivedInstance(
+      priorities: ["n1": 250, "n2": 240, "n3": 230], addresses: ["\(address) dev \(Subnet.public.interface)"])
+    instance.vrid = Self.vrid
+    instance.interface = vrrpSubnet.interface
+    instance.unicastTTL = 255
+    if hasCheck { instance.scripts = [.init(name: "service", command: checkPath, interval: "1", weight: 0)] }
+    if has(.noPreempt) { instance.more.append("nopreempt") }
+    if family == .ipv4 { instance.more += keepalivedHooks }
+    return instance
   }
+
+  private func tune(_ instance: inout KeepalivedInstance, isWeighted: Bool) {
+    if has(.webProxy) { instance.interval = "0.3" }
+    // vipd's first failback waits as long. With a weight, this delay would be added to each failover.
+    if !isWeighted, !has(.noPreempt) { instance.more.append("preempt_delay 10") }
+    guard hasCheck else { return }
+    // As in vipd, an error counts at once, and a hang after 2 s. `fall 2` would also delay the error.
+    instance.scripts[0].timeout = 2
+    if isWeighted { instance.scripts[0].weight = -50 }
+  }
+
+  private var keepalivedHooks: [String] {
+    var lines: [String] = []
+    if has(.unit) {
+      lines.append("notify_master \"\(EchoUnit.systemctlPath) start\"")
+      lines += ["backup", "fault", "stop"].map { role in "notify_\(role) \"\(EchoUnit.systemctlPath) stop\"" }
+    }
+    if has(.notifyRestart) { lines.append("notify_master \"\(EchoUnit.systemctlPath) restart\"") }
+    if has(.notifyLog) { lines.append("notify \(EchoUnit.logScriptPath)") }
+    return lines
+  }
+
+  private var checkPath: String { has(.unit) ? EchoUnit.unitCheckPath : EchoUnit.serviceCheckPath }
 
   private func address(ofNode number: Int, _ family: IPFamily) -> String {
     vrrpSubnet.address(of: Subnet.Host.node(number), family)
-  }
-
-  private func block(_ title: String, _ lines: [String]) -> [String] {
-    ["\(title) {"] + lines.map { "  \($0)" } + ["}"]
   }
 }

@@ -9,18 +9,8 @@ import Failover
 import NetworkTypes
 import Peers
 import RouterTypes
+import Testbed
 import VRRP
-
-enum PredictedFault: Sendable, Hashable {
-  case trackerFails(TrackerName)
-  /// The host loses power.
-  case hostDies
-  case linkCut
-  /// vipd gets SIGTERM.
-  case stopped
-  /// The node and the others cannot reach each other, although the link is up.
-  case cutOff
-}
 
 /// What a change does to the addresses. The outage depends on the moment between two advertisements, so times are
 /// ranges. They leave out the latency of the network.
@@ -41,12 +31,17 @@ struct FailoverPrediction: Sendable, Hashable {
 }
 
 struct PredictedRouter: Sendable {
+  enum Change: Sendable, Hashable {
+    case trackerFails(TrackerName)
+    case node(Fault)
+  }
+
   private let router: ClusterConfiguration.VirtualRouter
   private let configuration: ClusterConfiguration
   let cases: [FailoverCase]
   /// That of each node which can hold the addresses.
   private let views: [NodeName: VirtualRouterConfiguration]
-  private var faults: [NodeName: Set<PredictedFault>]
+  private var faults: [NodeName: Set<Change>]
   /// The holder that clients reach.
   private(set) var holder: NodeName?
 
@@ -68,21 +63,21 @@ struct PredictedRouter: Sendable {
     views = router.members.reduce(into: [:]) { views, member in
       views[member.node] = configuration.virtualRouters(for: member.node).first { $0.vrid == router.vrid }
     }
-    faults = failed.mapValues { trackers in Set(trackers.map(PredictedFault.trackerFails)) }
+    faults = failed.mapValues { trackers in Set(trackers.map(Change.trackerFails)) }
     self.holder = settledHolder(after: holder)
   }
 
   /// Predicts faults that happen to a node at the same time, or their repair, and continues from there. A repair is that of the node's first
   /// failure: flap damping makes later ones wait longer.
-  mutating func apply(_ changes: [PredictedFault], on node: NodeName, isRepair: Bool = false)
+  mutating func apply(_ changes: [Change], on node: NodeName, isRepair: Bool = false)
     -> FailoverPrediction
   {
     let before = holder
     if isRepair { faults[node]?.subtract(changes) } else { faults[node, default: []].formUnion(changes) }
     let isSilent = !isRepair && node == before && !isReachable(node) && changes.contains(where: \.isSilent)
-    let isSplit = !isRepair && changes == [.cutOff] && !router.needsQuorum && fitness(of: node).priority > 0
+    let isSplit = !isRepair && changes == [.node(.portSilent)] && !router.needsQuorum && fitness(of: node).priority > 0
     // When a partition heals, the RFC decides between its two holders, whatever `preempt` says.
-    let isMerge = isRepair && changes == [.cutOff] && !router.needsQuorum
+    let isMerge = isRepair && changes == [.node(.portSilent)] && !router.needsQuorum
     holder = isMerge ? best(replacing: .absent, among: [node] + [before].compactMap(\.self)) : before
     holder = settledHolder(after: holder)
 
@@ -91,7 +86,7 @@ struct PredictedRouter: Sendable {
     let outage = isSilent ? holder.map(silence) : Self.noTime
     let wait =
       isRepair
-      ? failbackTime(from: before, wasCutOff: changes == [.cutOff])
+      ? failbackTime(from: before, wasCutOff: changes == [.node(.portSilent)])
       : isSplit && !isSilent ? silence(until: node) : outage
     return FailoverPrediction(
       before: before, after: after,
@@ -138,8 +133,8 @@ struct PredictedRouter: Sendable {
   /// Whether the other nodes receive this one. Without VRRP's link, they use the networks of the addresses.
   private func isReachable(_ node: NodeName) -> Bool {
     let own = faults[node] ?? []
-    return own.isDisjoint(with: [.hostDies, .stopped, .cutOff])
-      && (!own.contains(.linkCut) || views[node]?.hasLinksOfItsOwn == true)
+    return own.isDisjoint(with: [.node(.hostCrash), .node(.stop), .node(.portSilent)])
+      && (!own.contains(.node(.linkDown)) || views[node]?.hasLinksOfItsOwn == true)
   }
 
   // MARK: When
@@ -173,13 +168,13 @@ struct PredictedRouter: Sendable {
 
   /// Processes are reported immediately, other checks fail when they run next; then a number of results in a row is needed.
   /// A check that hangs takes its timeout longer, and a lost Swarm quorum its grace period.
-  private func detection(of faults: [PredictedFault], isRepair: Bool) -> ClosedRange<Duration>? {
+  private func detection(of faults: [Change], isRepair: Bool) -> ClosedRange<Duration>? {
     let times = faults.flatMap { fault -> [TrackerName] in
       switch fault {
       case .trackerFails(let tracker): [tracker]
       // A vipd that was started waits for the first results of all trackers.
-      case .hostDies, .stopped: isRepair ? router.trackers.map(\.tracker) : []
-      case .linkCut, .cutOff: []
+      case .node(.hostCrash), .node(.stop): isRepair ? router.trackers.map(\.tracker) : []
+      case .node: []
       }
     }.compactMap(configuration.tracker(named:)).map { tracker in
       let least = tracker.interval * ((isRepair ? tracker.rise : tracker.fall) - 1)
@@ -190,9 +185,9 @@ struct PredictedRouter: Sendable {
   }
 }
 
-extension PredictedFault {
+extension PredictedRouter.Change {
   /// Whether the other nodes learn of it only because nothing arrives.
-  var isSilent: Bool { [.hostDies, .linkCut, .cutOff].contains(self) }
+  var isSilent: Bool { [.node(.hostCrash), .node(.linkDown), .node(.portSilent)].contains(self) }
 }
 
 extension VirtualRouterConfiguration {

@@ -38,13 +38,10 @@ extension PredictedRouter {
   mutating func predict(
     _ fault: RehearsalFault, on node: NodeName, isRepair: Bool, interval: Duration
   ) -> Prediction {
-    let faults: [PredictedFault] =
+    let faults: [Change] =
       switch fault {
       case .stubKilled(_, let trackers): trackers.map { .trackerFails($0) }
-      case .node(.daemonStopped), .node(.daemonKilled): [.stopped]
-      case .node(.hostKilled): [.hostDies]
-      case .node(.linkCut): [.linkCut]
-      case .node(.partition): [.cutOff]
+      case .node(let fault): [.node(fault)]
       }
     return Prediction(apply(faults, on: node, isRepair: isRepair), of: fault, isRepair: isRepair, interval: interval)
   }

@@ -1,6 +1,7 @@
 // Why the addresses moved or stayed, in one line.
 
 import Configuration
+import Testbed
 import VRRP
 
 struct PredictionReason {
@@ -9,7 +10,7 @@ struct PredictionReason {
   let holder: NodeName?
 
   func message(
-    for faults: [PredictedFault], on node: NodeName, isRepair: Bool, after: [NodeName]
+    for faults: [PredictedRouter.Change], on node: NodeName, isRepair: Bool, after: [NodeName]
   ) -> String {
     var failed: Set<TrackerName> = []
     for case .trackerFails(let tracker) in faults where !isRepair { failed.insert(tracker) }
@@ -18,7 +19,7 @@ struct PredictionReason {
     }
     if after.count > 1 { return "each side has a holder until it heals" }
     let change = failed.isEmpty ? "" : "\(node): \(change(failed, on: node)); "
-    if faults == [.cutOff], !isRepair, successor != holder {
+    if faults == [.node(.portSilent)], !isRepair, successor != holder {
       return "\(node) has no majority, and \(successor) gets one"
     }
     if successor != holder { return change + takeover(by: successor, after: isRepair ? [] : faults) }
@@ -27,10 +28,10 @@ struct PredictionReason {
     return failed.isEmpty ? "no other node is left" : stays(despite: failed, on: node)
   }
 
-  private func takeover(by successor: NodeName, after faults: [PredictedFault]) -> String {
+  private func takeover(by successor: NodeName, after faults: [PredictedRouter.Change]) -> String {
     guard let holder else { return "\(successor) receives no advertisements" }
     if faults.contains(where: \.isSilent) { return "\(successor) receives nothing from \(holder)" }
-    return faults == [.stopped]
+    return faults == [.node(.stop)]
       ? "it asks for a successor, and \(successor) takes over" : "\(successor) (\(priority(successor))) takes over"
   }
 

@@ -8,7 +8,7 @@ enum RehearsalFault: Sendable, Hashable {
   /// The stub that these trackers check is killed.
   case stubKilled(Stub, trackers: [TrackerName])
   /// A partition is injected only with `when_cut_off: release`.
-  case node(NodeFault)
+  case node(Fault)
 
   /// What a rehearsal runs on each node for the trackers to check.
   enum Stub: Sendable, Hashable {
@@ -39,11 +39,11 @@ enum RehearsalFault: Sendable, Hashable {
   private var words: (keyword: Keyword, subject: String, happening: String, repair: String) {
     switch self {
     case .stubKilled(let stub, let trackers): (stub.keyword, stub.name(checkedBy: trackers), "killed", "started")
-    case .node(.daemonStopped): (.stop, "vipd", "stopped", "started")
-    case .node(.daemonKilled): (.stop, "vipd", "killed", "started")
-    case .node(.hostKilled): (.host, "power", "cut", "restored")
-    case .node(.linkCut): (.link, "link", "cut", "restored")
-    case .node(.partition): (.partition, "network", "partitioned", "healed")
+    case .node(.stop): (.stop, "vipd", "stopped", "started")
+    case .node(.hostCrash): (.host, "power", "cut", "restored")
+    case .node(.linkDown): (.link, "link", "cut", "restored")
+    case .node(.portSilent): (.partition, "network", "partitioned", "healed")
+    case .node(let fault): preconditionFailure("a rehearsal does not inject \(fault)")
     }
   }
 
@@ -77,7 +77,7 @@ extension ClusterConfiguration {
     let killed = Dictionary(grouping: stubs, by: \.stub).map { stub, uses in
       RehearsalFault.stubKilled(stub, trackers: uses.map(\.tracker))
     }.sorted { $0.happening < $1.happening }
-    let ofNode: [NodeFault] = [.daemonStopped, .hostKilled, .linkCut] + (router.needsQuorum ? [.partition] : [])
+    let ofNode: [Fault] = [.stop, .hostCrash, .linkDown] + (router.needsQuorum ? [.portSilent] : [])
     let all = killed + ofNode.map(RehearsalFault.node)
     return RehearsalFault.Keyword.allCases.flatMap { keyword in all.filter { $0.keyword == keyword } }
   }

@@ -49,20 +49,19 @@ struct RehearsalRun: Sendable {
   func perform(
     _ publish: @Sendable (RehearsalReport) throws -> Void = { _ in }
   ) async throws -> RehearsalReport {
-    let stages = configuration.virtualRouters.filter { routers.isEmpty || routers.contains($0.name) }.map { router in
+    let plans = configuration.virtualRouters.filter { routers.isEmpty || routers.contains($0.name) }.map { router in
       (router, configuration.faults(of: router).filter { faults.isEmpty || faults.contains($0.keyword) })
     }
-    let steps = 1 + stages.map { $0.1.count * 2 * runs }.reduce(0, +)
+    let steps = 1 + plans.map { $0.1.count * 2 * runs }.reduce(0, +)
     tell(.step(1, of: steps, "building \(configuration.nodes.count) nodes"))
     return try await Testbed.with(configuration.testbedLayout) { testbed in
-      let cluster = try RehearsalCluster(configuration, testbed, daemon: daemon)
-      try await cluster.start()
+      let stage = try await RehearsalStage(configuration, testbed, daemon: daemon)
       tell(.step(1, of: steps, "waiting until the addresses are held"))
       var report = RehearsalReport(cluster: configuration.name)
-      for (router, faults) in stages {
-        var stage = try RouterRehearsal(router, cluster, tell: tell)
+      for (router, faults) in plans {
+        var rehearsal = try RouterRehearsal(router, stage, tell: tell)
         let step = 2 + report.routers.map(\.rows.count).reduce(0, +)
-        let result = try await stage.perform(faults, runs: runs, step: step, of: steps)
+        let result = try await rehearsal.perform(faults, runs: runs, step: step, of: steps)
         report.routers.append(result)
         let stall = result.traffic.map(\.longestStall).max() ?? .zero
         for (time, text) in [
@@ -71,12 +70,12 @@ struct RehearsalRun: Sendable {
         ] where time > .milliseconds(20) {
           report.notes.append("\(router.name): this machine is busy, up to \(time.inWords) \(text)")
         }
-        for (node, trackers) in cluster.trackers().sorted(by: { $0.key < $1.key }) {
+        for (node, trackers) in stage.trackers().sorted(by: { $0.key < $1.key }) {
           let notes = trackers.filter { !$0.up }.map { "tracker \($0.name) fails on \(node): \($0.detail)" }
           report.notes += notes.filter { !report.notes.contains($0) }
         }
       }
-      report.notes = await cluster.notes.uniqued + report.notes
+      report.notes = await stage.stubs.notes.uniqued + report.notes
       try publish(report)
       if keep { try await wait(in: testbed) }
       return report

@@ -4,17 +4,14 @@ import CLinux
 import Glibc
 import HostTools
 import NetworkTypes
-import Testbed
 
 final class Connection {
-  /// How long a new connection is used after its first answer.
-  static let visitTime = Duration.seconds(2)
   /// A client gives up after this time without an answer. Linux repeats a lost segment for the fifth time after 6.2 s.
   static let timeout = Duration.seconds(8)
   static let maxDelay = Duration.seconds(1)
 
   enum Kind: Equatable {
-    /// Sends a request twice a second, for ``visitTime``. The number is its index in ``ClientRecord/visits``.
+    /// Sends a request twice a second, for ``ClientRecord/visitTime``. The number is its index among the visits.
     case new(Int)
     /// Stays open, and sends ten requests a second.
     case busy
@@ -41,7 +38,7 @@ final class Connection {
   private let socket: Descriptor
   /// When the rest is over, or when the client gives up.
   private var deadline: Instant
-  private var isEnding = false
+  private(set) var isEnding = false
 
   /// Begins to connect, in the calling thread's network namespace.
   init(_ kind: Kind, to server: RawSocketAddress, at now: Instant) throws(TestbedError) {
@@ -54,6 +51,7 @@ final class Connection {
     if status != 0, errno != EINPROGRESS { state = .failed }
   }
 
+  var staysOpen: Bool { kind == .busy || kind == .idle }
   var isOver: Bool { state == .finished || state == .failed }
 
   /// What it waits for.
@@ -63,7 +61,7 @@ final class Connection {
 
   /// Makes a connection that stays open end with its next answer, which shows that it has survived.
   func endAfterNextAnswer(at now: Instant) {
-    guard kind == .busy || kind == .idle, !isEnding else { return }
+    guard staysOpen, !isEnding else { return }
     isEnding = true
     if state == .resting { deadline = now }
   }
@@ -97,7 +95,7 @@ final class Connection {
     if firstAnswer != nil, now - requestTime > Self.maxDelay { wasDelayed = true }
     let since = firstAnswer ?? now
     firstAnswer = since
-    if case .new = kind, now - since >= Self.visitTime { isEnding = true }
+    if case .new = kind, now - since >= ClientRecord.visitTime { isEnding = true }
     state = isEnding ? .finished : .resting
     deadline = now + restTime
   }

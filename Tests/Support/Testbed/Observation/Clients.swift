@@ -1,4 +1,4 @@
-// The clients of a stage: ten busy and ten idle connections that stay open, and 20 new connections a second.
+// The clients that count what a fault breaks: ten busy and ten idle connections that stay open, and 20 new connections a second.
 //
 // A busy connection that breaks is opened again, so that a second move counts too. An idle one is not. Otherwise a daemon
 // that tells idle clients of a loss would look worse than one that leaves them in the dark.
@@ -7,9 +7,11 @@ import Glibc
 import HostTools
 import NetworkTypes
 import Synchronization
-import Testbed
 
-final class Clients: Sendable {
+package final class Clients: Sendable {
+  /// How many connections stay open: half of them busy, and half idle.
+  package static let openConnections = 20
+
   private enum Phase {
     case running
     /// No connection is opened any more, and the others come to their end.
@@ -21,13 +23,17 @@ final class Clients: Sendable {
   private let latestRecord = Mutex(ClientRecord(time: .now()))
 
   /// Starts the clients on a thread of their own, which ends with their host at the latest.
-  init(on host: TestbedNode, to addresses: [String]) throws {
+  ///
+  /// - Parameter opensNewConnections: false for only those that stay open.
+  package init(on host: TestbedNode, to addresses: [String], opensNewConnections: Bool = true) throws {
     let namespaces = try host.living()
     let servers = addresses.compactMap { RawSocketAddress($0, port: Conversation.port) }
     let thread = try startThread(named: "clients") { [self] in
+      // Real clients do not compete with the daemons for a processor.
+      HostThread.becomeRealTime(priority: 1)
       do throws(TestbedError) {
         guard namespaces.enterNetwork() == 0 else { throw TestbedError("clients", errno: errno) }
-        try run(servers)
+        try run(ConnectionPool(servers, opensNewConnections: opensNewConnections))
         phase.withLock { $0 = .ended(nil) }
       } catch {
         phase.withLock { $0 = .ended(error) }
@@ -39,11 +45,18 @@ final class Clients: Sendable {
     }
   }
 
+  /// Opens only the connections that stay open, and returns when each has had an answer.
+  package static func connected(on host: TestbedNode, to addresses: [String]) async throws -> Clients {
+    let clients = try Clients(on: host, to: addresses, opensNewConnections: false)
+    try await eventually("all clients are connected") { clients.record.establishedConnections == openConnections }
+    return clients
+  }
+
   /// What the clients have seen so far.
-  var record: ClientRecord { latestRecord.withLock { $0 } }
+  package var record: ClientRecord { latestRecord.withLock { $0 } }
 
   /// Waits until each connection has ended or failed.
-  func finish() async throws -> ClientRecord {
+  package func finish() async throws -> ClientRecord {
     phase.withLock { phase in
       if case .running = phase { phase = .finishing }
     }
@@ -56,8 +69,7 @@ final class Clients: Sendable {
     }
   }
 
-  private func run(_ servers: [RawSocketAddress]) throws(TestbedError) {
-    var pool = ConnectionPool(servers)
+  private func run(_ pool: consuming ConnectionPool) throws(TestbedError) {
     while true {
       switch phase.withLock({ $0 }) {
       case .running: try pool.openDueConnections()
@@ -76,15 +88,17 @@ private struct ConnectionPool {
   private(set) var record = ClientRecord(time: .now())
 
   private let servers: [RawSocketAddress]
+  private let opensNewConnections: Bool
   private var connections: [Connection] = []
   private var nextVisit = Instant.now()
   /// The busy and idle connections that are not open, in the order of their next attempts.
   private var closed: [(kind: Connection.Kind, server: RawSocketAddress, due: Instant)] = []
 
-  init(_ servers: [RawSocketAddress]) {
+  init(_ servers: [RawSocketAddress], opensNewConnections: Bool) {
+    self.opensNewConnections = opensNewConnections
     self.servers = servers
     for kind in [Connection.Kind.busy, .idle] {
-      for index in 0..<10 { closed.append((kind, servers[index % servers.count], .now())) }
+      for index in 0..<Clients.openConnections / 2 { closed.append((kind, servers[index % servers.count], .now())) }
     }
   }
 
@@ -92,7 +106,7 @@ private struct ConnectionPool {
 
   mutating func openDueConnections() throws(TestbedError) {
     let now = Instant.now()
-    while nextVisit <= now {
+    while opensNewConnections, nextVisit <= now {
       let number = record.visits.count
       connections.append(try Connection(.new(number), to: servers[number % servers.count], at: now))
       record.visits.append(ClientRecord.Visit(start: now))
@@ -120,6 +134,7 @@ private struct ConnectionPool {
       updateRecord(of: connection)
     }
     connections.removeAll(where: \.isOver)
+    record.establishedConnections = connections.count { $0.staysOpen && $0.firstAnswer != nil }
   }
 
   private mutating func updateRecord(of connection: Connection) {
@@ -134,7 +149,10 @@ private struct ConnectionPool {
       // Attempts to open it again do not count, because the new connections already measure that.
       let wasOpen = connection.firstAnswer != nil
       if wasOpen { record.brokenOpenConnections += 1 }
-      if wasOpen, connection.kind == .idle { return }
+      if wasOpen, connection.kind == .idle {
+        if connection.isEnding { record.silentlyLostConnections += 1 }
+        return
+      }
       closed.append((connection.kind, connection.server, record.time + .milliseconds(500)))
     }
   }

@@ -1,29 +1,15 @@
-// A cluster under test: three hosts in namespaces, each with a real `vipd` and an HTTP service, and a client.
+// What system tests add to the test bed's cluster: vipd and an HTTP service on each host, vipd's status, and clients.
 
 import ControlAPI
-import Glibc
 import NetworkTypes
 import Status
-import Synchronization
 import Testbed
 import Testing
 import TextOutput
 
-final class Cluster: Sendable {
-  let testbed: Testbed
-  private let layout: TestbedLayout
-  /// The cluster file that daemons are started with.
-  private let text: Mutex<String>
-  private let daemons = Mutex<[String: NodeProcess]>([:])
-
+extension Cluster {
   /// The cluster of the running test. The logs of its daemons are added to each failure.
   @TaskLocal fileprivate static var current: Cluster?
-
-  private init(_ text: String, on layout: TestbedLayout) throws {
-    testbed = try Testbed(layout)
-    self.layout = layout
-    self.text = Mutex(text)
-  }
 
   /// Runs `body` with a cluster, and removes it afterwards in any case.
   ///
@@ -42,11 +28,15 @@ final class Cluster: Sendable {
     text: String, on layout: TestbedLayout = .lan(), services: Bool = true, daemons: Bool = true,
     _ body: (Cluster) async throws -> Void
   ) async throws {
-    let cluster = try Cluster(text, on: layout)
-    defer { cluster.testbed.close() }
+    let testbed = try Testbed(layout)
+    defer { testbed.close() }
+    let cluster = try await Cluster(on: testbed) { _ in
+      .vipd(file: text)
+    } services: { node in
+      if services { try await node.startHTTPService() }
+    }
     await $current.withValue(cluster) {
       do {
-        for node in cluster.testbed.nodes where services { try await node.startHTTPService() }
         if daemons { try cluster.startAll() }
         try await body(cluster)
       } catch is ExpectationFailedError {
@@ -57,52 +47,30 @@ final class Cluster: Sendable {
     }
   }
 
-  subscript(_ node: String) -> TestbedNode { testbed[node] }
-
   /// The cluster file that daemons are started with.
-  var fileText: String { text.withLock { $0 } }
+  var fileText: String { program(on: testbed.nodes[0].name).clusterFile }
 
   // MARK: Daemons
 
   /// Starts vipd on a node.
   ///
-  /// - Parameter executable: its path in the node. Default: the one that was built.
+  /// - Parameter executable: its path in the node. With nil, the one that was built.
   @discardableResult
-  func start(_ node: String, executable: String? = nil) throws -> NodeProcess {
-    let process = try DaemonUnderTest.vipd(file: text.withLock { $0 }, executable: executable).start(testbed[node])
-    daemons.withLock { $0[node] = process }
-    return process
-  }
-
-  /// Starts vipd on all nodes at the same moment.
-  func startAll() throws {
-    for node in testbed.nodes { try start(node.name) }
-  }
-
-  /// The daemon that was last started on a node.
-  func daemon(_ node: String) throws -> NodeProcess {
-    try #require(daemons.withLock { $0[node] }, "vipd was never started on \(node)")
-  }
-
-  /// Stops vipd on a node as a service manager does, and waits until it ends.
-  func stop(_ node: String) async throws {
-    try daemon(node).terminate()
-    try await daemon(node).wait()
+  func start(_ node: String, executable: String?) throws -> NodeProcess {
+    try start(node, running: .vipd(file: fileText, executable: executable))
   }
 
   /// Restarts vipd on a node as `systemctl restart` does.
   func restart(_ node: String) async throws {
-    try daemon(node).send(SIGUSR2)
-    try await daemon(node).wait()
-    try start(node)
+    try await inject(.restart, on: node)
     try await wait(until: "vipd responds on \(node)") { try status(node).node == node }
   }
 
   /// Writes another file to all nodes that are alive, for reloads and later starts.
-  func write(_ file: ClusterFile) throws { try write(text: file.text(for: layout)) }
+  func write(_ file: ClusterFile) throws { try write(text: file.text(for: testbed.layout)) }
 
   func write(text new: String) throws {
-    text.withLock { $0 = new }
+    replaceProgram(with: .vipd(file: new))
     for node in testbed.nodes where node.isAlive { try node.write(new, toRun: "rehearsal/vipd.yaml") }
   }
 
@@ -215,10 +183,7 @@ final class Cluster: Sendable {
     testbed.nodes.first { $0.addresses.contains { $0.address == address } }?.name
   }
 
-  private var runningNodes: [TestbedNode] {
-    let daemons = daemons.withLock { $0 }
-    return testbed.nodes.filter { $0.isAlive && daemons[$0.name]?.isRunning ?? false }
-  }
+  private var runningNodes: [TestbedNode] { testbed.nodes.filter { $0.isAlive && isRunning($0.name) } }
 
   /// One line with the states of all nodes, and the addresses that their kernels have.
   private func picture(of name: String) -> String {
@@ -231,16 +196,6 @@ final class Cluster: Sendable {
   }
 
   fileprivate static let logTitle = "End of each daemon's log:"
-
-  /// The end of each daemon's log.
-  fileprivate var logs: String {
-    let daemons = daemons.withLock { $0 }.sorted { $0.key < $1.key }
-    return daemons.map { name, daemon in
-      let lines = daemon.log.split(separator: "\n").suffix(30).map { "  \($0)" }
-      let end = daemon.exitStatus.map { ", ended with \($0)" } ?? ""
-      return "vipd on \(name)\(end):\n\(lines.joined(separator: "\n"))"
-    }.joined(separator: "\n")
-  }
 }
 
 // MARK: - Clients
@@ -309,7 +264,7 @@ extension Trait where Self == IssueHandlingTrait {
       guard let cluster = Cluster.current, !issue.comments.contains(where: { $0.rawValue.hasPrefix(Cluster.logTitle) })
       else { return issue }
       var issue = issue
-      issue.comments.append(Comment(rawValue: "\(Cluster.logTitle)\n\(cluster.logs)"))
+      issue.comments.append(Comment(rawValue: "\(Cluster.logTitle)\n\(cluster.logs(lastLines: 30))"))
       return issue
     }
   }

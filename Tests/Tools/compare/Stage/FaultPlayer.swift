@@ -1,0 +1,76 @@
+// Injects the fault of a case on the nodes and at the times that the case names.
+
+import HostTools
+import NetworkTypes
+import Testbed
+
+struct FaultPlayer: Sendable {
+  /// How long clients are watched after the last step of the fault. It includes a failback that waits for 10 s.
+  private static let aftermath = Duration.seconds(15)
+
+  /// Each daemon gets the same number of hits, however long its failovers take. It is even, so that a pair ends
+  /// on its preferred node, and no failback follows.
+  private static let drillHits = 6
+  /// From a repair to the next hit.
+  private static let drillPause = Duration.seconds(3)
+  /// If the address has not moved by then, the fault is repaired anyway.
+  private static let maxDrillFault = Duration.seconds(12)
+
+  private let subject: Case
+  private let stage: Stage
+  /// For each node that can be hit.
+  private var injectors: [String: FaultInjector] = [:]
+
+  /// Some faults need changes to the network, so this comes before the daemons start.
+  init(_ subject: Case, on stage: Stage) throws {
+    self.subject = subject
+    self.stage = stage
+    let subnet: Subnet = subject.fault == .privateLinkDown ? .private : .public
+    for node in subject.setup.nodes where subject.place.includes(node) || subject.length == .drill {
+      injectors[node] = try FaultInjector(subject.fault, on: node, of: stage.cluster, interface: subnet.interface)
+    }
+  }
+
+  /// Returns at the end of the aftermath.
+  func play(from begin: Instant) async throws {
+    guard subject.length != .drill else { return try await drill(from: begin) }
+    try await withThrowingDiscardingTaskGroup { group in
+      for injector in injectors.values {
+        group.addTask { try await playPeriods(with: injector, from: begin) }
+      }
+    }
+  }
+
+  private func playPeriods(with injector: FaultInjector, from begin: Instant) async throws {
+    let end = begin + (subject.length.periods.last?.end ?? .zero) + Self.aftermath
+    for period in subject.length.periods {
+      try await Task.sleep(until: begin + period.begin)
+      try await injector.cause()
+      guard let repairTime = period.end else { return try await injector.sustain(until: end) }
+      try await injector.sustain(until: begin + repairTime)
+      try await injector.repair()
+    }
+    try await Task.sleep(until: end)
+  }
+
+  private func drill(from begin: Instant) async throws {
+    var nextHit = begin
+    for _ in 1...Self.drillHits {
+      try await Task.sleep(until: nextHit)
+      try await eventually("a node holds the address") { stage.holder() != nil }
+      if let victim = stage.holder() { try await hit(victim) }
+      nextHit = .now() + Self.drillPause
+    }
+    try await Task.sleep(for: Self.aftermath)
+  }
+
+  /// Keeps the fault up until another node has the address. Whole seconds keep the phase of the first hit.
+  private func hit(_ victim: String) async throws {
+    let limit = Instant.now() + Self.maxDrillFault
+    try await injectors[victim]?.cause()
+    while [victim, nil].contains(stage.holder()), .now() < limit {
+      try await injectors[victim]?.sustain(until: .now() + .seconds(1))
+    }
+    try await injectors[victim]?.repair()
+  }
+}
