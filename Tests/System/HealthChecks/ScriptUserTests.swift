@@ -36,6 +36,26 @@ struct ScriptUserTests {
     }
   }
 
+  @Test(
+    "A script has no controlling terminal, even if root starts vipd or the doctor on one",
+    arguments: [("vipctl", "doctor --listen 0"), ("vipd", "")])
+  func terminal(program: String, arguments: String) async throws {
+    let file = ClusterFile(trackers: ["a": "script: [/run/try, a]", "b": "script: [/run/try, b], user: daemon"])
+    try await withNode(file) { cluster, node in
+      try node.install("#!/bin/sh\nif (: </dev/tty); then echo yes; else echo no; fi >/run/out/$1", as: "try")
+      try node.perform("mkdir -m 777 /run/out")
+      let path = try node.write(cluster.fileText, toRun: "vipd.yaml")
+      let line = try "/run/try admin; \(Programs.beside(program)) \(arguments) --config \(path)"
+      try node.spawn("script", ["--command", line, "/dev/null"])
+      var answers: [Substring] = []
+      try await cluster.wait(until: "both checks have run") {
+        answers = try node.shell("cd /run/out; cat admin a b 2>/dev/null").split(separator: "\n")
+        return answers.count == 3
+      }
+      #expect(answers == ["yes", "no", "no"])
+    }
+  }
+
   @Test("Hundreds of scripts start as another user without a hang")
   func manyStarts() async throws {
     let check = "script: [/bin/sh, -c, 'echo >>/run/out/runs'], user: daemon, interval: 100ms, timeout: 60s"

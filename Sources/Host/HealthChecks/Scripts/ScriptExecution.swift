@@ -76,6 +76,28 @@ struct ScriptExecution: Sendable {
   private static let permanentDescriptors = 4
   private static let hasStartedAny = Atomic(false)
 
+  /// Gives a script a new process group, whose ID is the script's pid, and no controlling terminal. With root's terminal,
+  /// a script could type commands into root's shell (TIOCSTI).
+  ///
+  /// A helper has no terminal. Its scripts stay in its session, by which the launcher finds them if the helper dies.
+  private static var isolation: PlatformOptions {
+    var options = PlatformOptions()
+    if mayHaveTerminal {
+      options.createSession = true
+    } else {
+      options.processGroupID = 0
+    }
+    return options
+  }
+
+  /// Only ENXIO proves that this process has no controlling terminal. tty(4)
+  private static let mayHaveTerminal: Bool = {
+    let terminal = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
+    guard terminal >= 0 else { return errno != ENXIO }
+    close(terminal)
+    return true
+  }()
+
   private func execute(as account: Account?) async throws -> TerminationStatus {
     // Subprocess ends vipd if it cannot open a pipe.
     let claim = await DescriptorClaim.wait {
@@ -84,13 +106,10 @@ struct ScriptExecution: Sendable {
     }
     guard let claim else { throw Errno.tooManyOpenFiles }
     let command = command(as: account)
-    var options = PlatformOptions()
-    // 0 creates a new process group, whose ID is the script's pid.
-    options.processGroupID = 0
     let result = try await Subprocess.run(
       .path(FilePath(command[0])), arguments: Arguments(Array(command.dropFirst())),
       environment: .custom(environment(of: account)),
-      workingDirectory: "/", platformOptions: options, input: try standardInput(), output: .sequence,
+      workingDirectory: "/", platformOptions: Self.isolation, input: try standardInput(), output: .sequence,
       error: .combinedWithOutput
     ) { execution in
       let process = execution.processIdentifier
