@@ -108,6 +108,7 @@ let package = Package(
     pureModule("Sources/Core/Connections", ["Failover", "Peers", "VRRP", "NetworkTypes"]),
     pureModule(
       "Sources/Core/Configuration", ["RouterTypes", "VRRP", "ProblemTypes", "NetworkTypes", "TextOutput", "CLibyaml"]),
+    pureModule("Sources/Core/HookScheduling", ["Configuration", "RouterTypes", "VRRP", "NetworkTypes"]),
 
     // MARK: Core: what people read
     pureModule(
@@ -126,7 +127,9 @@ let package = Package(
       "Sources/Host/HealthChecks",
       ["Docker", "Watches", "Configuration", "HTTPClient", "CLinux", subprocess, systemPackage] + support),
     module("Sources/Host/HTTPClient", ["CLibssl", "CLinux"] + support + nio),
-    module("Sources/Host/Hooks", ["HealthChecks", "HTTPClient", "Configuration", "Status", "VRRP"] + support),
+    module(
+      "Sources/Host/Hooks",
+      ["HookScheduling", "HealthChecks", "HTTPClient", "Configuration", "Status", "VRRP"] + support),
     module("Sources/Host/LinuxNetwork", ["HostTools", "NetworkTypes", "CLibnl", "CLinux"], settings: optimized),
 
     // MARK: The programs
@@ -135,7 +138,7 @@ let package = Package(
       [
         "Failover", "Connections", "Peers", "VRRP", "Configuration", "ControlAPI", "Status", "HealthChecks",
         "LinuxNetwork",
-        "Hooks", "Docker", "ConfigurationFiles", "CLibcap", "CLinux",
+        "Hooks", "HookScheduling", "Docker", "ConfigurationFiles", "CLibcap", "CLinux",
         logging, systemPackage,
       ]
         + support + nio, resources: [.embedInCode("Control/LivePage.html")]),
@@ -181,6 +184,7 @@ let package = Package(
     tests(
       "FailoverTests",
       ["Failover", "Connections", "Peers", "Simulator", "ProtocolFixtures", "VRRP", "NetworkTypes", "TextOutput"]),
+    tests("HookSchedulingTests", ["HookScheduling", "Configuration", "RouterTypes", "VRRP", "NetworkTypes"]),
     tests("ConfigurationTests", ["Configuration", "VRRP", "NetworkTypes", "TextOutput"], exclude: ["Fixtures"]),
     tests("ConvertTests", ["Convert", "Configuration", "VRRP", "NetworkTypes"]),
     tests("StatusTests", ["ControlAPI", "Status", "VRRP", "TextOutput"]),
@@ -226,7 +230,7 @@ let package = Package(
     pureModule(
       "Tests/Support/Simulator",
       [
-        "Failover", "Peers", "Configuration", "VRRP", "NetworkTypes",
+        "Failover", "HookScheduling", "Peers", "Configuration", "VRRP", "NetworkTypes",
         .product(name: "HeapModule", package: "swift-collections"),
       ]),
     // Simulated runs that chance draws: the tests look at some, `explore` at any number.

@@ -60,8 +60,8 @@ actor RunningNode {
   private let reloader: Reloader
   private var watchdog: Watchdog?
   private var clockSteps = ClockSteps()
-  /// Whether a reload was requested during another one.
-  private var isReloadPending = false
+  /// The reloads that became due during another one.
+  private var pendingReloads: Set<Reloader.Cause> = []
   /// Nil until the loop is about to end.
   private(set) var ending: Ending?
 
@@ -108,6 +108,7 @@ actor RunningNode {
   func start() throws {
     let delegate = NodeDriver.Delegate(
       perform: { directive, now in self.perform(directive, at: now) },
+      takeEvents: { self.hooks.takeEvents() },
       nextDeadline: { earliest(self.watchdog?.nextFeed, self.hooks.deadline) },
       timerFired: { now in self.timerFired(at: now) },
       secondPassed: { now in self.detectSilentChanges(at: now) },
@@ -173,47 +174,46 @@ actor RunningNode {
     if driver.node.routers.contains(where: { $0.isActive && $0.configuration.lease == nil }) {
       return "a restart, and addresses without a lease cannot wait for it"
     }
-    // The next vipd knows only its own file, so it would not stop the units and remove the routes of the present one.
+    // The next vipd knows only its own file, so it would not run the present hooks or remove the present routes.
     // And the helpers look for the next vipd at the present socket.
     let next = try? await setup.source.load()
     let hasSameSocket = next?.cluster.control.socket == setup.configuration.cluster.control.socket
     guard next?.digest == reloader.digest, hasSameSocket else { return "a restart with another cluster file" }
-    // During a handover, the next vipd would start the units again, perhaps beside those of the successor.
+    // During a handover, the addresses would stay here although the successor has installed them.
     let isHandingOver = driver.node.routers.contains { $0.election.phase.handover != nil }
     return isHandingOver ? "a restart during a handover" : nil
   }
 
   // MARK: Reloads
 
-  /// Handles SIGHUP. If a reload is in progress, another one follows it.
-  func requestReload() async {
+  /// Handles SIGHUP, or other managers. If a reload is in progress, another one follows it.
+  func requestReload(for cause: Reloader.Cause = .request) async {
     guard !reloader.isReloading else {
-      isReloadPending = true
+      pendingReloads.insert(cause)
       return
     }
     // A rejection is in the log and in the status.
-    _ = try? await reload()
+    _ = try? await reload(for: cause)
   }
 
-  /// Reads the file again whenever the Swarm has other managers.
+  /// Updates the nodes whenever the Swarm has other managers.
   ///
   /// - Parameter ownID: this host's ID in the Swarm.
   func followSwarm(as ownID: String) {
     context.helper(.docker).start("swarm", .swarm) { [source = setup.source] result in
       guard case .swarm(let membership) = result, source.adopt(membership, own: ownID) else { return }
-      Task { await self.requestReload() }
+      Task { await self.requestReload(for: .managers) }
     }
   }
 
-  private func reload() async throws(ControlFailure) -> String {
+  private func reload(for cause: Reloader.Cause) async throws(ControlFailure) -> String {
     defer { startPendingReload() }
-    return try await reloader.reload()
+    return try await reloader.reload(for: cause)
   }
 
   private func startPendingReload() {
-    guard isReloadPending else { return }
-    isReloadPending = false
-    Task { await requestReload() }
+    guard let cause = pendingReloads.popFirst() else { return }
+    Task { await requestReload(for: cause) }
   }
 
   // MARK: What the driver delegates
@@ -225,9 +225,8 @@ actor RunningNode {
 
     case .follow(let transition, let router):
       hooks.run(for: transition, of: router, reason: cause(of: transition, in: router, at: now))
-    case .repeatScripts(let vrid, let reason): hooks.repeatScripts(of: vrid, reason: reason)
-    case .stopUnits(let vrid): hooks.stopUnits(of: vrid)
-    case .startUnits(let vrid): hooks.startUnits(of: vrid)
+    case .repeatHooks(let vrid, let includesAllScripts, let reason):
+      hooks.repeatHooks(of: vrid, includesAllScripts: includesAllScripts, reason: reason)
     case .want(let desired):
       for holding in desired.holdings where holding.isStrict { hooks.sendQuorumLimit(of: holding.vrid) }
 
@@ -267,6 +266,7 @@ actor RunningNode {
   private func detectSilentChanges(at now: Instant) {
     let hasConnectionProblems = setup.connections?.status.problems.isEmpty == false
     journal.detectSilentChanges(of: driver.node, hasConnectionProblems: hasConnectionProblems, at: now)
+    if reloader.takeDueEditCheck(at: now) { Task { await reloader.checkForEdits() } }
     // A member that has never answered becomes a problem after a while.
     if now - context.configuredAt < PeerTiming.gracePeriod * 2 { journal.statusChanged() }
   }
@@ -287,10 +287,10 @@ extension RunningNode: ControlSource {
   nonisolated var history: TransitionHistory { setup.history }
 
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
-    let drainCommands = DrainCommands(context: context, drains: drains, hooks: hooks, connections: setup.connections)
-    let electionCommands = ElectionCommands(context: context, hooks: hooks)
+    let drainCommands = DrainCommands(context: context, drains: drains, connections: setup.connections)
+    let electionCommands = ElectionCommands(context: context)
     switch command {
-    case .reload: return try await reload()
+    case .reload: return try await reload(for: .request)
     case .compareFiles: return try await reloader.compareFiles()
     case .drain(let request): return try await drainCommands.drain(request)
     case .resume: return await drainCommands.resume()

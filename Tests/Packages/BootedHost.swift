@@ -28,13 +28,30 @@ struct BootedHost: Sendable {
   static func boot(_ system: Packages.System = .own, on node: TestbedNode, sharing shared: [String] = []) async throws
     -> BootedHost
   {
-    let group = try node.reserveControlGroup("host")
-    let script = """
+    let mounts = """
       set -e
       mkdir -p /run/host
       mount -t tmpfs -o mode=755 tmpfs /run/host
       mkdir /run/host/upper /run/host/work /run/host/root
       mount -t overlay -o lowerdir=\(system.directory),upperdir=/run/host/upper,workdir=/run/host/work overlay /run/host/root
+      """
+    try node.require("sh", ["-c", mounts])
+    return try await start(on: node, in: node.reserveControlGroup("host"), sharing: shared)
+  }
+
+  /// Shuts the host down in order, and boots it with the same files. Works once for a node.
+  func reboot() async throws -> BootedHost {
+    try run("systemctl", "reboot")
+    try await eventually(within: .seconds(60), "\(name) shuts down") {
+      try !node.run("pgrep", ["-r", "R,S,D", "-x", "systemd-nspawn"]).status.isSuccess
+    }
+    return try await Self.start(on: node, in: node.reserveControlGroup("rebooted"), sharing: [])
+  }
+
+  private static func start(on node: TestbedNode, in group: String, sharing shared: [String]) async throws -> BootedHost
+  {
+    let script = """
+      set -e
       # Its systemd shall find a place of its own in every hierarchy.
       for hierarchy in $(awk '$3 ~ /^cgroup2?$/ { print $2 }' /proc/mounts); do
         mkdir -p "$hierarchy\(group)"

@@ -1,4 +1,4 @@
-// Two nodes with a default file, a health check, and a unit that needs 1 s to start and 3 s to stop.
+// Two nodes with a default file, a health check, and a notify script that needs 1 s to start a service and 3 s to stop it.
 
 import NetworkTypes
 import RouterTypes
@@ -13,7 +13,7 @@ struct DefaultFileTests {
       text: """
         node a 10.0.0.1
         node b 10.0.0.2
-        router r vrid 1 addresses 10.0.0.9/24 members a:1,b:1 track db:0 unit start 1s stop 3s
+        router r vrid 1 addresses 10.0.0.9/24 members a:1,b:1 track db:0 notify start 1s stop 3s
         at 0s: start a b
         \(events)
         end 60s
@@ -22,40 +22,59 @@ struct DefaultFileTests {
     return scenario
   }
 
-  /// The nodes whose unit runs at the end.
-  private func running(in outcome: Outcome) -> [String] {
-    outcome.examination.picture.nodes.filter { $0.units.values.contains(.running) }.map(\.name)
+  /// The roles for which a node's script has run, after the first one.
+  private func scripts(on name: String, in outcome: Outcome) -> [String] {
+    let node = outcome.examination.picture.nodes.first { $0.name == name }
+    return Array((node?.scriptRuns.values.first ?? []).dropFirst())
   }
 
   @Test(
-    "In a planned move, the address waits for the stop",
-    arguments: ["drain a", "stop a", "move a b", "tracker db on a down"])
-  func plannedMove(event: String) throws {
-    let outcome = try scenario(
-      """
-      at 20s: \(event)
-        expect a active for r within 2.9s
-        expect b active for r within 3.1s
-      """
-    ).run()
+    "In a planned move, the address waits for no script",
+    arguments: [("drain a", "backup"), ("stop a", "stop"), ("move a b", "backup"), ("tracker db on a down", "backup")])
+  func plannedMove(event: String, role: String) throws {
+    let outcome = try scenario("at 20s: \(event)\n  expect b active for r within 10ms").run()
     #expect(outcome.complaints == [])
-    #expect(running(in: outcome) == ["b"])
+    #expect(scripts(on: "a", in: outcome).last == role)
+    #expect(scripts(on: "b", in: outcome) == ["active"])
   }
 
   @Test(
-    "After a fault, the unit runs on one node",
-    arguments: [("crash a", "b"), ("kill a", "b"), ("freeze a", "b"), ("units a crash", "a")])
-  func fault(event: String, holder: String) throws {
+    "After a fault, the former holder's script runs for the role that fits",
+    arguments: [("crash a", []), ("kill a", ["stop"]), ("freeze a", ["fault"]), ("flush a", ["active"])])
+  func fault(event: String, roles: [String]) throws {
     let outcome = try scenario("at 20s: \(event)").run()
     #expect(outcome.complaints == [])
-    #expect(running(in: outcome) == [holder])
+    #expect(scripts(on: "a", in: outcome) == ["active"] + roles)
   }
 
-  @Test("A drain waits for a unit that takes 10 s to stop")
-  func slowStop() throws {
-    var scenario = try scenario("at 20s: drain a\n  expect b active for r within 10.1s")
-    scenario.blueprint.routers[0].unit?.stop = .seconds(10)
-    #expect(scenario.run().complaints == [])
+  @Test("A script that restarts the service for 10 s causes no second move, but a service that stays down does")
+  func slowRestart() throws {
+    for recovers in [true, false] {
+      var scenario = try scenario(
+        """
+        at 20s: move a b
+        at 21s: tracker db on b down
+          expect b active for r within 11.9s
+        \(recovers ? "at 31s: tracker db on b up" : "  expect a active for r within 12.1s")
+        """)
+      scenario.blueprint.routers[0].notify?.start = .seconds(10)
+      let outcome = scenario.run()
+      #expect(outcome.complaints == [])
+      #expect(scripts(on: "b", in: outcome) == (recovers ? ["active"] : ["active", "backup"]))
+    }
+  }
+
+  @Test("The sixth failover of a drill is as fast as the first")
+  func drill() throws {
+    let rounds = (0..<6).map { round in
+      let (holder, successor) = round.isMultiple(of: 2) ? ("a", "b") : ("b", "a")
+      return """
+        at \(10 + round * 8)s: tracker db on \(holder) down
+          expect \(successor) active for r within 10ms
+        at \(11 + round * 8)s: tracker db on \(holder) up
+        """
+    }
+    #expect(try scenario(rounds.joined(separator: "\n")).run().complaints == [])
   }
 
   @Test("The final check reports a cluster that does not settle, even without checkers")
@@ -85,6 +104,6 @@ struct DefaultFileTests {
       #expect(scenario.blueprint.routers[0].settings == VirtualRouterSettings())
       #expect(try Scenario(text: scenario.text) == scenario)
     }
-    #expect(defaults.contains { $0.text.contains("fail-to-start") })
+    #expect(defaults.contains { $0.text.contains("notify start") })
   }
 }

@@ -45,7 +45,7 @@ package enum Timing {
 
   // MARK: The handover
 
-  /// The time for the successor's reply in steps 1 and 3. A successor whose kernel hangs gives up by itself before
+  /// The time for the successor's reply in steps 1 and 2. A successor whose kernel hangs gives up by itself before
   /// that.
   static let handoverStepTimeout = maxInstallationTime + .milliseconds(500)
   /// The timeout of step 1 if the holder must leave: time for a hello, its repetition, and the reply.
@@ -62,7 +62,7 @@ package enum Timing {
     return priority == 0 ? min(skewTime, maxReleaseTime) : parameters.interval.duration * 3 + skewTime + answerTime
   }
 
-  /// The wait after an aborted handover. It doubles, because each attempt interrupts the holder's units.
+  /// The wait after a failed transfer. It doubles, because each attempt may disturb clients.
   static func handoverBackoff(after previous: Duration?) -> Duration {
     min(max((previous ?? .zero) * 2, .seconds(30)), .seconds(3600))
   }
@@ -71,9 +71,6 @@ package enum Timing {
 
   /// How long a node passes on an admin's `vipctl move`. By then, the member is Active, or cannot be.
   static let pinRequestLifetime = Duration.seconds(3)
-  /// For this time after its units have failed, a node is the last resort. If they fail on all nodes, those take turns.
-  static let unitFailurePenalty = Duration.seconds(60)
-  static let maxUnitFailurePenalty = Duration.seconds(3600)
   /// A holder waits at least this long for the host's own address, which DHCP clients remove and add again. Hellos
   /// bridge the gap.
   static let ownAddressGap = Duration.milliseconds(300)
@@ -152,6 +149,6 @@ extension VirtualRouterConfiguration {
   /// The time within which a handover to one successor has succeeded or failed.
   package var maxHandoverTime: Duration {
     let steps = Timing.handoverStepTimeout * 2 + Timing.plainTakeoverTimeout(parameters, afterPriority: 1)
-    return steps + maxUnitStopTime + (quorumRule?.term ?? .zero)
+    return steps + (quorumRule?.term ?? .zero)
   }
 }

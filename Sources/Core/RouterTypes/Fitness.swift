@@ -1,4 +1,4 @@
-// All that the election knows about a node. The file, trackers, units, links, drains, moves, and flap damping end in
+// All that the election knows about a node. The file, trackers, links, drains, moves, and flap damping end in
 // this one value, and hellos carry it. `Succession.swift` in the module `Failover` compares two of them.
 
 import VRRP
@@ -61,11 +61,9 @@ public enum Obstacle: UInt8, Sendable, Hashable {
   case oneWayLink
   /// A handover has failed in step 1: the node did not become ready.
   case notReady
-  /// A handover has failed in step 2: the holder's units did not stop.
-  case unitsDoNotStop
-  /// A handover has failed in step 3: the node did not confirm that its kernel has the addresses.
-  case noTakeover
+  /// A handover has failed in step 2: the node did not confirm that its kernel has the addresses.
+  case noTakeover = 9
 
   /// Whether a handover was tried, and aborted.
-  public var isFailure: Bool { [.notReady, .unitsDoNotStop, .noTakeover].contains(self) }
+  public var isFailure: Bool { [.notReady, .noTakeover].contains(self) }
 }

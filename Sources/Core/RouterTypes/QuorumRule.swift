@@ -32,7 +32,7 @@ public struct QuorumRule: Sendable, Hashable {
   /// - The holder's machine may pause for 0.3 s: 3.9 s.
   /// - The voter's clock may be fast by 1/12: 4.225 s.
   ///
-  /// - Parameter stopTime: how long programs and units may take to stop; nil if there are none.
+  /// - Parameter stopTime: how long programs may take to stop; nil if there are none.
   public static func term(stopTime: Duration?) -> Duration {
     let baseTerm = Duration.milliseconds(4250)
     guard let stopTime else { return baseTerm }

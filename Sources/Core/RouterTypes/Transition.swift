@@ -131,8 +131,6 @@ public enum Blocker: Sendable, Hashable {
   case leaseNotRenewed
   /// This host's firewall refuses all of vipd's IP packets, and another node's does not.
   case firewall
-  /// A unit does not start on this host, or keeps crashing.
-  case unitFailed
   /// A tracker of weight 0 is down.
   case trackerDown(String)
   /// A tracker is down, and the file makes unhealthy nodes release the addresses even if no node is healthy.
@@ -151,7 +149,7 @@ extension Blocker {
     switch self {
     case .interfaceMissing, .interfaceDown, .addressNotHeld, .addressNotOn: true
     case .stopped, .drained, .reconfigured, .removed, .interfaceReplaced, .addressOnLoopback, .peersElsewhere,
-      .linkLocalMissing, .groupJoinFailed, .networkMissing, .networkFailed, .addressesRefused, .firewall, .unitFailed,
+      .linkLocalMissing, .groupJoinFailed, .networkMissing, .networkFailed, .addressesRefused, .firewall,
       .trackerDown, .unhealthy, .trackerUnchecked, .witness, .notPrimary, .leaseNotRenewed:
       false
     }
@@ -163,7 +161,7 @@ extension Blocker {
     case .stopped, .drained, .unhealthy, .trackerDown, .removed: true
     case .reconfigured, .interfaceMissing, .interfaceDown, .interfaceReplaced, .addressNotHeld, .addressNotOn,
       .addressOnLoopback, .peersElsewhere, .linkLocalMissing, .groupJoinFailed, .networkMissing, .networkFailed,
-      .addressesRefused, .firewall, .unitFailed, .leaseNotRenewed, .trackerUnchecked, .witness, .notPrimary:
+      .addressesRefused, .firewall, .leaseNotRenewed, .trackerUnchecked, .witness, .notPrimary:
       false
     }
   }
@@ -171,7 +169,7 @@ extension Blocker {
   /// Whether the node still participates, with priority 1: it holds the addresses only while no other node can.
   public var isLastResort: Bool {
     switch self {
-    case .drained(isForced: false), .firewall, .unitFailed, .networkFailed: true
+    case .drained(isForced: false), .firewall, .networkFailed: true
     case .drained(isForced: true), .stopped, .reconfigured, .removed, .interfaceMissing, .interfaceDown,
       .interfaceReplaced, .addressNotHeld, .addressNotOn, .addressOnLoopback, .peersElsewhere, .linkLocalMissing,
       .groupJoinFailed, .networkMissing, .addressesRefused, .trackerDown, .unhealthy, .trackerUnchecked, .witness,

@@ -30,8 +30,6 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
   /// How long the health checks may need to pass again if a script restarts the service at a takeover; nil without such
   /// a script.
   public var restartTime: Duration?
-  /// How long all units together may take to stop; zero if there are none.
-  public var maxUnitStopTime: Duration
   /// The settings for signed advertisements; nil for none. They are equal in all virtual routers of a node, except for
   /// the window.
   public var signing: Signing?
@@ -45,7 +43,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
     name: String, vrid: VRID, advertisedVRID: VRID? = nil, settings: VirtualRouterSettings = VirtualRouterSettings(),
     priority: Priority, interval: AdvertisementInterval = .oneSecond, families: [FamilyConfiguration],
     trackers: [TrackerWeight] = [], password: SimplePassword? = nil, routes: [Route] = [],
-    hookTimeout: Duration? = nil, restartTime: Duration? = nil, maxUnitStopTime: Duration = .zero,
+    hookTimeout: Duration? = nil, restartTime: Duration? = nil,
     signing: Signing? = nil,
     quorumRule: QuorumRule? = nil,
     firstAddresses: [String: [IPAddress]] = [:]
@@ -62,7 +60,6 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
     self.routes = routes
     self.hookTimeout = hookTimeout
     self.restartTime = restartTime
-    self.maxUnitStopTime = maxUnitStopTime
     self.signing = signing
     self.quorumRule = quorumRule
     self.firstAddresses = firstAddresses

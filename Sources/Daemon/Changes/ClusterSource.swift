@@ -5,6 +5,7 @@ import Configuration
 import ConfigurationFiles
 import ControlAPI
 import Docker
+import Glibc
 import HostTools
 import NetworkTypes
 import Synchronization
@@ -38,19 +39,34 @@ package final class ClusterSource: Sendable {
     return file.labels?.ranges.map { $0.addresses[0] } ?? []
   }
 
-  /// Reads and parses the cluster file. May block. Mistakes in the text are part of the result, and are not thrown.
-  func outcome() throws(ControlFailure) -> ClusterFile.Outcome {
-    if let textOfArguments { return ClusterFile.parse(text: textOfArguments, fileName: name, managers: lastManagers) }
+  /// Reads the cluster file. May block.
+  func contents() throws(ControlFailure) -> [UInt8] {
+    if let textOfArguments { return Array(textOfArguments.utf8) }
     do throws(UnreadableFile) {
-      return try ClusterFile.load(path: name, managers: lastManagers)
+      return try ClusterFile.bytes(ofFileAt: name)
     } catch {
       throw ControlFailure("\(error)")
     }
   }
 
-  /// Reads on another thread, because disks may be slow.
-  @concurrent func load() async throws(ControlFailure) -> LoadedConfiguration {
-    try LoadedConfiguration(self)
+  /// Reads and parses the cluster file. Mistakes in the text are part of the result, and are not thrown.
+  func outcome() throws(ControlFailure) -> ClusterFile.Outcome { parse(try contents()) }
+
+  func parse(_ contents: [UInt8]) -> ClusterFile.Outcome {
+    ClusterFile.parse(bytes: contents, fileName: name, managers: lastManagers)
+  }
+
+  /// Reads on another thread, because disks may be slow. See ``LoadedConfiguration/init(_:reusing:)``.
+  @concurrent func load(reusing accepted: LoadedConfiguration? = nil) async throws(ControlFailure)
+    -> LoadedConfiguration
+  {
+    try LoadedConfiguration(self, reusing: accepted)
+  }
+
+  /// A deleted file counts as edited. One that only root may read does not: vipd warns of that when it starts.
+  @concurrent func isEdited(since accepted: LoadedConfiguration) async -> Bool {
+    guard let present = try? contents() else { return access(name, F_OK) != 0 && errno == ENOENT }
+    return present != accepted.contents
   }
 
   /// The file's path; nil if vipd has arguments instead.

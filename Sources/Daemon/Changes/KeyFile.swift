@@ -43,6 +43,16 @@ final class KeyFile: Sendable {
       guard let (bytes, status) = try content(of: path) else { continue }
       return Reading(keys: try Self.keys(in: bytes, at: path), problem: Self.exposure(of: status, at: path))
     }
+    return try Self.absence(for: need)
+  }
+
+  /// An earlier reading for other nodes, which may need the key more or less.
+  static func reuse(_ reading: Reading, for need: ClusterConfiguration.KeyNeed) throws(ControlFailure) -> Reading {
+    guard reading.keys == nil else { return reading }
+    return try absence(for: need)
+  }
+
+  private static func absence(for need: ClusterConfiguration.KeyNeed) throws(ControlFailure) -> Reading {
     switch need {
     case .none:
       return Reading()

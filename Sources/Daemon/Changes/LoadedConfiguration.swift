@@ -7,6 +7,7 @@ import ProblemTypes
 /// A valid cluster file.
 struct LoadedConfiguration: Sendable {
   var cluster: ClusterConfiguration
+  var contents: [UInt8]
   /// Hash of the file's text.
   var digest: String
   /// Warnings about the file, one line each.
@@ -14,8 +15,11 @@ struct LoadedConfiguration: Sendable {
   var key: KeyFile.Reading
 
   /// Reads and checks the file.
-  init(_ source: ClusterSource) throws(ControlFailure) {
-    let outcome = try source.outcome()
+  ///
+  /// - Parameter accepted: if only the Swarm's managers have changed, its text and key are used, and not those on disk.
+  init(_ source: ClusterSource, reusing accepted: LoadedConfiguration? = nil) throws(ControlFailure) {
+    contents = if let accepted { accepted.contents } else { try source.contents() }
+    let outcome = source.parse(contents)
     do throws(InvalidClusterFile) {
       cluster = try outcome.get()
     } catch {
@@ -25,7 +29,11 @@ struct LoadedConfiguration: Sendable {
     try Credentials.fill(&cluster)
     digest = outcome.digest
     warnings = outcome.diagnostics.filter { $0.severity == .warning }.map(\.description)
-    key = try source.keyFile.read(for: cluster.keyNeed)
+    if let accepted {
+      key = try KeyFile.reuse(accepted.key, for: cluster.keyNeed)
+    } else {
+      key = try source.keyFile.read(for: cluster.keyNeed)
+    }
     if let problem = key.problem { warnings.append(problem.sentence) }
   }
 }

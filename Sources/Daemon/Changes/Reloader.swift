@@ -3,6 +3,7 @@
 import Configuration
 import ControlAPI
 import Failover
+import HostTools
 import Logging
 import NetworkTypes
 import Peers
@@ -11,13 +12,22 @@ import RouterTypes
 import Status
 
 final class Reloader {
-  /// The hash of the file that is in effect.
-  private(set) var digest: String
-  /// Why the last reload has failed; nil if it has succeeded.
-  private(set) var lastRejection: String?
-  /// What is wrong with the cluster key, as of the last reload.
-  private(set) var keyProblem: Problem?
+  enum Cause {
+    /// An admin wants the file and the key on disk to take effect.
+    case request
+    /// The Swarm has other managers. Edits on disk are not applied.
+    case managers
+  }
+
+  private static let editCheckInterval = Duration.seconds(10)
+
   private(set) var isReloading = false
+  /// What is in effect.
+  private var accepted: LoadedConfiguration
+  private var rejections: [Cause: String] = [:]
+  private var isEditedOnDisk = false
+  /// Nil while a check waits for the disk.
+  private var nextEditCheck: Instant? = Instant.now() + Reloader.editCheckInterval
 
   private let source: ClusterSource
   private let context: NodeContext
@@ -34,11 +44,25 @@ final class Reloader {
     self.trackers = trackers
     self.labels = labels
     self.hooks = hooks
-    digest = loaded.digest
-    keyProblem = loaded.key.problem
+    accepted = loaded
   }
 
   private var driver: NodeDriver { context.driver }
+
+  /// The hash of the file that is in effect.
+  var digest: String { accepted.digest }
+  /// Why the last reload has failed; nil if it has succeeded.
+  var lastRejection: String? { rejections[.request] ?? rejections[.managers] }
+  /// What is wrong with the cluster key, as of the last reload.
+  var keyProblem: Problem? { accepted.key.problem }
+
+  /// A helper that restarts reads the file on disk, and cannot run what was edited there.
+  var unreloadedEdit: Problem? {
+    guard isEditedOnDisk, lastRejection == nil else { return nil }
+    return Problem(
+      .notReloaded, "\(source.name) was edited but not reloaded, so checks and hooks may fail if a helper restarts",
+      advice: "run `vipctl reload`, or undo the edit")
+  }
 
   /// The problem of a node that the file does not name; nil if the file names it.
   var absence: Problem? {
@@ -49,25 +73,44 @@ final class Reloader {
   }
 
   /// - Returns: What has changed, for the admin.
-  nonisolated(nonsending) func reload() async throws(ControlFailure) -> String {
+  nonisolated(nonsending) func reload(for cause: Cause) async throws(ControlFailure) -> String {
     guard !isReloading else { throw ControlFailure("a reload is already in progress (try again when it has ended)") }
     try context.requireRunning()
     isReloading = true
     defer { isReloading = false }
     do throws(ControlFailure) {
-      let loaded = try await source.load()
+      let loaded = try await source.load(reusing: cause == .managers ? accepted : nil)
       try validateAndWidenFilter(loaded.cluster)
       await trackers.checkCandidates(of: loaded.cluster)
       try context.requireRunning()
       // Again, because the host may have changed in the meantime.
       try validateAndWidenFilter(loaded.cluster)
+      rejections[.managers] = nil
+      if cause == .request {
+        rejections[.request] = nil
+        isEditedOnDisk = false
+      }
       let changes = apply(loaded)
       await driver.waitForKernel()
       return changes
     } catch {
+      rejections[cause] = error.error
       reject(because: error.error)
       throw error
     }
+  }
+
+  /// Whether ``checkForEdits()`` must be called now.
+  func takeDueEditCheck(at now: Instant) -> Bool { source.path != nil && nextEditCheck.takeIfDue(at: now) }
+
+  nonisolated(nonsending) func checkForEdits() async {
+    let compared = accepted
+    let isEdited = await source.isEdited(since: compared)
+    nextEditCheck = .now() + Self.editCheckInterval
+    let isOutdated = isReloading || compared.digest != digest
+    guard !isOutdated, isEdited != isEditedOnDisk else { return }
+    isEditedOnDisk = isEdited
+    context.journal.statusChanged()
   }
 
   /// Throws if the cluster file or the key on disk differs from the one in effect. A package upgrade asks this before
@@ -108,7 +151,6 @@ final class Reloader {
     trackers.discardCandidates()
     // If this fails, the filter only passes more packets than it needs to.
     try? setReceptionFilter(adding: [])
-    lastRejection = reason
     let message = "\(source.name): rejected, keeping the current configuration:"
     context.journal.logger.error("\(message)\n\(reason)")
     context.journal.publish(.configuration, "\(message) \(reason)")
@@ -118,8 +160,7 @@ final class Reloader {
     let oldCluster = context.cluster
     let oldRouters = driver.node.configurations
     labels.use(loaded.cluster)
-    digest = loaded.digest
-    lastRejection = nil
+    accepted = loaded
     let keyChange = apply(loaded.key)
 
     trackers.promoteCandidates()
@@ -140,7 +181,6 @@ final class Reloader {
 
   /// - Returns: What has changed, for the admin; nil if the key is the same.
   private func apply(_ key: KeyFile.Reading) -> String? {
-    keyProblem = key.problem
     guard key.keys != driver.node.members.keys else { return nil }
     driver.handle(.keys(key.keys))
     guard let keys = key.keys else { return "the cluster key is gone" }
@@ -153,7 +193,7 @@ final class Reloader {
   {
     let withOtherHooks = context.cluster.virtualRouters.filter { new in
       guard let old = oldCluster.virtualRouters.first(where: { $0.vrid == new.vrid }) else { return false }
-      return old.notify != new.notify || old.units != new.units
+      return old.notify != new.notify
     }
     let editedTrackers = context.cluster.trackers.filter { new in
       guard let old = oldCluster.tracker(named: new.name) else { return false }

@@ -17,7 +17,6 @@ import TextOutput
 struct DrainCommands {
   let context: NodeContext
   let drains: DrainKeeper
-  let hooks: HookSupervisor
   /// The thread that keeps connections alive across a move; nil if addresses move without their connections.
   let connections: ConnectionWorker?
 
@@ -26,7 +25,7 @@ struct DrainCommands {
   /// Returns a message for the admin when other nodes have the addresses. A drain that fails is taken back.
   nonisolated(nonsending) func drain(_ request: DrainRequest) async throws(ControlFailure) -> String {
     try await requirePossible(request)
-    let observer = HandoverObserver(driver: driver, hooks: hooks)
+    let observer = HandoverObserver(driver: driver)
     let held = driver.node.routers.filter(\.isActive).map(\.configuration)
     let earlierDrain = drains.current
     let limit = request.duration.map { " for \($0.inWords)" } ?? ""
@@ -52,8 +51,7 @@ struct DrainCommands {
 
   nonisolated(nonsending) func resume() async -> String {
     let pinned = driver.node.routers.filter(\.participation.isPinned).map(\.configuration)
-    let haveUnitsFailed = driver.node.routers.contains(where: \.hooks.haveUnitsFailed)
-    guard drains.current != nil || !pinned.isEmpty || haveUnitsFailed else {
+    guard drains.current != nil || !pinned.isEmpty else {
       let hint = driver.checks.pinnedNode.map { " (an admin has moved addresses to \($0): run this there)" } ?? ""
       return "\(context.name) was not drained\(hint)"
     }
@@ -80,10 +78,7 @@ struct DrainCommands {
   ) async -> String? {
     if let failure = await observer.waitForEnd(of: held) { return failure }
     let kept = held.filter { driver.node.routers.isActive($0.vrid) }
-    if kept.isEmpty {
-      guard drains.current?.isForced != true else { return nil }
-      return await observer.waitForUnits(of: held)
-    }
+    guard !kept.isEmpty else { return nil }
     guard drains.current != nil else { return "the drain was ended before the handover was over" }
     return observer.failure(in: kept) ?? "\(kept.names): no other node took over"
   }

@@ -10,7 +10,6 @@ import Status
 
 struct ElectionCommands {
   let context: NodeContext
-  let hooks: HookSupervisor
 
   private var driver: NodeDriver { context.driver }
 
@@ -19,7 +18,7 @@ struct ElectionCommands {
   /// - Parameter words: addresses, or names of virtual routers or services. Empty for all that the successor can hold.
   nonisolated(nonsending) func move(_ words: [String], to successor: String) async throws(ControlFailure) -> String {
     try context.requireRunning()
-    let observer = HandoverObserver(driver: driver, hooks: hooks)
+    let observer = HandoverObserver(driver: driver)
     let moving = try routers(called: words, for: successor)
     for router in moving {
       guard let obstacle = driver.checks.moveObstacle(router.vrid, to: successor) else { continue }

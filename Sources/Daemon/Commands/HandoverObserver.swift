@@ -8,7 +8,6 @@ import TextOutput
 
 struct HandoverObserver {
   let driver: NodeDriver
-  let hooks: HookSupervisor
   /// When the command began. Earlier failures do not count.
   let begin = Instant.now()
 
@@ -40,25 +39,10 @@ struct HandoverObserver {
     return nil
   }
 
-  /// Waits until the successors have started their units.
-  ///
-  /// - Returns: Where they did not start; nil if no successor reports a failure.
-  nonisolated(nonsending) func waitForUnits(of routers: [VirtualRouterConfiguration]) async -> String? {
-    for router in routers where router.maxUnitStopTime > .zero {
-      let deadline = Instant.now() + router.maxHandoverTime
-      while .now() < deadline, let successor = driver.checks.startingHolder(of: router.vrid) {
-        guard successor.isHealthy else { return "\([router].names): its units did not start on \(successor.node)" }
-        await driver.nextEvent(before: deadline)
-      }
-    }
-    return nil
-  }
-
   /// Why the handover of one of these virtual routers has failed; nil if none has.
   func failure(in routers: [VirtualRouterConfiguration]) -> String? {
     for router in routers {
-      guard var cause = driver.checks.handoverFailure(in: router.vrid, since: begin) else { continue }
-      if let stopFailure = hooks.lastStopFailure, stopFailure.time >= begin { cause = stopFailure.cause }
+      guard let cause = driver.checks.handoverFailure(in: router.vrid, since: begin) else { continue }
       return "\([router].names) stays where it is: \(cause)"
     }
     return nil

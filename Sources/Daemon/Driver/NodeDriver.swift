@@ -23,8 +23,11 @@ import VRRP
 final class NodeDriver {
   /// What the driver leaves to the rest of the daemon.
   struct Delegate {
-    /// Gets each directive that concerns neither sockets nor the kernel.
+    /// Gets each directive that concerns neither sockets nor the kernel. It must not call the driver: the node's other
+    /// directives are still waiting.
     var perform: (Directive, Instant) -> Void
+    /// Removes and returns the events that have resulted from such directives.
+    var takeEvents: () -> [NodeEvent]
     /// When ``timerFired`` is due at the latest.
     var nextDeadline: () -> Instant?
     var timerFired: (Instant) -> Void
@@ -147,8 +150,11 @@ final class NodeDriver {
     await worker.finish()
   }
 
-  /// Ends a batch of events: wakes the commands that wait, and sets the timer.
+  /// Ends a batch of events: passes its results to the node, wakes the commands that wait, and sets the timer.
   func finishBatch() {
+    while let events = delegate?.takeEvents(), !events.isEmpty {
+      for event in events { handle(event) }
+    }
     for waiter in exchange(&waiters, with: []) { waiter.continuation.resume() }
     if node.hasStopped { delegate?.nodeHasStopped() }
     setTimer()

@@ -10,6 +10,7 @@ import Dispatch
 import Docker
 import Glibc
 import HealthChecks
+import HookScheduling
 import Hooks
 import HostTools
 import NetworkTypes
@@ -19,7 +20,6 @@ package struct Helper {
   /// The exit status of a helper or a launcher that cannot start: EX_OSERR of sysexits.h.
   static let startFailureStatus: Int32 = 71
 
-  private static let heartbeatInterval = Duration.seconds(1)
   /// If a heartbeat is sent this much too late, this process has stalled.
   private static let stallThreshold = Duration.milliseconds(500)
   /// How long the helper waits for canceled tasks before it exits.
@@ -33,7 +33,7 @@ package struct Helper {
   /// Canceled tasks, whose scripts may still run.
   private let canceledTasks = DispatchGroup()
   private var hooks = HookRunners()
-  /// Jobs that the cluster file does not have. They are tried again once a second.
+  /// Jobs that the cluster file does not have. They are tried again with each heartbeat.
   private var refused: [String: JobMessage<Job>] = [:]
 
   /// Drops this process's privileges, and runs jobs until vipd closes the connection on standard input.
@@ -69,28 +69,21 @@ package struct Helper {
       if !hasInput {
         start(all: received)
         received = []
-      }
-      var deadline = nextHeartbeat
-      if let limit = hooks.nextLimit { deadline = min(deadline, limit) }
-      if hooks.isStoppingForQuorum {
-        deadline = min(deadline, .now() + HelperLink.urgentHeartbeat)
-        channel.sendHeartbeat()
+        // vipd expects the faster heartbeats of quorum mode at once.
+        if nextHeartbeat > .now() + heartbeatInterval { nextHeartbeat = .now() }
       }
       // With a deadline in the past, the channel would not read the waiting input.
-      if hasInput { deadline = .now() + Self.heartbeatInterval }
+      let deadline = hasInput ? .now() + heartbeatInterval : min(nextHeartbeat, hooks.deadline ?? nextHeartbeat)
 
       switch channel.receive(until: deadline) {
-      case .message(let message):
-        hooks.daemonSentJob()
-        received.append(message)
+      case .message(let message): received.append(message)
       case .unknown(let job): refuseUnknown(job)
-      case .heartbeat: hooks.daemonSentHeartbeat()
-      case .timeout where .now() < nextHeartbeat: hooks.abandonExpired()
+      case .heartbeat: hooks.broadcast(.heartbeat)
       case .timeout:
-        // After a stall of this process, vipd's heartbeats may be waiting.
         let hasStalled = .now() - nextHeartbeat >= Self.stallThreshold
-        if !hasStalled { hooks.abandonExpired() }
-        nextHeartbeat = .now() + Self.heartbeatInterval
+        hooks.broadcast(hasStalled ? .pause : .timer)
+        guard nextHeartbeat <= .now() else { continue }
+        nextHeartbeat = .now() + heartbeatInterval
         channel.sendHeartbeat()
         ServiceManager.notify("WATCHDOG=1")
         for message in refused.values { start(message) }
@@ -100,6 +93,8 @@ package struct Helper {
       }
     }
   }
+
+  private var heartbeatInterval: Duration { HelperWatch.heartbeatInterval(inQuorumMode: hooks.needQuorum) }
 
   private func refuseUnknown(_ job: JobHeader) {
     let failure = "\(kind.name): it is of another version, and does not know this job (restart vipd)"
@@ -133,12 +128,12 @@ extension Helper {
     }
     if let previous = tasks.removeValue(forKey: id) { cancel(previous) }
     refused[id] = nil
-    hooks.jobChanged(id)
     guard let job = message.content else { return hooks.remove(id) }
     do throws(ControlFailure) {
       try start(job, id: id, report: report)
     } catch {
       refused[id] = message
+      if case .follow = job { hooks.runner(for: id).handle(.refusedOrder) }
       report(.failed("\(kind.name): \(error)"))
     }
   }
@@ -146,7 +141,7 @@ extension Helper {
   private mutating func start(_ job: Job, id: String, report: @escaping Report) throws(ControlFailure) {
     switch job {
     case .limit(let hook, let end):
-      hooks.setLimit(end, of: hook)
+      hooks.runner(for: hook).handle(.votes(until: end))
     case .tracker(let digest, let wasUp, let mesh):
       let tracker = try definitions.tracker(digest)
       tasks[id] = Task { await TrackerHost().run(tracker, wasUp: wasUp, mesh: mesh) { report(.tracker($0)) } }
@@ -157,12 +152,12 @@ extension Helper {
       let verifier = Verifier(try definitions.verification(label: label, of: address))
       tasks[id] = Task { await verifier.run { report(.attempt($0)) } }
     case .follow(let order):
-      let router = try definitions.virtualRouter(for: order, known: hooks.virtualRouter(of: id))
-      let assignment = HookAssignment(
-        order: order, router: router, cluster: definitions.cluster,
-        programs: router.notify.filter { HelperKind(for: $0) == kind }, isRoot: kind == .root
-      ) { report(Job.Result($0)) }
-      hooks.assign(assignment, to: id)
+      let runner = hooks.runner(for: id)
+      let router = try definitions.virtualRouter(for: order, known: runner.router)
+      guard let node = NodeName(order.node) else { throw ControlFailure("the order names no node") }
+      let own = router.notify.filter { HelperKind(for: $0) == kind && $0.runs(on: node) }
+      hooks.controlSocket = order.controlSocket
+      runner.follow(order, with: own, of: router, cluster: definitions.cluster) { report(Job.Result($0)) }
     case .swarm where kind == .docker:
       tasks[id] = Task { await SwarmMembership.watch { report(.swarm($0)) } }
     case .mesh where kind == .docker:

@@ -5,7 +5,7 @@ import ControlAPI
 import Docker
 import Glibc
 import HealthChecks
-import Hooks
+import HookScheduling
 import NetworkTypes
 
 /// The parts of the cluster file that jobs refer to. A look-up reads the file again if it finds nothing, and throws if
@@ -59,7 +59,7 @@ struct JobDefinitions {
   ) throws(ControlFailure) -> ClusterConfiguration.VirtualRouter {
     if let known, known.hookDigest == order.digest { return known }
     if virtualRouters[order.digest] == nil { try read() }
-    // Units must stop even if the file was edited.
+    // What the Active role has started must stop, even if the file was edited.
     let edited = order.isHolding ? nil : virtualRouters.values.first { $0.name.rawValue == order.virtualRouter }
     guard let router = virtualRouters[order.digest] ?? edited, kind != .docker else { throw fileMismatch }
     return router
@@ -74,7 +74,10 @@ struct JobDefinitions {
       guard geteuid() == 0 else { throw ControlFailure("not root (start vipd as root, or with its systemd units)") }
       if let problem = FileTrust().problem(with: source.name) { throw ControlFailure(problem) }
     }
-    guard let file = try source.outcome().configuration else {
+    let outcome = try source.outcome()
+    guard let file = outcome.configuration else {
+      // A helper that has seen a valid file keeps what it knows.
+      if trackers.isEmpty { trackers = Self.index(outcome.validTrackers + [.swarmOfLabels], by: \.digest) }
       throw ControlFailure("\(source.name): it has errors (vipctl check)")
     }
     cluster = file.name

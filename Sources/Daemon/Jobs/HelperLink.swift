@@ -1,35 +1,25 @@
 // Keeps one helper at its jobs. Each connection starts a new process, so a helper that has ended or hangs is replaced
 // by connecting again.
 //
-// The link has a thread of its own while there are jobs. That thread counts the seconds that it has waited, instead of
-// comparing times: if the whole host stands still, the helper is not to blame.
+// The link has a thread of its own while there are jobs, so that the VRRP thread never parses what a helper sends.
+// `HelperWatch` has the timing.
 //
 // A limit is a job that says when the quorum's votes expire, and so when a hook must leave the Active role.
 
-import Glibc
 import HostTools
 import Logging
 import NetworkTypes
+import RouterTypes
 import Synchronization
+import TextOutput
 
 final class HelperLink: Sendable {
   /// Starts a helper, and returns the socket to it; nil if that failed.
   typealias Connect = @Sendable (HelperKind) -> CInt?
   typealias Channel = JobChannel<Job, Job.Result>
 
-  /// After this number of seconds without a message, a helper is replaced. A new one gets more for its start.
-  private static let maxSilence = (running: 5, starting: 9)
-  /// While the next holder waits for programs to stop, the helper sends a heartbeat this often, and is replaced after a
-  /// second without one.
-  static let urgentHeartbeat = Duration.milliseconds(250)
-  /// After this number of seconds without a working helper, its jobs count as failed.
-  static let maxOutage = 10
-  /// The number of urgent heartbeats that a helper may miss in a row.
-  private static let maxMissedUrgentHeartbeats = 3
-  /// An outage ends only after this number of heartbeats: a helper that always ends soon after its start does not work.
-  private static let minHeartbeatsToRecover = 3
-  /// A health check never fails for a silence of its helper that is shorter than this number of seconds.
-  private static let minCheckTimeout = 3
+  /// A health check never fails for a silence of its helper that is shorter than this.
+  private static let minCheckTimeout = Duration.seconds(3)
 
   private let kind: HelperKind
   private let connect: Connect
@@ -39,7 +29,7 @@ final class HelperLink: Sendable {
   private struct State {
     var jobs: [String: Entry] = [:]
     var serial = 0
-    var channel: Channel?
+    var channel = Channel.disconnected
     var hasThread = false
   }
 
@@ -49,15 +39,29 @@ final class HelperLink: Sendable {
     /// Whether the present helper has reported a result.
     var hasResult = false
     var isUrgent = false
-    /// The timeout of a health check, in whole seconds; nil for other jobs.
-    var timeout: Int?
+    /// The timeout of a health check; nil for other jobs.
+    var timeout: Duration?
 
-    /// The seconds without a heartbeat after which this job fails; nil unless a silent helper would hide a failure.
-    var maxSilence: Int? {
+    /// The time without a heartbeat after which this job fails; nil unless a silent helper would hide a failure.
+    private var silenceToFail: Duration? {
       switch message.content {
       case .tracker(_, wasUp: true, _), .verify, .verifyLabel: timeout
       default: nil
       }
+    }
+
+    /// The time without a heartbeat after which this job needs a new helper. For a check, that is a second before it would
+    /// fail, so that the service can still pass.
+    var silenceToReplace: Duration {
+      if isUrgent, !hasResult { return HelperWatch.maxUrgentSilence }
+      guard let silenceToFail else { return HelperWatch.maxSilence }
+      return min(silenceToFail - .seconds(1), HelperWatch.maxSilence)
+    }
+
+    func hasFailed(by watch: HelperWatch) -> Bool {
+      if let silenceToFail, watch.silence >= silenceToFail { return true }
+      // The outage's first second may have been shorter.
+      return !hasResult && watch.outage > HelperWatch.maxOutage + .seconds(1)
     }
   }
 
@@ -79,13 +83,10 @@ final class HelperLink: Sendable {
     state.withLock { state in
       state.serial += 1
       let message = JobMessage(id: id, serial: state.serial, content: job)
-      let seconds = timeout.map { timeout in
-        let roundedUp = Int((timeout / .seconds(1)).rounded(.up))
-        return max(roundedUp, Self.minCheckTimeout)
-      }
-      state.jobs[id] = Entry(message: message, report: report, isUrgent: isUrgent, timeout: seconds)
+      let timeout = timeout.map { max($0, Self.minCheckTimeout) }
+      state.jobs[id] = Entry(message: message, report: report, isUrgent: isUrgent, timeout: timeout)
       // A hook's limit must be known before its role, even if a newer limit replaces the one that waits.
-      state.channel?.send(message, isFirst: message.isLimit)
+      state.channel.send(message, isFirst: message.isLimit)
       guard !state.hasThread else { return }
       let thread = HostThread(named: "to-\(kind.name)") { self.run() }
       state.hasThread = thread != nil
@@ -96,18 +97,18 @@ final class HelperLink: Sendable {
   func end(_ id: String) {
     state.withLock { state in
       state.jobs[id] = nil
-      state.channel?.send(JobMessage(id: id, serial: 0, content: nil))
+      state.channel.send(JobMessage(id: id, serial: 0, content: nil))
     }
   }
 
   /// Shows the helper that the calling thread runs.
-  func sendHeartbeat() { state.withLock { $0.channel?.sendHeartbeat() } }
+  func sendHeartbeat() { state.withLock { $0.channel.sendHeartbeat() } }
 
   /// Ends all jobs, and returns when the helper has ended.
   func finish() async {
     state.withLock { state in
       state.jobs = [:]
-      state.channel?.finish()
+      state.channel.finish()
     }
     while state.withLock({ $0.hasThread }) { try? await Task.sleep(for: .milliseconds(2)) }
   }
@@ -116,41 +117,56 @@ final class HelperLink: Sendable {
 // MARK: - The thread
 
 extension HelperLink {
-  /// How long the jobs have been without a working helper. It continues across restarts of the helper.
-  private struct Outage {
-    /// The seconds since a helper has last run for a while.
-    var length = 0
-    /// The seconds since any helper has last sent a heartbeat.
-    var silence = 0
-  }
+  private var jobs: [Entry] { state.withLock { Array($0.jobs.values) } }
 
-  private var hasJobs: Bool { state.withLock { !$0.jobs.isEmpty } }
-
-  private func hasJob(where condition: (Entry) -> Bool) -> Bool {
-    state.withLock { $0.jobs.values.contains(where: condition) }
-  }
-
-  /// The seconds without a heartbeat after which the helper is replaced. That happens a second before a check would
-  /// fail for the silence, so that the service can still pass.
-  private func maxSilenceOfHelper(hasStarted: Bool) -> Int {
-    guard hasStarted else { return Self.maxSilence.starting }
-    let limits = state.withLock { $0.jobs.values.compactMap(\.maxSilence) }
-    guard let shortest = limits.min() else { return Self.maxSilence.running }
-    return min(Self.maxSilence.running, shortest - 1)
+  /// Only hooks in quorum mode have limits.
+  private var heartbeatInterval: Duration {
+    HelperWatch.heartbeatInterval(inQuorumMode: jobs.contains(where: \.message.isLimit))
   }
 
   private func run() {
-    var outage = Outage()
-    while keepThreadIfNeeded() {
-      let end = Instant.now() + .seconds(1)
-      if let socket = connect(kind) { serve(Channel(socket), &outage) }
-      guard keepThreadIfNeeded() else { return }
-      // A helper that fails at its start is started once a second.
-      let backoff = end - .now()
-      guard backoff > .zero else { continue }
-      usleep(UInt32(backoff / .microseconds(1)))
-      countSecond(&outage)
+    var watch = HelperWatch(at: .now())
+    while watch.phase != .absent || keepThreadIfNeeded() {
+      if watch.mustStart(at: .now()) { startHelper(&watch) }
+      let channel = state.withLock { $0.channel }
+      switch channel.receive(until: watch.deadline) {
+      case .message(let message): deliver(message)
+      case .unknown: break
+      case .heartbeat:
+        watch.heartbeatArrived(interval: heartbeatInterval, at: .now())
+        if jobs.isEmpty { disconnect(&watch) }
+      case .timeout:
+        watch.timerFired(interval: heartbeatInterval, at: .now())
+        handleSilence(&watch)
+      case .closed: disconnect(&watch, because: "it has ended")
+      }
     }
+  }
+
+  private func startHelper(_ watch: inout HelperWatch) {
+    watch.started(at: .now())
+    guard let socket = connect(kind) else { return watch.ended() }
+    attach(Channel(socket))
+  }
+
+  private func handleSilence(_ watch: inout HelperWatch) {
+    let jobs = jobs
+    for job in jobs where job.hasFailed(by: watch) {
+      job.report(.failed("the process \(kind.name) does not answer (vipd's log says why)"))
+    }
+    guard let limit = jobs.map(\.silenceToReplace).min() else { return disconnect(&watch) }
+    guard watch.mustReplace(limit: limit) else { return }
+    let detail = limit == HelperWatch.maxUrgentSilence ? "while it must stop programs" : "for \(watch.silence.inWords)"
+    disconnect(&watch, because: "no answer \(detail)")
+  }
+
+  /// Closes the connection, which makes the helper exit.
+  private func disconnect(_ watch: inout HelperWatch, because failure: String? = nil) {
+    attach(.disconnected)
+    watch.ended()
+    // During a long outage, the status reports the failed jobs, and the log stays quiet.
+    guard let failure, watch.outage <= HelperWatch.maxOutage, !jobs.isEmpty else { return }
+    logger.warning("\(kind.name): \(failure); starting it again")
   }
 
   /// Returns whether there are jobs. If not, the thread must end, because the next job starts a new one.
@@ -161,49 +177,8 @@ extension HelperLink {
     }
   }
 
-  /// Sends all jobs to a new helper, and delivers its results. Returns when the helper has ended, hangs, or has no
-  /// jobs.
-  private func serve(_ channel: Channel, _ outage: inout Outage) {
-    attach(channel)
-    defer { attach(nil) }
-    var heartbeats = 0
-    var silence = 0
-    var missedUrgentHeartbeats = 0
-    var nextSecond = Instant.now() + .seconds(1)
-    while silence < maxSilenceOfHelper(hasStarted: heartbeats > 0) {
-      // Only hooks that need a quorum have limits.
-      let mayBecomeUrgent = hasJob(where: \.message.isLimit)
-      let deadline = mayBecomeUrgent ? min(nextSecond, .now() + Self.urgentHeartbeat) : nextSecond
-      switch channel.receive(until: deadline) {
-      case .message(let message): deliver(message)
-      case .unknown: continue
-      case .heartbeat:
-        heartbeats += 1
-        silence = 0
-        missedUrgentHeartbeats = 0
-        if heartbeats >= Self.minHeartbeatsToRecover { outage.length = 0 }
-        outage.silence = 0
-        nextSecond = .now() + .seconds(1)
-        guard hasJobs else { return }
-      case .timeout:
-        let expectsUrgentHeartbeat = heartbeats > 0 && hasJob { $0.isUrgent && !$0.hasResult }
-        missedUrgentHeartbeats = expectsUrgentHeartbeat ? missedUrgentHeartbeats + 1 : 0
-        if missedUrgentHeartbeats > Self.maxMissedUrgentHeartbeats {
-          return logRestart("no answer while it must stop programs", outage)
-        }
-        guard .now() >= nextSecond else { continue }
-        guard hasJobs else { return }
-        silence += 1
-        nextSecond = .now() + .seconds(1)
-        countSecond(&outage)
-      case .closed: return logRestart("it has ended", outage)
-      }
-    }
-    logRestart("no answer for \(silence) s", outage)
-  }
-
-  /// Makes `channel` the connection to the helper, and sends all jobs over it. Nil means that there is no helper.
-  private func attach(_ channel: Channel?) {
+  /// Makes `channel` the connection to the helper, and sends all jobs over it.
+  private func attach(_ channel: Channel) {
     state.withLock { state in
       state.channel = channel
       // A hook's limit must be known before its role.
@@ -212,7 +187,7 @@ extension HelperLink {
       }
       for (id, entry) in limitsFirst {
         state.jobs[id]?.hasResult = false
-        channel?.send(entry.message)
+        channel.send(entry.message)
       }
     }
   }
@@ -222,28 +197,10 @@ extension HelperLink {
     let entry = state.withLock { state -> Entry? in
       guard var entry = state.jobs[response.id], entry.message.serial == response.serial else { return nil }
       entry.message.content = entry.message.content?.continued(after: result)
-      entry.hasResult = true
+      entry.hasResult = result.hookProgress?.isRunning != true
       state.jobs[response.id] = entry
       return entry
     }
     entry?.report(result)
-  }
-
-  /// Adds a second to the outage, and fails the jobs that have waited too long. The first second may have been shorter.
-  private func countSecond(_ outage: inout Outage) {
-    outage.length += 1
-    outage.silence += 1
-    for entry in state.withLock({ $0.jobs.values }) {
-      let hasTimedOut = outage.silence >= entry.maxSilence ?? .max
-      let hasNoHelper = outage.length > Self.maxOutage + 1 && !entry.hasResult
-      guard hasTimedOut || hasNoHelper else { continue }
-      entry.report(
-        .failed("the process \(kind.name) does not answer (vipd's log says why)"))
-    }
-  }
-
-  private func logRestart(_ cause: String, _ outage: Outage) {
-    guard outage.length <= Self.maxOutage, hasJobs else { return }
-    logger.warning("\(kind.name): \(cause); starting it again")
   }
 }

@@ -10,8 +10,9 @@
 import Configuration
 import Docker
 import HealthChecks
-import Hooks
+import HookScheduling
 import NetworkTypes
+import RouterTypes
 import Status
 import VRRP
 
@@ -21,7 +22,7 @@ package enum HelperKind: String, Sendable, Codable, CaseIterable {
   case checks
   /// Requests to Docker. This helper starts no programs.
   case docker
-  /// Units, and programs and trackers with `root: true` or a `user`.
+  /// Programs and trackers with `root: true` or a `user`.
   case root
   /// The HTTP requests of `notify`. It starts no programs, so no script has the user that may read their tokens.
   case requests
@@ -78,18 +79,18 @@ enum Job: Codable, Sendable {
   enum Result: Codable, Sendable {
     case tracker(TrackerReport)
     case attempt(ConnectionAttempt)
-    /// Programs and units are in the wanted role.
+    /// The hooks are in the wanted role.
     case followed
-    /// Programs and units are in the wanted role, but a script that runs only once has failed.
+    /// The hooks are in the wanted role, but a script that runs only once has failed.
     case scriptFailed(String)
+    /// Any other progress of the hooks.
+    case hooks(HookProgress)
     case swarm(SwarmMembership)
     /// The services in the routing mesh; nil if the Swarm does not respond now.
     case mesh([MeshService]?)
     case labels(LabelReport)
     /// The job has failed for this reason, and is tried again.
     case failed(String)
-    /// A unit is not in the wanted state for this reason. The job is tried again.
-    case unitFailed(String)
   }
 
   /// The job that the next helper gets if the present helper ends after reporting `result`.
@@ -98,11 +99,7 @@ enum Job: Codable, Sendable {
     case (.tracker(let digest, _, let mesh), .tracker(let report)):
       return .tracker(digest: digest, wasUp: report.isUp, mesh: mesh)
     case (.follow(var order), _):
-      switch result {
-      case .followed, .scriptFailed: order.isDone = true
-      default: order.isDone = false
-      }
-      if case .unitFailed = result { order.haveScriptsRun = true }
+      order.isDone = result.hookProgress?.isDone == true
       return .follow(order)
     case (.labels(_, let nodes), .labels(let report)): return .labels(known: report.services, nodes: nodes)
     default: return self
@@ -111,12 +108,24 @@ enum Job: Codable, Sendable {
 }
 
 extension Job.Result {
-  init(_ result: HookResult) {
-    switch result {
-    case .done: self = .followed
-    case .scriptFailed(let cause): self = .scriptFailed(cause)
-    case .failed(let cause): self = .failed(cause)
-    case .unitFailed(let cause): self = .unitFailed(cause)
+  /// Uses the older cases where they fit, because vipd 0.3 knows no others.
+  init(_ progress: HookProgress) {
+    switch (progress.isRunning, progress.failure, progress.warning) {
+    case (false, nil, nil): self = .followed
+    case (false, nil, let warning?): self = .scriptFailed(warning)
+    case (false, let failure?, _): self = .failed(failure)
+    default: self = .hooks(progress)
+    }
+  }
+
+  /// Nil for the results of other jobs than ``Job/follow(_:)``.
+  var hookProgress: HookProgress? {
+    switch self {
+    case .followed: .done
+    case .scriptFailed(let warning): HookProgress(warning: warning)
+    case .failed(let failure): HookProgress(failure: failure)
+    case .hooks(let progress): progress
+    case .tracker, .attempt, .swarm, .mesh, .labels: nil
     }
   }
 }
@@ -148,7 +157,7 @@ extension ClusterConfiguration {
   var needsRoot: Bool {
     if trackers.contains(where: { $0.user != nil }) { return true }
     return virtualRouters.contains { router in
-      !router.units.isEmpty || router.notify.contains { $0.user != nil }
+      router.notify.contains { $0.user != nil }
     }
   }
 }

@@ -30,6 +30,9 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
   /// - Parameter socket: of the type SOCK_SEQPACKET. It is closed with the channel.
   init(_ socket: CInt) { self.socket = socket }
 
+  /// A channel without a helper. It drops all messages, and receives nothing: poll(2) ignores a negative descriptor.
+  static var disconnected: JobChannel { JobChannel(-1) }
+
   deinit {
     close(socket)
     close(wakeUp)

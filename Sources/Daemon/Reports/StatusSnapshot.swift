@@ -37,6 +37,7 @@ struct StatusSnapshot: Sendable {
   /// The problem that the cluster file does not name this node; nil if the file names it.
   private let absence: Problem?
   private let keyProblem: Problem?
+  private let unreloadedEdit: Problem?
 
   init(
     isBrief: Bool, setup: RunningNode.Setup, context: NodeContext, clockSteps: ClockSteps, trackers: TrackerSupervisor,
@@ -65,6 +66,7 @@ struct StatusSnapshot: Sendable {
       setup.source.name, digest: reloader.digest, loaded: now - context.configuredAt, rejected: reloader.lastRejection)
     absence = reloader.absence
     keyProblem = reloader.keyProblem
+    unreloadedEdit = reloader.unreloadedEdit
   }
 
   var status: NodeStatus {
@@ -87,7 +89,8 @@ struct StatusSnapshot: Sendable {
     if !failedServices.isEmpty { status.health.isHealthy = false }
     status.health.problems += failedServices + labelProblems
     status.connections = setup.connections?.status
-    status.health.problems += [keyProblem, setup.exposedCredential, setup.diskProblem()].compactMap(\.self)
+    status.health.problems += [keyProblem, unreloadedEdit, setup.exposedCredential, setup.diskProblem()].compactMap(
+      \.self)
     status.health.problems += portProblems + keepalivedProblems + meshProblems + (status.connections?.problems ?? [])
     return status
   }

@@ -174,7 +174,7 @@ package final class Daemon: Sendable {
   }
 
   /// Cleans up with short time limits, because the addresses' leases are running out. The helpers are not ended: they
-  /// keep the units running until the next vipd has started.
+  /// keep the hooks in their role until the next vipd has started.
   private func finishForRestart(_ parts: Parts) {
     BoundedWait.run(atMost: .milliseconds(100)) { await self.stopControl() }
     parts.control.removeFile()

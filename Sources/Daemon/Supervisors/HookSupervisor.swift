@@ -1,11 +1,10 @@
-// Tells the helpers each virtual router's present role, and passes the progress of its hooks (scripts and systemd
-// units) to the node. The election decides when units stop and start.
+// Tells the helpers each virtual router's present role, and collects the progress of its hooks for the node.
 //
 // An order tells a helper the role to which it must bring the hooks. A job is an order with each helper's progress.
 
 import Configuration
 import Failover
-import Hooks
+import HookScheduling
 import HostTools
 import Logging
 import NetworkTypes
@@ -23,10 +22,10 @@ final class HookSupervisor {
 
   /// The job of each virtual router that has hooks, by its name.
   private(set) var jobs: [String: HookJob] = [:]
-  /// Why a unit last did not stop, for the command that has asked for the handover.
-  private(set) var lastStopFailure: (cause: String, time: Instant)?
   /// When ``timerFired(at:)`` is due; nil while there are no jobs.
   private(set) var deadline: Instant? = .now()
+  /// The progress that the node has not been told yet.
+  private var unreported: [VRID: HookProgress] = [:]
   private var hasSentInitialRoles = false
   /// The roles of the vipd before a restart. Each is used once.
   private var inherited: SavedHookRoles?
@@ -39,14 +38,14 @@ final class HookSupervisor {
     inherited = context.store.state.hookRoles
   }
 
-  var isAnyRunning: Bool { jobs.values.contains(where: \.isRunning) }
+  var isAnyRunning: Bool { jobs.values.contains(where: \.progress.isRunning) }
 
   private var routers: Routers { context.driver.node.routers }
 
   // MARK: Roles
 
   /// Clears the previous vipd's roles from the state file, and gives the hooks in quorum mode their first role at once:
-  /// their units must not run without the votes.
+  /// what they have started must not run without the votes.
   func start() {
     context.store.update { $0.hookRoles = nil }
     applyConfiguration(because: "vipd has started without the addresses", to: \.needsQuorum)
@@ -57,9 +56,12 @@ final class HookSupervisor {
     assignRole(in: router, from: transition.from, to: transition.to, reason: reason, peer: peer)
   }
 
-  func repeatScripts(of vrid: VRID, reason: String) {
-    guard let router = routers[vrid]?.configuration, jobs[router.name]?.order.isHolding == true else { return }
-    assignRole(in: router, from: .active, to: .active, reason: reason)
+  func repeatHooks(of vrid: VRID, includesAllScripts: Bool, reason: String) {
+    guard let router = routers[vrid]?.configuration, let job = jobs[router.name], job.order.isHolding else { return }
+    var order = job.order.repeated(includingAllScripts: includesAllScripts, reason: reason)
+    order.priority = Int(priorityForScripts(in: router).rawValue)
+    order.lease = router.lease
+    begin(HookJob(order, of: vrid, for: job.helpers))
   }
 
   /// Runs the stop hooks of the virtual routers that do not participate, and so have no transition when vipd stops.
@@ -77,11 +79,13 @@ final class HookSupervisor {
     guard !context.isStopping else { return }
     for (name, job) in jobs {
       let isRenamed = routers.isActive(job.vrid) && routers[job.vrid]?.configuration.name != name
-      if isRenamed { endJob(of: name) }
+      guard isRenamed else { continue }
+      endJob(of: name)
+      unreported[job.vrid] = .done
     }
     for entry in context.cluster.virtualRouters where isIncluded(entry) {
       let job = jobs[entry.name.rawValue]
-      guard entry.hasHooks || job != nil else { continue }
+      guard !entry.notify.isEmpty || job != nil else { continue }
       let isOutdated = job?.order.digest != entry.hookDigest
       guard isOutdated, let router = routers[entry.vrid] else { continue }
       assignRole(in: router.configuration, from: router.hooks.role, to: router.hooks.role, reason: reason)
@@ -92,7 +96,7 @@ final class HookSupervisor {
   /// again.
   func saveRolesForRestart() {
     guard !jobs.isEmpty else { return }
-    let roles = jobs.filter { !$0.value.isRunning }.mapValues(\.order.role)
+    let roles = jobs.filter { !$0.value.progress.isRunning }.mapValues(\.order.role)
     context.store.update { $0.hookRoles = SavedHookRoles(time: .now(), roles: roles) }
   }
 
@@ -104,29 +108,22 @@ final class HookSupervisor {
     guard router.hookTimeout != nil || oldJob != nil else { return }
     // A virtual router that the file no longer has ends with the hooks that it had.
     let entry = context.cluster.virtualRouters.first { $0.name.rawValue == router.name }
-    let oldHelpers = oldJob?.progress.map(\.key) ?? []
+    let oldHelpers = oldJob?.helpers ?? []
     let helpers = entry?.helpers(on: context.name) ?? oldHelpers
     endJob(of: router.name, except: helpers)
     guard !helpers.isEmpty, let digest = entry?.hookDigest ?? oldJob?.order.digest else {
-      context.driver.handle(.hooks(router.vrid, .none))
+      unreported[router.vrid] = .done
       return
     }
 
     let role = ClusterConfiguration.Role(state, isStopping: context.isStopping || entry == nil)
-    let isLeaving = state == .active && routers[router.vrid]?.hooks.areUnitsSuspended == true
     var order = HookOrder(
       virtualRouter: router.name, digest: digest, node: context.name.rawValue, role: role, from: oldState,
-      priority: Int(priorityForScripts(in: router).rawValue), reason: reason, peer: peer, isLeaving: isLeaving,
+      priority: Int(priorityForScripts(in: router).rawValue), reason: reason, peer: peer,
       lease: router.lease, controlSocket: controlSocket)
     order.haveScriptsRun = oldJob == nil && takeInheritedRole(of: router) == role
-    var job = HookJob(vrid: router.vrid, order: order, hasUnits: router.maxUnitStopTime > .zero, progress: [:])
-    for kind in helpers { job.progress[kind] = .running }
-    jobs[router.name] = job
-
-    sendQuorumLimit(of: router.vrid)
-    for kind in helpers { sendOrder(of: router.name, to: kind) }
-    reportProgress(of: router.name)
-    if deadline == nil { deadline = .now() }
+    if oldJob?.order.role == role { order.reinstallations = oldJob?.order.reinstallations }
+    begin(HookJob(order, of: router.vrid, for: helpers))
   }
 
   /// The priority that scripts are told. A check without a result does not lower it, because keepalived would have
@@ -147,28 +144,13 @@ final class HookSupervisor {
     return wasRestartQuick && !hasTakenOverAnew ? role : nil
   }
 
-  // MARK: Handovers
-
-  func stopUnits(of vrid: VRID) {
-    guard let name = routers[vrid]?.configuration.name, let job = jobs[name] else { return }
-    context.journal.logger.notice("\(name): stopping its units before the addresses move")
-    jobs[name]?.beginLeaving(at: .now())
-    for kind in job.progress.keys { sendOrder(of: name, to: kind) }
-  }
-
-  func startUnits(of vrid: VRID) {
-    guard let router = routers[vrid]?.configuration else { return }
-    context.journal.logger.notice("\(router.name): the addresses stay here, so its units start again")
-    assignRole(in: router, from: .active, to: .active, reason: "no other node has taken over")
-  }
-
   // MARK: Jobs
 
   /// Tells the helpers when the present votes expire. They end the Active role then, even if vipd hangs.
   func sendQuorumLimit(of vrid: VRID) {
     guard let name = routers[vrid]?.configuration.name, let job = jobs[name], let end = routers[vrid]?.quorum?.hookEnd
     else { return }
-    for kind in job.progress.keys {
+    for kind in job.helpers {
       context.helper(kind).start(Self.limitID(name), .limit(of: Self.orderID(name), end)) { _ in }
     }
   }
@@ -176,9 +158,16 @@ final class HookSupervisor {
   private static func orderID(_ name: String) -> String { "follow \(name)" }
   private static func limitID(_ name: String) -> String { "limit \(name)" }
 
-  private func sendOrder(of name: String, to kind: HelperKind) {
-    guard let job = jobs[name] else { return }
-    jobs[name]?.progress[kind] = job.order.isDone ? .done : .running
+  private func begin(_ job: HookJob) {
+    jobs[job.order.virtualRouter] = job
+    unreported[job.vrid] = job.progress
+    sendQuorumLimit(of: job.vrid)
+    for kind in job.helpers { sendOrder(of: job, to: kind) }
+    if deadline == nil { deadline = .now() }
+  }
+
+  private func sendOrder(of job: HookJob, to kind: HelperKind) {
+    let name = job.order.virtualRouter
     let endsActiveRole = job.order.from == .active && job.order.role != .active
     let isUrgent = endsActiveRole && routers[job.vrid]?.quorum != nil
     let receiver = context.driver.callback { [self] (result: Job.Result) in
@@ -190,12 +179,10 @@ final class HookSupervisor {
 
   private func endJob(of name: String, except kept: [HelperKind] = []) {
     guard let job = jobs.removeValue(forKey: name) else { return }
-    for kind in job.progress.keys where !kept.contains(kind) {
+    for kind in job.helpers where !kept.contains(kind) {
       context.helper(kind).end(Self.orderID(name))
       context.helper(kind).end(Self.limitID(name))
     }
-    guard kept.isEmpty else { return }
-    context.driver.handle(.hooks(job.vrid, job.haveStopped ? .none : HookProgress()))
   }
 
   /// Shows the helpers that the VRRP thread runs, and forgets the jobs that are over.
@@ -208,9 +195,9 @@ final class HookSupervisor {
     for helper in context.helpers.values { helper.sendHeartbeat() }
     // Asks systemd for 5 more seconds to stop. That cannot go on forever, because each hook has its own time limit.
     if context.isStopping { ServiceManager.notify("EXTEND_TIMEOUT_USEC=5000000") }
-    for (name, job) in jobs where !job.isRunning {
+    for (name, job) in jobs where !job.progress.isRunning {
       let isRouterGone = job.order.role == .stop || routers[job.vrid]?.configuration.name != name
-      let isOver = job.isDone || context.isStopping || now - job.since > Self.maxRetryTime
+      let isOver = job.progress.isDone || context.isStopping || now - job.since > Self.maxRetryTime
       if isRouterGone, isOver { endJob(of: name) }
     }
     let isIdle = jobs.isEmpty && hasSentInitialRoles
@@ -220,28 +207,24 @@ final class HookSupervisor {
   // MARK: Results
 
   private func record(_ result: Job.Result, of name: String, from kind: HelperKind) {
-    guard let old = jobs[name] else { return }
-    if case .scriptFailed(let cause) = result {
-      jobs[name]?.warnings[kind] = printable(cause)
-      if old.warnings[kind] == nil { announce(printable(cause), about: name, level: .warning) }
-    }
-    let progress = HookJob.Progress(result)
-    guard progress != old.progress[kind] else { return }
-    jobs[name]?.progress[kind] = progress
-    if old.isDone { jobs[name]?.failedSince = .now() }
+    guard var job = jobs[name], var report = result.hookProgress else { return }
+    report.failure = report.failure.map { printable($0) }
+    report.warning = report.warning.map { printable($0) }
+    let old = job.progress
+    job.record(report, from: kind, at: .now())
+    jobs[name] = job
 
-    if let cause = progress.failure {
-      announce(cause, about: name, level: .warning)
-      if jobs[name]?.units == .failedToStop { lastStopFailure = (cause, .now()) }
-    } else if old.progress[kind] != .running {
-      announce("what had failed has succeeded", about: name, level: .notice)
-    }
-    reportProgress(of: name)
+    let new = job.progress
+    if let warning = new.warning, warning != old.warning { announce(warning, about: name, level: .warning) }
+    if let failure = new.failure, failure != old.failure { announce(failure, about: name, level: .warning) }
+    if new.isDone, old.failure != nil { announce("what had failed has succeeded", about: name, level: .notice) }
+    if new != old, routers[job.vrid]?.configuration.name == name { unreported[job.vrid] = new }
   }
 
-  private func reportProgress(of name: String) {
-    guard let job = jobs[name], routers[job.vrid]?.configuration.name == name else { return }
-    context.driver.handle(.hooks(job.vrid, job.summary))
+  /// Removes and returns what the node does not know yet. The driver asks after each batch of events.
+  func takeEvents() -> [NodeEvent] {
+    guard !unreported.isEmpty else { return [] }
+    return exchange(&unreported, with: [:]).map { vrid, progress in .hooks(vrid, progress) }
   }
 
   private func announce(_ text: String, about name: String, level: Logger.Level) {
@@ -250,21 +233,7 @@ final class HookSupervisor {
 }
 
 extension ClusterConfiguration.VirtualRouter {
-  fileprivate var hasHooks: Bool { !notify.isEmpty || !units.isEmpty }
-
   fileprivate func helpers(on node: NodeName) -> [HelperKind] {
-    var kinds = Set(notify.filter { $0.runs(on: node) }.map(HelperKind.init(for:)))
-    if !units.isEmpty { kinds.insert(.root) }
-    return Array(kinds)
-  }
-}
-
-extension ClusterConfiguration.Role {
-  fileprivate init(_ state: StateName, isStopping: Bool) {
-    switch state {
-    case .active: self = .active
-    case .backup: self = .backup
-    case .initialize: self = isStopping ? .stop : .fault
-    }
+    notify.filter { $0.runs(on: node) }.map(HelperKind.init(for:)).uniqued
   }
 }

@@ -76,7 +76,7 @@ final class TrackerSupervisor {
     }
     guard let maxTimeout = candidates.values.map(\.check.timeout).max() else { return }
     // A single timeout gives no result, so there must be time for two checks, and for the helper to start.
-    let deadline = Instant.now() + maxTimeout * 2 + .seconds(HelperLink.maxOutage)
+    let deadline = Instant.now() + maxTimeout * 2 + HelperWatch.maxOutage
     while .now() < deadline, candidates.values.contains(where: { $0.lastReport?.isUp == nil }) {
       await context.driver.nextEvent(before: deadline)
     }
@@ -217,7 +217,7 @@ extension TrackerReport {
       self.init(pending: tracker)
       isUp = false
       detail = cause
-    case .attempt, .followed, .scriptFailed, .unitFailed, .swarm, .mesh, .labels: return nil
+    case .attempt, .followed, .scriptFailed, .hooks, .swarm, .mesh, .labels: return nil
     }
   }
 

@@ -25,7 +25,8 @@ extension ClusterFile {
     String(decoding: try bytes(ofFileAt: path), as: UTF8.self)
   }
 
-  private static func bytes(ofFileAt path: String) throws(UnreadableFile) -> [UInt8] {
+  /// A file's contents, for ``parse(bytes:fileName:managers:localOnly:)``.
+  public static func bytes(ofFileAt path: String) throws(UnreadableFile) -> [UInt8] {
     let file = try open(path)
     defer { try? file.close() }
     if path != standardInputPath { try prepareForReading(file, path: path) }

@@ -4,18 +4,9 @@
 import Configuration
 import Glibc
 import HTTPClient
+import HookScheduling
 import HostTools
 import TextOutput
-
-/// Why a program or a request has failed.
-public struct StepFailure: Error, Sendable, Hashable {
-  /// What went wrong, in one line.
-  public var cause: String
-  /// The minimum time until the next attempt, if the server has asked for one.
-  public var retryAfter = Duration.zero
-
-  public init(_ cause: String) { self.cause = cause }
-}
 
 /// An HTTP request of `notify`, with the values for its placeholders.
 public struct Webhook: Sendable {
@@ -41,14 +32,14 @@ public struct Webhook: Sendable {
   /// Sends the request once.
   ///
   /// - Returns: Nil if the server has answered with an expected status.
-  public func send(within timeout: Duration) async -> StepFailure? {
+  public func send(within timeout: Duration) async -> HookFailure? {
     // A URL's path may be a secret too, so messages have only the host.
     let subject = "\(request.method) \(request.url.authority)"
     let secret: String
-    do throws(StepFailure) {
+    do throws(HookFailure) {
       secret = try readSecret()
     } catch {
-      return StepFailure("\(subject): \(error.cause)")
+      return HookFailure("\(subject): \(error.cause)")
     }
     do throws(ConnectionFailure) {
       let message = message(secret: secret)
@@ -56,13 +47,13 @@ public struct Webhook: Sendable {
       let isExpected = request.statuses.contains { range in range.contains(response.status) }
       if isExpected { return nil }
       let quotation = Self.quotation(of: response.body, hiding: secret, and: message)
-      var failure = StepFailure("\(subject): HTTP status \(response.status)" + quotation)
+      var failure = HookFailure("\(subject): HTTP status \(response.status)" + quotation)
       if let header = response.retryAfter, let delay = Self.retryDelay(inHeader: header, at: .seconds(time(nil))) {
         failure.retryAfter = delay
       }
       return failure
     } catch {
-      return StepFailure("\(subject): " + (error == .timeout ? "no response within \(timeout.inWords)" : error.reason))
+      return HookFailure("\(subject): " + (error == .timeout ? "no response within \(timeout.inWords)" : error.reason))
     }
   }
 
@@ -95,7 +86,7 @@ public struct Webhook: Sendable {
 
   /// Reads the request's secret; empty if it has none. Only the file's first line counts, because editors end it with a
   /// newline.
-  private func readSecret() throws(StepFailure) -> String {
+  private func readSecret() throws(HookFailure) -> String {
     let path: String
     let fix: String
     switch request.secret {
@@ -106,13 +97,13 @@ public struct Webhook: Sendable {
     case .credential(let name):
       fix = "add LoadCredential=\(name):PATH to vipd-requests@.service, and restart vipd"
       guard let directory = getenv("CREDENTIALS_DIRECTORY") else {
-        throw StepFailure("there are no credentials (\(fix))")
+        throw HookFailure("there are no credentials (\(fix))")
       }
       path = "\(String(cString: directory))/\(name)"
     }
-    guard let bytes = SmallFile.head(path) else { throw StepFailure("\(path): \(systemError(errno)) (\(fix))") }
+    guard let bytes = SmallFile.head(path) else { throw HookFailure("\(path): \(systemError(errno)) (\(fix))") }
     let line = bytes.prefix { byte in !"\r\n".utf8.contains(byte) }
-    guard !line.isEmpty else { throw StepFailure("\(path): its first line is empty") }
+    guard !line.isEmpty else { throw HookFailure("\(path): its first line is empty") }
     return String(decoding: line, as: UTF8.self)
   }
 

@@ -100,7 +100,7 @@ struct DetailsPage {
   private func addHooks(of group: RouterGroup, to table: inout TextTable) {
     for hooks in status.hooks ?? [] where hooks.virtualRouter == group.members[0].name {
       let progress = hooks.failure ?? (hooks.isDone ? "done" : "running for \(hooks.since.inWords)")
-      table.addNote("programs and units, as \(hooks.role): \(progress)", hooks.failure == nil ? .plain : .bad)
+      table.addNote("hooks, as \(hooks.role): \(progress)", hooks.failure == nil ? .plain : .bad)
     }
   }
 

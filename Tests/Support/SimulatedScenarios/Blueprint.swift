@@ -31,8 +31,8 @@ package struct Blueprint: Equatable, Sendable {
     var carrier: String?
     /// Only for version 2.
     var password: SimplePassword?
-    /// Nil if no unit follows the addresses.
-    package var unit: UnitTimes?
+    /// Nil without a notify script.
+    package var notify: ScriptTimes?
   }
 
   package struct Member: Equatable, Sendable {
@@ -46,7 +46,7 @@ package struct Blueprint: Equatable, Sendable {
         SimulatedCluster.Node(name: $0.name, virtualRouters: configurations(for: $0.name), homes: $0.homes)
       },
       clients: clients,
-      units: routers.reduce(into: [:]) { units, router in units[router.vrid] = router.unit })
+      scripts: routers.reduce(into: [:]) { scripts, router in scripts[router.vrid] = router.notify })
   }
 
   package func configurations(for node: String) -> [VirtualRouterConfiguration] {
@@ -77,7 +77,8 @@ package struct Blueprint: Equatable, Sendable {
     return VirtualRouterConfiguration(
       name: router.name, vrid: router.vrid, settings: router.settings, priority: member.priority,
       interval: router.interval, families: families, trackers: router.trackers, password: router.password,
-      hookTimeout: router.unit == nil ? nil : .seconds(30),
+      hookTimeout: router.notify == nil ? nil : .seconds(30),
+      restartTime: router.notify == nil || router.trackers.isEmpty ? nil : .seconds(3),
       firstAddresses: nodes.reduce(into: [:]) { addresses, node in
         if router.members.contains(where: { $0.node == node.name }) { addresses[node.name] = node.addresses }
       })

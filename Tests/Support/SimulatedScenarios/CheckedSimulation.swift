@@ -58,7 +58,7 @@ package struct CheckedSimulation: Sendable {
     [
       AgreementChecker(), AddressChecker(), StabilityChecker(), AdvertisementChecker(), HandOverChecker(),
       NeighborChecker(), RivalryChecker(), OneHolderChecker(), BlockedVRRPChecker(),
-      NetworkChecker(), UnitChecker(),
+      NetworkChecker(),
     ]
   }
 

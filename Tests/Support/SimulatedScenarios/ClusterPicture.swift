@@ -11,8 +11,6 @@ package struct ClusterPicture: Sendable {
   /// All VRIDs that any node has in its file.
   package private(set) var vrids: [VRID] = []
   package let clients: [String]
-  /// For each virtual router that has a unit.
-  let unitTimes: [UnitTimes]
   /// The node that each client's neighbor table has for each address.
   package private(set) var neighbors: [String: [IPAddress: String]] = [:]
   package private(set) var time = Instant(sinceBoot: .zero)
@@ -77,11 +75,11 @@ package struct ClusterPicture: Sendable {
     package var trackers: [String: Bool] = [:]
     /// Until when it leaves the addresses to a healthy holder, because it has failed repeatedly.
     fileprivate(set) var damped: [VRID: Instant] = [:]
-    /// A unit that is missing here has never started.
-    package var units: [VRID: UnitState] = [:]
+    /// The roles for which the notify script has started, in order.
+    package var scriptRuns: [VRID: [String]] = [:]
     /// Since when the node is Active, for each virtual router.
     package var active: [VRID: Instant] = [:]
-    /// The virtual routers whose handover is in step 1 or 2, in which it advertises its earlier priority.
+    /// The virtual routers whose handover is in step 1, in which it advertises its earlier priority.
     package var preparing: Set<VRID> = []
     /// See ``TraceEvent/Notice/ownTrouble(_:)``.
     package var hasOwnTrouble = false
@@ -93,8 +91,6 @@ package struct ClusterPicture: Sendable {
     package var abandoned: Set<VRID> = []
     /// Whether an admin has added the virtual addresses by hand.
     package var hasManualAddresses = false
-
-    var isStoppingUnit: Bool { units.values.contains(.stopping) }
 
     /// Whether vipd was killed and the kernel still has its addresses.
     package var hasOrphanedAddresses: Bool {
@@ -117,7 +113,6 @@ package struct ClusterPicture: Sendable {
   package init(_ cluster: SimulatedCluster) {
     nodes = cluster.nodes.map { Node(name: $0.name, virtualRouters: $0.virtualRouters) }
     clients = cluster.clients
-    unitTimes = Array(cluster.units.values)
     networks = NetworkPicture(cluster)
     longestInterval = .zero
     for node in nodes { note(node.virtualRouters) }
@@ -275,7 +270,7 @@ extension ClusterPicture {
     networks.carriesFrames
       && time >= max(lastDisturbance, stalledUntil, attackEnd) + settlingTime + longestLease
       && nodes.allSatisfy { node in
-        !node.isFrozen && !node.isHanging && node.downLinks.isEmpty && !node.isStoppingUnit && !node.hasManualAddresses
+        !node.isFrozen && !node.isHanging && node.downLinks.isEmpty && !node.hasManualAddresses
           && !node.hasOrphanedAddresses && !node.hasOwnTrouble
           && (node.hasLink || isIsolated(node, vrid))
       }
@@ -286,7 +281,7 @@ extension ClusterPicture {
   package var quietSince: Instant? {
     guard networks.isWhole, time >= max(stalledUntil, attackEnd), !mayLackNetwork,
       !nodes.contains(where: {
-        $0.isFrozen || $0.isHanging || !$0.downLinks.isEmpty || $0.isStoppingUnit || $0.hasOrphanedAddresses
+        $0.isFrozen || $0.isHanging || !$0.downLinks.isEmpty || $0.hasOrphanedAddresses
           || $0.hasOwnTrouble || $0.hasFirewall
       })
     else { return nil }
@@ -408,10 +403,7 @@ extension ClusterPicture {
       .taken(let name, let vrid, let addresses):
       if let node = self[name], node.hasOrphanedAddresses || node.hasAbandonedAddresses { lastDisturbance = time }
       change(name) { $0.installed[vrid, default: []].subtract(addresses) }
-    case .unit(let name, let vrid, let state):
-      // A handover waits for a stop.
-      if state == .stopping || self[name]?.units[vrid] == .stopping { lastDisturbance = time }
-      change(name) { $0.units[vrid] = state }
+    case .script(let name, let vrid, let role): change(name) { $0.scriptRuns[vrid, default: []].append(role) }
     case .learned(let client, let address, let node):
       neighbors[client, default: [:]][address] = node
     case .handover(let name, let vrid, let isPreparing):
@@ -456,7 +448,7 @@ extension ClusterPicture {
     case .reload(_, let configurations): networks.add(configurations)
     case .newHardwareAddress(let name): forgetNeighbor(name, on: networks.names[0])
     case .unknownHost: hasSeenUnknownHost = true
-    case .stop, .drain, .move, .resume, .flush, .tracker, .units, .cut, .block, .partition, .heal, .quality,
+    case .stop, .drain, .move, .resume, .flush, .tracker, .cut, .block, .partition, .heal, .quality,
       .linkQuality:
       break
     }
@@ -558,7 +550,7 @@ extension [Period] {
 extension ExternalEvent {
   fileprivate var isInterruption: Bool {
     switch self {
-    case .start, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .units, .reload: false
+    case .start, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .reload: false
     case .freeze, .thaw, .stall, .delay, .hang, .firewall, .linkDown, .linkUp, .cut, .block, .partition, .heal,
       .quality,
       .linkQuality,
@@ -572,9 +564,9 @@ extension TraceEvent {
   /// Whether the event can cause transitions.
   var isDisturbance: Bool {
     switch self {
-    case .incident, .noticed, .unit: true
+    case .incident, .noticed: true
     case .sent, .named, .moved, .discarded, .transition, .installed, .removed, .expired, .taken, .followed,
-      .handover,
+      .handover, .script,
       .announced, .learned,
       .spinning:
       false

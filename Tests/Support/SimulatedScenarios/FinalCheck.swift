@@ -1,4 +1,4 @@
-// The check that each run ends with: 5 s after the last fault, plus the time that units take, exactly one kernel has
+// The check that each run ends with: 5 s after the last fault, exactly one kernel has
 // each address that a node can hold.
 //
 // The checkers wait while the cluster has an excuse, so a cluster that never settles can pass them all. This check has no
@@ -30,7 +30,6 @@ struct FinalCheck {
   private var repairs: [ExternalEvent] {
     var repairs: [ExternalEvent] = [.heal, .quality(LinkQuality())]
     for node in picture.nodes {
-      repairs.append(.units(node.name, .work))
       if node.hasFirewall { repairs.append(.firewall(node.name, isUp: false)) }
       if node.isFrozen { repairs.append(.thaw(node.name)) }
       if node.isHanging { repairs.append(.hang(node.name, isHanging: false)) }
@@ -43,8 +42,7 @@ struct FinalCheck {
   /// With an interval above 1 s, it is five intervals: VRRP alone needs up to four to notice a death. RFC 9568 §6.1
   private var deadline: Instant {
     let lastFault = max(simulation.now, picture.stalledUntil, picture.attackEnd)
-    let unitTime = picture.unitTimes.map { $0.stop + $0.start }.max() ?? .zero
-    return lastFault + max(.seconds(1), picture.longestInterval) * 5 + unitTime
+    return lastFault + max(.seconds(1), picture.longestInterval) * 5
   }
 
   private mutating func complaints(at time: Instant) -> [IPAddress: String] {

@@ -61,7 +61,7 @@ extension TraceEvent {
     switch self {
     case .incident, .installed, .removed, .expired, .taken: true
     case .noticed, .sent, .named, .moved, .discarded, .transition, .announced, .learned, .spinning, .followed,
-      .handover, .unit:
+      .handover, .script:
       false
     }
   }

@@ -27,7 +27,7 @@ package struct ScenarioGenerator {
   /// Reloads of a changed file that the remaining nodes have not done yet.
   private var rollout: [Scenario.Happening] = []
 
-  /// Even seeds have a default file. A third of all scenarios have units.
+  /// Even seeds have a default file. A third of all scenarios have notify scripts.
   ///
   /// - Parameter seed: for generating the scenario, and for running it.
   package static func scenario(seed: UInt64) -> Scenario {
@@ -37,11 +37,11 @@ package struct ScenarioGenerator {
     for index in scenario.blueprint.routers.indices where fileKind == .tuned {
       scenario.blueprint.routers[index].keepsConnections = random.happens(perMille: 500)
     }
-    if random.happens(perMille: 333) { scenario.addUnits(using: &random) }
+    if random.happens(perMille: 333) { scenario.addScripts(using: &random) }
     return scenario
   }
 
-  /// A scenario without units. Tests repeat some by their seeds, so those with a tuned file must stay as they are.
+  /// A scenario without scripts. Tests repeat some by their seeds, so those with a tuned file must stay as they are.
   package static func baseScenario(seed: UInt64, _ fileKind: FileKind) -> Scenario {
     var generator = ScenarioGenerator(seed: seed, fileKind)
     generator.drawSchedule()

@@ -10,7 +10,7 @@
 //   end 20s
 //
 // The first addresses of a node are on the network that VRRP uses. Events are written like `ExternalEvent.description`. `preempt` is
-// true, false, or a delay. A router keeps connections unless it has `connections ignore`, and `unit start 1s stop 3s` gives it a unit.
+// true, false, or a delay. A router keeps connections unless it has `connections ignore`, and `notify start 1s stop 3s` gives it a script.
 
 import NetworkTypes
 import RouterTypes
@@ -146,20 +146,13 @@ private struct Words {
   }
 
   /// `start 1s stop 3s`
-  mutating func unitTimes() throws -> UnitTimes {
+  mutating func scriptTimes() throws -> ScriptTimes {
     try expect("start")
     let start = try duration()
     try expect("stop")
     let stop = try duration()
-    guard start > .zero, stop > .zero else { throw error("a unit must take some time") }
-    return UnitTimes(start: start, stop: stop)
-  }
-
-  mutating func unitEvent() throws -> UnitEvent {
-    guard let event = UnitEvent(rawValue: try next()) else {
-      throw error("units crash, fail-to-start, fail-to-stop, or work")
-    }
-    return event
+    guard start > .zero, stop > .zero else { throw error("a script must take some time") }
+    return ScriptTimes(start: start, stop: stop)
   }
 
   /// `docker:-120`
@@ -205,7 +198,7 @@ extension Words {
       case "connections":
         try expect("ignore")
         router.keepsConnections = false
-      case "unit": router.unit = try unitTimes()
+      case "notify": router.notify = try scriptTimes()
       case "carrier": router.carrier = try next()
       case "transport":
         router.transport = try transport()
@@ -252,7 +245,6 @@ extension Words {
       try expect("on")
       let node = try next()
       return [.incident(.tracker(tracker, on: node, isUp: try isUp()))]
-    case "units": return [.incident(.units(try next(), try unitEvent()))]
     case "reload": return [.reload(try next(), router: try next(), try change())]
     case "cut":
       let from = try next()

@@ -118,9 +118,9 @@ package struct Transcript: Sendable {
     case .followed(let node, let vrid, let role):
       // That is usual with a transition.
       if lastTransitions[node] != time { write(time, node, "\(name(vrid)): runs its programs for \(role.rawValue)") }
-    case .unit(let node, let vrid, let state):
-      write(time, node, "\(name(vrid)): its unit is \(state.rawValue)")
-    case .handover: break  // The request and the units have their own lines.
+    case .script(let node, let vrid, let role):
+      write(time, node, "\(name(vrid)): starts its script for \(role)")
+    case .handover: break  // The request has its own line.
     case .installed(let node, let vrid, let addresses):
       write(time, node, "\(name(vrid)): installs \(list(addresses.map(\.address)))")
     case .removed(let node, let vrid, let addresses):
@@ -198,7 +198,6 @@ package struct Transcript: Sendable {
     case .leaseNotRenewed: "its leases are not renewed"
     case .addressesRefused(let words): "addresses refused: \(words)"
     case .firewall: "its firewall refuses its packets"
-    case .unitFailed: "its unit has failed"
     case .trackerDown(let tracker): "\(tracker) is down"
     case .unhealthy(let tracker): "\(tracker) is down, and unfit nodes hold nothing"
     case .witness: "only votes"
@@ -251,7 +250,6 @@ extension ExternalEvent: CustomStringConvertible {
     case .firewall(let node, let isUp): "firewall \(node) \(isUp ? "up" : "down")"
     case .manual(let node, let isThere): "manual \(node) \(isThere ? "up" : "down")"
     case .tracker(let tracker, let node, let isUp): "tracker \(tracker) on \(node) \(isUp ? "up" : "down")"
-    case .units(let node, let event): "units \(node) \(event.rawValue)"
     case .reload(let node, _): "reload \(node)"
     case .cut(let from, let to, let family): "cut \(from) > \(to)\(family.map { " \($0.rawValue)" } ?? "")"
     case .block(let from, let to): "block \(from) > \(to)"

@@ -21,12 +21,12 @@ struct EventQueue: Sendable {
     case firstCheck(String, node: Int)
     /// The kernel checks whether the lease of a virtual router's addresses has ended.
     case leaseEnd(VRID, node: Int)
-    /// A unit may have something to do.
-    case unitDeadline(VRID, node: Int)
-    /// The helper hears of a vipd that was frozen. By then, vipd has told it if its role has ended.
+    /// A helper may have something to do.
+    case helperDeadline(VRID, node: Int)
+    /// vipd shows its helpers that it runs.
     case heartbeat(node: Int)
-    /// The helper's report on a unit reaches vipd.
-    case unitReport(VRID, node: Int)
+    /// The helper's report on a script reaches vipd.
+    case helperReport(VRID, node: Int)
     /// An attacker on this interface's network sends a packet.
     case attack(interface: Int)
   }

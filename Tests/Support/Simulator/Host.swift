@@ -39,7 +39,7 @@ package struct Host: Sendable {
   private var starts: UInt64 = 0
   /// vipd was started again before it had ended.
   var startsAgain = false
-  var units: [VRID: SimulatedUnit] = [:]
+  var helpers: [VRID: SimulatedHelper] = [:]
 
   private let number: Int
   /// The index of an interface is its position in this array, counted from 1. VRRP uses the first one.
@@ -97,8 +97,8 @@ package struct Host: Sendable {
     case drain(Drain?)
     case move(to: String)
     case terminate
-    /// The helper reports on a unit.
-    case unitProgress(VRID)
+    /// The helper reports on a script.
+    case hookProgress(VRID)
   }
 
   /// - Parameters:
@@ -130,6 +130,7 @@ package struct Host: Sendable {
     held = [:]
     manual = []
     drain = nil
+    replaceHelpers()
     loseProcess()
   }
 
@@ -145,9 +146,12 @@ package struct Host: Sendable {
     envelopeFilter = nil
   }
 
+  private mutating func replaceHelpers() { helpers = helpers.mapValues { SimulatedHelper($0.times) } }
+
   /// vipd, before it starts.
   mutating func makeNode() -> Node {
     starts += 1
+    replaceHelpers()
     var random = SplitMix64(seed: UInt64(number) << 32 + starts)
     return Node(
       name: name, configurations: configurations, keys: ClusterKeys(.simulated), memory: memory, seed: random.next())

@@ -9,15 +9,15 @@ public struct SimulatedCluster: Sendable, Hashable {
   public var nodes: [Node]
   /// Hosts that use the virtual addresses, but not VRRP.
   public var clients: [String]
-  /// The virtual routers that have a unit on each node.
-  public var units: [VRID: UnitTimes]
+  /// The virtual routers that have a notify script on each node.
+  public var scripts: [VRID: ScriptTimes]
 
   /// - Parameters:
   ///   - nodes: at least one. The names of all nodes and clients are different.
-  public init(nodes: [Node], clients: [String] = [], units: [VRID: UnitTimes] = [:]) {
+  public init(nodes: [Node], clients: [String] = [], scripts: [VRID: ScriptTimes] = [:]) {
     self.nodes = nodes
     self.clients = clients
-    self.units = units
+    self.scripts = scripts
   }
 
   public struct Node: Sendable, Hashable {

@@ -1,8 +1,11 @@
 // A whole cluster in virtual time. Every node is a `Node`, as in the daemon, and every message is encoded and decoded. Only the
-// kernels, the network, and the units are simulated. The same cluster, events, and seed always give exactly the same run.
+// kernels, the network, and the scripts are simulated. The same cluster, events, and seed always give exactly the same run.
 
+import Configuration
 import Failover
+import HookScheduling
 import NetworkTypes
+import RouterTypes
 import VRRP
 
 /// Sends packets for ``ExternalEvent/attack(packets:within:)``. Only tests have one.
@@ -34,8 +37,6 @@ public struct Simulation: Sendable {
 
   /// Time from the start of vipd to the first results of its trackers.
   static let firstCheckDelay: Duration = .milliseconds(10)
-  /// How long the helper lets units run after a lease that vipd has not renewed.
-  private static let helperGrace: Duration = .milliseconds(500)
 
   /// A cluster in which nothing runs yet.
   /// - Parameter random: the source of all random numbers in the run.
@@ -46,7 +47,8 @@ public struct Simulation: Sendable {
     clients = cluster.clients.map { Client(name: $0) }
     self.random = random
     for index in hosts.indices {
-      hosts[index].units = cluster.units.mapValues(SimulatedUnit.init)
+      hosts[index].helpers = cluster.scripts.mapValues(SimulatedHelper.init)
+      if !cluster.scripts.isEmpty { queue.add(.heartbeat(node: index), at: now) }
       learnAddresses(of: index)
     }
   }
@@ -133,12 +135,11 @@ extension Simulation {
       deliver(.tracker(tracker, isUp: hosts[node].trackers[tracker] ?? true), to: node)
     case .leaseEnd(let vrid, let node):
       checkLease(vrid, on: node)
-    case .unitDeadline(let vrid, let node):
-      changeUnit(vrid, on: node) { _ in }
-    case .heartbeat(let node):
-      if !hosts[node].isFrozen { changeUnits(on: node) { $0.vipdThawed() } }
-    case .unitReport(let vrid, let node):
-      deliver(.unitProgress(vrid), to: node)
+    case .helperDeadline(let vrid, let node):
+      changeHelper(of: vrid, on: node) { [now] in $0.advance(to: now) }
+    case .heartbeat(let node): sendHeartbeat(on: node)
+    case .helperReport(let vrid, let node):
+      deliver(.hookProgress(vrid), to: node)
     case .attack(let interface):
       var attacker = attacker
       attacker?.attack(&self, on: interface)
@@ -149,14 +150,13 @@ extension Simulation {
   private mutating func happen(_ incident: ExternalEvent, on interface: Int) {
     switch incident {
     case .start(let name): start(networks.number(of: name))
-    case .crash(let name): crash(networks.number(of: name))
+    case .crash(let name): hosts[networks.number(of: name)].losePower()
     case .kill(let name): endProcess(on: networks.number(of: name))
-    case .units(let name, let event): changeUnits(on: networks.number(of: name)) { [now] in $0.handle(event, at: now) }
     case .stop(let name): deliver(.terminate, to: networks.number(of: name))
     case .drain(let name, let isForced): deliver(.drain(Drain(isForced: isForced)), to: networks.number(of: name))
     case .move(let name, let successor): deliver(.move(to: successor), to: networks.number(of: name))
     case .resume(let name): deliver(.drain(nil), to: networks.number(of: name))
-    case .freeze(let name): freeze(networks.number(of: name))
+    case .freeze(let name): hosts[networks.number(of: name)].isFrozen = true
     case .thaw(let name): thaw(networks.number(of: name))
     case .stall(let name, let duration): hosts[networks.number(of: name)].stalledUntil = now + duration
     case .delay(let name, let duration): networks.segments[interface - 1].delayFrames(of: name, until: now + duration)
@@ -217,26 +217,9 @@ extension Simulation {
     }
   }
 
-  private mutating func crash(_ node: Int) {
-    endProcess(on: node)
-    hosts[node].losePower()
-    changeUnits(on: node) { $0.losePower() }
-  }
-
   private mutating func endProcess(on node: Int) {
-    for vrid in hosts[node].units.keys.sorted() {
-      let leaseEnd = now + (hosts[node].vipd?.routers[vrid]?.configuration.lease ?? .zero) + Self.helperGrace
-      changeUnit(vrid, on: node) { $0.vipdEnded(leaseEnd: leaseEnd) }
-    }
+    if hosts[node].vipd != nil { changeHelpers(on: node) { [now] in $0.handle(.daemonExited, at: now) } }
     hosts[node].loseProcess()
-  }
-
-  private mutating func freeze(_ node: Int) {
-    hosts[node].isFrozen = true
-    for configuration in hosts[node].vipd?.configurations ?? [] {
-      let timeout = now + (configuration.lease ?? .zero) + Self.helperGrace
-      changeUnit(configuration.vrid, on: node) { $0.vipdFroze(timeout: timeout) }
-    }
   }
 
   /// The inputs that waited are processed first, in order. Deadlines at the same time come after them.
@@ -244,7 +227,6 @@ extension Simulation {
     hosts[node].isFrozen = false
     for input in hosts[node].inbox { lineUp(input, for: node) }
     hosts[node].inbox = []
-    if !hosts[node].units.isEmpty { queue.add(.heartbeat(node: node), at: now + .milliseconds(10)) }
   }
 
   private mutating func lineUp(_ input: Host.Input, for node: Int) {
@@ -311,8 +293,8 @@ extension Simulation {
       trace.append(.noticed(name, .stopped))
       hosts[node].isStopping = true
       handle(.stop, on: node)
-    case .unitProgress(let vrid):
-      guard let progress = hosts[node].units[vrid]?.progress else { return }
+    case .hookProgress(let vrid):
+      guard let progress = hosts[node].helpers[vrid]?.progress else { return }
       handle(.hooks(vrid, progress), on: node)
     }
   }
@@ -349,10 +331,6 @@ extension Simulation {
     reportRefusals(of: directives, on: node)
     if directives.contains(where: \.isJoin) { handle(.notJoined([:]), on: node) }
     if directives.contains(.countTraffic) { handle(.traffic(traffic(of: node)), on: node) }
-    // Without a unit, a quorum has nothing to wait for.
-    for case .transition(_, let configuration) in directives where configuration.quorumRule != nil {
-      if hosts[node].units[configuration.vrid] == nil { handle(.hooks(configuration.vrid, .none), on: node) }
-    }
     guard hosts[node].isStopping, hosts[node].vipd?.hasStopped ?? true else { return }
     let startsAgain = hosts[node].startsAgain
     endProcess(on: node)
@@ -383,8 +361,7 @@ extension Simulation {
     var hasOwnTrouble = false
     for index in routers.indices {
       let vrid = routers[index].vrid
-      let never = Instant(sinceBoot: .seconds(Int32.max))
-      damped[vrid] = routers[index].hooks.haveUnitsFailed ? never : routers[index].participation.dampingEnd
+      damped[vrid] = routers[index].participation.dampingEnd
       if routers[index].hasOwnTrouble { hasOwnTrouble = true }
       let step = routers[index].election.phase.handover?.step
       guard step != hosts[node].handovers[vrid] else { continue }
@@ -418,39 +395,47 @@ extension Simulation {
       trace.append(.transition(hosts[node].name, configuration.vrid, transition))
     case .follow(let transition, let configuration):
       trace.append(.followed(hosts[node].name, configuration.vrid, transition.to))
-      changeUnit(configuration.vrid, on: node) { $0.follow(isHolder: transition.to == .active) }
-      // Also if nothing has changed: the node forgets the progress with its role.
-      if hosts[node].units[configuration.vrid] != nil {
-        queue.add(.unitReport(configuration.vrid, node: node), at: now)
+      let isStopping = hosts[node].isStopping
+      changeHelper(of: configuration.vrid, on: node, isNewOrder: true) { [now] helper in
+        helper.follow(transition, of: configuration, isStopping: isStopping, at: now)
       }
-    case .stopUnits(let vrid): changeUnit(vrid, on: node) { $0.stopForHandover() }
-    case .startUnits(let vrid): changeUnit(vrid, on: node) { $0.follow(isHolder: true) }
-    case .repeatScripts(let vrid, _): trace.append(.followed(hosts[node].name, vrid, .active))
+    case .repeatHooks(let vrid, let includesAllScripts, _):
+      trace.append(.followed(hosts[node].name, vrid, .active))
+      changeHelper(of: vrid, on: node, isNewOrder: true) { [now] helper in
+        helper.repeatHooks(includingAllScripts: includesAllScripts, at: now)
+      }
     case .join, .countTraffic,  // `handle` reports the result after all directives.
       .filter, .settingsChanged, .contested, .membersChanged, .log, .publish:
-      break  // The simulation has no connections, routes, programs, or logs.
+      break  // The simulation has no connections, routes, or logs.
     }
   }
 }
 
-// MARK: - Units
+// MARK: - Notify scripts
 
 extension Simulation {
-  private mutating func changeUnits(on node: Int, _ change: (inout SimulatedUnit) -> Void) {
-    for vrid in hosts[node].units.keys.sorted() { changeUnit(vrid, on: node, change) }
+  private mutating func sendHeartbeat(on node: Int) {
+    queue.add(.heartbeat(node: node), at: now + SimulatedHelper.heartbeatInterval)
+    guard hosts[node].vipd != nil, !hosts[node].isFrozen, hosts[node].stalledUntil <= now else { return }
+    changeHelpers(on: node) { [now] in $0.handle(.heartbeat, at: now) }
   }
 
-  /// Changes a unit, lets it act, and schedules what follows. Does nothing if the virtual router has no unit.
-  private mutating func changeUnit(_ vrid: VRID, on node: Int, _ change: (inout SimulatedUnit) -> Void) {
-    guard let old = hosts[node].units[vrid] else { return }
-    var unit = old
-    change(&unit)
-    unit.advance(to: now)
-    hosts[node].units[vrid] = unit
-    if unit.state != old.state { trace.append(.unit(hosts[node].name, vrid, unit.state)) }
-    if unit.progress != old.progress { queue.add(.unitReport(vrid, node: node), at: now) }
-    if let deadline = unit.deadline, deadline != old.deadline {
-      queue.add(.unitDeadline(vrid, node: node), at: deadline)
+  private mutating func changeHelpers(on node: Int, _ change: (inout SimulatedHelper) -> Void) {
+    for vrid in hosts[node].helpers.keys.sorted() { changeHelper(of: vrid, on: node, change) }
+  }
+
+  /// Changes a helper, and schedules what follows. Does nothing if the virtual router has no script.
+  private mutating func changeHelper(
+    of vrid: VRID, on node: Int, isNewOrder: Bool = false, _ change: (inout SimulatedHelper) -> Void
+  ) {
+    guard let old = hosts[node].helpers[vrid] else { return }
+    var helper = old
+    change(&helper)
+    for role in helper.takeStartedRoles() { trace.append(.script(hosts[node].name, vrid, role: role.rawValue)) }
+    hosts[node].helpers[vrid] = helper
+    if isNewOrder || helper.progress != old.progress { queue.add(.helperReport(vrid, node: node), at: now) }
+    if let deadline = helper.deadline, deadline != old.deadline {
+      queue.add(.helperDeadline(vrid, node: node), at: max(deadline, now))
     }
   }
 }
@@ -458,7 +443,7 @@ extension Simulation {
 extension Router {
   /// See ``TraceEvent/Notice/ownTrouble(_:)``.
   fileprivate var hasOwnTrouble: Bool {
-    [.unitFailed, .firewall].contains(blocker) || isStuckOnUnits || election.phase.isBackingOff
+    blocker == .firewall || !participation.ignoredTrackers.isEmpty || election.phase.isBackingOff
   }
 }
 

@@ -30,9 +30,9 @@ public enum TraceEvent: Sendable, Hashable {
   case transition(String, VRID, Transition)
   /// The node's programs run for this role.
   case followed(String, VRID, StateName)
-  /// The node's unit for this virtual router has a new state.
-  case unit(String, VRID, UnitState)
-  /// The node's handover has begun, ended, or reached another step. It `isPreparing` in steps 1 and 2.
+  /// The node's notify script starts.
+  case script(String, VRID, role: String)
+  /// The node's handover has begun, ended, or reached another step. It `isPreparing` in step 1.
   case handover(String, VRID, isPreparing: Bool)
   case installed(String, VRID, [VirtualAddress])
   case removed(String, VRID, [VirtualAddress])
@@ -59,7 +59,7 @@ public enum TraceEvent: Sendable, Hashable {
     case pinned(Set<VRID>)
     /// Until when the node leaves the addresses to a healthy holder, because it has failed repeatedly.
     case damped([VRID: Instant])
-    /// Whether priorities do not tell what the node does: its units fail, its firewall refuses its packets, or it
+    /// Whether priorities do not tell what the node does: it ignores a failed check, its firewall refuses its packets, or it
     /// backs off after an aborted handover.
     case ownTrouble(Bool)
   }

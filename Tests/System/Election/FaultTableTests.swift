@@ -34,7 +34,9 @@ struct FaultTableTests {
 
 /// A restart must be over before a standby takes over. A dozen other clusters on the same cores can delay it for
 /// longer than that, so these rows have the machine to themselves.
-@Suite("The restarts of the fault table", .needsNamespaces, .usesRealTime, .serialized, .printsDaemonLogs)
+@Suite(
+  "The restarts of the fault table", .integration(.slow), .needsNamespaces, .usesRealTime, .serialized,
+  .printsDaemonLogs)
 struct FaultTableRestartTests {
   private static let rows: [FaultTableRow] = [
     .init("SIGKILL, and a restart at once", moves: 0) { try await $0.inject(.daemonKill, on: "n1").repair() },

@@ -59,7 +59,7 @@ struct HelperTests {
       try node.deleteAddress("10.0.10.39/24")
       try await told("done MASTER")
       daemon.suspend()
-      try await told("done STOP")
+      try await told("done FAULT")
       daemon.resume()
       try await told("done MASTER")
       daemon.kill()
@@ -130,6 +130,28 @@ struct HelperTests {
       #expect(try cluster.tracker("here", on: "n1").detail.hasPrefix("the process vipd-checks does not answer"))
       try node.perform("pkill -CONT -x vipd-launcher")
       try await cluster.allNodesAreHealthy()
+    }
+  }
+
+  @Test("An edit is reported until it is reloaded, and a rejected one does not break the checks of a new helper")
+  func rejectedEdit() async throws {
+    let trackers: KeyValuePairs = ["works": "script: [/bin/true], timeout: 20s"]
+    try await Cluster.with(ClusterFile(trackers: trackers), on: .lan(nodes: 2), services: false) { cluster in
+      try await cluster.allNodesAreHealthy()
+      try cluster.write(ClusterFile(trackers: trackers, more: ["prempt: false"]))
+      try await cluster.awaitStatus(on: "n1", saying: "WARNING", "edited but not reloaded")
+      #expect(try cluster["n1"].ask("/v1/reload", method: "POST").status == 422)
+
+      try await cluster.wait(until: "the helper works") { try cluster.tracker("works", on: "n1").checks ?? 0 > 4 }
+      try cluster["n1"].perform("pkill -KILL -x vipd-checks")
+      try await cluster.wait(until: "it is replaced") { try cluster.tracker("works", on: "n1").checks ?? 0 <= 4 }
+      try await cluster.wait(until: "the new one works") { try cluster.tracker("works", on: "n1").checks ?? 0 > 4 }
+      #expect(try !cluster.daemon("n1").log.contains("works is down"))
+
+      try cluster.write(ClusterFile(trackers: trackers))
+      try await cluster.wait(until: "n2 sees that the edit is undone") {
+        try cluster.status("n2").health.problems.isEmpty
+      }
     }
   }
 

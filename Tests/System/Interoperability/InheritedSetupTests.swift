@@ -44,7 +44,7 @@ struct InheritedSetupTests {
   }
 
   enum Departure: CaseIterable {
-    case move, stop, lostLink, failedCheck
+    case move, stop, lostLink
   }
 
   @Test("A script finishes its restart of the service although the address leaves", arguments: Departure.allCases)
@@ -58,7 +58,6 @@ struct InheritedSetupTests {
       case .move: #expect(try node.ask("/v1/move?to=n2", method: "POST").status == 200)
       case .stop: try cluster.daemon("n1").terminate()
       case .lostLink: try cluster.testbed.cutLink(of: node)
-      case .failedCheck: try node.perform("rm /run/up")
       }
       try await cluster.holder(is: "n2")
       try await cluster.wait(until: "n2 runs its script") { try states(on: cluster["n2"]).last == "MASTER" }
@@ -71,14 +70,44 @@ struct InheritedSetupTests {
     }
   }
 
-  @Test("A script that hangs on a standby does not delay the script of a takeover")
+  @Test("A failed check is ignored while the takeover's script runs, and the status and the log say so")
+  func graceWhileScriptRuns() async throws {
+    let restart = "[ $1 != MASTER ] || until [ -e /run/go ]; do sleep 0.05; done"
+    try await withScript(restart, trackers: ["nginx": "file: /run/up"]) { cluster in
+      try await cluster.awaitStatus(on: "n1", saying: "n2, ready")
+      try cluster["n1"].perform("rm /run/up")
+      try await Task.sleep(for: .seconds(6))
+      try await cluster.awaitStatus(on: "n2", saying: "ignored for now")
+      #expect(try cluster.daemon("n1").log.contains("nginx fails, which is ignored for now"))
+      #expect(cluster["n1"].holds(Cluster.address))
+
+      try cluster["n1"].perform("touch /run/go")
+      try await cluster.holder(is: "n2")
+    }
+  }
+
+  @Test("A takeover moves the address at once, and lets the standby's script finish")
   func takeoverDuringScript() async throws {
-    try await withScript("[ $1 != BACKUP ] || sleep 1000") { cluster in
-      try await cluster.wait(until: "the script hangs") { try states(on: cluster["n2"]).last == "BACKUP" }
+    let restart = "[ $1 != BACKUP ] || { until [ -e /run/go ]; do sleep 0.05; done; echo restarted >>/run/told; }"
+    try await withScript(restart) { cluster in
+      let standby = cluster["n2"]
+      try await cluster.wait(until: "the script runs") { try states(on: standby).last == "BACKUP" }
       try cluster.testbed.cutLink(of: cluster["n1"])
-      try await cluster.wait(until: "the script runs for the takeover") {
-        try states(on: cluster["n2"]).last == "MASTER"
-      }
+      try await cluster.wait(until: "n2 has taken over") { try cluster.status("n2").hooks?.first?.role == "active" }
+      try standby.perform("touch /run/go")
+      try await cluster.wait(until: "the script runs for the takeover") { try states(on: standby).last == "MASTER" }
+      #expect(try states(on: standby).suffix(3) == ["BACKUP", "restarted", "MASTER"])
+    }
+  }
+
+  @Test("A script's route returns after another program has removed the address")
+  func reinstallation() async throws {
+    try await withScript("[ $1 != MASTER ] || ip route replace 192.0.2.0/24 dev eth0 src 10.0.10.39") { cluster in
+      let node = cluster["n1"]
+      try await cluster.wait(until: "the route is there") { try node.shell("ip route").contains("192.0.2.0") }
+      try node.deleteAddress("10.0.10.39/24")
+      try await cluster.wait(until: "the route is back") { try node.shell("ip route").contains("192.0.2.0") }
+      #expect(try states(on: node).count { $0 == "MASTER" } == 2)
     }
   }
 
@@ -86,7 +115,6 @@ struct InheritedSetupTests {
   func failingScript() async throws {
     try await withScript("no-such-mail") { cluster in
       try await cluster.awaitStatus(on: "n2", saying: "WARNING", "a script has failed as active", "exit status 127")
-      try cluster["n1"].deleteAddress("10.0.10.39/24")
       try await Task.sleep(for: .seconds(3))
       try cluster["n1"].perform("pkill -KILL -x vipd-root")
       try await Task.sleep(for: .seconds(3))

@@ -48,14 +48,13 @@ struct ClusterKeyTests {
   }
 
   @Test(
-    "A file whose safety needs the key is refused without it, at the start and at a reload",
-    arguments: ["units: [db.service]", "when_cut_off: release"])
-  func refusal(setting: String) async throws {
+    "A file whose safety needs the key is refused without it, at the start and at a reload")
+  func refusal() async throws {
     try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
       for node in cluster.testbed.nodes { try node.removeKey() }
       try cluster.start("n1")
       try await cluster.holder(is: "n1")
-      try cluster.write(ClusterFile(more: [setting]))
+      try cluster.write(ClusterFile(more: ["when_cut_off: release"]))
       let advice = "is not safe without it (run `vipctl keygen`"
       #expect(try vipctl("reload", on: cluster["n1"]).output.contains(advice))
       #expect(try await cluster.start("n2").wait() == .exited(78))

@@ -107,7 +107,7 @@ struct RehearseCommand: AsyncParsableCommand {
 extension RehearsalFault.Keyword: ExpressibleByArgument {}
 
 extension ClusterConfiguration {
-  /// Programs, units, and scripts as root would change this machine, or a cloud, for real.
+  /// Hooks and checks as root would change this machine, or a cloud, for real.
   fileprivate var withoutHooks: ClusterConfiguration {
     var cluster = self
     // The keys may be on the nodes only.
@@ -115,7 +115,6 @@ extension ClusterConfiguration {
     for index in trackers.indices { cluster.trackers[index].user = nil }
     for index in virtualRouters.indices {
       cluster.virtualRouters[index].notify = []
-      cluster.virtualRouters[index].units = []
       cluster.virtualRouters[index].routes = []
     }
     return cluster

@@ -48,7 +48,7 @@ struct MajorityFileTests {
     arguments: [
       ("lease: off", "needs the lease"), ("interval: 2s", "at most 1s"),
       ("connections: keep", "cannot keep connections"),
-      ("nodes: [a, w]", "'w' is a witness"), ("units: [db.service]", "warning: a failover takes 41"),
+      ("nodes: [a, w]", "'w' is a witness"), ("notify: [/demote]", "warning: a failover takes 41"),
       ("routes: [{to: default, via: 192.0.2.1}]", "warning: this route stays on a host whose vipd is killed"),
     ])
   func mistakes(_ key: String, _ message: String) {

@@ -5,17 +5,16 @@ import Testing
 
 @Suite struct RouterOptionTests {
   @Test(
-    "Invalid or risky uses of `verify` and `units` are reported",
+    "An invalid `verify` is reported, and the removed key `units` points to its replacement",
     arguments: [
-      ("verify: {}", 200, "one of 'tcp', 'http'"), ("verify: {tcp: 0}", 200, "65535"),
-      ("verify: {http: {url: 'http://a/', socket: /run/a}}", 200, "remove 'socket'"),
-      ("units: [a.service]", 255, "before the holder has stopped them"),
-      ("units: [a.service], notify: [/fence]", 200, "'retry: true' if it guards data"),
+      ("verify: {}", "one of 'tcp', 'http'"), ("verify: {tcp: 0}", "65535"),
+      ("verify: {http: {url: 'http://a/', socket: /run/a}}", "remove 'socket'"),
+      ("units: [a.service]", "Run a service on the holder"),
     ])
-  func message(keys: String, priority: Int, expected: String) {
+  func message(keys: String, expected: String) {
     let text = """
       cluster: test
-      nodes: [{name: a, address: 10.0.0.1, priority: \(priority)}, {name: b, address: 10.0.0.2, priority: 100}]
+      nodes: [{name: a, address: 10.0.0.1, priority: 200}, {name: b, address: 10.0.0.2, priority: 100}]
       virtual_routers: [{name: web, vrid: 12, addresses: [10.0.0.9/24], \(keys)}]
       """
     let messages = ClusterFile.parse(text: text, fileName: "test.yaml").diagnostics.map(\.description)

@@ -5,6 +5,7 @@ import Glibc
 import Logging
 import NIOCore
 import ProblemTypes
+import RouterTypes
 import TestTraits
 import Testing
 import TextOutput
@@ -34,7 +35,7 @@ import TextOutput
     // The second one was shortened.
     status.health.problems = [Problem(.tracker, message), Problem(.tracker, String(message.dropLast()))]
     status.trackers[0].output = "hunter"
-    status.hooks = [HookStatus("ingress", role: "active", isDone: false, since: .zero, failure: message)]
+    status.hooks = [HookStatus("ingress", role: "active", .init(failure: message), since: .zero)]
     status.connections = ConnectionsStatus()
     status.connections?.oldest = [.init(client: "hunter:1", server: "10.0.10.39:80", age: .zero)]
     let daemon = FakeDaemon(status)

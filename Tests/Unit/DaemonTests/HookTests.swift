@@ -173,6 +173,23 @@ struct HookTests {
     await link.finish()
   }
 
+  @Test("Other managers of the Swarm neither apply an edit on disk, nor hide that it was rejected")
+  func managersReuseText() async throws {
+    let bench = try Bench()
+    let digest = await bench.agent.status().configuration?.digest
+    bench.rewriteFile(Bench.clusterFile(keys: ["prempt: false"]))
+    await bench.agent.requestReload()
+    bench.rewriteFile(Bench.clusterFile(addresses: "[10.0.0.8/24]"))
+    await bench.agent.requestReload(for: .managers)
+    let file = try #require(await bench.agent.status().configuration)
+    #expect(file.digest == digest && file.rejected != nil)
+
+    await bench.agent.requestReload()
+    let reloaded = try #require(await bench.agent.status().configuration)
+    #expect(reloaded.digest != digest && reloaded.rejected == nil)
+    try await bench.endAndWait()
+  }
+
   @Test("The history keeps the last 1,000 transitions, also on disk")
   func history() throws {
     var template = Array("/tmp/vipd-history-XXXXXX".utf8CString)

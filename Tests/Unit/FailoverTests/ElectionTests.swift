@@ -75,30 +75,25 @@ struct ElectionTests {
     #expect(bench.role == .active)
   }
 
-  /// A holder with running units, which has just got this fitness and has asked the better one of two members.
+  /// A holder that has just got this fitness and has asked the better one of two members.
   private func leavingHolder(priority: UInt8, because blocker: Blocker?) -> Bench {
     var bench = Bench(as: .active)
-    bench.conditions.units = .running
     _ = bench.hello(90, at: 1100)
     _ = bench.hello(80, from: "low", at: 1100)
     bench.conditions.fitness = Fitness(priority: priority, penalty: 100 - priority)
     bench.conditions.blocker = blocker
-    bench.conditions.isStopping = blocker == .stopped
     #expect(bench.update(at: 1200) == [] && bench.election.request(to: address("high")) == .prepare)
     return bench
   }
 
   @Test(
-    "Rule 3: each reason to leave takes the same four steps",
+    "Rule 3: each reason to leave takes the same steps",
     arguments: [(50, nil), (1, .drained(isForced: false)), (0, .trackerDown("disk")), (0, .stopped)]
       as [(UInt8, Blocker?)])
   func steps(priority: UInt8, blocker: Blocker?) {
     var bench = leavingHolder(priority: priority, because: blocker)
-    #expect(bench.hello(90, at: 1210) { $0.report.isReady = true } == [])
-    #expect(bench.election.phase.handover?.step == .stoppingUnits)
-
-    bench.conditions.units = .stopped
-    #expect(bench.update(at: 1300) == [.advertise(AdvertisedPriority(fieldValue: priority))])
+    let actions = bench.hello(90, at: 1210) { $0.report.isReady = true }
+    #expect(actions == [.advertise(AdvertisedPriority(fieldValue: priority))])
     #expect(bench.election.request(to: address("high")) == .takeOver)
 
     _ = bench.hear(90, at: 1301)
@@ -127,31 +122,26 @@ struct ElectionTests {
     #expect(bench.election.phase.handover == nil && bench.role == .active)
   }
 
-  @Test("Rule 3: a unit that does not stop aborts a drain, holds up a failed check, and does not hold up a stop")
-  func stuckUnit() {
-    func handover(priority: UInt8, because blocker: Blocker?) -> Handover? {
-      var bench = leavingHolder(priority: priority, because: blocker)
-      _ = bench.hello(90, at: 1210) { $0.report.isReady = true }
-      bench.conditions.units = .failedToStop
-      _ = bench.update(at: 1300)
-      return bench.election.phase.handover
+  @Test("Rule 3: after a failed transfer, the same handover waits for 30 s")
+  func backoff() {
+    var bench = leavingHolder(priority: 1, because: .drained(isForced: false))
+    var idleSeconds = 0
+    for now in stride(from: 2000, through: 40_000, by: 1000) {
+      _ = bench.hello(90, at: now) { $0.report.isReady = true }
+      _ = bench.update(at: now)
+      if bench.election.phase.handover == nil { idleSeconds += 1 } else if idleSeconds > 0 { break }
     }
-    #expect(handover(priority: 1, because: .drained(isForced: false)) == nil)
-    #expect(handover(priority: 0, because: .trackerDown("disk"))?.step == .stoppingUnits)
-    #expect(handover(priority: 0, because: .stopped)?.isTransferring == true)
+    #expect(idleSeconds == 30)
   }
 
-  @Test("Rule 3: a plain peer sees the lower priority only after the units have stopped")
+  @Test("Rule 3: if the best peer sends no hellos, it sees the lower priority at once")
   func plainSuccessor() {
     var bench = Bench(as: .active)
-    bench.conditions.units = .running
     bench.conditions.bestPlainPeer = 90
     _ = bench.hello(80, from: "low", at: 1100)
     bench.conditions.fitness = Fitness(priority: 50, penalty: 50)
-    #expect(bench.update(at: 2000) == [.advertise(.contending(priority(100)))])
+    #expect(bench.update(at: 1200) == [.advertise(.contending(priority(50)))])
     #expect(bench.election.phase.handover?.successor == .plainVRRP)
-    bench.conditions.units = .stopped
-    #expect(bench.update(at: 2100) == [.advertise(.contending(priority(50)))])
     _ = bench.hear(90, at: 5000)
     #expect(bench.role == .backup)
   }

@@ -6,17 +6,27 @@ import Testing
 @testable import Failover
 
 @Suite struct TakeoverGraceTests {
-  @Test("The grace doubles while checks end each tenure early, and starts afresh after a long one")
-  func doubling() {
+  /// The end of the grace, in seconds, after a holder has seen at these times whether its script runs.
+  private func end(after observations: KeyValuePairs<Int, Bool>) -> Int? {
     var grace = TakeoverGrace()
-    var now = Instant(sinceBoot: .zero)
-    var lengths: [Duration?] = []
-    for tenure in [4, 8, 3600, 4] {
-      grace.update(isHolder: true, hasFailedCheck: false, restartTime: .seconds(4), at: now)
-      lengths.append(grace.end.map { $0 - now })
-      now = now + .seconds(tenure)
-      grace.update(isHolder: false, hasFailedCheck: true, restartTime: .seconds(4), at: now)
+    for (second, isRunning) in observations {
+      grace.update(
+        isHolder: true, scriptTimeout: isRunning ? .seconds(30) : nil, restartTime: .seconds(3),
+        at: Instant(sinceBoot: .seconds(second)))
     }
-    #expect(lengths == [.seconds(4), .seconds(8), .seconds(16), .seconds(4)])
+    return grace.end.map { Int($0.sinceBoot.components.seconds) }
+  }
+
+  @Test("The grace lasts while the script runs, and for the restart time after that")
+  func length() {
+    #expect(end(after: [0: false]) == 3)
+    #expect(end(after: [0: false, 3: false]) == nil)
+    #expect(end(after: [0: true, 7: false]) == 10)
+  }
+
+  @Test("A script whose end is never reported gets its timeout, once")
+  func limit() {
+    #expect(end(after: [0: true, 20: true]) == 33)
+    #expect(end(after: [0: true, 33: true, 40: false]) == nil)
   }
 }

@@ -39,7 +39,6 @@ struct ClusterChecks {
     checkRouterNames()
     checkVRIDs()
     problems.add(LabelChecks.problems(in: cluster, root: root))
-    checkUnits()
     for (router, yaml) in zip(cluster.virtualRouters, routerEntries) {
       problems.add(VirtualRouterChecks.problems(of: router, at: yaml, in: cluster, root: root))
     }
@@ -119,13 +118,6 @@ struct ClusterChecks {
   private mutating func checkRouterNames() {
     let places = routerEntries.map { $0["name"] }
     problems.add(NameChecks.duplicates(in: cluster.virtualRouters.map(\.name), noun: "virtual router", at: places))
-  }
-
-  private mutating func checkUnits() {
-    let units = cluster.virtualRouters.flatMap(\.units)
-    let places = routerEntries.flatMap { $0.entries(of: "units") }
-    problems.add(
-      NameChecks.duplicates(in: units, noun: "unit", at: places, hint: "a unit can follow one virtual router"))
   }
 
   private mutating func checkVirtualAddresses() {

@@ -7,15 +7,13 @@ enum NameChecks {
 
   /// An error for every value that is a duplicate of an earlier one.
   ///
-  /// - Parameter noun: what the message calls a value: `node`, `unit`.
-  static func duplicates<Value: Hashable>(in values: [Value], noun: String, at places: [YAMLNode?], hint: String? = nil)
-    -> Problems
-  {
+  /// - Parameter noun: what the message calls a value: `node`, `tracker`.
+  static func duplicates<Value: Hashable>(in values: [Value], noun: String, at places: [YAMLNode?]) -> Problems {
     var problems = Problems()
     var lines: [Value: Int] = [:]
     for (value, place) in zip(values, places) {
       if let line = lines[value] {
-        problems.error("duplicate \(noun) '\(value)' (first on line \(line))", at: place, hint: hint)
+        problems.error("duplicate \(noun) '\(value)' (first on line \(line))", at: place)
       } else {
         lines[value] = place?.position.line
       }

@@ -84,7 +84,7 @@ struct QuorumChecks {
   private mutating func checkTerm(_ term: Duration) {
     if term > Self.maxExpectedTerm, yaml["timeout"] == nil {
       problems.warn(
-        "a failover takes \(term.inWords), because each unit and program may take \(router.timeout.written) to stop",
+        "a failover takes \(term.inWords), because each program may take \(router.timeout.written) to stop",
         at: yaml["when_cut_off"],
         hint: "set 'timeout' to the time that they need")
     }

@@ -78,12 +78,6 @@ struct VirtualRouterChecks {
 
   private mutating func checkAddressOwner() {
     guard let owner = addressOwner else { return }
-    if !router.units.isEmpty {
-      problems.error(
-        "with priority 255, '\(owner.name)' would start the units before the holder has stopped them",
-        at: yaml["units"],
-        hint: "give it 254 or less")
-    }
     let restrictsPreemption = router.preemption != .immediate && router.preemption != .standard
     if restrictsPreemption {
       problems.warn(
@@ -141,11 +135,10 @@ struct VirtualRouterChecks {
   }
 
   private mutating func checkHookRetries() {
-    let mayGuardData = router.needsQuorum || !router.units.isEmpty
     let lacksRetryKey = router.notify.contains { hook in hook.runsOnce && hook.retries == nil }
-    if mayGuardData, lacksRetryKey {
+    if router.needsQuorum, lacksRetryKey {
       problems.warn(
-        "if a script fails, it is not repeated, and neither units nor the next holder wait for it", at: yaml["notify"],
+        "if a script fails, it is not repeated, and the next holder does not wait for it", at: yaml["notify"],
         hint: "give it 'retry: true' if it guards data, and otherwise 'retry: false'")
     }
   }

@@ -8,7 +8,7 @@ extension ClusterConfiguration {
     /// Plain VRRP is safe, but the nodes know nothing of each other's health.
     case recommended
     /// The configuration is not safe without the key.
-    /// - Parameter setting: what is not safe with plain VRRP: `'units' of database`.
+    /// - Parameter setting: what is not safe with plain VRRP: `'when_cut_off: release' of database`.
     case required(setting: String)
   }
 
@@ -17,7 +17,6 @@ extension ClusterConfiguration {
     guard nodes.count > 1 else { return .none }
     for router in virtualRouters {
       if router.needsQuorum { return .required(setting: "'when_cut_off: release' of \(router.name)") }
-      if !router.units.isEmpty { return .required(setting: "'units' of \(router.name)") }
     }
     return .recommended
   }

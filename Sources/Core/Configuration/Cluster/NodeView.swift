@@ -25,9 +25,7 @@ extension ClusterConfiguration {
       router.trackers = []
       router.routes = []
       router.notify = []
-      router.units = []
     }
-    let hasHooks = !router.notify.isEmpty || !router.units.isEmpty
     return VirtualRouterConfiguration(
       name: router.name.rawValue,
       vrid: router.vrid,
@@ -39,9 +37,8 @@ extension ClusterConfiguration {
       trackers: router.on(ownNode.name).trackerWeights,
       password: router.password?.text,
       routes: router.routes.map(router.withSource),
-      hookTimeout: hasHooks ? router.timeout : nil,
-      restartTime: restartTime(of: router),
-      maxUnitStopTime: router.timeout * router.units.count,
+      hookTimeout: router.notify.isEmpty ? nil : router.timeout,
+      restartTime: restartTime(of: router, on: ownNode.name),
       signing: signing?.signing(interval: router.interval),
       quorumRule: quorumRule,
       firstAddresses: firstAddresses(of: participants(in: router))
@@ -231,11 +228,11 @@ extension ClusterConfiguration {
   /// such a script.
   ///
   /// The scripts of all virtual routers that share a check are considered, so that these virtual routers stay together.
-  fileprivate func restartTime(of router: VirtualRouter) -> Duration? {
+  fileprivate func restartTime(of router: VirtualRouter, on node: NodeName) -> Duration? {
     // A database that is no longer the primary must lose the addresses at once.
     guard !router.tracksPrimary else { return nil }
     let withScripts = virtualRouters.filter { other in
-      other.notify.contains { hook in hook.request == nil && hook.roles.contains(.active) }
+      other.notify.contains { hook in hook.request == nil && hook.roles.contains(.active) && hook.runs(on: node) }
     }
     let names = Set(withScripts.flatMap(\.trackers).map(\.tracker)).intersection(router.trackers.map(\.tracker))
     let affected = trackers.filter { names.contains($0.name) }

@@ -36,9 +36,7 @@ extension ClusterConfiguration {
     public var routes: [Route] = []
     /// The hooks that run when a node's role changes.
     public var notify: [Program] = []
-    /// The systemd units that run on the holder only, in the order of their start.
-    public var units: [String] = []
-    /// The time limit of each hook in ``notify``, and of each unit's start or stop.
+    /// The time limit of each hook in ``notify``.
     public var timeout = Duration.seconds(30)
 
     public init(name: VirtualRouterName, vrid: VRID, addresses: [VirtualAddress], members: [Participant]) {
@@ -55,11 +53,11 @@ extension ClusterConfiguration {
       set { configuredInterval = newValue }
     }
 
-    /// How long a vote binds a node; nil if no quorum is needed. Each unit and each program may take `timeout` to stop.
+    /// How long a vote binds a node; nil if no quorum is needed. Each program may take `timeout` to stop.
     public var term: Duration? {
       guard needsQuorum else { return nil }
       let hooksPerRole = [Role.backup, .fault, .stop].map { role in notify.count { $0.roles.contains(role) } }
-      let stopSteps = units.count + (hooksPerRole.max() ?? 0)
+      let stopSteps = hooksPerRole.max() ?? 0
       return QuorumRule.term(stopTime: stopSteps == 0 ? nil : timeout * stopSteps)
     }
 
@@ -106,7 +104,7 @@ extension ClusterConfiguration {
   /// A node's part in a virtual router, as programs see it.
   public enum Role: String, Sendable, Hashable, Codable, CaseIterable {
     case active, backup
-    /// The node cannot participate.
+    /// The node cannot participate, or its vipd hangs.
     case fault
     /// vipd ends, or has ended.
     case stop

@@ -41,11 +41,10 @@ extension ClusterConfiguration.Tracker {
 }
 
 extension ClusterConfiguration.VirtualRouter {
-  /// A hash that identifies the addresses with their hooks and units in another process that reads the same file.
+  /// A hash that identifies the addresses with their hooks in another process that reads the same file.
   public var hookDigest: String {
     var part = Self(name: name, vrid: advertisedVRID, addresses: addresses, members: [])
     part.notify = notify
-    part.units = units
     part.timeout = timeout
     part.needsQuorum = needsQuorum
     return ClusterFile.digest(of: Array(Self.keys.lines(for: part).joined(separator: "\n").utf8))

@@ -25,6 +25,8 @@ public enum ClusterFile {
     public let followsSwarm: Bool
     /// `control.socket`, even if other keys have errors: vipctl must still reach the vipd that has rejected them.
     public let controlSocket: String?
+    /// The trackers without errors of their own: a helper that restarts must still run them after a rejected edit.
+    public let validTrackers: [ClusterConfiguration.Tracker]
 
     /// The configuration.
     /// - Throws: `InvalidClusterFile` with all diagnostics if there is none.
@@ -53,11 +55,13 @@ public enum ClusterFile {
     var configuration: ClusterConfiguration?
     var followsSwarm = false
     var controlSocket: String?
+    var validTrackers: [ClusterConfiguration.Tracker] = []
     var digestInput = bytes
     do {
       var root = try YAMLParser.parse(source, problems: &problems)
       followsSwarm = root.followsSwarm
       controlSocket = root["control"]?["socket"]?.text
+      validTrackers = root["trackers"].map(ClusterConfiguration.Tracker.readValid) ?? []
       if followsSwarm {
         root = root.withNodes(managers ?? root.exampleManagers)
         // The managers count for the digest, because all nodes must have the same list of them.
@@ -71,7 +75,8 @@ public enum ClusterFile {
     // Sorting is stable: at the same position, diagnostics stay in the order in which they were found.
     return Outcome(
       fileName: fileName, configuration: configuration, diagnostics: diagnostics.sorted { $0.position < $1.position },
-      digest: digest(of: digestInput), followsSwarm: followsSwarm, controlSocket: controlSocket)
+      digest: digest(of: digestInput), followsSwarm: followsSwarm, controlSocket: controlSocket,
+      validTrackers: validTrackers)
   }
 
   /// A line with the name and the addresses of each node.

@@ -1,4 +1,4 @@
-// The keys of what moves with the addresses: hooks, units, and routes.
+// The keys of what moves with the addresses: hooks and routes.
 
 import NetworkTypes
 
@@ -19,7 +19,7 @@ extension ClusterConfiguration.Program {
         "Instead of a program: an HTTP request. It is repeated as with `retry`, and honors `Retry-After`."),
       Key(
         "when", example: "[active]",
-        "The roles for which it runs: `active`, `backup`, `fault` (the node cannot participate), `stop` (vipd ends). Default: all for a "
+        "The roles for which it runs: `active`, `backup`, `fault` (the node cannot participate, or vipd hangs), `stop` (vipd ends). Default: all for a "
           + "program, and `active` for a request."
       ) { node, program in
         program.roles = try rolesFormat.read(node)
@@ -29,8 +29,8 @@ extension ClusterConfiguration.Program {
       },
       Key(
         "retry", \.retries, .optional(.boolean), example: "true",
-        "`true`: the program runs again until it exits with 0, and also after a partition and after a restart of vipd. Units wait "
-          + "for its success. Default: it runs once for each change of role, and a failure is a warning."),
+        "`true`: the program runs again until it exits with 0, and also after a partition and after a restart of vipd. "
+          + "Default: it runs once for each change of role, and a failure is a warning."),
       Key("nodes", \.nodes, .list(of: .name()), example: "[swarm1]", "The nodes on which it runs. Default: all."),
     ] + Key<Self>.forUser(\.user, of: "the program"),
     finish: { node, program in
@@ -88,19 +88,6 @@ extension Format<[ClusterConfiguration.Program]> {
       list.write(programs)
     }
   }
-}
-
-extension Format<String> {
-  /// The name of a unit in `units`. It must not be a pattern, which `systemctl` would expand. systemd.unit(5)
-  static let hookUnit = string(
-    "the name of a systemd unit",
-    hint: { text in
-      text.contains(".") ? nil : "write '\(text).service'"
-    },
-    accepts: { text in
-      let maxLength = 255
-      return text.isAlphanumeric(orIn: ":-_.@\\") && text.contains(".") && text.utf8.count <= maxLength
-    })
 }
 
 extension Route {

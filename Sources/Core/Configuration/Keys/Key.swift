@@ -101,6 +101,10 @@ struct Mapping<Target: Sendable>: Sendable {
     if word == "provisional_for" {
       return "remove it: each takeover is final, and a longer 'interval' tolerates longer pauses"
     }
+    if word == "units", path == "virtual_routers" {
+      return "it was removed: start and stop the service with two 'notify' entries, as in the section "
+        + "'Run a service on the holder' of Packaging/Documentation/guides/Following.md"
+    }
     if let nearest { return "did you mean '\(nearest)'?" }
     let names = keys.map(\.name)
     if let ours = keywordHints[word.lowercased()], names.contains(ours) { return "use '\(ours)'" }

@@ -85,10 +85,6 @@ extension ClusterConfiguration.VirtualRouter {
         example: "[{to: default, via: 10.0.10.1}]",
         "Routes that are installed and removed with the addresses."),
       Key(
-        "units", \.units, .list(of: .hookUnit), example: "[srv-data.mount, nfs-server.service]",
-        "systemd units that run on the holder only. They start in this order, and stop in the opposite one. A planned move waits "
-          + "until they have stopped."),
-      Key(
         "notify", \.notify, .programs, example: "[/usr/local/bin/on-transition]",
         "A list of a program's absolute path and its arguments, or a list of such lists or mappings. It runs once for each new role, "
           + "with `VIPD_CLUSTER`, `VIPD_NODE`, `VIPD_VIRTUAL_ROUTER`, `VIPD_VRID`, `VIPD_ADDRESSES`, "
@@ -96,7 +92,7 @@ extension ClusterConfiguration.VirtualRouter {
       ),
       Key(
         "timeout", \.timeout, .duration(.milliseconds(100) ... .seconds(600)), example: "2m",
-        "Time limit for each program in `notify`, and for the start or stop of each of the `units`. Default: `30s`."),
+        "Time limit for each program in `notify`. Default: `30s`."),
     ])
 
   private static let byte = Format.integer(1...255).map({ UInt8($0) }, back: { Int($0) })

@@ -31,11 +31,7 @@ package struct CommandChecks {
         return "\(address) would change from \(old) to \(configuration.name), and two nodes could hold it meanwhile"
           + " (first remove it from the file and reload all nodes, then add it to \(configuration.name) and reload them again; a restart is no safer)"
       }
-      guard let router = node.routers[configuration.vrid] else { continue }
-      if let conflict = conflictWithUnits(of: router, configuration) {
-        return "\(router.configuration.name): \(conflict)"
-      }
-      guard router.blocker == nil else { continue }
+      guard let router = node.routers[configuration.vrid], router.blocker == nil else { continue }
       do throws(Blocker) {
         _ = try Placement(of: configuration, on: node.host.interfaces)
       } catch {
@@ -43,14 +39,6 @@ package struct CommandChecks {
       }
     }
     return nil
-  }
-
-  /// Why a new configuration would let another node start the units before they have stopped here.
-  private func conflictWithUnits(of router: Router, _ new: VirtualRouterConfiguration) -> String? {
-    let old = router.configuration
-    let losesTrackOfUnits = new.name != old.name || new.maxUnitStopTime != old.maxUnitStopTime
-    guard router.election.phase.handover?.step == .stoppingUnits, losesTrackOfUnits else { return nil }
-    return "its units are stopping for a handover (reload again when that is over)"
   }
 
   /// An address that belongs to another virtual router now, and the name of that one. The nodes read a file one after
@@ -97,17 +85,9 @@ package struct CommandChecks {
 
   package func isHandingOver(_ vrid: VRID) -> Bool { node.routers[vrid]?.election.phase.handover != nil }
 
-  /// The other node that holds the addresses, as long as its units and programs have not succeeded.
-  package func startingHolder(of vrid: VRID) -> (node: String, isHealthy: Bool)? {
-    let holders = node.routers[vrid]?.members.states.filter { $0.isActive && $0.isAlive(at: now) }
-    guard let holder = holders?.first(where: \.report.isUnfinished) else { return nil }
-    return (holder.node, holder.report.fitness.isHealthy)
-  }
-
-  /// Why a handover has been aborted since `begin`, or cannot go on; nil if neither is the case.
+  /// Why a handover has been aborted since `begin`; nil if none has.
   package func handoverFailure(in vrid: VRID, since begin: Instant) -> String? {
     guard let router = node.routers[vrid] else { return nil }
-    if router.isStuckOnUnits { return router.sentence(for: .unitsDoNotStop, of: .plainVRRP) }
     guard let abort = router.statistics.lastAbort, abort.time >= begin else { return nil }
     return router.sentence(for: abort.obstacle, of: abort.successor)
   }

@@ -25,6 +25,13 @@ package struct Diagnosis {
   /// Problems that keep this node from holding its addresses.
   package var problems: [Problem] { node.routers.flatMap { router in named(problems(of: router), after: router) } }
 
+  package static let graceExplanation = "ignored for now, because a notify script may be restarting the service"
+
+  /// Whether a tracker has failed, and does not count yet because of a takeover's grace.
+  package func isIgnored(tracker: String) -> Bool {
+    node.routers.contains { $0.participation.ignoredTrackers.contains(tracker) }
+  }
+
   private func problems(of router: Router) -> [Problem] {
     guard !router.hasLeft else { return [] }
     guard !router.isWitness else { return votingProblems(of: router) }
@@ -34,7 +41,6 @@ package struct Diagnosis {
     case nil, .drained?, .trackerDown?, .unhealthy?, .notPrimary?, .trackerUnchecked?: break
     case let blocker?: problems.append(blocker.problem)
     }
-    problems += handoverProblems(of: router)
     if let failure = router.binding.vrrpFailure {
       problems.append(Problem(.blocked, "\(failure.sentence), so VRRP can be neither sent nor received"))
     }
@@ -47,19 +53,6 @@ package struct Diagnosis {
     // An address that the kernel rejected is already reported as the blocker.
     if case .addressesRefused? = router.blocker { addresses.removeAll { $0.kind == .missingAddress } }
     return problems + addresses + votingProblems(of: router)
-  }
-
-  private func handoverProblems(of router: Router) -> [Problem] {
-    var problems: [Problem] = []
-    if router.hooks.haveUnitsFailed, router.blocker != .unitFailed, !router.isActive {
-      let text = "a unit did not start here, so the addresses return only if their holder fails"
-      problems.append(Problem(.failedHook, text, advice: "after the repair, run `vipctl resume` there"))
-    }
-    if router.isStuckOnUnits {
-      let text = "it cannot hand over, because a unit does not stop"
-      problems.append(Problem(.failedHook, text, advice: "stop the unit by hand, or power the host off"))
-    }
-    return problems
   }
 
   private func votingProblems(of router: Router) -> [Problem] {

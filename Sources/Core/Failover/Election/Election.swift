@@ -2,12 +2,12 @@
 // ends a role. It is a value without a clock or I/O. Architecture.md names the scenario that fails without each rule.
 //
 // A member is another vipd that sends hellos on the channel. A plain peer speaks only VRRP. A node's `Fitness` says
-// how well it would serve. A failed check lowers its priority. A drain or a unit that does not start makes it 1.
+// how well it would serve. A failed check lowers its priority. A drain makes it 1.
 // A stop, a lost link, or a failed check with weight 0 makes it 0.
 //
 // 1. A member's hello that says "I hold the addresses" counts as its advertisement.
 // 2. A holder that receives nothing is ignored, because it serves no client.
-// 3. The holder hands over, in the four steps below. So a standby preempts only a holder that cannot ask it.
+// 3. The holder hands over, in the three steps below. So a standby preempts only a holder that cannot ask it.
 // 4. A holder yields to another one that does not receive it, if that one can serve as well.
 //    The other one would never yield.
 // 5. A standby does not take over while a silent holder's kernel still answers for the addresses.
@@ -124,7 +124,7 @@ package struct Election: Sendable {
     }
     if router.deadline.isDue(at: now) { run(.timer, at: now) }
     phase.updateTenure { tenure in _ = tenure.backoff?.end.takeIfDue(at: now) }
-    if let handover = phase.handover, handover.deadline.isDue(at: now) {
+    if let handover = phase.handover, handover.deadline <= now {
       fail(handover, because: handover.isTransferring ? .noTakeover : .notReady, at: now)
     }
   }
@@ -226,11 +226,10 @@ extension Election {
 // There is one handover, for a drain, a move, a stop, a failback, and each fault that the holder knows of:
 //
 // 1. The successor answers that it is ready.
-// 2. The holder stops its units.
-// 3. The holder advertises its present priority. The successor takes over, and its kernel confirms the addresses.
-// 4. The holder releases the addresses, and the successor starts its units.
+// 2. The holder advertises its present priority. The successor takes over, and its kernel confirms the addresses.
+// 3. The holder releases the addresses.
 //
-// A plain peer cannot answer. It skips step 1, and its advertisement counts as the confirmation.
+// A plain peer cannot answer. It skips step 1, and its advertisement counts as the confirmation. No step waits for a hook.
 
 extension Election {
   /// Begins a handover if there is a successor, and takes each step whose condition is met.
@@ -240,13 +239,6 @@ extension Election {
     if !conditions.canServe {
       reason = .blocker(blocker)
       phase.updateHandover { $0.keepsAddresses = false }
-    }
-    // A holder that had dropped the addresses may recover while a unit does not stop, for example when its link is
-    // back. No other node may start the units, so only this node can serve.
-    let isStuck = phase.handover?.step == .stoppingUnits && conditions.units == .failedToStop
-    if isStuck, phase.role == .initialize, conditions.fitness.priority > 0 {
-      run(.yield, at: now)
-      takeOver(because: .noAdvertisement, at: now)
     }
     while let handover = phase.handover {
       takeStep(of: handover, at: now)
@@ -277,7 +269,6 @@ extension Election {
     }
     switch handover.step {
     case .asking(let since, _): awaitReadiness(in: handover, since: since, at: now)
-    case .stoppingUnits: awaitUnits(in: handover, at: now)
     case .transferring(let since, _): awaitTakeover(in: handover, since: since, at: now)
     }
   }
@@ -287,28 +278,15 @@ extension Election {
     if let member = conditions.state(of: handover.successor, at: now), handover.keepsAddresses {
       guard member.report.isReady, member.hasConfirmed(since) else { return }
     }
+    let end = now + takeoverTimeout(of: handover.successor)
     phase.updateHandover { handover in
-      handover.step = .stoppingUnits
-      handover.stopsUnits = true
+      handover.step = .transferring(since: now, until: end)
+      handover.hasBegunTransfer = true
     }
+    publishFitness(at: now)
   }
 
-  /// Step 2. A unit that does not stop may be a mounted disk, so no other node may start it. A holder that must leave
-  /// stays in this step while the stop is tried again. Only a vipd that ends goes on, because its lease would end
-  /// anyway.
-  private mutating func awaitUnits(in handover: Handover, at now: Instant) {
-    switch conditions.units {
-    case .running, .failedToStart: break
-    case .failedToStop where !conditions.isStopping:
-      if !mustLeave(for: handover.successor, at: now) { abort(handover, because: .unitsDoNotStop, at: now) }
-    case .stopped, .failedToStop:
-      let end = now + takeoverTimeout(of: handover.successor)
-      phase.updateHandover { $0.step = .transferring(since: now, until: end) }
-      publishFitness(at: now)
-    }
-  }
-
-  /// Step 3, as long as no other holder has been seen. ``meetInTransfer(_:from:at:)`` completes it.
+  /// Step 2, as long as no other holder has been seen. ``meetInTransfer(_:from:at:)`` completes it.
   private mutating func awaitTakeover(in handover: Handover, since: Instant, at now: Instant) {
     let member = conditions.state(of: handover.successor, at: now)
     let knowsOfRequest = member?.hasConfirmed(since) == true
@@ -330,13 +308,13 @@ extension Election {
       return
     }
 
-    // A member that was told to take over may have started its units, so a holder that serves waits for its answer.
+    // A member that was told to take over may have the addresses already, so a holder that serves waits for its answer.
     let hasRecovered = conditions.fitness.priority > phase.tenure?.publishedFitness.priority ?? 0
     let awaitsMember = handover.successor != .plainVRRP && handover.keepsAddresses
     if hasRecovered, !awaitsMember { endWithoutSuccessor(at: now) }
   }
 
-  /// Step 4. A member's advertisement does not show that its kernel has the addresses, but its hello does.
+  /// Step 3. A member's advertisement does not show that its kernel has the addresses, but its hello does.
   private mutating func meetInTransfer(_ sighting: Sighting, from member: MemberState?, at now: Instant) {
     let other = sighting.router
     guard other.priority != .releasing else { return }
@@ -352,7 +330,7 @@ extension Election {
     }
   }
 
-  /// The successor has failed in step 1 or 3. A holder that must leave goes on with the next candidate. So does each
+  /// The successor has failed in step 1 or 2. A holder that must leave goes on with the next candidate. So does each
   /// holder after plain VRRP, which was only a guess. A drain, a move, or a failback is aborted.
   private mutating func fail(_ handover: Handover, because obstacle: Obstacle, at now: Instant) {
     let passedOver = handover.passedOver.union([handover.successor])
@@ -370,15 +348,16 @@ extension Election {
     endWithoutSuccessor(at: now)
     guard let tenure = phase.tenure else { return }
     publishFitness(at: now)
-    // A handover that failed before the units were stopped has cost clients nothing, so it may be repeated soon.
-    let length = handover.stopsUnits ? Timing.handoverBackoff(after: tenure.backoff?.length) : PeerTiming.helloInterval
+    // A handover that failed before the transfer has cost clients nothing, so it may be repeated soon.
+    let length =
+      handover.hasBegunTransfer ? Timing.handoverBackoff(after: tenure.backoff?.length) : PeerTiming.helloInterval
     let backoff = HandoverBackoff(
       motive: motive(at: now), failed: handover.successor, obstacle: obstacle, length: length, end: now + length)
     phase.updateTenure { $0.backoff = backoff }
     actions.append(.aborted(handover.successor, obstacle))
   }
 
-  /// A holder stays and starts its units again, unless it has priority 0 or has dropped the addresses.
+  /// A holder stays, unless it has priority 0 or has dropped the addresses.
   private mutating func endWithoutSuccessor(at now: Instant) {
     guard let tenure = phase.tenure, leavingFitness.priority > 0 else {
       run(.shutdown, at: now)
@@ -440,7 +419,7 @@ extension Election {
       successorsPriority: conditions.state(of: successor, at: now)?.report.fitness.priority)
   }
 
-  /// Brings a holder's advertisements up to date. In a handover, the priority falls only with step 3, and never rises.
+  /// Brings a holder's advertisements up to date. In a handover, the priority falls only with step 2, and never rises.
   private mutating func publishFitness(at now: Instant) {
     guard var fitness = phase.tenure?.publishedFitness else { return }
     if let handover = phase.handover {
@@ -538,7 +517,7 @@ extension Election {
     run(.startup, at: begin)
   }
 
-  /// Step 3 of a handover, on the successor. Beside a second holder, this node would only be a third one.
+  /// Step 2 of a handover, on the successor. Beside a second holder, this node would only be a third one.
   private func acceptsRequest(of holder: MemberState, at now: Instant) -> Bool {
     guard holder.report.request == .takeOver, now - holder.time < Timing.maxRequestAge else { return false }
     let others = conditions.members.filter { $0.address != holder.address && $0.isAlive(at: now) }

@@ -15,9 +15,6 @@ package struct ElectionConditions: Sendable {
   package var isPinned = false
   /// Whether this node has failed more than once lately.
   package var isFlapping = false
-  /// Whether vipd is about to end.
-  package var isStopping = false
-  package var units = UnitsState.stopped
 
   /// The other nodes that run vipd, and have said something on the channel.
   package var members: [MemberState] = []

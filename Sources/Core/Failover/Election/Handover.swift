@@ -8,9 +8,7 @@ package struct Handover: Sendable {
   package enum Step: Sendable, Equatable {
     /// Step 1: the successor must answer that it is ready.
     case asking(since: Instant, until: Instant)
-    /// Step 2. The helper that stops the units has the time limit.
-    case stoppingUnits
-    /// Step 3: the successor's kernel must confirm the addresses.
+    /// Step 2: the successor's kernel must confirm the addresses.
     case transferring(since: Instant, until: Instant)
   }
 
@@ -18,16 +16,15 @@ package struct Handover: Sendable {
   package var step: Step
   /// The candidates that have failed in this handover.
   var passedOver: Set<Successor> = []
-  /// Set from step 2 on. The units stay stopped while further candidates are asked.
-  var stopsUnits = false
+  /// Whether any candidate was told to take over, which may have disturbed clients.
+  var hasBegunTransfer = false
   /// False from the moment at which the holder cannot serve, for example without its link.
   var keepsAddresses = true
 
   /// When the present step has failed.
-  var deadline: Instant? {
+  var deadline: Instant {
     switch step {
     case .asking(_, let end), .transferring(_, let end): end
-    case .stoppingUnits: nil
     }
   }
 
@@ -43,7 +40,7 @@ package enum Successor: Sendable, Hashable {
   case plainVRRP
 }
 
-/// Keeps a holder from repeating a handover that was aborted. Each attempt may interrupt its units.
+/// Keeps a holder from repeating a handover that was aborted. Each attempt may disturb clients.
 struct HandoverBackoff: Sendable {
   /// Why a holder would hand over. If any of it changes, that is another handover, which does not wait.
   struct Motive: Sendable, Equatable {

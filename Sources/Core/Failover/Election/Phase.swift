@@ -106,7 +106,7 @@ package enum KnownHolder: Sendable {
 /// One period as the holder.
 package struct Tenure: Sendable {
   let since: Instant
-  /// What the other nodes are told. A handover holds back a lower priority until the units have stopped, because any
+  /// What the other nodes are told. A handover holds back a lower priority until the successor is ready, because any
   /// VRRP router could take over when it sees that.
   var publishedFitness: Fitness
   var lastAdvertisement: Instant

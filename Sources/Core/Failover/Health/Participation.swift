@@ -1,5 +1,5 @@
 // Turns all that a node knows about itself into its `Fitness` for one virtual router: the file, the trackers, the
-// units, the host's network, and an admin's drain or move. Whatever should move the addresses only changes that value.
+// host's network, and an admin's drain or move. Whatever should move the addresses only changes that value.
 
 import NetworkTypes
 import RouterTypes
@@ -20,6 +20,10 @@ package struct Participation: Sendable {
   private(set) var probation = PortProbation()
   /// When ``assess(_:_:_:at:)`` would give another result.
   private(set) var deadline: Instant?
+  /// The trackers that have failed during the ``TakeoverGrace``, and do not count yet.
+  package private(set) var ignoredTrackers: [String] = []
+  /// The failed trackers that ``health`` includes.
+  private var countedFailures: [String] = []
   private var pin: Pin?
   private var grace = TakeoverGrace()
 
@@ -37,7 +41,7 @@ package struct Participation: Sendable {
     var isHolder: Bool
     /// See ``Fitness/isEligible``.
     var isEligible: Bool
-    /// False if a failback would be undone: a member does not receive this node, or the units did not start here.
+    /// False if a failback would be undone, because a member does not receive this node.
     var mayFailBack: Bool
     /// Whether no other host was heard since the link came up, so the switch port may still block. See
     /// ``PortProbation``.
@@ -92,13 +96,16 @@ package struct Participation: Sendable {
     _ configuration: VirtualRouterConfiguration, _ node: NodeConditions, isHolder: Bool, at now: Instant
   ) {
     if let restartTime = configuration.restartTime {
-      let hasFailedCheck = !node.failedTrackers(of: configuration).isEmpty
-      grace.update(isHolder: isHolder, hasFailedCheck: hasFailedCheck, restartTime: restartTime, at: now)
-      // During the grace, the previous health stays in effect: a takeover script may be restarting the service.
-      if hasFailedCheck, grace.end != nil { return }
+      let timeout = configuration.trackers.compactMap { node.takeoverScripts[$0.tracker] }.max()
+      grace.update(isHolder: isHolder, scriptTimeout: timeout, restartTime: restartTime, at: now)
     } else {
       grace = TakeoverGrace()
     }
+    let failed = node.failedTrackers(of: configuration)
+    ignoredTrackers = grace.end == nil ? [] : failed.filter { !countedFailures.contains($0) }
+    // While a failure is ignored, the previous health stays in effect.
+    guard ignoredTrackers.isEmpty else { return }
+    countedFailures = failed
     health = node.effectivePriority(in: configuration, isHolder: isHolder)
   }
 

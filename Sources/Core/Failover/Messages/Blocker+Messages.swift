@@ -21,7 +21,6 @@ extension Blocker {
   private var advice: String? {
     switch self {
     case .firewall: "`vipctl doctor` there"
-    case .unitFailed: "vipd's log there says why; after the repair, run `vipctl resume` there"
     case .addressOnLoopback: "use its address on the network"
     case .peersElsewhere: "use addresses of one network, or set 'minimum_ttl'"
     case .linkLocalMissing(let name): "see net.ipv6.conf.\(name).disable_ipv6 and addr_gen_mode"
@@ -57,7 +56,6 @@ extension Blocker {
     case .leaseNotRenewed: "vipd's thread for addresses hangs, so no lease is renewed"
     case .firewall:
       "this host's firewall refuses all of vipd's IP packets, so it holds the addresses only if no other node can"
-    case .unitFailed: "a unit does not start here, so it holds the addresses only if no other node can"
     case .trackerDown(let tracker): "tracker \(tracker) is down, and its weight is 0: this node does not participate"
     case .notPrimary(let tracker): "not the primary, according to \(tracker)"
     case .unhealthy(let tracker):

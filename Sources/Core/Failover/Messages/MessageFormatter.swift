@@ -67,7 +67,6 @@ public struct MessageFormatter {
       let priority = router.election.advertisedFitness.priority
       text += "; no other host had answered when it took over, so it advertises priority \(priority) for now"
     }
-    if router.election.phase.handover?.step == .stoppingUnits { text += "; it hands over when its units have stopped" }
     return text + (failure ?? "")
   }
 
@@ -127,9 +126,8 @@ public struct MessageFormatter {
     case .betterNode: return "but a better node comes first"
     case .otherFile: return "but waits until both have the same cluster file"
     case .oneWayLink: return "but this node has missed the holder's hellos"
-    case .notReady, .unitsDoNotStop, .noTakeover:
+    case .notReady, .noTakeover:
       return "but the last handover was aborted: \(router.sentence(for: obstacle, of: .member(router.primaryAddress)))"
-    case .noFailback where router.hooks.haveUnitsFailed: return "but a unit did not start here (until `vipctl resume`)"
     case .ineligible:
       return router.quorum?.isElectable == false
         ? "but cannot get a majority now" : "but some nodes' cluster files do not name this node yet"

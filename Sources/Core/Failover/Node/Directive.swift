@@ -47,17 +47,12 @@ public enum Directive: Sendable, Hashable {
 
   /// For observers: the role has changed. This runs no hooks.
   indirect case transition(Transition, of: VirtualRouterConfiguration)
-  /// Run the hooks (programs and units) for a new role. For the Active role, this comes only when the kernel has the
-  /// addresses.
+  /// Run the hooks for a new role. For the Active role, this comes only when the kernel has the addresses.
   indirect case follow(Transition, of: VirtualRouterConfiguration)
   /// Add this to the history of the cluster.
   indirect case moved(Move)
-  /// Run the programs of the Active role once more.
-  case repeatScripts(VRID, reason: String)
-  /// Step 2 of a handover. Answered by ``NodeEvent/hooks(_:_:)``.
-  case stopUnits(VRID)
-  /// Start the units again, because the handover was aborted.
-  case startUnits(VRID)
+  /// Run the hooks of the Active role once more: those that are retried, and perhaps the other scripts too.
+  case repeatHooks(VRID, includesAllScripts: Bool, reason: String)
   case log(Message)
   case publish(Notice)
 }
@@ -103,7 +98,7 @@ extension Directive {
   /// addresses.
   public var canWait: Bool {
     switch self {
-    case .transition, .follow, .moved, .repeatScripts, .stopUnits, .startUnits, .log, .publish: true
+    case .transition, .follow, .moved, .repeatHooks, .log, .publish: true
     default: false
     }
   }

@@ -100,6 +100,7 @@ public struct Node: Sendable {
     case .confirmed(let report): receive(report, at: now)
     case .hooks(let vrid, let progress):
       if let index = routers.index(of: vrid) { pass(.hooks(progress), to: index, at: now) }
+      updateTakeoverScripts(at: now)
     case .notJoined(let failures):
       let hasChanged = reception.recordJoined(except: failures, at: now)
       if hasChanged { updateSurroundings(at: now) }
@@ -281,6 +282,18 @@ public struct Node: Sendable {
 
   private mutating func updateSurroundings(at now: Instant) {
     for index in routers.indices { pass(.surroundings(surroundings(of: index)), to: index, at: now) }
+  }
+
+  private mutating func updateTakeoverScripts(at now: Instant) {
+    var timeouts: [String: Duration] = [:]
+    for index in routers.indices where routers[index].hooks.progress?.isTakeoverScriptRunning == true {
+      let configuration = routers[index].configuration
+      guard let timeout = configuration.hookTimeout else { continue }
+      timeouts.merge(configuration.trackers.map { ($0.tracker, timeout) }, uniquingKeysWith: max)
+    }
+    guard timeouts != conditions.takeoverScripts else { return }
+    conditions.takeoverScripts = timeouts
+    updateSurroundings(at: now)
   }
 
   private func surroundings(of index: Int) -> Surroundings {

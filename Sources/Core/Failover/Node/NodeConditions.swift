@@ -18,6 +18,9 @@ package struct NodeConditions: Sendable {
   package internal(set) var drain: Drain?
   /// The latest result of each tracker, by name. Trackers that were not checked yet are missing.
   package private(set) var trackers: [String: TrackerResult] = [:]
+  /// The trackers whose service a takeover's script may be restarting now, each with that script's timeout. Virtual
+  /// routers that share a tracker share its grace, so that they stay together.
+  var takeoverScripts: [String: Duration] = [:]
 
   init(name: String, seed: UInt64) {
     self.name = name

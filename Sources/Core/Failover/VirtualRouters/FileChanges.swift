@@ -28,7 +28,7 @@ extension VirtualRouterConfiguration {
 extension [VirtualRouterConfiguration] {
   /// The differences between two files for one node, as text.
   ///
-  /// - Parameter otherHooks: the virtual routers whose programs or units have changed.
+  /// - Parameter otherHooks: the virtual routers whose hooks have changed.
   public func changes(since old: Self, otherHooks: [VRID] = [], otherTrackers: [String] = []) -> String {
     let predecessors = map { $0.predecessor(in: old, file: self) }
     let kept = zip(self, predecessors).compactMap { new, index in index.map { (old: old[$0], new: new) } }

@@ -67,7 +67,7 @@ struct MoveRecorder: Sendable {
       return Move(
         virtualRouter: name, from: own, to: node, cause: router.unhealthyCause ?? router.preference(for: holder))
     }
-    // This node has failed in step 3 of a handover, and its predecessor has never released the addresses.
+    // This node has failed in step 2 of a handover, and its predecessor has never released the addresses.
     if let predecessor = router.members.states.first(where: { $0.report.request == .takeOver && $0.isAlive(at: now) }) {
       return router.unhealthyCause.map { Move(virtualRouter: name, from: own, to: predecessor.node, cause: $0) }
     }
@@ -96,7 +96,6 @@ extension Router {
     case .removed where configuration.service != nil:
       return "its service was removed or scaled to 0, or its label changed"
     case .removed, .reconfigured: return "the cluster file of \(nodeName) changed"
-    case .unitFailed: return "a unit did not start on \(nodeName)"
     case .firewall: return "the firewall of \(nodeName) refuses its packets"
     case .interfaceDown(let interface): return "\(interface) of \(nodeName) lost its link"
     case .notPrimary(let tracker):

@@ -52,7 +52,7 @@ package struct Router: Sendable {
   /// vipd does not end before this time: handshakes finish, and voters learn that this node has left.
   private(set) var lingerEnd: Instant?
 
-  /// What this node has asked of its kernel, for steps 1 and 3 of a handover.
+  /// What this node has asked of its kernel, for steps 1 and 2 of a handover.
   enum KernelState: Equatable {
     case idle
     /// The holder has asked whether this node is ready. This node is ready as soon as its reconciler answers.
@@ -88,6 +88,7 @@ package struct Router: Sendable {
 
   mutating func handle(_ event: RouterEvent, _ outbox: inout Outbox, at now: Instant) {
     let wasActive = isActive
+    let ignoredBefore = participation.ignoredTrackers
     // This holder has been silent for so long that another node may have served meanwhile. Observers must learn that
     // before an overdue announcement calls the clients back.
     if let tenure = election.phase.tenure, now - tenure.lastAdvertisement > configuration.memory {
@@ -101,6 +102,9 @@ package struct Router: Sendable {
       perform(election.handle(input, under: conditions, at: now), &outbox, at: now)
       if role == oldRole { break }
       input = .conditions
+    }
+    for tracker in participation.ignoredTrackers where !ignoredBefore.contains(tracker) {
+      outbox.log(.notice, "\(configuration.name): \(tracker) fails, which is \(Diagnosis.graceExplanation)")
     }
     if wasActive { reactAsHolder(to: event, &outbox, at: now) }
     deriveOutputs(&outbox, at: now)
@@ -145,7 +149,7 @@ extension Router {
       if kernel == .checking { kernel = .ready }
       if kernel == .installing, hasAddresses { kernel = .installed }
       if let outcome { store(outcome, &outbox, at: now) }
-    case .hooks(let progress): hooks.update(to: progress, at: now)
+    case .hooks(let progress): hooks.progress = progress
     case .notSent(let problem, let family, let isTotal):
       advertiser.recordSendFailure(problem, in: family, isTotal: isTotal)
       if isTotal, problem.kind == .firewall { isVRRPRefused = true }
@@ -154,9 +158,7 @@ extension Router {
     case .move(let node):
       pinRequest = (node, now + Timing.pinRequestLifetime)
       outbox.request(.urgentHellos)
-    case .resume:
-      participation.unpin()
-      hooks.forgetUnitFailure()
+    case .resume: participation.unpin()
     case .forget(let node): quorum?.forget(node, at: now)
     }
     return .conditions
@@ -342,7 +344,7 @@ extension Router {
 
   private mutating func vote(isKernelSettled: Bool, _ outbox: inout Outbox, at now: Instant) {
     if !isActive {
-      let haveHooksStopped = hooks.progress.haveStopped ?? (configuration.hookTimeout == nil)
+      let haveHooksStopped = hooks.haveStopped(in: configuration)
       let priority = election.phase.awaitsQuorum ? election.router.priority : nil
       quorum?.stand(with: priority, isVacant: isKernelSettled && haveHooksStopped)
     }
@@ -358,19 +360,17 @@ extension Router {
     let situation = Participation.Situation(
       blocker: hostBlocker(at: now), isHolder: isActive || isResuming,
       isEligible: quorum?.isElectable != false && members.allNameThisNode(at: now),
-      mayFailBack: !hooks.haveUnitsFailed && memberThatMissesThisNode(at: now) == nil,
+      mayFailBack: memberThatMissesThisNode(at: now) == nil,
       hasHeardNobody: surroundings.hasHeardNobody)
     participation.assess(configuration, conditions, situation, at: now)
 
     var result = ElectionConditions()
     result.fitness = participation.fitness
-    result.isStopping = !conditions.isStarted
     let canServe = blocker?.allowsHandover != false || blocker?.isLastResort == true
-    result.blocker = result.isStopping && canServe ? .stopped : blocker
+    result.blocker = !conditions.isStarted && canServe ? .stopped : blocker
     result.maxAdvertisedPriority = participation.probation.limit(for: participation.priority, in: configuration)
     result.isPinned = participation.isPinned
     result.isFlapping = participation.damping.failures > 1
-    result.units = hooks.progress.units
     result.members = members.states
     result.maxAbsence = configuration.maxAbsence
     if let quorum {
@@ -390,7 +390,7 @@ extension Router {
     if isWitness { return .witness }
     if let blocker = binding.blocker ?? surroundings.obstacle ?? addressFailures.blocker { return blocker }
     if let failure = surroundings.networkFailure { return .networkFailed(failure) }
-    return isBehindFirewall(at: now) ? .firewall : hooks.blocker
+    return isBehindFirewall(at: now) ? .firewall : nil
   }
 
   /// Hellos in Ethernet frames pass an IP firewall, and would keep the addresses on a host that no client reaches.
@@ -521,8 +521,7 @@ extension Router {
     deadline = Timer.allCases.reduce(nil) { earliest($0, deadline(of: $1, at: now)) }
   }
 
-  /// Step 1 of a handover, on the successor. A thread for addresses that hangs is found before the holder stops its
-  /// units.
+  /// Step 1 of a handover, on the successor. A thread for addresses that hangs is found before anything moves.
   private mutating func checkKernelIfAsked(_ outbox: inout Outbox, at now: Instant) {
     let isAsked = role == .backup && members.states.contains { $0.report.request == .prepare && $0.isAlive(at: now) }
     switch kernel {
@@ -538,7 +537,7 @@ extension Router {
     let handover = election.phase.handover
     let news = News(
       fitness: election.advertisedFitness, isHolder: election.phase.tenure != nil, isPinned: participation.isPinned,
-      areHooksUnfinished: hooks.progress.areUnfinished, kernel: kernel, successor: handover?.successor,
+      areHooksUnfinished: hooks.areUnfinished, kernel: kernel, successor: handover?.successor,
       step: handover?.step, succession: publishedSuccession(at: now))
     let old = exchange(&lastNews, with: news)
     guard news != old else { return }
@@ -573,26 +572,29 @@ extension Router {
     case .setup(let setup, _) where setup.bindingChange == .hardwareAddress: announce(&outbox)
     case .setup(let setup, _) where setup.bindingChange == .ownAddressReturned:
       outbox.log(.notice, "\(configuration.name): this host's own address was removed and added again")
-      restoreService(&outbox)
+      restoreService(wereReinstalled: false, &outbox)
     case .kernel(let outcome?, _):
-      if case .expired = outcome.repair {
-        // A pause must not run the programs again.
+      guard let repair = outcome.repair else { return }
+      if case .expired = repair {
         reportContest(&outbox, at: now)
-        announce(&outbox)
-      } else if outcome.repair != nil {
-        restoreService(&outbox)
+        // In quorum mode, the hooks follow the votes, which a pause has not changed.
+        guard quorum == nil else { return announce(&outbox) }
       }
+      restoreService(wereReinstalled: true, &outbox)
     default: break
     }
   }
 
   // MARK: Announcements
 
-  /// Announces reinstalled addresses, and runs the programs again: what depends on the addresses may have gone with
-  /// them.
-  private mutating func restoreService(_ outbox: inout Outbox) {
+  /// Announces the addresses, and runs the hooks again: what depends on an address, such as a route, may have gone with it.
+  ///
+  /// - Parameter wereReinstalled: false if only the host's own address was gone.
+  private mutating func restoreService(wereReinstalled: Bool, _ outbox: inout Outbox) {
     announce(&outbox)
-    if hooks.role == .active { outbox.add(.repeatScripts(vrid, reason: "an address was installed again")) }
+    guard hooks.role == .active else { return }
+    let includesAllScripts = wereReinstalled && quorum == nil
+    outbox.add(.repeatHooks(vrid, includesAllScripts: includesAllScripts, reason: "an address was installed again"))
   }
 
   /// Tells observers that another host may have served the addresses, unless this node has only just taken over.
@@ -643,7 +645,7 @@ extension Router {
     }
   }
 
-  /// Whether this node or the member is in step 3 of a handover, in which two nodes are Active on purpose.
+  /// Whether this node or the member is in step 2 of a handover, in which two nodes are Active on purpose.
   private func isHandingOver(with member: MemberState) -> Bool {
     member.report.request == .takeOver || election.phase.handover?.isTransferring == true
   }
@@ -697,7 +699,7 @@ extension Router {
   /// All reasons for which a virtual router wakes up.
   private enum Timer: CaseIterable {
     case election, probe, health, quorum
-    case ownAddressGap, addressBackoff, unitFailure
+    case ownAddressGap, addressBackoff
     case announcement, hookRepetition, splitBrain, linger
   }
 
@@ -710,7 +712,6 @@ extension Router {
     case .quorum: quorum?.deadline
     case .ownAddressGap: binding.deadline
     case .addressBackoff: addressFailures.deadline
-    case .unitFailure: hooks.lastResortEnd
     case .announcement: announcements?.next
     case .hookRepetition: hooks.nextRepetition
     case .splitBrain: splitBrain.present?.end
@@ -724,12 +725,11 @@ extension Router {
     case .election, .probe, .health, .quorum: break
     case .ownAddressGap: binding.stopWaiting()
     case .addressBackoff: addressFailures.endBackoff()
-    case .unitFailure: hooks.endLastResort()
     case .announcement: if announcements?.takeIfDue(at: now) == true { announce(&outbox) }
     case .hookRepetition:
       hooks.removeDueRepetitions(at: now)
       let reason = "another node was Active too: running again, so that this node's changes apply last"
-      if hooks.role == .active { outbox.add(.repeatScripts(vrid, reason: reason)) }
+      if hooks.role == .active { outbox.add(.repeatHooks(vrid, includesAllScripts: false, reason: reason)) }
     case .splitBrain: endSplitBrain(&outbox, at: now)
     case .linger: lingerEnd = nil
     }

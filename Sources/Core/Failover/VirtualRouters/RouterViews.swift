@@ -87,14 +87,8 @@ extension Router {
     members.states.contains { $0.isStandby(at: now) && $0.report.fitness.shouldReplace(.absent) }
   }
 
-  /// Whether this node must leave, and cannot.
-  package var isStuckOnUnits: Bool {
-    election.phase.handover?.step == .stoppingUnits && hooks.progress.units == .failedToStop
-  }
-
   /// Why a handover has failed, for an admin.
   func sentence(for obstacle: Obstacle, of successor: Successor) -> String {
-    if obstacle == .unitsDoNotStop { return "a unit of the holder does not stop" }
     guard case .member(let address) = successor else { return "no other node took over" }
     let failure = obstacle == .notReady ? "did not answer that it is ready" : "did not install the addresses"
     return "\(name(of: address)) \(failure)"
@@ -120,7 +114,7 @@ extension Router {
     report.isInstalling = kernel == .installing
     report.isUDPRefused = conditions.isUDPRefused
     report.isMulticast = configuration.transport == .multicast
-    report.isUnfinished = hooks.progress.areUnfinished
+    report.isUnfinished = hooks.areUnfinished
     report.addresses = configuration.addresses.map(\.ip).filter { !$0.isLinkLocal }.map(AddressDigest.init)
     // Only a predecessor's cause is ever read.
     let isPredecessor = report.isHolder || statistics.lastTransition?.from == .active

@@ -117,7 +117,7 @@ public struct Hello: Sendable, Hashable {
     case none = 0
     /// Step 1 of a handover: the receiver should say when it is ready.
     case prepare = 4
-    /// Step 3: the receiver should take over now.
+    /// Step 2: the receiver should take over now.
     case takeOver = 1
   }
 }

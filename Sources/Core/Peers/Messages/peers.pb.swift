@@ -422,7 +422,7 @@ package nonisolated struct WireRouter: @unchecked Sendable {
     package typealias RawValue = Int
     case none // = 0
 
-    /// Step 3 of a handover: the receiver should take over now.
+    /// Step 2 of a handover: the receiver should take over now.
     case takeOver // = 1
 
     /// Step 1 of a handover: the receiver should say when it is ready.
@@ -470,9 +470,8 @@ package nonisolated struct WireRouter: @unchecked Sendable {
     case otherFile // = 5
     case oneWayLink // = 6
 
-    /// A handover to the standby has failed in step 1, 2, or 3.
+    /// A handover to the standby has failed in step 1 or 2.
     case notReady // = 7
-    case unitsDoNotStop // = 8
     case noTakeover // = 9
     case UNRECOGNIZED(Int)
 
@@ -490,7 +489,6 @@ package nonisolated struct WireRouter: @unchecked Sendable {
       case 5: self = .otherFile
       case 6: self = .oneWayLink
       case 7: self = .notReady
-      case 8: self = .unitsDoNotStop
       case 9: self = .noTakeover
       default: self = .UNRECOGNIZED(rawValue)
       }
@@ -506,7 +504,6 @@ package nonisolated struct WireRouter: @unchecked Sendable {
       case .otherFile: return 5
       case .oneWayLink: return 6
       case .notReady: return 7
-      case .unitsDoNotStop: return 8
       case .noTakeover: return 9
       case .UNRECOGNIZED(let i): return i
       }
@@ -522,7 +519,6 @@ package nonisolated struct WireRouter: @unchecked Sendable {
       .otherFile,
       .oneWayLink,
       .notReady,
-      .unitsDoNotStop,
       .noTakeover,
     ]
 
@@ -1523,7 +1519,7 @@ nonisolated extension WireRouter.Request: SwiftProtobuf._ProtoNameProviding {
 }
 
 nonisolated extension WireRouter.Obstacle: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0OBSTACLE_PRIORITY\0\u{1}OBSTACLE_INELIGIBLE\0\u{1}OBSTACLE_NO_FAILBACK\0\u{1}OBSTACLE_DELAY\0\u{1}OBSTACLE_BETTER_NODE\0\u{1}OBSTACLE_OTHER_FILE\0\u{1}OBSTACLE_ONE_WAY_LINK\0\u{1}OBSTACLE_NOT_READY\0\u{1}OBSTACLE_UNITS_DO_NOT_STOP\0\u{1}OBSTACLE_NO_TAKEOVER\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0OBSTACLE_PRIORITY\0\u{1}OBSTACLE_INELIGIBLE\0\u{1}OBSTACLE_NO_FAILBACK\0\u{1}OBSTACLE_DELAY\0\u{1}OBSTACLE_BETTER_NODE\0\u{1}OBSTACLE_OTHER_FILE\0\u{1}OBSTACLE_ONE_WAY_LINK\0\u{1}OBSTACLE_NOT_READY\0\u{2}\u{2}OBSTACLE_NO_TAKEOVER\0")
 }
 
 nonisolated extension WireBallot: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -2346,4 +2342,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: a9e56a34f9a0212b5e503dcf40c1785ee00d38a366a024ebab8cbe39f9ed4d0c  peers.proto
+// SHA-256: 67f5e243c24ecae9b1189cff21ab66dfbbb89b855656c3a465611f57b63628d0  peers.proto

@@ -47,7 +47,7 @@ struct NodeDiagnosis {
     return report.health.problems.map { reported in
       var problem = reported
       problem.node = node
-      // The holder's addresses, programs, units, and Swarm tasks are a part of the service.
+      // The holder's addresses, hooks, and Swarm tasks are a part of the service.
       let affectsService = [.failedHook, .missingAddress, .swarm].contains(problem.kind)
       if affectsService, let router = problem.virtualRouter, held.contains(router) { problem.severity = .critical }
       if problem.kind == .tracker, looksLikePrimaryCheck(problem.subject) {

@@ -57,7 +57,7 @@ public struct ControlEvent: Codable, Sendable, Hashable {
     public static let address = Kind(rawValue: "address")
     /// A peer's configuration differs from this node's, its advertisements are lost, or it is Active at the same time.
     public static let peer = Kind(rawValue: "peer")
-    /// A program or a unit that follows the addresses has failed, or has succeeded after that.
+    /// A hook has failed, or has succeeded after that.
     public static let hook = Kind(rawValue: "hook")
     /// The daemon started or is stopping, a drain began or ended, or the host's clock was set.
     public static let daemon = Kind(rawValue: "daemon")

@@ -219,14 +219,14 @@ package enum PrometheusMetrics {
 
   private static func addHooks(_ hooks: [HookStatus], to page: inout MetricsPage) {
     let all = MetricSeries(hooks, labels: { ["virtual_router": $0.virtualRouter, "role": $0.role] })
-    page.add("hooks_done", "Whether all programs and units have reached the role.", all, value: \.isDone)
+    page.add("hooks_done", "Whether all hooks have reached the role.", all, value: \.isDone)
     let failed = MetricSeries(hooks.filter { $0.failure != nil }) { hook in
       // Numbers may change with each attempt, and each change would make a new series.
       let withoutNumbers = (hook.failure ?? "").replacing(/[0-9][0-9a-f:.-]{2,}[0-9a-f]/, with: "…")
       return ["virtual_router": hook.virtualRouter, "failure": withoutNumbers]
     }
     page.add(
-      "hooks_failing_seconds", "For how long a program or a unit has failed; the cause is in the labels.", failed,
+      "hooks_failing_seconds", "For how long a hook has failed; the cause is in the labels.", failed,
       value: \.since)
   }
 

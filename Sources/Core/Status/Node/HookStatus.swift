@@ -1,12 +1,13 @@
-// Whether the programs and units of a virtual router have reached this node's role.
+// Whether the hooks of a virtual router have reached this node's role.
 
 import ProblemTypes
+import RouterTypes
 import TextOutput
 
 /// The progress of one virtual router's hooks on this node.
 public struct HookStatus: Codable, Sendable, Hashable {
   public var virtualRouter: String
-  /// The role to reach: `active`, `backup`, `fault`, `stop`, or `leaving` before a planned move.
+  /// The role to reach: `active`, `backup`, `fault`, or `stop`.
   public var role: String
   /// Whether all hooks have succeeded.
   public var isDone: Bool
@@ -29,8 +30,10 @@ public struct HookStatus: Codable, Sendable, Hashable {
 }
 
 extension HookStatus {
-  package init(_ virtualRouter: String, role: String, isDone: Bool, since: Duration, failure: String?) {
-    self.init(virtualRouter: virtualRouter, role: role, isDone: isDone, since: since, failure: failure)
+  package init(_ virtualRouter: String, role: String, _ progress: HookProgress, since: Duration) {
+    self.init(
+      virtualRouter: virtualRouter, role: role, isDone: progress.isDone, since: since, failure: progress.failure,
+      warning: progress.warning)
   }
 
   var scriptProblem: Problem? {

@@ -59,7 +59,8 @@ private struct NodeStatusBuilder {
     var ownProblems = [absence, drainProblem].compactMap(\.self)
     ownProblems += diagnosis.problems
     ownProblems += trackers.filter(\.isFailing).map { tracker in
-      Problem(.tracker, subject: tracker.name, "\(tracker.name) fails: \(tracker.detail)")
+      let grace = diagnosis.isIgnored(tracker: tracker.name) ? "; that is \(Diagnosis.graceExplanation)" : ""
+      return Problem(.tracker, subject: tracker.name, "\(tracker.name) fails: \(tracker.detail)\(grace)")
     }
     ownProblems += hooks.compactMap { $0.problem(wallClock: wallClock) }
     let checksPass = trackers.allSatisfy { tracker in

@@ -18,7 +18,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var virtualRouters: [VirtualRouterStatus]
   public var trackers: [TrackerStatus]
   public var peers: [PeerStatus]
-  /// One entry for each virtual router that has programs or units on this node.
+  /// One entry for each virtual router that has hooks on this node.
   public var hooks: [HookStatus]?
   public var connections: ConnectionsStatus?
 

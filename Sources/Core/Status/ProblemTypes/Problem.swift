@@ -166,7 +166,7 @@ extension Problem.Kind {
   public static let drainedNode: Self = "drained_node"
   /// A health check fails.
   public static let tracker: Self = "tracker"
-  /// A program or a unit that follows an address fails.
+  /// A request or a script with `retry` fails.
   public static let failedHook: Self = "failed_hook"
   /// A script that runs only once has failed.
   public static let failedScript: Self = "failed_script"

@@ -38,7 +38,7 @@ struct AddressChecker: Checker {
         return "\(announcement.node) announces \(announcement.address) for \(announcement.holder), but holds it"
       }
     case .incident, .noticed, .sent, .named, .moved, .discarded, .transition, .learned, .spinning, .followed,
-      .handover, .unit:
+      .handover, .script:
       break
     }
     return nil
@@ -78,7 +78,7 @@ extension TraceEvent {
   fileprivate var concernsAddresses: Bool {
     switch self {
     case .transition, .installed, .removed, .expired, .taken, .announced, .noticed, .incident: true
-    case .sent, .named, .moved, .discarded, .learned, .spinning, .followed, .handover, .unit: false
+    case .sent, .named, .moved, .discarded, .learned, .spinning, .followed, .handover, .script: false
     }
   }
 }

@@ -66,7 +66,7 @@ struct HandOverChecker: Checker {
     case .incident, .noticed, .sent, .named, .moved, .discarded, .transition, .installed, .removed,
       .expired, .taken,
       .announced,
-      .learned, .spinning, .followed, .handover, .unit:
+      .learned, .spinning, .followed, .handover, .script:
       break
     }
   }

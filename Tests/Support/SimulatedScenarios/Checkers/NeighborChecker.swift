@@ -65,7 +65,7 @@ struct NeighborChecker: Checker {
       }
     case .incident, .noticed, .sent, .named, .moved, .discarded, .installed, .removed, .expired,
       .taken, .learned,
-      .spinning, .followed, .handover, .unit:
+      .spinning, .followed, .handover, .script:
       break
     }
   }

@@ -44,7 +44,7 @@ struct NetworkChecker: Checker {
     guard picture.networks.haveCleanLinks, !picture.isStalled, !picture.isAttacked else { return false }
     let files = picture.nodes.compactMap { $0.configuration(of: vrid) }
     return picture.nodes.allSatisfy { node in
-      !node.isFrozen && !node.isHanging && !node.isStoppingUnit && !node.hasManualAddresses
+      !node.isFrozen && !node.isHanging && !node.hasManualAddresses
         && !node.hasOrphanedAddresses
         && (!node.isRunning || acquainted.contains(node.name)) && picture.isNamedByAll(node, vrid)
     } && files.allSatisfy { Set($0.addresses) == Set(files[0].addresses) }
@@ -98,7 +98,7 @@ extension TraceEvent {
   fileprivate var mayChangeHolders: Bool {
     switch self {
     case .incident, .noticed, .transition, .installed, .removed, .expired, .taken: true
-    case .sent, .named, .moved, .discarded, .announced, .learned, .spinning, .followed, .handover, .unit: false
+    case .sent, .named, .moved, .discarded, .announced, .learned, .spinning, .followed, .handover, .script: false
     }
   }
 }

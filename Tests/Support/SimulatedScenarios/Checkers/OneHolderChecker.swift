@@ -76,7 +76,7 @@ struct OneHolderChecker: Checker {
 extension TraceEvent {
   fileprivate var mayChangeHolders: Bool {
     switch self {
-    case .sent, .named, .moved, .announced, .discarded, .learned, .spinning, .followed, .handover, .unit: false
+    case .sent, .named, .moved, .announced, .discarded, .learned, .spinning, .followed, .handover, .script: false
     case .incident, .noticed, .transition, .installed, .removed, .expired, .taken: true
     }
   }

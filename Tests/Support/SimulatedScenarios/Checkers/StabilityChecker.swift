@@ -74,7 +74,7 @@ struct StabilityChecker: Checker {
         if let healthy = recoveries[name], step.time < healthy + preemption.delay {
           complaints.append("\(name), VRID \(vrid): preempts after \(step.time - healthy), not \(preemption.delay)")
         }
-      case .incident, .noticed, .sent, .followed, .handover, .unit, .named, .moved, .discarded, .installed,
+      case .incident, .noticed, .sent, .followed, .handover, .script, .named, .moved, .discarded, .installed,
         .removed,
         .expired,
         .taken, .announced,

@@ -17,7 +17,7 @@ struct VotingHosts {
     var wants = false
     /// When its kernel no longer has the addresses.
     var addressEnd = 0
-    /// When the programs and units that follow them have stopped.
+    /// When the hooks that follow them have stopped.
     var hooksEnd = 0
     /// How long the kernel takes for a change.
     var delay = 0
@@ -32,7 +32,7 @@ struct VotingHosts {
   var hosts: [Host]
   /// Apart from the hosts, because Swift would copy all of it for each look-up.
   var daemons: [Voting?]
-  /// The seconds that programs and units take to stop; nil if there are none.
+  /// The seconds that hooks take to stop; nil if there are none.
   var stopTime: Int?
   var now = 0
   /// The caller takes them from here.

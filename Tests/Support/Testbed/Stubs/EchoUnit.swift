@@ -32,7 +32,6 @@ package struct EchoUnit {
     try host.write(serviceCheck(of: address), toRun: "sbin/check-service")
     try host.write("#!/bin/sh\n[ ! -e /run/service.failed ]\n", toRun: "sbin/check-unit")
     try host.write(systemctl(wrapper: wrapper), toRun: "sbin/systemctl")
-    try host.write("#!/bin/sh\n", toRun: "sbin/journalctl")
     try host.write("#!/bin/sh\necho \"$@\"\n", toRun: "sbin/log-role")
     try host.perform("chmod 755 /run/sbin/*", "mount --bind /run/sbin /usr/local/sbin")
   }
@@ -82,8 +81,6 @@ package struct EchoUnit {
       start | stop) $1 ;;
       restart) stop && start ;;
       recover) rm -f /run/service.failed; [ ! -e /run/service.wanted ] || start ;;
-      show) control --status && echo active || echo failed ;;
-      is-system-running) echo running ;;
     esac
 
     """

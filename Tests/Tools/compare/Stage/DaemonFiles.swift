@@ -26,25 +26,32 @@ extension Setup {
       let addresses = families.map { address(ofNode: number, $0) }
       lines.append("  - {name: n\(number), address: \(addresses)}")
     }
-    if has(.script) { lines.append("trackers: {service: {script: [\(EchoUnit.serviceCheckPath)]}}") }
+    if hasCheck { lines.append("trackers: {service: {script: [\(checkPath)]}}") }
 
     let addresses = families.map { family in
       let address = "'\(Subnet.public.addressWithPrefix(of: Subnet.Host.virtual, family))'"
       return has(.twoNetworks) ? "{address: \(address), interface: \(Subnet.public.interface)}" : address
     }
     var keys = ["name: service", "vrid: \(Self.vrid)", "addresses: [\(addresses.joined(separator: ", "))]"]
-    if has(.script) { keys.append("track: [service]") }
+    if hasCheck { keys.append("track: [service]") }
     // A gateway has no service on the virtual address, and an isolated standby cannot reach it.
     if !has(.gateway), !has(.isolated) { keys.append("verify: {tcp: \(Conversation.port)}") }
-    if has(.unit) { keys.append("units: [echo.service]") }
-    if has(.notifyLog) { keys.append("notify: [\(EchoUnit.logScriptPath), $STATE]") }
-    if has(.notifyRestart) {
-      keys.append("notify: [{run: [\(EchoUnit.systemctlPath), restart], when: [active], root: true}]")
-    }
+    if !vipdHooks.isEmpty { keys.append("notify: [\(vipdHooks.joined(separator: ", "))]") }
     if has(.noPreempt) { keys.append("preempt: false") }
     if has(.webProxy) { keys += ["interval: 300ms", "connections: keep"] }
     lines += ["virtual_routers:", "  - " + keys.joined(separator: "\n    ")]
     return lines.joined(separator: "\n") + "\n"
+  }
+
+  private var vipdHooks: [String] {
+    func systemctl(_ verb: String, when roles: String) -> String {
+      "{run: [\(EchoUnit.systemctlPath), \(verb)], when: [\(roles)], root: true}"
+    }
+    var hooks: [String] = []
+    if has(.unit) { hooks += [systemctl("start", when: "active"), systemctl("stop", when: "backup, fault, stop")] }
+    if has(.notifyRestart) { hooks.append(systemctl("restart", when: "active")) }
+    if has(.notifyLog) { hooks.append("[\(EchoUnit.logScriptPath), $STATE]") }
+    return hooks
   }
 
   /// keepalived needs an instance for each family, and a group to move them together.

@@ -5,6 +5,7 @@
 import FoundationEssentials
 import HostTools
 import Repository
+import RouterTypes
 import TestTraits
 import Testing
 
@@ -105,7 +106,7 @@ extension NodeStatus {
     status.timerDelay = TimerDelayStatus()
     status.strays = StrayStatus(discarded: ["ttl": 0], unexamined: 0, malformedClaims: ["length": 0])
     status.hooks = [
-      HookStatus("ingress", role: "backup", isDone: false, since: .zero, failure: "exit status 1")
+      HookStatus("ingress", role: "backup", .init(failure: "exit status 1"), since: .zero)
     ]
     status.addressConflicts = [
       AddressConflictStatus(address: "", hardwareAddress: "", interface: "", since: .zero, lastHeard: .zero, claims: 1)

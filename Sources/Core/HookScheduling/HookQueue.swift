@@ -1,0 +1,56 @@
+// Hooks that run one after another for one role. Those that fail are tried again in the next round, after a backoff.
+
+import Configuration
+import NetworkTypes
+
+package typealias Hook = ClusterConfiguration.Program
+
+/// Why a script or a request has failed.
+public struct HookFailure: Error, Sendable, Hashable {
+  /// What went wrong, in one line.
+  public var cause: String
+  /// The minimum time until the next attempt, if the server has asked for one.
+  public var retryAfter = Duration.zero
+
+  public init(_ cause: String) { self.cause = cause }
+}
+
+struct HookQueue: Sendable {
+  /// The backoff doubles with each round.
+  private static let backoffRange = Duration.seconds(1) ... .seconds(60)
+
+  /// Why the hooks of the last complete round have failed.
+  private(set) var causes: [String] = []
+  /// When the next round begins; nil unless the queue waits for that.
+  private(set) var nextRound: Instant?
+  /// The hooks that this round has not finished.
+  private var pending: [Hook]
+  private var failed: [(hook: Hook, failure: HookFailure)] = []
+  private var backoff = backoffRange.lowerBound
+
+  init(_ hooks: [Hook] = []) { pending = hooks }
+
+  var isInFirstRound: Bool { !pending.isEmpty && causes.isEmpty }
+
+  /// The hook whose turn it is. It stays the same until ``finishTurn(with:at:)``.
+  mutating func dueHook(at now: Instant) -> Hook? {
+    if let nextRound, now < nextRound { return nil }
+    nextRound = nil
+    return pending.first
+  }
+
+  /// - Parameter failure: nil unless the hook must be tried again.
+  mutating func finishTurn(with failure: HookFailure?, at now: Instant) {
+    let hook = pending.removeFirst()
+    if let failure { failed.append((hook, failure)) }
+    guard pending.isEmpty else { return }
+
+    causes = failed.map(\.failure.cause)
+    pending = failed.map(\.hook)
+    if let minDelay = failed.map(\.failure.retryAfter).min() {
+      nextRound = now + max(backoff, minDelay)
+      backoff = min(backoff * 2, Self.backoffRange.upperBound)
+    }
+    failed = []
+  }
+}

@@ -1,0 +1,87 @@
+// One run of a hook: a script with its arguments, environment, and input, or a request with its placeholders.
+
+import Configuration
+import HealthChecks
+import HookScheduling
+import HostTools
+import NetworkTypes
+import RouterTypes
+import Status
+import TextOutput
+import VRRP
+
+struct HookCall: Sendable {
+  let hook: Hook
+  let order: HookOrder
+  let router: ClusterConfiguration.VirtualRouter
+  /// The cluster's name.
+  let cluster: String
+
+  /// Makes one attempt. If the task is canceled, a script is killed.
+  ///
+  /// - Returns: Nil if the hook has succeeded.
+  func perform() async -> HookFailure? {
+    if let request = hook.request {
+      return await Webhook(request, on: NodeName(order.node), values: placeholders).send(within: router.timeout)
+    }
+    let failure = await TrackerHost().run(invocation, timeout: router.timeout)
+    return failure.map { cause in HookFailure("notify \(hook.command[0]): \(cause)") }
+  }
+
+  /// The values for the placeholders in an HTTP request, by name.
+  private var placeholders: [String: String] {
+    let addresses = router.addresses.map(\.ip).filter { !$0.isLinkLocal }.map(\.description)
+    return [
+      "address": addresses.first ?? "", "addresses": addresses.joined(separator: " "), "cluster": cluster,
+      "from": order.from.rawValue,
+      "node": order.node, "peer": order.peer ?? "", "reason": order.reason, "role": order.role.rawValue,
+      "virtual_router": router.name.rawValue,
+    ]
+  }
+
+  private static func isShellSafe(_ character: Character) -> Bool {
+    let isAlphanumeric = character.isLetter || character.isNumber
+    if character.isASCII, isAlphanumeric { return true }
+    return " .,:_".contains(character)
+  }
+
+  /// The order's peer; nil unless it is a node's name or an IP address.
+  private var validPeer: String? {
+    guard let peer = order.peer else { return nil }
+    let isValid = NodeName(peer) != nil || IPAddress(peer) != nil
+    return isValid ? peer : nil
+  }
+
+  /// The invocation of a script. It gets the transition in environment variables, and as JSON on standard input.
+  ///
+  /// Texts from vipd are checked, because a script that runs as root may give them to a shell.
+  private var invocation: Invocation {
+    let isPrivileged = hook.user != nil
+    let reason = printable(order.reason).filter { character in !isPrivileged || Self.isShellSafe(character) }
+    let peer = validPeer
+    // The roles `fault` and `stop` are both the state `initialize`.
+    let role = order.role.rawValue
+    let state = StateName(rawValue: role) ?? .initialize
+    let vrid = Int(router.advertisedVRID.rawValue)
+    let addresses = router.addresses.map(\.address.description)
+
+    let environment = [
+      "VIPD_CLUSTER": cluster, "VIPD_NODE": order.node, "VIPD_VIRTUAL_ROUTER": router.name.rawValue,
+      "VIPD_VRID": "\(vrid)", "VIPD_ADDRESSES": addresses.joined(separator: " "), "VIPD_FROM": order.from.rawValue,
+      "VIPD_STATE": state.rawValue, "VIPD_ROLE": role, "VIPD_REASON": reason, "VIPD_PEER": peer ?? "",
+    ]
+    let notice: JSONObject = [
+      "time": Duration.wallClock.timestamp(), "cluster": cluster, "node": order.node,
+      "virtual_router": router.name.rawValue, "vrid": vrid, "addresses": addresses, "from": order.from, "to": state,
+      "role": role, "reason": reason, "peer": ExplicitNull(wrappedValue: peer),
+    ]
+    // Text and numbers can always be written as JSON.
+    let json = (try? JSON.line(notice)) ?? ""
+    let substitutions = [
+      "$STATE": order.role == .active ? "MASTER" : role.uppercased(), "$PRIORITY": "\(order.priority)",
+    ]
+    return Invocation(
+      hook.command.map { substitutions[$0] ?? $0 }, user: hook.user, environment: environment,
+      input: Array((json + "\n").utf8))
+  }
+}

@@ -1,0 +1,78 @@
+// The helper that runs one virtual router's notify script on one host. `HookSchedule` decides, as in the daemon, and the
+// script only takes time.
+
+import Configuration
+import HookScheduling
+import NetworkTypes
+import RouterTypes
+import VRRP
+
+/// How long a notify script runs for the Active role, in which it starts a service, and for the other roles.
+public struct ScriptTimes: Sendable, Hashable {
+  public var start: Duration
+  public var stop: Duration
+
+  public init(start: Duration, stop: Duration) {
+    precondition(start > .zero && stop > .zero, "a script takes time")
+    self.start = start
+    self.stop = stop
+  }
+}
+
+struct SimulatedHelper: Sendable {
+  static let heartbeatInterval = Duration.milliseconds(500)
+  private static let script = Hook(["/usr/local/bin/notify"])
+
+  let times: ScriptTimes
+  private var schedule = HookSchedule()
+  private var lastOrder: HookOrder?
+  private var run: (lane: HookSchedule.Lane, end: Instant)?
+  /// The roles for which the script has started since ``takeStartedRoles()``.
+  private var startedRoles: [ClusterConfiguration.Role] = []
+
+  init(_ times: ScriptTimes) { self.times = times }
+
+  var progress: HookProgress? { schedule.progress }
+  /// When ``advance(to:)`` has something to do.
+  var deadline: Instant? { earliest(schedule.deadline, run?.end) }
+
+  mutating func follow(
+    _ transition: Transition, of router: VirtualRouterConfiguration, isStopping: Bool, at now: Instant
+  ) {
+    let order = HookOrder(
+      virtualRouter: router.name, digest: "", node: "", role: .init(transition.to, isStopping: isStopping),
+      from: transition.from, priority: 0, reason: "", peer: nil, lease: router.lease, controlSocket: "")
+    give(order, at: now)
+  }
+
+  mutating func repeatHooks(includingAllScripts: Bool, at now: Instant) {
+    guard let lastOrder else { return }
+    give(lastOrder.repeated(includingAllScripts: includingAllScripts, reason: ""), at: now)
+  }
+
+  mutating func advance(to now: Instant) {
+    if let ended = run, ended.end <= now {
+      run = nil
+      handle(.finished(ended.lane, nil), at: now)
+    }
+    handle(.timer, at: now)
+  }
+
+  mutating func handle(_ event: HookSchedule.Event, at now: Instant) {
+    for action in schedule.handle(event, at: now) {
+      switch action {
+      case .start(_, let order, let lane):
+        run = (lane, now + (order.isHolding ? times.start : times.stop))
+        startedRoles.append(order.role)
+      case .kill: run?.end = now
+      }
+    }
+  }
+
+  mutating func takeStartedRoles() -> [ClusterConfiguration.Role] { exchange(&startedRoles, with: []) }
+
+  private mutating func give(_ order: HookOrder, at now: Instant) {
+    lastOrder = order
+    handle(.order(order, hooks: [Self.script], needsQuorum: false), at: now)
+  }
+}

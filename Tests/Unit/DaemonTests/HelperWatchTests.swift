@@ -1,0 +1,36 @@
+// When a helper is started and replaced.
+
+import NetworkTypes
+import Testing
+
+@testable import Daemon
+
+struct HelperWatchTests {
+  private let begin = Instant(sinceBoot: .seconds(100))
+
+  @Test("A pause of the whole host counts as one interval of silence")
+  func pause() {
+    var watch = HelperWatch(at: begin)
+    watch.started(at: begin)
+    watch.heartbeatArrived(interval: .seconds(1), at: begin)
+    watch.timerFired(interval: .seconds(1), at: begin + .seconds(60))
+    #expect(!watch.mustReplace(limit: .seconds(2)))
+    watch.timerFired(interval: .seconds(1), at: watch.deadline)
+    #expect(watch.mustReplace(limit: .seconds(2)))
+  }
+
+  @Test("A helper that exits after its first heartbeat is started once a second, and does not end the outage")
+  func crashLoop() {
+    var watch = HelperWatch(at: begin)
+    for second in 0..<12 {
+      let now = begin + .seconds(second)
+      #expect(watch.mustStart(at: now))
+      watch.started(at: now)
+      watch.heartbeatArrived(interval: .seconds(1), at: now)
+      watch.ended()
+      #expect(!watch.mustStart(at: now + .milliseconds(900)))
+      watch.timerFired(interval: .seconds(1), at: watch.deadline)
+    }
+    #expect(watch.outage == .seconds(12))
+  }
+}
