@@ -24,11 +24,9 @@ import TextOutput
   @Option(help: "The number of open connections in the set-up with many of them; 0 leaves it out.")
   var connections = 10_000
 
-  @Flag(help: "Run the soak test instead. Exits with 1 if any process of vipd keeps growing.")
+  @Flag(
+    help: "Run the soak test instead, which takes about 15 minutes. Exits with 1 if any process of vipd keeps growing.")
   var soak = false
-
-  @Option(help: "The length of the soak test. In a short one, the history is still filling up at the end.")
-  var minutes = 15
 
   @Flag(help: "Print JSON instead of a table.")
   var json = false
@@ -36,7 +34,6 @@ import TextOutput
   func validate() throws {
     guard seconds > 0 else { throw ValidationError("--seconds must be at least 1.") }
     guard (0...250).contains(routers) else { throw ValidationError("--routers must be from 0 to 250.") }
-    guard minutes > 0 else { throw ValidationError("--minutes must be at least 1.") }
     guard connections >= 0 else { throw ValidationError("--connections must not be negative.") }
   }
 
@@ -49,7 +46,7 @@ import TextOutput
   }
 
   private func runSoak() async throws {
-    let report = try await Interruption.cancelling { [minutes] in try await Soak.run(for: .seconds(60 * minutes)) }
+    let report = try await Interruption.cancelling { try await Soak.run() }
     Terminal.write(json ? try JSON.document(report) : report.text)
     if report.hasLeak { throw ExitCode.failure }
   }

@@ -11,6 +11,10 @@ struct Soak {
   private static let address = "10.0.10.39"
   /// The script check fails while this file is not empty. The path is relative to a node's /run.
   private static let failureFlag = "soak/failure"
+  /// The history keeps 1,000 transitions of each node, and a round adds at least two. Until it is full, vipd has to grow.
+  private static let warmUpRounds = 500
+  /// A round has five moves. Counting rounds instead of minutes finds the same leaks on a slow machine as on a fast one.
+  private static let measuredRounds = 800
 
   private let cluster: Cluster
   private var report = SoakReport()
@@ -18,12 +22,12 @@ struct Soak {
   private var processes: [pid_t] = []
 
   /// - Throws: ``TestbedError`` if a command fails, the address does not move, or a process of vipd exits.
-  static func run(for duration: Duration) async throws -> SoakReport {
+  static func run() async throws -> SoakReport {
     try await Testbed.with { testbed in
       var soak = try await Soak(in: testbed)
       let client = try TrafficClient(from: testbed.client, to: address, period: .milliseconds(20))
       defer { _ = client.stop() }
-      try await soak.repeatRounds(for: duration)
+      try await soak.repeatRounds()
       return soak.report
     }
   }
@@ -66,21 +70,23 @@ struct Soak {
 
   // MARK: The load
 
-  private mutating func repeatRounds(for duration: Duration) async throws {
-    let end = Instant.now() + duration
+  private mutating func repeatRounds() async throws {
     // The address fails over to the first nodes, so in this order it has to be moved most often.
     let nodes = cluster.testbed.nodes.reversed()
-    let progress = Progress(total: 0)
+    let rounds = Self.warmUpRounds + Self.measuredRounds
+    let progress = Progress(total: rounds)
     defer { progress.end() }
-    while Instant.now() < end {
+    for round in 1...rounds {
       for node in nodes {
         try await move(to: node)
         try await failCheck(on: node)
         try reload(node)
         try requestStatus(of: node)
       }
-      try sample()
-      progress.say("\(report.moves) moves")
+      let isWarm = round > Self.warmUpRounds
+      if isWarm { try sample() }
+      progress.advance(by: 1)
+      progress.say("\(isWarm ? "measuring" : "filling the history"): \(report.moves) moves")
     }
   }
 

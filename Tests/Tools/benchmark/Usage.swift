@@ -1,4 +1,4 @@
-// One process's use of one resource during a soak test, and the rule that tells a leak from a buffer that fills up.
+// One process's use of one resource during a soak test, and the rule that tells a leak from noise.
 
 import Glibc
 import HostTools
@@ -12,6 +12,9 @@ struct Usage: Sendable, Encodable {
 
     /// The growth per quarter that is still noise. The heap's high-water mark rises by a few pages now and then.
     var tolerance: Int { self == .memory ? 64 : 0 }
+
+    /// The growth in the whole run that is still noise. Dispatch adds threads under load, each with its own caches.
+    var maxTotalGrowth: Int { self == .memory ? 1024 : 4 }
 
     func amount(usedBy process: pid_t) -> Int {
       switch self {
@@ -28,16 +31,17 @@ struct Usage: Sendable, Encodable {
   /// The amounts, in the order of time.
   var samples: [Int] = []
 
-  /// The median of each quarter of the run; empty if there are too few samples.
+  /// The median of each quarter of the run.
   var quarters: [Int] {
     let length = samples.count / 4
-    guard length > 0 else { return [] }
+    precondition(length > 0, "each quarter needs a sample")
     return (0..<4).map { quarter in samples.dropFirst(quarter * length).prefix(length).sorted()[length / 2] }
   }
 
-  /// Whether the amount grew from each quarter to the next. The history fills up early, and then stays the same size.
+  /// Whether the amount grew from each quarter to the next, or in large steps, as a leaking hash table does.
   var keepsGrowing: Bool {
     let increases = zip(quarters, quarters.dropFirst()).map { earlier, later in later - earlier }
-    return !increases.isEmpty && increases.allSatisfy { $0 > resource.tolerance }
+    let isSteady = increases.allSatisfy { $0 > resource.tolerance }
+    return isSteady || increases.reduce(0, +) > resource.maxTotalGrowth
   }
 }

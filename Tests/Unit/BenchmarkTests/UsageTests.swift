@@ -15,10 +15,16 @@ struct UsageTests {
     #expect(keepsGrowing(.descriptors) { move in 30 + move / 900 })
   }
 
-  @Test("A history that fills up, a single step, and brief peaks are no leaks")
+  @Test("A table that doubles its size is found, although it is flat for half of the run")
+  func steps() {
+    #expect(keepsGrowing(.memory) { move in 7000 + [512, 1024, 1024, 2048][move / 1000] })
+  }
+
+  @Test("A cache that fills up, a single small step, and brief peaks are no leaks")
   func bounded() {
-    #expect(!keepsGrowing(.memory) { move in 7000 + 2 * min(move, 2000) })
+    #expect(!keepsGrowing(.memory) { move in 7000 + min(move, 2000) / 4 })
     #expect(!keepsGrowing(.memory) { move in move < 3000 ? 7000 : 8000 })
+    #expect(!keepsGrowing(.threads) { move in move < 3000 ? 11 : 13 })
     #expect(!keepsGrowing(.descriptors) { move in move.isMultiple(of: 10) ? move : 30 })
   }
 }
