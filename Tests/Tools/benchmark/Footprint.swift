@@ -24,6 +24,7 @@ struct Footprint: Sendable, Encodable {
 
   /// Not counted: the nodes meet, and the holder repeats its announcements.
   private static let warmUp = Duration.seconds(15)
+  private static let standbys = ["n2", "n3"]
 
   /// The contenders run at the same time: on a virtual machine, the cost of waking a thread can double from one minute
   /// to the next.
@@ -54,14 +55,29 @@ struct Footprint: Sendable, Encodable {
     func family(_ role: Role) throws -> ProcessFamily {
       ProcessFamily(of: try cluster.daemon(role.node).processIdentifier)
     }
+    let earlierLogs = try standbys.map { try cluster.daemon($0).log }
     let begin = Instant.now()
     let earlierTimes = try Role.allCases.map { try family($0).processorTime }
     try await Task.sleep(for: duration)
+    for (standby, log) in zip(standbys, earlierLogs) { try requireIdle(standby, in: cluster, setup, since: log) }
     return try zip(Role.allCases, earlierTimes).map { role, earlierTime in
       let family = try family(role)
       return Footprint(
         contender: contender, setup: setup, role: role, processes: family.members.count, threads: family.threads,
         residentKib: family.residentKiB, processorShare: (family.processorTime - earlierTime) / (.now() - begin))
+    }
+  }
+
+  /// Rejects a measurement that includes elections or a split brain, which cost far more than a stable cluster. Both
+  /// daemons log each change of role.
+  private static func requireIdle(
+    _ standby: String, in cluster: Cluster, _ setup: Contender.Setup, since earlierLog: String
+  ) throws {
+    let newLines = try cluster.daemon(standby).log.dropFirst(earlierLog.count).split(separator: "\n")
+    if let line = newLines.first { throw TestbedError("the standby \(standby) was not idle", cause: String(line)) }
+    let addresses = (0..<setup.virtualRouters).map(setup.address)
+    if let held = addresses.first(where: cluster[standby].holds) {
+      throw TestbedError("the standby \(standby) was not idle", cause: "it holds \(held)")
     }
   }
 }
