@@ -10,6 +10,8 @@ import TextOutput
 package final class History: Sendable {
   /// A file with more lines is replaced by the entries that are still kept.
   private static let maxLines = 3000
+  /// In bytes.
+  private static let typicalLineLength = 256
   private static let newline = UInt8(ascii: "\n")
 
   private let state = Mutex(State())
@@ -68,6 +70,8 @@ package final class History: Sendable {
     guard let file else { return }
     queue.async { [report] in
       var lines: [UInt8] = []
+      // A buffer that grows in steps would leave 128 KiB behind on each of Dispatch's threads. See ``Heap``.
+      lines.reserveCapacity(entries.count * Self.typicalLineLength)
       for entry in entries {
         guard let line = try? JSON.line(entry) else { continue }
         lines += line.utf8
