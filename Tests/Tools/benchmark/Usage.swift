@@ -10,9 +10,6 @@ struct Usage: Sendable, Encodable {
     case descriptors
     case threads
 
-    /// The growth per quarter that is still noise. The heap's high-water mark rises by a few pages now and then.
-    var tolerance: Int { self == .memory ? 64 : 0 }
-
     /// The growth in the whole run that is still noise. Dispatch adds threads under load, each with its own caches.
     var maxTotalGrowth: Int { self == .memory ? 1024 : 4 }
 
@@ -38,10 +35,17 @@ struct Usage: Sendable, Encodable {
     return (0..<4).map { quarter in samples.dropFirst(quarter * length).prefix(length).sorted()[length / 2] }
   }
 
+  /// The growth per quarter that is still noise. The heap's high-water mark rises by a few pages now and then, most of
+  /// all in the daemon, which encodes large responses.
+  private var tolerance: Int {
+    guard resource == .memory else { return 0 }
+    return process == "vipd" ? 64 : 32
+  }
+
   /// Whether the amount grew from each quarter to the next, or in large steps, as a leaking hash table does.
   var keepsGrowing: Bool {
     let increases = zip(quarters, quarters.dropFirst()).map { earlier, later in later - earlier }
-    let isSteady = increases.allSatisfy { $0 > resource.tolerance }
+    let isSteady = increases.allSatisfy { $0 > tolerance }
     return isSteady || increases.reduce(0, +) > resource.maxTotalGrowth
   }
 }

@@ -27,4 +27,12 @@ struct UsageTests {
     #expect(!keepsGrowing(.threads) { move in move < 3000 ? 11 : 13 })
     #expect(!keepsGrowing(.descriptors) { move in move.isMultiple(of: 10) ? move : 30 })
   }
+
+  @Test("The small leak in the helpers of vipd 0.3.0 is found, and their noise without it is not")
+  func helpers() {
+    var usage = Usage(node: "n1", process: "vipd-checks", resource: .memory, samples: [4016, 4128, 4164, 4204])
+    #expect(usage.keepsGrowing)
+    usage.samples = [3784, 3828, 3880, 3896]
+    #expect(!usage.keepsGrowing)
+  }
 }
