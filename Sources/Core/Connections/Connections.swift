@@ -71,7 +71,7 @@ public struct Connections: Sendable {
   public static let tick = Duration.milliseconds(50)
   /// The time between two renewals of this node's list and rules.
   static let renewal = Duration.milliseconds(500)
-  /// How long a node may be silent before its connections are reset. Virtual machines stand still for up to this time,
+  /// How long a node may be silent before its connections are reset. Virtual machines stall for up to this time,
   /// and keepalived waits as long.
   static let validity = Duration.seconds(3)
   /// The time from a node's last message until its connections are reset.
@@ -153,7 +153,7 @@ public struct Connections: Sendable {
   private var slack = Duration.zero
   /// When the kernel should list all open connections again; nil before the first dump.
   private var nextDump: Instant?
-  /// When this node last stood still, or had no link.
+  /// When this node last stalled, or had no link.
   private var interruption: Instant?
   /// Until when renewals use ``restartValidity``; nil before ``Event/suspended``.
   private var suspensionEnd: Instant?

@@ -7,7 +7,7 @@ package enum PeerTiming {
   package static let earliness = Duration.milliseconds(150)
   /// A member is alive for this long after it made its latest hello. One hello may be lost, and the next one late.
   package static let peerTimeout = Duration.milliseconds(2500)
-  /// A fault of the channel is reported only after this time. Virtual machines stand still for up to 3 s.
+  /// A fault of the channel is reported only after this time. Virtual machines stall for up to 3 s.
   package static let gracePeriod = Duration.seconds(5)
   /// A node that the file no longer names may hold addresses for this long, until it has read the file too.
   package static let maxRollout = Duration.seconds(60)

@@ -256,7 +256,7 @@ package struct AddressClaims: Sendable {
         routers[index].binding.has(claim.address, on: interface) && routers[index].isActive
       }
       guard let index else { return }
-      // This node may have stood still, and the claim is its successor's.
+      // This node may have stalled, and the claim is its successor's.
       routers[index].handle(.wakeUp, &outbox, at: now)
       let router = routers[index]
       // Right after a takeover, it may be the predecessor's last announcement.

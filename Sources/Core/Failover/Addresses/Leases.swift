@@ -79,7 +79,7 @@ struct Leases: Sendable {
   /// - Returns: Whether it is time to send the desired state again.
   mutating func handleDeadline(at now: Instant) -> Bool {
     if let stallTime, stallTime <= now {
-      // If this thread is late too, the whole machine has stood still.
+      // If this thread is late too, the whole machine has stalled.
       if now - stallTime > Timing.answerTime {
         unconfirmedSince = now
       } else {

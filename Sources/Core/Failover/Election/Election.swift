@@ -12,7 +12,7 @@
 //    The other one would never yield.
 // 5. A standby does not take over while a silent holder's kernel still answers for the addresses.
 // 6. Standbys that know no holder count the silence from the same moment, so that the best one wins.
-// 7. A holder that has stood still for longer than its lease becomes a standby.
+// 7. A holder that has stalled for longer than its lease becomes a standby.
 // 8. A vipd that finds its addresses in the kernel at its start continues as the holder.
 // 9. In quorum mode, a node holds the addresses only while it has the votes.
 

@@ -59,7 +59,7 @@ struct MoveRecorder: Sendable {
     return Move(virtualRouter: router.configuration.name, from: from, to: router.nodeName, cause: cause)
   }
 
-  /// The history's entry for a standstill, once this node has found the holder. Only the node that stood still knows
+  /// The history's entry for a standstill, once this node has found the holder. Only the node that stalled knows
   /// for how long.
   mutating func standstillEntry(of router: Router) -> Move? {
     let other = router.election.holder.map { router.name(of: $0.address) }

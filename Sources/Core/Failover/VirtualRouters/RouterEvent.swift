@@ -16,7 +16,7 @@ enum RouterEvent {
   indirect case surroundings(Surroundings)
   /// ``Router/deadline`` is due, and all packets that have arrived were handled.
   case deadline
-  /// This node may have stood still, and must not act on a right that it has lost.
+  /// This node may have stalled, and must not act on a right that it has lost.
   case wakeUp
   /// Once a second: what the members have said grows old.
   indirect case tick(Members)

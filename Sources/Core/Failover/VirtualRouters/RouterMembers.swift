@@ -51,7 +51,7 @@ package struct RouterMembers: Sendable {
     var state = MemberState(
       node: member.node, address: linkLocal ?? usual,
       report: said.limited(to: configuration.interval), time: origin.time, since: now, confirmed: member.received)
-    // A hello that has waited in a queue shows that this node has stood still.
+    // A hello that has waited in a queue shows that this node has stalled.
     if let known, known.isAlive(at: origin.time), now - origin.time < Timing.maxRequestAge {
       state.since = known.since
       if known.isActive == state.isActive { state.roleSince = known.roleSince }

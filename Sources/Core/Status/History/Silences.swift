@@ -34,7 +34,7 @@ public struct Silences: Codable, Sendable, Hashable {
     }
   }
 
-  /// The longest entry for each silence. If a switch stands still, several nodes record the same silence.
+  /// The longest entry for each silence. If a switch is stalled, several nodes record the same silence.
   private static func merged(_ entries: [HistoryEntry]) -> [HistoryEntry] {
     var distinct: [HistoryEntry] = []
     for entry in entries {

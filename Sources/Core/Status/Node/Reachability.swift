@@ -56,7 +56,7 @@ package enum ConnectionAttempt: Codable, Sendable, Comparable {
 
 /// The latest attempts of one node for one virtual router.
 package struct AttemptLog: Sendable {
-  /// How long an attempt counts. An older one says nothing about now: the helper or the host has stood still.
+  /// How long an attempt counts. An older one says nothing about now: the helper or the host has stalled.
   package static let maxAge = ClusterConfiguration.Verification.interval * 4
   private static let capacity = 20
   /// The most interruptions of a reliable address. A failover and its failback may each interrupt the answers once.

@@ -1,6 +1,6 @@
 // Builds the nft scripts that stop a holder's kernel, for a moment, from resetting connections that it does not know.
 //
-// While a holder stands still, as in a paused virtual machine, another node takes over and accepts connections. When
+// While a holder is stalled, as in a paused virtual machine, another node takes over and accepts connections. When
 // the holder runs again, its kernel would answer their packets with TCP resets or ICMP errors. With `connections:
 // keep`, these rules drop such answers until the other node's list of connections arrives.
 //
