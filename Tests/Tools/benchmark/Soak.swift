@@ -13,7 +13,7 @@ struct Soak {
   private static let failureFlag = "soak/failure"
   /// The history keeps 1,000 transitions of each node, and a round adds at least two. Until it is full, vipd has to grow.
   private static let warmUpRounds = 500
-  /// A round has five moves. Counting rounds instead of minutes finds the same leaks on a slow machine as on a fast one.
+  /// A round has five moves. The limits in ``Usage`` assume this many, however fast the machine is.
   private static let measuredRounds = 800
 
   private let cluster: Cluster
@@ -63,7 +63,9 @@ struct Soak {
         connections: keep
         verify: {tcp: 80}
         # After a script for the active role, a new holder would ignore its failed check for seconds.
-        notify: {run: [/usr/bin/true], when: [backup]}
+        notify:
+          - {run: [/usr/bin/true], when: [backup]}
+          - {http: {url: "http://127.0.0.1/", method: GET}, when: [backup]}
 
     """
   }
@@ -150,7 +152,6 @@ struct Soak {
 }
 
 struct SoakReport: Sendable, Encodable {
-  /// Each move also runs a notify script.
   var moves = 0
   var failedChecks = 0
   var reloads = 0
