@@ -25,7 +25,10 @@ import TextOutput
   var connections = 10_000
 
   @Flag(
-    help: "Run the soak test instead, which takes about 15 minutes. Exits with 1 if any process of vipd keeps growing.")
+    help: """
+      Run the soak test instead, which takes about 15 minutes and ignores the options above. \
+      Exits with 1 if any process of vipd keeps growing.
+      """)
   var soak = false
 
   @Flag(help: "Print JSON instead of a table.")
