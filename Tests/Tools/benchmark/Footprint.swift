@@ -76,7 +76,8 @@ struct Footprint: Sendable, Encodable {
     let newLines = try cluster.daemon(standby).log.dropFirst(earlierLog.count).split(separator: "\n")
     if let line = newLines.first { throw TestbedError("the standby \(standby) was not idle", cause: String(line)) }
     let addresses = (0..<setup.virtualRouters).map(setup.address)
-    if let held = addresses.first(where: cluster[standby].holds) {
+    let installed = cluster[standby].addresses.map(\.address)
+    if let held = installed.first(where: addresses.contains) {
       throw TestbedError("the standby \(standby) was not idle", cause: "it holds \(held)")
     }
   }
