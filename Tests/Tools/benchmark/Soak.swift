@@ -13,7 +13,7 @@ struct Soak {
   private static let failureFlag = "soak/failure"
   /// The history keeps 1,000 transitions of each node, and a round adds at least two. Until it is full, vipd has to grow.
   private static let warmUpRounds = 500
-  /// A round has five moves. The limits in ``Usage`` assume this many, however fast the machine is.
+  /// A round has five moves. The limits in ``Usage`` assume 1,000 moves in each quarter of these rounds.
   private static let measuredRounds = 800
 
   private let cluster: Cluster
