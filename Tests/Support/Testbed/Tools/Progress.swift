@@ -26,8 +26,7 @@ package final class Progress: Sendable {
     let text = state.withLock { state -> String? in
       if !isTerminal, let last = state.lastSaid, now - last < .seconds(30) { return nil }
       state.lastSaid = now
-      let done = total > 0 ? "\(state.done)/\(total), " : ""
-      return "[\(done)\(elapsed / 60):\(elapsed % 60 < 10 ? "0" : "")\(elapsed % 60)] \(words)"
+      return "[\(state.done)/\(total), \(elapsed / 60):\(elapsed % 60 < 10 ? "0" : "")\(elapsed % 60)] \(words)"
     }
     guard let text else { return }
     if isTerminal {
