@@ -50,6 +50,7 @@ package struct Helper {
       StandardErrorLog.logger(level: .critical).critical("\(kind.name): \(error)")
       return startFailureStatus
     }
+    Descriptors.raiseLimit()
     Descriptors.reserve()
     helper.run()
     return 0

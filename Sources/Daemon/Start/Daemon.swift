@@ -91,6 +91,7 @@ package final class Daemon: Sendable {
   }
 
   private func assemble() throws -> Parts {
+    try raiseDescriptorLimit()
     if let addresses = source.labelRangeStarts { try checkArguments(addresses) }
     Heap.returnLargeBuffers()
     // An error in the file is reported by `load`, when the Swarm's managers are known.
@@ -186,6 +187,16 @@ package final class Daemon: Sendable {
 // MARK: - Steps
 
 extension Daemon {
+  /// Raises the soft limit on descriptors. Throws if the hard limit is so low that vipd could crash later.
+  private func raiseDescriptorLimit() throws {
+    if let limit = Descriptors.hardLimit, limit < Descriptors.minLimit {
+      throw ConfigurationFailure(
+        "the hard limit on open files is \(limit), but vipd needs at least \(Descriptors.minLimit) "
+          + "(raise LimitNOFILE, or the container's nofile ulimit)")
+    }
+    Descriptors.raiseLimit()
+  }
+
   private func load(_ swarm: SwarmMembers?) throws -> LoadedConfiguration {
     if let swarm { source.adopt(swarm.managers) }
     do throws(ControlFailure) {

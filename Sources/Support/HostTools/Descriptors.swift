@@ -22,6 +22,9 @@ public enum Descriptors {
     return Int(clamping: limit.rlim_cur) - openCount
   }
 
+  /// The hard limit on open descriptors; nil if that cannot be found out.
+  public static var hardLimit: Int? { limit.map { Int(clamping: $0.rlim_max) } }
+
   /// Raises the soft limit on open descriptors to the hard limit. Errors are ignored.
   public static func raiseLimit() {
     guard var limit else { return }

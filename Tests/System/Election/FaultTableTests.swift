@@ -48,8 +48,8 @@ struct FaultTableRestartTests {
 }
 
 struct FaultTableRow: Sendable, CustomTestStringConvertible {
-  /// The daemon's limit of open files: a few more than it needs.
-  private static let maxDescriptors = 80
+  /// The daemon's limit of open files: the lowest with which it starts.
+  private static let maxDescriptors = 128
 
   let testDescription: String
   private let moves: Int
