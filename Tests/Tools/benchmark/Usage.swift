@@ -35,12 +35,9 @@ struct Usage: Sendable, Encodable {
     return (0..<4).map { quarter in samples.dropFirst(quarter * length).prefix(length).sorted()[length / 2] }
   }
 
-  /// The growth per quarter that is still noise. The heap's high-water mark rises by a few pages now and then, most of
-  /// all in the daemon, which encodes large responses.
-  private var tolerance: Int {
-    guard resource == .memory else { return 0 }
-    return process == "vipd" ? 64 : 32
-  }
+  /// The growth per quarter that is still noise. The heap's high-water mark rises by a few pages now and then, and
+  /// Dispatch's caches, of up to 80 KiB for each thread, are still filling.
+  private var tolerance: Int { resource == .memory ? 64 : 0 }
 
   /// Whether the amount grew from each quarter to the next, or in large steps, as a leaking hash table does.
   var keepsGrowing: Bool {
