@@ -122,7 +122,7 @@ struct MajorityTests {
       try cluster["n1"].perform("pkill -STOP -x vipd-root")
       try await cluster.wait(until: "n2's program has run") { isActive("n2") }
       #expect(!isActive("n1"))
-      try await cluster.daemon("n1").awaitLog(saying: "no answer while it must stop programs")
+      #expect(try cluster.daemon("n1").log.contains("no answer while it must stop programs"))
     }
   }
 

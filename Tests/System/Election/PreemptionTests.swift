@@ -100,7 +100,7 @@ struct PreemptionTests {
       }
       try await client.waitForAnswer(from: "n1", for: .milliseconds(300))
       #expect(client.stop().responders == ["n2", "n1"])
-      try await cluster.daemon("n2").awaitLog(saying: "n1 (10.0.10.31) won the election with priority 200")
+      #expect(try cluster.daemon("n2").log.contains("n1 (10.0.10.31) won the election with priority 200"))
       let reason = try cluster.router(on: "n1").reason
       #expect(reason.contains("n2 (10.0.10.32) advertised priority 150, which is lower than this node's"), "\(reason)")
     }

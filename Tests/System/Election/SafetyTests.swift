@@ -158,7 +158,7 @@ struct AddressGuardTests {
       #expect(lost <= back)
       try await client.waitForAnswer(from: "n1", for: .milliseconds(300))
       cluster.expectUndisturbed(client)
-      try await cluster.daemon("n1").awaitLog(saying: "another program removed 10.0.10.39/24; installing it again")
+      #expect(try cluster.daemon("n1").log.contains("another program removed 10.0.10.39/24; installing it again"))
       #expect(try cluster.router(on: "n1").transitions == 2, "startup, and becoming Active")
       #expect(try cluster.router(on: "n1").addressesLost == 1)
     }

@@ -53,7 +53,7 @@ struct SplitBrainTests {
       try await cluster.holder(is: "n1")
       try await client.waitForAnswer(from: "n1", for: .milliseconds(300))
       client.stop()
-      try await cluster.daemon("n2").awaitLog(saying: "n1 (10.0.10.31) won the election with priority 200")
+      #expect(try cluster.daemon("n2").log.contains("n1 (10.0.10.31) won the election with priority 200"))
       #expect(try cluster.router(on: "n1").transitions == before + 2, "no flapping")
       #expect(try !reportsLink("n1", cluster))
     }

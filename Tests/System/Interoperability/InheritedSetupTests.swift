@@ -78,7 +78,7 @@ struct InheritedSetupTests {
       try cluster["n1"].perform("rm /run/up")
       try await Task.sleep(for: .seconds(6))
       try await cluster.awaitStatus(on: "n2", saying: "ignored for now")
-      try await cluster.daemon("n1").awaitLog(saying: "nginx fails, which is ignored for now")
+      #expect(try cluster.daemon("n1").log.contains("nginx fails, which is ignored for now"))
       #expect(cluster["n1"].holds(Cluster.address))
 
       try cluster["n1"].perform("touch /run/go")

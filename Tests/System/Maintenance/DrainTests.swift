@@ -106,7 +106,7 @@ struct DrainTests {
       #expect(try command("drain?for=5", on: "n1", cluster).status == 200)
       try await cluster.holder(is: "n2")
       try await cluster.holder(is: "n1")
-      try await cluster.daemon("n1").awaitLog(saying: "the drain has expired")
+      #expect(try cluster.daemon("n1").log.contains("the drain has expired"))
     }
   }
 

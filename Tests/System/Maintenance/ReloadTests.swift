@@ -47,7 +47,9 @@ struct ReloadTests {
       let after = try cluster.testbed.nodes.map { try cluster.router(on: $0.name) }
       #expect(after.map(\.transitions) == before.map(\.transitions))
       #expect(zip(before, after).allSatisfy { $0.since <= $1.since })
-      try await cluster.daemon("n1").awaitLog(saying: "no virtual router changed")
+      try await cluster.wait(until: "n1 logs the reload") {
+        try cluster.daemon("n1").log.contains("no virtual router changed")
+      }
       #expect(watch.holdings(of: Cluster.address).map(\.node) == ["n1"], "the kernel kept the address")
       try await client.waitForAnswer(from: "n1", for: .milliseconds(300))
       cluster.expectUndisturbed(client)
@@ -261,7 +263,9 @@ struct ReloadTests {
       }
       let refused = try #require(try cluster.status("n1").configuration?.rejected)
       #expect(refused.contains("vipd.yaml:7:") && refused.contains("intervall"), "\(refused)")
-      try await cluster.daemon("n1").awaitLog(saying: "rejected, keeping the current configuration")
+      try await cluster.wait(until: "n1 logs the rejection") {
+        try cluster.daemon("n1").log.contains("rejected, keeping the current configuration")
+      }
       #expect(try cluster.status("n1").configuration?.digest == digest)
       try await client.waitForAnswer(from: "n1", for: .milliseconds(300))
       cluster.expectUndisturbed(client)

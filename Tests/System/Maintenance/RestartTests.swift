@@ -59,7 +59,7 @@ struct RestartTests {
       try cluster["n1"].perform("pkill -USR2 -o -x vipd")
       try await cluster.daemon("n1").wait()
       #expect(try !cluster["n1"].shell("ip route").contains("192.0.2.0/24"))
-      try await cluster.daemon("n1").awaitLog(saying: "stopping: a restart with a different cluster file")
+      #expect(try cluster.daemon("n1").log.contains("stopping: a restart with a different cluster file"))
     }
   }
 

@@ -244,7 +244,7 @@ struct DuplicateAddressTests {
           "curl", ["--silent", "--max-time", "0.2", "--interface", "10.0.10.31", "http://10.0.10.77/"])
         return try cluster.status("n1").health.problems.map(\.sentence).contains(words) == true
       }
-      try await cluster.daemon("n1").awaitLog(saying: words)
+      #expect(try cluster.daemon("n1").log.contains(words))
       #expect(try cluster.status("n2").health.problems == [], "only n1 reports the conflict")
       let page = try cluster["n1"].run(Programs.beside("vipctl"), ["status"]).output
       #expect(page.contains("is also claimed by 02:00:00:00:03:00"), "\(page)")

@@ -128,7 +128,7 @@ struct PrivilegeTests {
         "\(refused.output)")
       #expect(try ask("2002", groups: "2000,2003", "reload").status.isSuccess)
       for line in ["warning control: alice may not reload", "notice control: bob asked to reload"] {
-        try await daemon.awaitLog(saying: line)
+        try await cluster.wait(until: "n1 logs “\(line)”") { daemon.log.contains(line) }
       }
     }
   }

@@ -269,11 +269,3 @@ extension Trait where Self == IssueHandlingTrait {
     }
   }
 }
-
-extension NodeProcess {
-  /// Waits until the log has a message. vipd writes its log on a separate thread, so a message can appear after the
-  /// response or the move that it describes.
-  func awaitLog(saying message: String) async throws {
-    try await eventually("the log of \(name) says “\(message)”") { log.contains(message) }
-  }
-}
