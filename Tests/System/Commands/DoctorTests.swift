@@ -524,16 +524,6 @@ struct DoctorTests {
   }
 }
 
-extension DoctorTestbed {
-  /// Gives the node its own /etc. Changes to it are not visible on other nodes.
-  func makeConfigurationPrivate(on node: String) throws {
-    let script =
-      "mkdir -p /run/etc/upper /run/etc/work && mount -t overlay overlay -o lowerdir=/etc,upperdir=/run/etc/upper,workdir=/run/etc/work /etc"
-    let result = try testbed[node].run("sh", ["-c", script])
-    try #require(result.status.isSuccess, "\(result.output)")
-  }
-}
-
 extension TestbedLayout.Node {
   /// The node's first address, without the prefix length.
   fileprivate var address: String { String(interfaces[0].addresses[0].prefix { $0 != "/" }) }

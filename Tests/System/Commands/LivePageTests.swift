@@ -116,7 +116,7 @@ struct LivePageTests {
 
   @Test("With eleven addresses, the page marks what is not held, has no successor, or is unreachable, in even columns")
   func elevenAddresses() async throws {
-    try await Cluster.with(text: StatusLayoutTests.elevenAddresses) { cluster in
+    try await Cluster.with(text: ClusterFile.elevenAddresses) { cluster in
       let browser = try await Browser(on: cluster["n2"])
       try browser.open("http://127.0.0.1:9112/")
       try browser.resize(width: 1280, height: 1000)

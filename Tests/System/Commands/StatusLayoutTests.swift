@@ -11,25 +11,9 @@ import Testing
 
 @Suite("The status for people", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct StatusLayoutTests {
-  /// In descending order. No node can hold .105, only n1 can hold .107, and .101 has `verify`.
-  static let elevenAddresses = {
-    var file = ClusterFile()
-    file.trackers = [
-      "postfix: {tcp: 25, weight: 0}", "proxy: {tcp: 80, timeout: 10s}",
-      "disk: {file: /run/disk, weight: 0, nodes: [n2, n3]}",
-    ]
-    file.routers = (97...107).reversed().map { number in
-      let track = [105: "postfix", 107: "disk"][number] ?? "proxy"
-      return ClusterFile.Router(
-        name: "site\(number)", vrid: number, addresses: ["10.0.10.\(number == 100 ? 96 : number)/24"], track: [track],
-        more: number == 101 ? ["verify: {tcp: 80}"] : [])
-    }
-    return file.text(for: .lan())
-  }()
-
   @Test("Of eleven addresses, the broken ones come first, each with its cause, and the others by number")
   func order() async throws {
-    try await Cluster.with(text: Self.elevenAddresses) { cluster in
+    try await Cluster.with(text: ClusterFile.elevenAddresses) { cluster in
       let entries =
         #/(?s)ADDRESS[^\n]*\n10.0.10.105 .*postfix fails.*\n10.0.10.107 .*disk fails.*\n10.0.10.96 .*\n10.0.10.106 /#
       var page = ""

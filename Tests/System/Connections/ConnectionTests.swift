@@ -8,24 +8,19 @@ import Testing
 
 @Suite("Open connections", .runsClusters, .printsDaemonLogs)
 struct ConnectionTests {
-  static let addresses = [Cluster.address, "fd10::39"]
-  static let file = ClusterFile(interval: "300ms", addresses: ["10.0.10.39/24", "fd10::39/64"]).keepingConnections
-  /// After this time, the holder forwards only what is in a list.
-  static let forwardingOfUnknownSegments = Duration.seconds(4)
-
   @Test("No connection breaks while the address moves through three nodes", arguments: [false, true])
   func circle(isBehindNAT: Bool) async throws {
-    try await Self.withCluster(isBehindNAT: isBehindNAT) { cluster in
+    try await KeptConnections.withCluster(isBehindNAT: isBehindNAT) { cluster in
       var all: [Conversation] = []
       func check(holder: String) async throws {
         try await cluster.holder(is: holder)
-        for address in Self.addresses {
+        for address in KeptConnections.addresses {
           let containers = address == Cluster.address && !isBehindNAT ? ["c1", "c2"] : []
           let new = try (["client", "n1", "n2"] + containers).flatMap { try cluster[$0].converse(with: address) }
           try #require(new.filter { $0.server.last != holder.last }.isEmpty)
           all += new
         }
-        try await Task.sleep(for: Self.forwardingOfUnknownSegments)
+        try await Task.sleep(for: KeptConnections.forwardingOfUnknownSegments)
         try cluster["client"].require("ip", ["neighbor", "flush", "dev", "eth0"])
         try #require(all.first { !$0.isWhole } == nil, "while \(holder) holds the address")
       }
@@ -44,12 +39,12 @@ struct ConnectionTests {
 
   @Test("After a failed check, clients on the old holder and in its containers get a reset", arguments: [false, true])
   func ownClients(isBehindNAT: Bool) async throws {
-    var file = Self.file
+    var file = KeptConnections.file
     file.trackers = ["service: {script: [/usr/bin/test, '!', -e, /run/broken]}"]
     file.routers[0].track = ["service"]
-    try await Self.withCluster(file, isBehindNAT: isBehindNAT) { cluster in
+    try await KeptConnections.withCluster(file, isBehindNAT: isBehindNAT) { cluster in
       let open = try (isBehindNAT ? ["n1"] : ["n1", "c1"]).flatMap { host in
-        try Self.addresses.flatMap { address in try cluster[host].converse(with: address) }
+        try KeptConnections.addresses.flatMap { address in try cluster[host].converse(with: address) }
       }
       try await Task.sleep(for: .seconds(1))
       try cluster["n1"].perform("touch /run/broken")
@@ -61,21 +56,21 @@ struct ConnectionTests {
 
   @Test("`connections: keep` takes effect at a reload, and its rules are removed at a start without it")
   func reloads() async throws {
-    var ignoring = Self.file
+    var ignoring = KeptConnections.file
     ignoring.routers[0].more = []
-    var reordered = Self.file
+    var reordered = KeptConnections.file
     reordered.priorities = [150, 200, 100]
-    try await Self.withCluster(ignoring) { cluster in
+    try await KeptConnections.withCluster(ignoring) { cluster in
       func reload(_ file: ClusterFile) throws {
         try cluster.write(text: file.text(for: .lan()))
         for node in ["n1", "n2", "n3"] { try cluster.command("reload", on: node) }
       }
       let open = try cluster["client"].converse(with: Cluster.address)
-      try reload(Self.file)
+      try reload(KeptConnections.file)
       try await cluster.waitForList(of: 1)
       try reload(reordered)
       try await cluster.holder(is: "n2")
-      try await Task.sleep(for: Self.forwardingOfUnknownSegments)
+      try await Task.sleep(for: KeptConnections.forwardingOfUnknownSegments)
       #expect(open[0].isWhole)
 
       try cluster.daemon("n1").kill()
@@ -89,8 +84,8 @@ struct ConnectionTests {
 
   @Test("drain --wait succeeds only when all old connections have ended")
   func waiting() async throws {
-    try await Self.withCluster { cluster in
-      var open = try Self.addresses.flatMap { try cluster["client"].converse(with: $0) }
+    try await KeptConnections.withCluster { cluster in
+      var open = try KeptConnections.addresses.flatMap { try cluster["client"].converse(with: $0) }
       let late = try cluster["n1"].run(Programs.beside("vipctl"), ["drain", "--wait", "2s"])
       #expect(late.status == .exited(1) && late.output.contains("2 connections left: 10.0.10.250:"), "\(late)")
       #expect(late.output.contains("[fd10::39]:7  "), "\(late)")
@@ -108,7 +103,7 @@ struct ConnectionTests {
 
   @Test("A rolling reboot breaks no transfer, and refuses no request")
   func rollingReboot() async throws {
-    try await Cluster.with(Self.file) { cluster in
+    try await Cluster.with(KeptConnections.file) { cluster in
       for node in cluster.testbed.nodes { try node.startEchoService() }
       try await cluster.holder(is: "n1")
       let requests = try await cluster.client()
@@ -132,10 +127,10 @@ struct ConnectionTests {
     "After the holder's death, idle connections are reset, also behind NAT and a strict firewall",
     arguments: [false, true])
   func death(isBehindNAT: Bool) async throws {
-    try await Self.withCluster(isBehindNAT: isBehindNAT) { cluster in
+    try await KeptConnections.withCluster(isBehindNAT: isBehindNAT) { cluster in
       try cluster.filter("input", "tcp flags & syn == 0 ct state new,invalid drop", on: "n2")
       let open =
-        try Self.addresses.flatMap { try cluster["client"].converse(with: $0, count: 200) }
+        try KeptConnections.addresses.flatMap { try cluster["client"].converse(with: $0, count: 200) }
         + cluster["c3"].converse(with: Cluster.address, count: 20)
       try await cluster.waitForList(of: open.count)
       try cluster.testbed.killHost(cluster["n1"])
@@ -145,7 +140,7 @@ struct ConnectionTests {
 
   @Test("Connections are reset when the node that serves them freezes, or its vipd is killed")
   func failures() async throws {
-    try await Self.withCluster { cluster in
+    try await KeptConnections.withCluster { cluster in
       var open = try cluster["client"].converse(with: Cluster.address, count: 10)
       try await cluster.waitForList(of: 10)
       try await cluster["n1"].freeze()
@@ -173,7 +168,7 @@ struct ConnectionTests {
 
   @Test("A firewall that drops one probe while it reloads costs no kept connection", arguments: ["n1", "n2"])
   func firewallReload(on node: String) async throws {
-    try await Self.withCluster { cluster in
+    try await KeptConnections.withCluster { cluster in
       let open = try cluster["client"].converse(with: Cluster.address, count: 20)
       try cluster.command("drain", on: "n1")
       try cluster.filter("output", "tcp dport 9 counter drop", on: node)
@@ -188,7 +183,7 @@ struct ConnectionTests {
 
   @Test("If a firewall prevents forwarding, vipd, doctor, and drain --wait say so")
   func firewall() async throws {
-    try await Self.withCluster { cluster in
+    try await KeptConnections.withCluster { cluster in
       try await cluster.stop("n2")
       try cluster.filter("output", "ct state untracked meta l4proto tcp drop", on: "n2")
       let daemon = try cluster.start("n2")
@@ -220,7 +215,7 @@ struct ConnectionTests {
 
   @Test("If the thread for connections hangs, or libnftables is missing, vipd says so, and the address still moves")
   func fallback() async throws {
-    try await Self.withCluster { cluster in
+    try await KeptConnections.withCluster { cluster in
       let open = try IdleClients(cluster["client"].converse(with: Cluster.address))
       try await cluster.waitForList(of: 1)
       try cluster.daemon("n1").whileHanging("connections") {
@@ -237,70 +232,6 @@ struct ConnectionTests {
       try await cluster.holder(is: "n2")
       try await cluster.stop("n2")
       try await cluster.holder(is: "n3")
-    }
-  }
-
-  /// Three nodes, each with a container behind NAT as Docker makes it: c1, c2, and c3.
-  ///
-  /// - Parameter isBehindNAT: whether the containers have the service.
-  static func withCluster(
-    _ file: ClusterFile = file, isBehindNAT: Bool = false, _ body: (Cluster) async throws -> Void
-  ) async throws {
-    var layout = TestbedLayout.lan()
-    for number in 1...3 {
-      layout.nodes[number - 1].interfaces.append(
-        .init("docker0", network: "\(number)", addresses: ["172.17.0.1/16", "fd17::1/64"]))
-      layout.nodes.append(
-        .init("c\(number)", [.init(network: "\(number)", addresses: ["172.17.0.2/16", "fd17::2/64"])]))
-    }
-    let rules = [("ip", "172.17.0.2"), ("ip6", "fd17::2")].map { family, container in
-      let publication =
-        isBehindNAT ? "fib daddr type local meta l4proto { tcp, udp } th dport 7 dnat to \(container);" : ""
-      return """
-        table \(family) docker {
-          chain a { type nat hook prerouting priority -100; \(publication) }
-          chain b { type nat hook output priority -100; \(publication) }
-          chain c { type nat hook postrouting priority 100; \(family) saddr \(container) oifname "eth0" masquerade; }
-        }
-
-        """
-    }.joined()
-    let settings = "net.ipv4.ip_forward=1 net.ipv4.conf.all.rp_filter=1 net.ipv6.conf.all.forwarding=1"
-    try await Cluster.with(text: file.text(for: .lan()), on: layout, services: false, daemons: false) { cluster in
-      for (node, container) in (1...3).map({ (cluster["n\($0)"], cluster["c\($0)"]) }) {
-        try node.require("sh", ["-c", "sysctl -qw \(settings); nft -f -"], input: rules)
-        for gateway in ["172.17.0.1", "fd17::1"] {
-          try container.require("ip", ["route", "add", "default", "via", gateway])
-        }
-        try (isBehindNAT ? container : node).startEchoService()
-        try cluster.start(node.name)
-      }
-      // Without preemption, the node whose daemon happens to start first keeps the address.
-      try await cluster.holder(is: cluster.fileText.contains("preempt: false") ? nil : "n1")
-      try await body(cluster)
-    }
-  }
-}
-
-extension Cluster {
-  func command(_ words: String..., on node: String) throws {
-    try self[node].require(Programs.beside("vipctl"), words)
-  }
-
-  func filter(_ hook: String, _ rule: String, on node: String) throws {
-    try self[node].require(
-      "nft", ["table inet firewall { chain a { type filter hook \(hook) priority 0; \(rule); }; }"])
-  }
-
-  /// A node sends its list before it updates its status.
-  func waitForList(of count: Int, on node: String = "n1") async throws {
-    try await wait(until: "\(node) lists \(count) connections") { try status(node).connections?.open == count }
-  }
-
-  func waitForNoRules(on node: String) async throws {
-    let script = "nft list tables; ip address show lo; for v in 4 6; do ip -$v rule; ip -$v route show table 9112; done"
-    try await wait(until: "\(node) has removed its rules") {
-      try !self[node].run("sh", ["-c", script]).output.contains(/vipd-system-test|10\.39|::39/)
     }
   }
 }

@@ -16,7 +16,7 @@ struct KeptConnectionHarmTests {
       layout.nodes[index].interfaces.append(.init("eth1", network: "inside", addresses: ["192.168.50.\(index + 1)/24"]))
     }
     layout.nodes.append(.init("inside", [.init(network: "inside", addresses: ["192.168.50.9/24"])]))
-    let text = ConnectionTests.file.text(for: .lan())
+    let text = KeptConnections.file.text(for: .lan())
     try await Cluster.with(text: text, on: layout, services: false, daemons: false) { cluster in
       for node in cluster.testbed.nodes { try node.startEchoService() }
       for node in ["n1", "n2", "n3"] {
@@ -82,7 +82,7 @@ struct KeptConnectionHarmTests {
 
   @Test("A firewall that restores packet marks, and depends on them, breaks no connection", .integration(.tools))
   func packetMarks() async throws {
-    try await ConnectionTests.withCluster { cluster in
+    try await KeptConnections.withCluster { cluster in
       for (node, tool) in [("n1", "iptables"), ("n1", "ip6tables"), ("n2", "iptables"), ("n2", "ip6tables")] {
         try cluster[node].perform(
           "\(tool) -t mangle -A PREROUTING -m conntrack --ctstate NEW -j CONNMARK --set-mark 1",
@@ -90,7 +90,7 @@ struct KeptConnectionHarmTests {
           "\(tool) -t mangle -A OUTPUT -j CONNMARK --restore-mark",
           "\(tool) -A INPUT -i eth0 -p tcp --dport 7 -m mark ! --mark 1 -j DROP")
       }
-      let open = try ConnectionTests.addresses.flatMap { address in
+      let open = try KeptConnections.addresses.flatMap { address in
         try ["client", "n1"].flatMap { try cluster[$0].converse(with: address) }
       }
       try cluster.command("drain", on: "n1")
@@ -103,8 +103,8 @@ struct KeptConnectionHarmTests {
 
   @Test("Busy and idle connections outlive a pause of the holder in which the address moves")
   func pausedHolder() async throws {
-    try await ConnectionTests.withCluster { cluster in
-      let idle = try ConnectionTests.addresses.flatMap { try cluster["client"].converse(with: $0, count: 5) }
+    try await KeptConnections.withCluster { cluster in
+      let idle = try KeptConnections.addresses.flatMap { try cluster["client"].converse(with: $0, count: 5) }
       let busy = try Transfers(from: cluster["client"], to: Cluster.address, count: 5, lasting: .seconds(600))
       try await cluster.waitForList(of: 15)
       let begin = Instant.now()
@@ -123,7 +123,7 @@ struct KeptConnectionHarmTests {
 
   @Test("A reset does not leave before the IPv6 address has its local route, because the client would be cut off")
   func missingLocalRoute() async throws {
-    try await ConnectionTests.withCluster { cluster in
+    try await KeptConnections.withCluster { cluster in
       let open = try cluster["client"].converse(with: "fd10::39")
       try await cluster.waitForList(of: open.count)
       try cluster.testbed.killHost(cluster["n1"])
@@ -139,7 +139,7 @@ struct KeptConnectionHarmTests {
 
   @Test("A standby whose link is slow takes over and yields, and resets nothing")
   func slowStandby() async throws {
-    try await ConnectionTests.withCluster { cluster in
+    try await KeptConnections.withCluster { cluster in
       let link = try SlowLink(of: cluster["n2"], in: cluster.testbed)
       let idle = try cluster["client"].converse(with: Cluster.address, count: 5)
       let busy = try Transfers(from: cluster["client"], to: Cluster.address, count: 5, lasting: .seconds(600))
@@ -163,9 +163,9 @@ struct KeptConnectionHarmTests {
 
   @Test("A UDP conversation moves with the address, while a TCP connection stays")
   func datagrams() async throws {
-    try await ConnectionTests.withCluster { cluster in
+    try await KeptConnections.withCluster { cluster in
       let stream = try cluster["client"].converse(with: Cluster.address)
-      let datagrams = try ConnectionTests.addresses.flatMap { try cluster["client"].converse(with: $0, isUDP: true) }
+      let datagrams = try KeptConnections.addresses.flatMap { try cluster["client"].converse(with: $0, isUDP: true) }
       try cluster.command("drain", on: "n1")
       try await cluster.holder(is: "n2")
       let servers = datagrams.map { String(decoding: $0.connection.exchange([0], expecting: 2), as: UTF8.self) }
@@ -190,13 +190,13 @@ struct KeptConnectionHarmTests {
 
   @Test("drain --wait refuses while a notrack rule hides connections, and they continue", .integration(.tools))
   func untracked() async throws {
-    try await ConnectionTests.withCluster { cluster in
+    try await KeptConnections.withCluster { cluster in
       for tool in ["iptables", "ip6tables"] {
         try cluster["n1"].perform(
           "\(tool) -t raw -A PREROUTING -p tcp --dport 7 -j CT --notrack",
           "\(tool) -t raw -A OUTPUT -p tcp --sport 7 -j CT --notrack")
       }
-      var open = try ConnectionTests.addresses.flatMap { try cluster["client"].converse(with: $0) }
+      var open = try KeptConnections.addresses.flatMap { try cluster["client"].converse(with: $0) }
       let refusal = try drainAndWait(on: cluster["n1"])
       #expect(refusal.status == .exited(1), "\(refusal)")
       #expect(refusal.output.contains("2 connections that connection tracking does not know"), "\(refusal)")
@@ -208,7 +208,7 @@ struct KeptConnectionHarmTests {
 
   @Test("A conntrack table that is nearly full is a warning on every node")
   func fullTable() async throws {
-    try await ConnectionTests.withCluster { cluster in
+    try await KeptConnections.withCluster { cluster in
       let open = try cluster["client"].converse(with: Cluster.address, count: 90)
       // The true limit belongs to the whole machine.
       try cluster["n1"].perform(

@@ -1,8 +1,6 @@
 // The fault table: each fault happens to n1 of three nodes, and is then undone. The address must move the expected number
 // of times, and be on n1 before and after.
 
-import HostTools
-import NetworkTypes
 import TestTraits
 import Testbed
 import Testing
@@ -32,75 +30,9 @@ struct FaultTableTests {
   func row(_ row: FaultTableRow) async throws { try await row.expectMoves() }
 }
 
-/// A restart must be over before a standby takes over. A dozen other clusters on the same cores can delay it for
-/// longer than that, so these rows have the machine to themselves.
-@Suite(
-  "The restarts of the fault table", .integration(.slow), .needsNamespaces, .usesRealTime, .serialized,
-  .printsDaemonLogs)
-struct FaultTableRestartTests {
-  private static let rows: [FaultTableRow] = [
-    .init("SIGKILL, and a restart at once", moves: 0) { try await $0.inject(.daemonKill, on: "n1").repair() },
-    .init("upgrade", moves: 0) { try await $0.inject(.restart, on: "n1") },
-  ]
-
-  @Test("A restart moves no address", arguments: rows)
-  func row(_ row: FaultTableRow) async throws { try await row.expectMoves() }
-}
-
-struct FaultTableRow: Sendable, CustomTestStringConvertible {
-  /// The daemon's limit of open files: the lowest with which it starts.
-  private static let maxDescriptors = 128
-
-  let testDescription: String
-  private let moves: Int
-  private let happen: @Sendable (Cluster) async throws -> Void
-
-  init(_ description: String, moves: Int, happen: @escaping @Sendable (Cluster) async throws -> Void) {
-    testDescription = description
-    self.moves = moves
-    self.happen = happen
-  }
-
-  func expectMoves() async throws {
-    var file = ClusterFile(interval: "500ms")
-    // The priorities are far apart, so that n3 does not take over before n2 on a busy machine.
-    file.priorities = [250, 200, 50]
-    try await Cluster.with(file, daemons: false) { cluster in
-      try startWithLimits(cluster)
-      let watch = try cluster.watchHolders()
-      try await cluster.settleOnN1()
-      let client = try TrafficClient(from: cluster["client"], to: Cluster.address, period: .milliseconds(5))
-      try await client.waitForAnswer(from: "n1", for: .milliseconds(100))
-      let begin = Instant.now()
-      try await happen(cluster)
-      try await cluster.settleOnN1()
-      try await client.waitForAnswer(from: "n1", for: .milliseconds(100))
-      let takers = watch.holdings(of: Cluster.address).filter { $0.from > begin }.map(\.node)
-      #expect(zip(["n1"] + takers, takers).count { $0 != $1 } == moves)
-    }
-  }
-
-  /// Gives each vipd few descriptors and a small disk, so that a row can use them up.
-  private func startWithLimits(_ cluster: Cluster) throws {
-    for node in cluster.testbed.nodes {
-      try node.perform("mkdir -p /run/vipd", "mount -t tmpfs -o size=256k,mode=755 tmpfs /run/vipd")
-      _ = try node.script("exec prlimit --nofile=\(Self.maxDescriptors) \(Programs.beside("vipd")) \"$@\"")
-    }
-    cluster.replaceProgram(with: .vipd(file: cluster.fileText, executable: cluster.n1.scriptPath))
-    try cluster.startAll()
-  }
-}
-
 // MARK: - The faults
 
 extension Cluster {
-  fileprivate var n1: TestbedNode { self["n1"] }
-
-  /// Waits until only n1 has held the address for three intervals, in which the other nodes become Backups.
-  fileprivate func settleOnN1() async throws {
-    try await waitForHolders(of: [Self.address], for: .milliseconds(1500)) { $0 == ["n1"] }
-  }
-
   /// Waits until n2 has the address. Other nodes may have it too.
   private func waitForN2() async throws {
     try await waitForHolders(of: [Self.address], for: .milliseconds(100)) { $0.contains("n2") }

@@ -84,15 +84,3 @@ struct HostTroubleTests {
     }
   }
 }
-
-extension TestbedNode {
-  /// Where ``script(_:)`` writes its script.
-  var scriptPath: String { "/run/scripts/vipd" }
-
-  /// Writes a shell script that starts vipd.
-  func script(_ lines: String) throws -> String {
-    try write("#!/bin/sh\n\(lines)\n", toRun: "scripts/vipd")
-    try require("chmod", ["755", scriptPath])
-    return scriptPath
-  }
-}

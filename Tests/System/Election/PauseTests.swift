@@ -9,13 +9,13 @@ import Testing
 
 @Suite("A holder that stands still", .integration(.slow), .runsClusters, .printsDaemonLogs)
 struct PauseTests {
-  private static let addresses = ConnectionTests.addresses
+  private static let addresses = KeptConnections.addresses
 
   @Test("A takeover is final at once: the program runs, old connections are refused, and there are no firewall rules")
   func finalTakeover() async throws {
     let notify = #"notify: {run: [/bin/sh, -c, 'echo $VIPD_ROLE >/run/role'], root: true}"#
-    let file = ClusterFile(addresses: ConnectionTests.file.routers[0].addresses, more: [notify])
-    try await ConnectionTests.withCluster(file, isBehindNAT: false) { cluster in
+    let file = ClusterFile(addresses: KeptConnections.file.routers[0].addresses, more: [notify])
+    try await KeptConnections.withCluster(file, isBehindNAT: false) { cluster in
       let connections = try await Clients.connected(on: cluster["client"], to: Self.addresses)
       try await cluster.testbed.pause(cluster["n1"]) {
         try await cluster.wait(until: "n2 has taken over") { cluster["n2"].holds(Cluster.address) }
@@ -32,7 +32,7 @@ struct PauseTests {
 
   @Test("With a web proxy's settings, connections on both nodes outlive a false alarm", arguments: [false, true])
   func keptConnections(isBehindNAT: Bool) async throws {
-    try await ConnectionTests.withCluster(isBehindNAT: isBehindNAT) { cluster in
+    try await KeptConnections.withCluster(isBehindNAT: isBehindNAT) { cluster in
       var all = [try await Clients.connected(on: cluster["client"], to: Self.addresses)]
       let begin = Instant.now()
       try await cluster.testbed.pause(cluster["n1"]) {

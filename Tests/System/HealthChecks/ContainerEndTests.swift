@@ -36,7 +36,7 @@ struct ContainerEndTests {
         let open = try cluster["client"].converse(with: Cluster.address)
         try cluster["n1"].setEngine(.running(container: Self.container, signal: 15))
         try await cluster.holder(is: "n2")
-        if round == 1 { try await Task.sleep(for: ConnectionTests.forwardingOfUnknownSegments) }
+        if round == 1 { try await Task.sleep(for: KeptConnections.forwardingOfUnknownSegments) }
         #expect(open[0].isWhole)
         try cluster["n1"].setEngine(.running(container: Self.container))
         try await cluster.wait(until: "n1 is Active again") {

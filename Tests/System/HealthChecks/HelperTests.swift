@@ -196,13 +196,3 @@ struct HelperTests {
     }
   }
 }
-
-extension TestbedNode {
-  /// - Returns: Its output, whatever its exit status is.
-  func shell(_ line: String) throws -> String { try run("sh", ["-c", line]).output }
-
-  /// Writes a script below /run.
-  func install(_ text: String, as path: String) throws {
-    try perform("chmod 755 \(write(text + "\n", toRun: path))")
-  }
-}

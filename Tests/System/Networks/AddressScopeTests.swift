@@ -116,18 +116,3 @@ struct AddressScopeTests {
     }
   }
 }
-
-extension Cluster {
-  /// Starts vipd on n1, whose own address must be on an interface that reaches no other host.
-  func expectRefusalOfOwnAddress(on interface: String) async throws {
-    let daemon = try start("n1")
-    let reason = "on \(interface), where VRRP reaches no other node"
-    try await wait(until: "vipd says why") {
-      daemon.log.contains("ingress: cannot hold its addresses: this node's address 10.0.10.31 is \(reason)")
-    }
-    let check = try self["n1"].run(Programs.beside("vipctl"), ["check", "/run/rehearsal/vipd.yaml"])
-    #expect(
-      check.status == .exited(1) && check.output.contains("error: this host has 10.0.10.31 \(reason)"), "\(check)")
-    #expect(try router(on: "n1").state == .initialize)
-  }
-}

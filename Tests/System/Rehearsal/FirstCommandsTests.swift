@@ -47,8 +47,3 @@ struct FirstCommandsTests {
     #expect(script.status.isSuccess && options[0] == options[1])
   }
 }
-
-extension TestbedNode {
-  /// Mounts the clone on /mnt, because it may be in a directory that other users cannot enter.
-  func shareClone() throws { try require("mount", ["--bind", Repository.root, "/mnt"]) }
-}

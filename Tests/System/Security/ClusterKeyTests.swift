@@ -192,14 +192,3 @@ struct ClusterKeyTests {
     }
   }
 }
-
-extension Cluster {
-  /// Waits until the summary of a node has exactly these problems.
-  func waitForProblems(_ kinds: [Problem.Kind], on node: String) async throws {
-    var problems: [Problem]?
-    try await wait(until: "\(node) reports \(kinds.map(\.rawValue)), not \(problems ?? [])") {
-      problems = try status(node).summary?.problems
-      return problems?.map(\.kind) == kinds
-    }
-  }
-}

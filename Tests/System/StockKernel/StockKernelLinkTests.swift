@@ -42,13 +42,13 @@ struct StockKernelLinkTests {
 
   @Test("Addresses move, and a drain keeps connections, on each kind of link", arguments: Stack.all)
   func failover(stack: Stack) async throws {
-    try await Self.withCluster(ConnectionTests.file, on: stack) { cluster in
+    try await Self.withCluster(KeptConnections.file, on: stack) { cluster in
       let old = try Self.converse(in: cluster)
       if stack.hasBond { try await changePort(of: "n1", in: cluster) }
       try await cluster.waitForList(of: old.count)
       try cluster.command("drain", on: "n1")
       try await cluster.holder(is: "n2")
-      try await Task.sleep(for: ConnectionTests.forwardingOfUnknownSegments)
+      try await Task.sleep(for: KeptConnections.forwardingOfUnknownSegments)
       #expect(try Self.converse(in: cluster).map(\.server) == ["n2", "n2"])
       #expect(old.filter { !$0.isWhole }.isEmpty)
 
@@ -72,14 +72,14 @@ struct StockKernelLinkTests {
 
   @Test("In a VRF, addresses move and nodes know each other; only connections cannot be kept, and vipd says so")
   func vrf() async throws {
-    var file = ConnectionTests.file
+    var file = KeptConnections.file
     file.routers[0].more = []
     try await Self.withCluster(file, on: .vrf) { cluster in
       try await cluster.wait(until: "n1 has the reports of n2") {
         try cluster["n1"].run(Programs.beside("vipctl"), ["probe"]).status.isSuccess
       }
       #expect(try Self.converse(in: cluster).map(\.server) == ["n1", "n1"])
-      try cluster.write(text: ConnectionTests.file.text(for: .lan(nodes: 2)))
+      try cluster.write(text: KeptConnections.file.text(for: .lan(nodes: 2)))
       try cluster.command("reload", on: "n1")
       let refusal = try cluster["n1"].run(Programs.beside("vipctl"), ["drain", "--wait", "5s"])
       #expect(refusal.status == .exited(1) && refusal.output.contains("lan is in a VRF"), "\(refusal)")
@@ -124,7 +124,7 @@ struct StockKernelLinkTests {
 
   @Test("drain --wait refuses while IPVS balances a connection, because vipd cannot keep it")
   func balancedConnection() async throws {
-    try await Cluster.with(ConnectionTests.file, on: .lan(nodes: 2), services: false) { cluster in
+    try await Cluster.with(KeptConnections.file, on: .lan(nodes: 2), services: false) { cluster in
       try cluster["n1"].startEchoService()
       try await cluster.holder(is: "n1")
       try cluster["n1"].perform("ipvsadm -A -t 10.0.10.39:7 -s rr", "ipvsadm -a -t 10.0.10.39:7 -r 10.0.10.31:7 -m")
@@ -137,7 +137,7 @@ struct StockKernelLinkTests {
 
   @Test("vipd restores its nftables tables for resets after a flush, and leaves none after a stop")
   func tableForResets() async throws {
-    try await Cluster.with(ConnectionTests.file, on: .lan(nodes: 2), services: false) { cluster in
+    try await Cluster.with(KeptConnections.file, on: .lan(nodes: 2), services: false) { cluster in
       func tables() throws -> Int { try cluster["n2"].shell("nft list tables").ranges(of: "vipd-resets").count }
       try await cluster.wait(until: "each family has its table") { try tables() == 2 }
       try cluster["n2"].perform("nft flush ruleset")
@@ -186,6 +186,6 @@ extension StockKernelLinkTests {
   }
 
   private static func converse(in cluster: Cluster) throws -> [Conversation] {
-    try ConnectionTests.addresses.flatMap { address in try cluster["client"].converse(with: address) }
+    try KeptConnections.addresses.flatMap { address in try cluster["client"].converse(with: address) }
   }
 }

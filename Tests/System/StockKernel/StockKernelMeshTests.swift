@@ -99,7 +99,7 @@ struct StockKernelMeshTests {
   private func expectDrainKeeps(_ open: OpenConnection, in cluster: Cluster) async throws {
     try cluster.command("drain", on: "n1")
     try await cluster.holder(is: "n2")
-    try await Task.sleep(for: ConnectionTests.forwardingOfUnknownSegments)
+    try await Task.sleep(for: KeptConnections.forwardingOfUnknownSegments)
     #expect(open.exchange([2], expecting: 1) == [2])
     try cluster.command("resume", on: "n1")
     try await cluster.holder(is: "n1")

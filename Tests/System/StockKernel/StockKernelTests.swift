@@ -9,7 +9,7 @@ import Testing
 struct StockKernelTests {
   @Test("A connection lasts as long as the host that serves it, wherever the address moves")
   func life() async throws {
-    try await Cluster.with(ConnectionTests.file, services: false) { cluster in
+    try await Cluster.with(KeptConnections.file, services: false) { cluster in
       for node in cluster.testbed.nodes { try node.startEchoService() }
       try await cluster.holder(is: "n1")
       let old = try converse(in: cluster)
@@ -38,13 +38,13 @@ struct StockKernelTests {
 
   /// Opens a connection to the address of each family.
   private func converse(in cluster: Cluster) throws -> [Conversation] {
-    try ConnectionTests.addresses.flatMap { address in try cluster["client"].converse(with: address) }
+    try KeptConnections.addresses.flatMap { address in try cluster["client"].converse(with: address) }
   }
 
   private func drainFirstHolder(in cluster: Cluster) async throws {
     try cluster.command("drain", on: "n1")
     try await cluster.holder(is: "n2")
-    try await Task.sleep(for: ConnectionTests.forwardingOfUnknownSegments)
+    try await Task.sleep(for: KeptConnections.forwardingOfUnknownSegments)
   }
 
   private func killAndRestartSecondHolder(in cluster: Cluster) async throws {

@@ -64,3 +64,21 @@ struct ClusterFile: Sendable {
     return lines.joined(separator: "\n") + "\n"
   }
 }
+
+extension ClusterFile {
+  /// In descending order. No node can hold .105, only n1 can hold .107, and .101 has `verify`.
+  static let elevenAddresses = {
+    var file = ClusterFile()
+    file.trackers = [
+      "postfix: {tcp: 25, weight: 0}", "proxy: {tcp: 80, timeout: 10s}",
+      "disk: {file: /run/disk, weight: 0, nodes: [n2, n3]}",
+    ]
+    file.routers = (97...107).reversed().map { number in
+      let track = [105: "postfix", 107: "disk"][number] ?? "proxy"
+      return ClusterFile.Router(
+        name: "site\(number)", vrid: number, addresses: ["10.0.10.\(number == 100 ? 96 : number)/24"], track: [track],
+        more: number == 101 ? ["verify: {tcp: 80}"] : [])
+    }
+    return file.text(for: .lan())
+  }()
+}

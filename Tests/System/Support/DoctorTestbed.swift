@@ -100,3 +100,13 @@ struct DoctorTestbed: Sendable {
 extension Cluster {
   var doctor: DoctorTestbed { DoctorTestbed(testbed: testbed) }
 }
+
+extension DoctorTestbed {
+  /// Gives the node its own /etc. Changes to it are not visible on other nodes.
+  func makeConfigurationPrivate(on node: String) throws {
+    let script =
+      "mkdir -p /run/etc/upper /run/etc/work && mount -t overlay overlay -o lowerdir=/etc,upperdir=/run/etc/upper,workdir=/run/etc/work /etc"
+    let result = try testbed[node].run("sh", ["-c", script])
+    try #require(result.status.isSuccess, "\(result.output)")
+  }
+}

@@ -1,0 +1,27 @@
+// Shell scripts and files that tests put on a node.
+
+import Repository
+import Testbed
+
+extension TestbedNode {
+  /// Where ``script(_:)`` writes its script.
+  var scriptPath: String { "/run/scripts/vipd" }
+
+  /// Writes a shell script that starts vipd.
+  func script(_ lines: String) throws -> String {
+    try write("#!/bin/sh\n\(lines)\n", toRun: "scripts/vipd")
+    try require("chmod", ["755", scriptPath])
+    return scriptPath
+  }
+
+  /// - Returns: Its output, whatever its exit status is.
+  func shell(_ line: String) throws -> String { try run("sh", ["-c", line]).output }
+
+  /// Writes a script below /run.
+  func install(_ text: String, as path: String) throws {
+    try perform("chmod 755 \(write(text + "\n", toRun: path))")
+  }
+
+  /// Mounts the clone on /mnt, because it may be in a directory that other users cannot enter.
+  func shareClone() throws { try require("mount", ["--bind", Repository.root, "/mnt"]) }
+}
