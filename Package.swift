@@ -55,6 +55,11 @@ func tests(_ name: String, in path: String? = nil, _ dependencies: [Target.Depen
     swiftSettings: strict)
 }
 
+/// A group of the second tier: a folder in Tests/Integration.
+func integration(_ group: String, _ dependencies: [Target.Dependency], exclude: [String] = []) -> Target {
+  tests("\(group)Integration", in: "Tests/Integration/\(group)", dependencies, exclude: exclude)
+}
+
 func folder(of path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
 /// For `Tests/run`: links Swift's libraries into the programs that it has built, so that they run on hosts that have none.
@@ -179,66 +184,6 @@ let package = Package(
     // The calls that Glibc's module lacks.
     .target(name: "CLinux", path: "Sources/CLibraries/CLinux"),
 
-    // MARK: Tests of one module
-    tests("TextOutputTests", ["TextOutput"]),
-    tests("NetworkTypesTests", ["NetworkTypes"]),
-    tests("VRRPTests", ["ProtocolFixtures", "Simulator", "RouterTypes", "VRRP", "NetworkTypes"]),
-    tests("PeersTests", ["Peers", "ProtocolFixtures", "RouterTypes", "VRRP", "NetworkTypes"]),
-    tests(
-      "FailoverTests",
-      [
-        "Failover", "Connections", "Peers", "Status", "Simulator", "ProtocolFixtures", "RouterTypes", "VRRP",
-        "NetworkTypes",
-      ]),
-    tests("HookSchedulingTests", ["HookScheduling", "Configuration", "RouterTypes", "VRRP", "NetworkTypes"]),
-    tests(
-      "ConfigurationTests",
-      ["Configuration", "ConfigurationFiles", "RouterTypes", "VRRP", "NetworkTypes", "TextOutput"],
-      exclude: ["Fixtures"]),
-    tests("ConvertTests", ["Convert", "Configuration", "VRRP", "NetworkTypes"]),
-    tests(
-      "StatusTests", ["ControlAPI", "Status", "NetworkTypes", "ProblemTypes", "RouterTypes", "VRRP", "TextOutput"]),
-    tests(
-      "HealthChecksTests",
-      ["HealthChecks", "Hooks", "HTTPClient", "Configuration", "Docker", "Watches", "CLinux", "CLibssl"] + support + nio
-    ),
-    tests("DockerTests", ["Docker", "Configuration", "HTTPClient", "ProblemTypes"] + support),
-    tests("LinuxNetworkTests", ["LinuxNetwork", "NetworkTypes", "CLinux", "CLibcap"]),
-    tests(
-      "DaemonTests",
-      [
-        "Daemon", "Failover", "Peers", "CLinux", "ProblemTypes", "RouterTypes", "VRRP", "Configuration", "ControlAPI",
-        "Status", "HealthChecks", logging,
-      ]
-        + support + nio,
-      exclude: ["example-key"]),
-    tests(
-      "VipctlTests",
-      [
-        "vipctl", "ControlTool", "Doctor", "Configuration", "ControlAPI", "Status", "HTTPClient", "Daemon", "Docker",
-        "ProblemTypes", "RouterTypes", "CLinux", logging,
-      ]
-        + support
-        + nio),
-    tests("BenchmarkTests", ["benchmark"]),
-    tests("CompareTests", ["compare", "Testbed", "NetworkTypes"]),
-    tests("FuzzTargetsTests", ["FuzzTargets", "Simulator"]),
-
-    // MARK: Tests of whole clusters
-    tests(
-      "SimulationTests", in: "Tests/Simulation",
-      ["SimulatedScenarios", "Simulator", "RouterTypes", "VRRP", "NetworkTypes"],
-      exclude: ["Scenarios"]),
-    tests(
-      "SystemTests", in: "Tests/System",
-      [
-        "Testbed", "rehearse", "compare", "Configuration", "Peers", "ProblemTypes", "RouterTypes", "VRRP", "ControlAPI",
-        "Status",
-      ] + support),
-    tests(
-      "PackageTests", in: "Tests/Packages", ["Testbed", "Status", "ProblemTypes", "RouterTypes", "VRRP", "TextOutput"],
-      exclude: ["image"]),
-
     // MARK: What tests and tools share
     // Hosts in network namespaces, with clients, stubs, and faults.
     module(
@@ -272,6 +217,10 @@ let package = Package(
     .testTarget(
       name: "TestTraits", dependencies: ["Testbed", "Repository", "HostTools", "NetworkTypes"],
       path: "Tests/Support/TestTraits", swiftSettings: strict),
+    // Expectations about clusters of real daemons, for both tiers.
+    tests(
+      "ClusterSupport", in: "Tests/Support/ClusterSupport",
+      ["Testbed", "ControlAPI", "Status", "ProblemTypes"] + support),
     // System calls that only tests need.
     .target(name: "CTestTools", path: "Tests/Support/CTestTools"),
     // A clock that a test can set for one process alone.
@@ -296,6 +245,84 @@ let package = Package(
     .target(name: "programs", dependencies: ["vipd", "vipctl", "rehearse", "stub"], path: "Tests/Tools/programs"),
   ]
 )
+
+// MARK: The two tiers of tests
+
+/// What tests with real daemons use.
+let clusters: [Target.Dependency] =
+  [
+    "ClusterSupport", "Testbed", "Configuration", "Peers", "ProblemTypes", "RouterTypes", "VRRP", "ControlAPI",
+    "Status",
+  ] + support
+let simulations: [Target.Dependency] = ["SimulatedScenarios", "Simulator", "RouterTypes", "VRRP", "NetworkTypes"]
+/// The second tier repeats these tests on a distribution's kernel.
+let linuxNetworkTests = tests("LinuxNetworkTests", ["LinuxNetwork", "NetworkTypes", "CLinux", "CLibcap"])
+
+/// For `Tests/run` and `swift test`.
+let firstTier: [Target] = [
+  tests("TextOutputTests", ["TextOutput"]),
+  tests("NetworkTypesTests", ["NetworkTypes"]),
+  tests("VRRPTests", ["ProtocolFixtures", "Simulator", "RouterTypes", "VRRP", "NetworkTypes"]),
+  tests("PeersTests", ["Peers", "ProtocolFixtures", "RouterTypes", "VRRP", "NetworkTypes"]),
+  tests(
+    "FailoverTests",
+    [
+      "Failover", "Connections", "Peers", "Status", "Simulator", "ProtocolFixtures", "RouterTypes", "VRRP",
+      "NetworkTypes",
+    ]),
+  tests("HookSchedulingTests", ["HookScheduling", "Configuration", "RouterTypes", "VRRP", "NetworkTypes"]),
+  tests(
+    "ConfigurationTests",
+    ["Configuration", "ConfigurationFiles", "RouterTypes", "VRRP", "NetworkTypes", "TextOutput"],
+    exclude: ["Fixtures"]),
+  tests("ConvertTests", ["Convert", "Configuration", "VRRP", "NetworkTypes"]),
+  tests(
+    "StatusTests", ["ControlAPI", "Status", "NetworkTypes", "ProblemTypes", "RouterTypes", "VRRP", "TextOutput"]),
+  tests(
+    "HealthChecksTests",
+    ["HealthChecks", "Hooks", "HTTPClient", "Configuration", "Docker", "Watches", "CLinux", "CLibssl"] + support + nio
+  ),
+  tests("DockerTests", ["Docker", "Configuration", "HTTPClient", "ProblemTypes"] + support),
+  linuxNetworkTests,
+  tests(
+    "DaemonTests",
+    [
+      "Daemon", "Failover", "Peers", "CLinux", "ProblemTypes", "RouterTypes", "VRRP", "Configuration", "ControlAPI",
+      "Status", "HealthChecks", logging,
+    ]
+      + support + nio,
+    exclude: ["example-key"]),
+  tests(
+    "VipctlTests",
+    [
+      "vipctl", "ControlTool", "Doctor", "Configuration", "ControlAPI", "Status", "HTTPClient", "Daemon", "Docker",
+      "ProblemTypes", "RouterTypes", "CLinux", logging,
+    ]
+      + support
+      + nio),
+  tests("BenchmarkTests", ["benchmark"]),
+  tests("CompareTests", ["compare", "Testbed", "NetworkTypes"]),
+  tests("FuzzTargetsTests", ["FuzzTargets", "Simulator"]),
+
+  tests("SimulationTests", in: "Tests/Simulation", simulations, exclude: ["Scenarios"]),
+  tests("SystemTests", in: "Tests/System", clusters + ["rehearse"]),
+]
+
+/// For `Tests/run integration`.
+let secondTier: [Target] = [
+  integration("Sweeps", simulations),
+  integration("Slow", clusters + ["rehearse", "compare"]),
+  integration("Tools", clusters),
+  integration("Browser", clusters),
+  integration("Docker", clusters),
+  integration("Pages", clusters),
+  integration("Packages", clusters, exclude: ["image"]),
+  integration("Kernels", clusters),
+  linuxNetworkTests,
+]
+
+// SwiftPM links all test targets into one program. So a build has only one tier, and does not wait for the other.
+package.targets += Context.environment["VIPD_INTEGRATION"] == nil ? firstTier : secondTier
 
 // Other builds leave the fuzzer out, because it needs libFuzzer. It uses the same targets as they do, so a change cannot break it
 // unnoticed.

@@ -6,6 +6,8 @@ import Testbed
 import Testing
 import TextOutput
 
+@testable import ClusterSupport
+
 @Suite("vipctl on a running node", .runsClusters, .printsDaemonLogs)
 struct CommandTests {
   private func withDocker(_ body: (Cluster, NodeProcess) async throws -> Void) async throws {

@@ -5,6 +5,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("vipctl init", .runsClusters)
 struct InitTests {
   private static let usual = ["10.0.10.39/24", "--nodes", "n1=10.0.10.31,10.0.10.32"]

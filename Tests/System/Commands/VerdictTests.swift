@@ -7,6 +7,8 @@ import Testbed
 import Testing
 import TextOutput
 
+@testable import ClusterSupport
+
 @Suite("The verdict", .runsClusters, .printsDaemonLogs)
 struct VerdictTests {
   @Test("The first status after the start is no alarm, although the first check is not over")

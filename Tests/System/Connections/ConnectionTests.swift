@@ -6,6 +6,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("Open connections", .runsClusters, .printsDaemonLogs)
 struct ConnectionTests {
   @Test("No connection breaks while the address moves through three nodes", arguments: [false, true])

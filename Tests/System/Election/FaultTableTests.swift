@@ -5,6 +5,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("The fault table", .runsClusters, .printsDaemonLogs)
 struct FaultTableTests {
   private static let rows: [FaultTableRow] = [

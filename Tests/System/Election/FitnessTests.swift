@@ -7,6 +7,7 @@ import Testbed
 import Testing
 import TextOutput
 
+@testable import ClusterSupport
 @testable import Status
 
 @Suite("Health of a manager", .runsClusters, .printsDaemonLogs)

@@ -4,6 +4,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("The handover", .runsClusters, .printsDaemonLogs)
 struct HandoverTests {
   /// The service runs while /run/service exists.

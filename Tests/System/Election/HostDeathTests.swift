@@ -4,6 +4,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("The holder's death", .runsClusters, .printsDaemonLogs)
 struct HostDeathTests {
   struct Case: CustomTestStringConvertible {

@@ -5,6 +5,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("Planned moves", .runsClusters, .printsDaemonLogs)
 struct PlannedMoveTests {
   @Test("Planned moves there and back while clients connect: no connection is refused or lost")

@@ -8,6 +8,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("Preemption", .runsClusters, .printsDaemonLogs)
 struct PreemptionTests {
   /// Runs `body` with a cluster in which n1 is stopped and n2 holds the address.

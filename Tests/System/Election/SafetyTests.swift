@@ -5,6 +5,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("A holder whose vipd fails", .runsClusters, .printsDaemonLogs)
 struct SafetyTests {
   enum Failure: String, CaseIterable, CustomTestStringConvertible {

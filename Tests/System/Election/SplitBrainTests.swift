@@ -5,6 +5,7 @@ import Testbed
 import Testing
 import TextOutput
 
+@testable import ClusterSupport
 @testable import Status
 
 @Suite("Split brain", .runsClusters, .printsDaemonLogs)

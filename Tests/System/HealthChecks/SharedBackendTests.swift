@@ -5,6 +5,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("A shared backend", .runsClusters, .printsDaemonLogs)
 struct SharedBackendTests {
   @Test("Its outages move nothing, but a holder that alone cannot reach it hands over")

@@ -5,6 +5,7 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
 @testable import Status
 
 @Suite("Trackers", .runsClusters, .printsDaemonLogs)

@@ -8,6 +8,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("Converted keepalived files", .runsClusters, .printsDaemonLogs)
 struct ConvertTests {
   struct Example: Sendable, CustomTestStringConvertible {

@@ -8,6 +8,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("The published configuration", .runsClusters, .printsDaemonLogs)
 struct PublishedConfigurationTests {
   /// The fixture with shorter intervals, so that a failover does not take half a minute. The priorities are the same.

@@ -4,6 +4,7 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
 @testable import Status
 
 @Suite("Draining", .runsClusters, .printsDaemonLogs)

@@ -8,6 +8,8 @@ import Testbed
 import Testing
 import TextOutput
 
+@testable import ClusterSupport
+
 @Suite("Reload", .runsClusters, .printsDaemonLogs)
 struct ReloadTests {
   enum Way: CaseIterable {

@@ -4,6 +4,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("Planned restarts", .runsClusters, .printsDaemonLogs)
 struct RestartTests {
   /// The lease lasts five seconds. On a busy machine, the next vipd may need two to start.

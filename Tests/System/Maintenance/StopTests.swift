@@ -5,6 +5,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("Stopping", .runsClusters, .printsDaemonLogs)
 struct StopTests {
   @Test("SIGTERM: the holder serves until the successor has the address, and no request is lost")

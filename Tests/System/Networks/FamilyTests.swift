@@ -5,6 +5,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("Families", .runsClusters, .printsDaemonLogs)
 struct FamilyTests {
   private static let both = ["10.0.10.39/24", "fd10::39/64"]

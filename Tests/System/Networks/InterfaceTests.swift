@@ -5,6 +5,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("Links and interfaces", .runsClusters, .printsDaemonLogs)
 struct InterfaceTests {
   /// Waits until the node does not participate, and checks that the reason contains these words.

@@ -4,6 +4,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("A lost address family", .runsClusters, .printsDaemonLogs)
 struct LostFamilyTests {
   private func withoutIPv6(on nodes: [String], _ body: (Cluster) async throws -> Void) async throws {

@@ -5,6 +5,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("The two commands for a clone", .runsClusters)
 struct FirstCommandsTests {
   private static let asUser = "setpriv --reuid 2001 --regid 2001 --clear-groups"

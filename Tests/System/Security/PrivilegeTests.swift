@@ -6,6 +6,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("Privileges", .runsClusters, .printsDaemonLogs)
 struct PrivilegeTests {
   /// The fields of a `/proc/…/status`.

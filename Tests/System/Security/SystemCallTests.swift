@@ -4,6 +4,8 @@ import TestTraits
 import Testbed
 import Testing
 
+@testable import ClusterSupport
+
 @Suite("The VRRP thread's system calls", .runsClusters, .printsDaemonLogs)
 struct SystemCallTests {
   /// No ioctl is allowed, and nothing that takes a path.

@@ -1,0 +1,365 @@
+// vipd as a service of a real Docker Swarm: the command of the tutorial, and managers that come and go.
+
+import Status
+import TestTraits
+import Testbed
+import Testing
+import TextOutput
+
+@testable import ClusterSupport
+
+@Suite("vipd as a Swarm service", .runsClusters)
+struct SwarmServiceTests {
+  private static let managers = ["n1", "n2", "n3"]
+
+  /// As in the tutorial.
+  private static let command = """
+    docker service create --detach --name vipd --mode global --constraint node.role==manager --network host \
+    --cap-add NET_ADMIN --mount type=bind,src=/var/run/docker.sock,dst=/var/run/docker.sock \
+    --secret vipd-key vipd --labels 10.0.10.48/24
+    """
+
+  /// It only has the labels. The hosts themselves answer the clients.
+  private static let proxy = """
+    docker service create --detach --name proxy --mode global --label vipd.address=10.0.10.48 --label vipd.connections=keep \
+    --no-healthcheck --stop-grace-period 2s --entrypoint /bin/sleep vipd 9999
+    """
+
+  /// Runs the doctor in the container, and succeeds also if it finds warnings.
+  private static let doctor =
+    "docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl doctor --listen 0 --memory 0 || test $? = 2"
+
+  /// The start of a command that creates a service with busybox.
+  private static let create =
+    "docker service create --detach --no-healthcheck --entrypoint /busybox --stop-grace-period 2s --restart-delay 1s"
+    + " --mount type=bind,src=$(which busybox),dst=/busybox --replicas-max-per-node 1"
+
+  /// From the page about the service. They include the volume for the history.
+  private static func strictOptions() throws -> String {
+    let page = try #require(try DocumentationPage.all().first { $0.name == "SwarmService.md" })
+    return String(try #require(page.text.firstMatch(of: /(?s)(--read-only.*?)--mount type=bind/)).output.1)
+  }
+
+  @Test("The tutorial's command keeps the address on a manager while managers come and go")
+  func life() async throws {
+    let testbed = try Testbed(.lan(nodes: 4))
+    defer { testbed.close() }
+    let swarm = SwarmHosts(testbed)
+    do {
+      for node in ["n1", "n2", "n3"] { try await swarm.join(node) }
+      try swarm.run(Self.proxy, on: "n1")
+      try swarm.run(Self.command, on: "n1")
+      try await swarm.holds("n1", nodes: ["n1", "n2", "n3"])
+      try await swarm.expectReady(on: "n2")
+      try expectHealthyStatus(swarm)
+      try expectChecksCannotReadKey(swarm)
+      try await expectQuietStart(swarm)
+      try expectDoctorFindsOverlappingNetwork(swarm)
+      try expectWrongCommandsAreRefused(swarm)
+
+      let client = try TrafficClient(
+        from: testbed.client, to: "10.0.10.48", period: .milliseconds(10), deadline: .seconds(10))
+      try await addFourthManager(swarm)
+      // The old holder serves until the next one takes over.
+      try swarm.run("docker node demote n1", on: "n2")
+      try await swarm.holds("n2", nodes: ["n2", "n3", "n4"])
+      let record = client.stop()
+      // On a busy machine, another node may answer for a moment between the two.
+      #expect(
+        record.failures == [:] && record.responders.first == "n1" && record.responders.last == "n2",
+        "\(record.outages)\n\(swarm.logs)")
+
+      try await stopEnginesUntilQuorumIsLost(swarm)
+    } catch {
+      Issue.record(error, "\(swarm.logs)")
+    }
+  }
+
+  @Test("The stack file deploys vipd with a cluster file, also if the Swarm has its own network")
+  func stack() async throws {
+    let testbed = try Testbed(.lanAndSwarmNetwork(nodes: 2))
+    defer { testbed.close() }
+    let swarm = SwarmHosts(testbed)
+    let file = """
+      cluster: swarm-prod
+      nodes: swarm
+      trackers:
+        engine: {process: dockerd, weight: 1}
+        swarm: {swarm: on, weight: -100}
+        single: {docker: {service: app_single}}
+        short: {docker: {service: single}}
+      virtual_routers:
+        - {name: ingress, vrid: 12, addresses: [10.0.10.48/24], track: [engine, swarm]}
+        - {name: other, vrid: 13, addresses: [10.0.10.40/24], track: [single, short]}
+
+      """
+    do {
+      for node in ["n1", "n2"] { try await swarm.join(node) }
+      try testbed["n1"].write(file, toRun: "stack/vipd.yaml")
+      try swarm.run(
+        "cp \(SwarmHosts.root)/Packaging/examples/stack.yaml /run/stack/ && cd /run/stack"
+          + " && docker stack deploy --compose-file stack.yaml vipd", on: "n1")
+      try await swarm.holds("n1", nodes: ["n1", "n2"])
+      let log = try swarm.run("docker logs $(docker ps --quiet --filter name=vipd_vipd) 2>&1", on: "n1")
+      #expect(log.contains("tracker engine: sees only the processes of vipd's container"), "\(log)")
+      try await explainsMissingContainers(swarm)
+      // All managers lose power, and return. Docker starts vipd when the Swarm has a leader again.
+      for node in ["n1", "n2"] { try swarm.cutPower(of: node) }
+      for node in ["n1", "n2"] { try await swarm.restart(node) }
+      try await swarm.holds("n1", nodes: ["n1", "n2"])
+      try swarm.run("docker stack rm vipd", on: "n1")
+      try await eventually(within: DockerEngine.patience, "no node has the address") {
+        testbed.holders(of: "10.0.10.48").isEmpty
+      }
+    } catch {
+      Issue.record(error, "\(swarm.logs)")
+    }
+  }
+
+  /// One tracker has a service that runs only on n1, and the other one lacks the name of the stack.
+  private func explainsMissingContainers(_ swarm: SwarmHosts) async throws {
+    try swarm.run(
+      "docker service create --detach --name app_single --constraint node.hostname==n1 --no-healthcheck --stop-grace-period 0s"
+        + " --container-label org.opencontainers.image.title=app --entrypoint /bin/sleep vipd 9999", on: "n1")
+    var page = ""
+    try await eventually(
+      within: DockerEngine.patience, "the status suggests the name, and has no other warning: \(page)"
+    ) {
+      page = try swarm.run("\(Self.vipctl()) status", on: "n2").split(whereSeparator: \.isWhitespace).joined(
+        separator: " ")
+      return page.contains("n1 and n2: short fails: the Swarm has no service single; did you mean app_single?")
+        && page.contains("n2, not ready: single runs on other nodes") && !page.contains("single fails")
+    }
+    try swarm.run("docker service rm app_single", on: "n1")
+  }
+
+  /// What the documentation's alias stands for.
+  private static func vipctl() throws -> String {
+    let alias = try DocumentationPage.block(of: "SwarmService.md", with: "alias vipctl=")
+    return String(try #require(alias.firstMatch(of: /'(.*)'/)).output.1)
+  }
+
+  @Test("Planned events of the Swarm cost a client nothing, and none leaves an address behind")
+  func events() async throws {
+    let testbed = try Testbed(.lan())
+    defer { testbed.close() }
+    let swarm = SwarmHosts(testbed)
+    do {
+      for node in Self.managers { try await swarm.join(node) }
+      try swarm.run(
+        Self.command.replacing("--cap-add NET_ADMIN", with: Self.strictOptions()) + " --interval 500ms",
+        on: "n1")
+      try swarm.run(Self.proxy, on: "n1")
+      try await swarm.holds("n1", nodes: Self.managers)
+      #expect(try swarm.status("n1").virtualRouters.first?.interval == .milliseconds(500))
+
+      try await keepsConnection(swarm)
+
+      let client = try TrafficClient(
+        from: testbed.client, to: "10.0.10.48", period: .milliseconds(10), deadline: .seconds(10))
+      try swarm.run("docker node update --availability drain n1", on: "n2")
+      try await swarm.holds("n2", nodes: Self.managers, on: ["n2", "n3"])
+      try swarm.run("docker node update --availability active n1", on: "n2")
+      try await swarm.holds("n1", nodes: Self.managers)
+      // Waits until each node has a new container.
+      try swarm.run("docker service update --force vipd", on: "n2")
+      let record = client.stop()
+      #expect(record.failures == [:], "\(record.outages)\n\(swarm.logs)")
+      try expectHistoryOfEarlierContainers(swarm)
+      try await killAndRestartEngineOfHolder(swarm)
+      try await swarm.holds("n1", nodes: Self.managers)
+
+      // vipd is killed, and the kernel removes the address.
+      try swarm.run("docker swarm leave --force", on: "n1")
+      try await swarm.holds("n2", nodes: Self.managers, on: ["n2", "n3"])
+      try await eventually(within: DockerEngine.patience, "the service is removed") {
+        (try? swarm.run("docker service rm vipd", on: "n2")) != nil
+      }
+      try await eventually(within: DockerEngine.patience, "no node has the address") {
+        testbed.holders(of: "10.0.10.48").isEmpty
+      }
+    } catch {
+      Issue.record(error, "\(swarm.logs)")
+    }
+  }
+
+  @Test("The address in a service's label follows the service's healthy containers")
+  func labels() async throws {
+    let testbed = try Testbed(.lan())
+    defer { testbed.close() }
+    let swarm = SwarmHosts(testbed)
+    do {
+      for node in ["n1", "n2", "n3"] { try await swarm.join(node) }
+      // The example's vipd. There are no images for its other services.
+      try swarm.run(
+        "sed 's/192.168.20/10.0.10/g; s/10.50-/10.48-/' \(SwarmHosts.root)/Packaging/examples/traefik.yaml"
+          + " | docker stack deploy --resolve-image never --compose-file - web", on: "n1")
+      try await swarm.expect(
+        problem: "10.0.10.60 (web_traefik): no node holds it (n1, n2 and n3: no running container)")
+      try swarm.run("docker service rm web_traefik web_whoami", on: "n1")
+      try await deployServiceThatSeesClientAddress(swarm)
+      try await pauseContainerOfHolder(swarm)
+      try await expectSecondServiceGetsOnlyFreeAddress(swarm)
+      try await cutHolderOffFromSwarm(swarm)
+      try await expectFailoverWithoutQuorum(swarm)
+    } catch {
+      Issue.record(error, "\(swarm.logs)")
+    }
+  }
+
+  /// A connection to a port with `mode=host` outlives a drain, with the capabilities that the service has.
+  private func keepsConnection(_ swarm: SwarmHosts) async throws {
+    try swarm.run(
+      "docker service create --detach --name echo --constraint node.hostname==n1 --no-healthcheck --entrypoint /busybox"
+        + " --mount type=bind,src=$(which busybox),dst=/busybox --publish mode=host,target=7,published=7"
+        + " --stop-grace-period 0s vipd nc -ll -p 7 -e /busybox cat", on: "n1")
+    var open: OpenConnection?
+    try await eventually(within: DockerEngine.patience, "the container answers") {
+      open = try swarm.testbed.client.living().inNetwork { try? OpenConnection(to: "10.0.10.48", port: 7, timeout: 15) }
+      return open?.exchange([1], expecting: 1) == [1]
+    }
+    let vipctl = "docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl"
+    #expect(try swarm.run("! \(vipctl) drain --wait 3s", on: "n1").contains("1 connection left after 3 s"))
+    #expect(open?.exchange([2], expecting: 1) == [2])
+    try swarm.run("docker service rm echo && \(vipctl) resume", on: "n1")
+    try await swarm.holds("n1", nodes: ["n1", "n2", "n3"])
+  }
+
+  // MARK: Steps
+
+  private func expectHealthyStatus(_ swarm: SwarmHosts) throws {
+    let page = try swarm.run("docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl status", on: "n2")
+    #expect(
+      page.contains("swarm: OK, 10.0.10.48 (proxy) is held (no health check)  (as n2 sees it)")
+        && page.contains("10.0.10.48  proxy  n1 "),
+      "\(page)")
+  }
+
+  private func expectChecksCannotReadKey(_ swarm: SwarmHosts) throws {
+    let theft =
+      "docker exec --user vipd-checks:vipd $(docker ps --quiet --filter 'name=^vipd\\.') cat /run/secrets/vipd-key"
+    #expect(try swarm.testbed["n2"].shell(theft).contains("Permission denied"))
+  }
+
+  private func expectQuietStart(_ swarm: SwarmHosts) async throws {
+    let history = try swarm.run(
+      "docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl history --json", on: "n2")
+    #expect(try HistoryEntry.decodeLines(history).count <= 2, "one holder, and one move at most: \(history)")
+    // On a busy machine, two nodes may have held the address for a moment at the start.
+    try await eventually(within: DockerEngine.patience, "no other host claims the address") {
+      (try? swarm.status("n1"))?.addressConflicts?.isEmpty == true
+    }
+  }
+
+  private func expectDoctorFindsOverlappingNetwork(_ swarm: SwarmHosts) throws {
+    // Docker's address pool includes this LAN, which is a problem only when a network uses it.
+    let before = try swarm.run(Self.doctor, on: "n1")
+    #expect(
+      before.contains("vipd --labels 10.0.10.48/24: ") && !before.contains("which includes"), "\(before)")
+    try swarm.run("docker network create --driver overlay --subnet 10.0.10.32/27 overlapping", on: "n1")
+    #expect(try swarm.run(Self.doctor, on: "n1").contains("it uses 10.0.10.32/27, which includes 10.0.10.48"))
+  }
+
+  private func expectWrongCommandsAreRefused(_ swarm: SwarmHosts) throws {
+    // Mistakes that would otherwise look like a working service.
+    let run =
+      "docker run --rm --network host --cap-add NET_ADMIN --volume /var/run/docker.sock:/var/run/docker.sock vipd"
+    for (address, reason) in [
+      ("10.0.10.40/24", "another vipd runs on this host (one service takes several addresses"),
+      ("10.0.11.39/24", "10.0.11.39/24: this host has no address in that network"),
+    ] {
+      let mistake = try swarm.testbed["n3"].run("sh", ["-c", "\(run) --labels \(address) 2>&1"])
+      #expect(mistake.status == .exited(78) && mistake.output.contains(reason), "\(mistake)")
+    }
+  }
+
+  private func addFourthManager(_ swarm: SwarmHosts) async throws {
+    try await swarm.join("n4", hasImage: false)
+    try await eventually(within: DockerEngine.patience, "n1 misses the vipd of n4") {
+      try swarm.run("docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl status || true", on: "n1")
+        .contains("n4: no vipd messages have arrived")
+    }
+    let advice = try swarm.run(Self.doctor + " || true", on: "n1")
+    #expect(advice.contains("# on n4:\n        docker node ps --no-trunc"), "\(advice)")
+    #expect(try swarm.run("docker node ps --no-trunc", on: "n4").contains("vipd."))
+    try swarm.loadImage(on: "n4")
+    try await swarm.holds("n1", nodes: ["n1", "n2", "n3", "n4"])
+  }
+
+  private func stopEnginesUntilQuorumIsLost(_ swarm: SwarmHosts) async throws {
+    // Its containers get SIGTERM, and no other dockerd can start one there.
+    swarm.engines["n2"]?.process.terminate()
+    try await swarm.holds("n3", nodes: ["n2", "n3", "n4"], on: ["n3", "n4"])
+    // One of three managers is left. Without a quorum, vipd continues with the last list.
+    swarm.engines["n4"]?.process.kill()
+    try await swarm.engines["n4"]?.process.wait()
+    try await eventually(within: DockerEngine.patience, "the Swarm has no leader") {
+      (try? swarm.run("timeout 10 docker node ls", on: "n3")) == nil
+    }
+    try await swarm.holds("n3", nodes: ["n2", "n3", "n4"], on: ["n3"])
+  }
+
+  private func expectHistoryOfEarlierContainers(_ swarm: SwarmHosts) throws {
+    // The volume has the history of earlier containers.
+    let command = "docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl history --details"
+    let history = try swarm.run(command, on: "n1")
+    #expect(
+      history.split(separator: "\n").count { $0.contains("  10.0.10.48: initialize → backup") } > 1, "\(history)")
+  }
+
+  private func killAndRestartEngineOfHolder(_ swarm: SwarmHosts) async throws {
+    // vipd continues to run without dockerd, but its health check fails.
+    try await swarm.holds("n1", nodes: Self.managers)
+    swarm.engines["n1"]?.process.kill()
+    try await swarm.holds("n2", nodes: Self.managers)
+    try await swarm.restart("n1")
+  }
+
+  private func deployServiceThatSeesClientAddress(_ swarm: SwarmHosts) async throws {
+    try swarm.run(
+      "\(Self.create) --name who --container-label vipd.address=10.0.10.48 --replicas 2 --constraint node.hostname!=n3"
+        + " --publish mode=host,target=7,published=7 vipd nc -ll -p 7 -e /busybox netstat -tn", on: "n1")
+    try await swarm.expect("n1")
+    let seen = try swarm.testbed.client.shell("sleep 1 | busybox nc 10.0.10.48 7")
+    #expect(
+      seen.contains("\(swarm.testbed.client.layout.interfaces[0].addresses[0].prefix { $0 != "/" }):"),
+      "the client's own address")
+  }
+
+  private func pauseContainerOfHolder(_ swarm: SwarmHosts) async throws {
+    try swarm.run("docker pause $(docker ps --quiet --filter name=who)", on: "n1")
+    try await swarm.expect("n2")
+    try swarm.run("docker unpause $(docker ps --quiet --filter name=who)", on: "n1")
+  }
+
+  private func expectSecondServiceGetsOnlyFreeAddress(_ swarm: SwarmHosts) async throws {
+    try swarm.run(
+      "\(Self.create) --name thief --label vipd.address=10.0.10.48,10.0.10.55 --constraint node.hostname==n3 vipd sleep 999",
+      on: "n1")
+    try await swarm.expect(problem: "service thief: 10.0.10.48 is refused: service who has it")
+    try await swarm.expect("n3", of: "10.0.10.55")
+    try swarm.run(
+      "docker service update --detach --constraint-rm node.hostname==n3 --constraint-add node.hostname==n2 thief",
+      on: "n1")
+    try await swarm.expect("n2", of: "10.0.10.55")
+    try swarm.run("docker service scale --detach thief=0", on: "n1")
+    try await swarm.expect(nil, of: "10.0.10.55")
+
+    try swarm.run("docker service rm thief", on: "n1")
+  }
+
+  private func cutHolderOffFromSwarm(_ swarm: SwarmHosts) async throws {
+    // The holder drops out of the Swarm, and its container stays healthy.
+    try await swarm.expect("n1")
+    try swarm.run(
+      "iptables -I INPUT -p tcp --dport 2377 -j DROP; iptables -I OUTPUT -p tcp --dport 2377 -j DROP", on: "n1")
+    try await swarm.expect("n2")
+  }
+
+  private func expectFailoverWithoutQuorum(_ swarm: SwarmHosts) async throws {
+    // No manager has a quorum now.
+    try swarm.testbed.killHost(swarm.testbed["n3"])
+    try swarm.run("docker kill $(docker ps --quiet --filter name=who)", on: "n2")
+    try await swarm.expect("n1")
+  }
+}

@@ -1,0 +1,83 @@
+// The Ansible playbook of the examples, on two booted hosts.
+
+import Repository
+import Testbed
+import Testing
+
+@Suite("The Ansible playbook")
+struct PlaybookTests {
+  private static func file(addresses: String) -> String {
+    """
+    cluster: played
+    nodes: [{name: n1, address: 10.0.10.31}, {name: n2, address: 10.0.10.32}]
+    virtual_routers: [{name: ingress, vrid: 12, addresses: [\(addresses)]}]
+
+    """
+  }
+
+  @Test("The playbook rolls out a valid file without a move, and stops at the first node if the file is wrong")
+  func play() async throws {
+    try await Testbed.with(.lan(nodes: 2)) { testbed in
+      var hosts: [BootedHost] = []
+      for node in testbed.nodes { hosts.append(try await BootedHost.boot(on: node)) }
+      // The hosts have no mirror.
+      for host in hosts { try host.write("", to: "/etc/apt/sources.list") }
+      let control = try ControlMachine(testbed.client, for: hosts)
+
+      let first = try control.play(Self.file(addresses: "10.0.10.39/24"))
+      try #require(first.status.isSuccess, "\(first.output)")
+      try await eventually(within: .seconds(60), "n1 holds the address, and n2 follows") {
+        try hosts.map { host in try host.state() } == [.active, .backup]
+      }
+      let fingerprints = try hosts.compactMap { host in try host.status().fingerprint }
+      #expect(fingerprints.count == 2 && Set(fingerprints).count == 1)
+      func transitions() throws -> [Int] {
+        try hosts.flatMap { host in try host.status().virtualRouters.map(\.transitions) }
+      }
+      let before = try transitions()
+
+      let changed = Self.file(addresses: "10.0.10.39/24, 10.0.10.40/24")
+      let second = try control.play(changed)
+      // The file and the reload, on each host.
+      #expect(second.status.isSuccess && second.output.ranges(of: "changed=2 ").count == 2, "\(second.output)")
+      #expect(testbed.holders(of: "10.0.10.40").map(\.name) == ["n1"])
+
+      let third = try control.play(Self.file(addresses: "10.0.10.39"))
+      #expect(!third.status.isSuccess && third.output.contains("with its prefix length"), "\(third.output)")
+      #expect(!third.output.contains("[n2]"), "\(third.output)")
+      for host in hosts { #expect(try host.must("cat", "/etc/vipd/vipd.yaml") == changed) }
+      #expect(try transitions() == before)
+    }
+  }
+}
+
+/// The admin's machine, with a directory that has the playbook.
+private struct ControlMachine {
+  private let node: TestbedNode
+
+  /// In place of ssh, a script enters the hosts. Its last two arguments are the host and the command.
+  init(_ node: TestbedNode, for hosts: [BootedHost]) throws {
+    self.node = node
+    let cases = hosts.map { host in "\(host.name)) exec \(host.entrance) sh -c \"$2\" ;;" }
+    try node.write(
+      "#!/bin/sh\nshift $(($# - 2))\ncase $1 in\n\(cases.joined(separator: "\n"))\nesac\n", toRun: "play/ssh")
+    try node.perform(
+      "chmod +x /run/play/ssh", "cp \(Repository.root)/Packaging/examples/playbook.yml /run/play/",
+      "openssl rand -hex 32 >/run/play/key")
+  }
+
+  func play(_ file: String) throws -> CommandResult {
+    try node.write(file, toRun: "play/vipd.yaml")
+    let directory = "\(node.runDirectory)/play"
+    let settings = [
+      "HOME": directory, "ANSIBLE_SSH_EXECUTABLE": "\(directory)/ssh", "ANSIBLE_SSH_TRANSFER_METHOD": "piped",
+      "ANSIBLE_PIPELINING": "1", "ANSIBLE_REMOTE_USER": "root", "ANSIBLE_PYTHON_INTERPRETER": "/usr/bin/python3",
+      "ANSIBLE_GATHER_SUBSET": "min", "ANSIBLE_REMOTE_TMP": "/tmp/ansible",
+    ]
+    let arguments = [
+      "--inventory", "n1,n2", "--extra-vars", "package=\(try Packages.find(".deb"))", "\(directory)/playbook.yml",
+    ]
+    // Outside of the node's other namespaces, from which the hosts' processes cannot be seen.
+    return try node.living().start("ansible-playbook", arguments, environment: settings, onlyNetwork: true).result()
+  }
+}

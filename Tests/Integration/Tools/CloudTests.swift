@@ -1,0 +1,132 @@
+// The recipes of Clouds.md and Notifications.md against stubs of the APIs, which are slow and limit the rate, on a
+// routed network that drops forged sources.
+
+import Status
+import TestTraits
+import Testbed
+import Testing
+import TextOutput
+
+@testable import ClusterSupport
+
+@Suite("Clouds and chat messages", .runsClusters, .printsDaemonLogs)
+struct CloudTests {
+  private static let address = "203.0.113.9"
+
+  /// It runs on the router, which sends the floating IP's packets to the server that was assigned last. It finishes a request that it has begun,
+  /// also if the client has gone. The first request of each host to each path gets 429, and so does one that comes too early.
+  private static let api = #"""
+    import http.server, json, os, subprocess, time
+    allowed = {}
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def log_message(self, *_): pass
+        def answer(self, status, text="", **headers):
+            self.send_response(status)
+            for name, value in headers.items(): self.send_header(name.replace("_", "-"), value)
+            self.send_header("Content-Length", len(text))
+            self.end_headers()
+            self.wfile.write(text.encode())
+        def do_POST(self):
+            body, key = self.rfile.read(int(self.headers["Content-Length"])), (self.client_address[0], self.path)
+            if os.path.exists("/run/broken"): return self.answer(503, f"cannot serve {self.path} for {self.headers['Authorization']}")
+            if key in allowed and time.monotonic() < allowed[key]: print("too early", flush=True)
+            if time.monotonic() < allowed.setdefault(key, time.monotonic() + 2): return self.answer(429, Retry_After="2")
+            if self.path == "/my-cluster":
+                print("ntfy", self.headers["Title"], "-", body.decode(), flush=True)
+                return self.answer(200)
+            if self.headers["Content-Type"] != "application/json": return self.answer(415)
+            request = json.loads(body)
+            if self.path == "/services/T1/B2/s3cretToken":
+                print("slack", request["text"], flush=True)
+                return self.answer(200)
+            if self.headers["Authorization"] != "Bearer s3cretToken": return self.answer(401)
+            server = request[{"/v1/floating_ips/4711/actions/assign": "server", "/v2/reserved_ips/203.0.113.9/actions": "droplet_id"}[self.path]] - 100
+            print("asked", server, flush=True)
+            time.sleep(0.5)
+            while os.path.exists(f"/run/slow-{server}"): time.sleep(0.05)
+            subprocess.run(["ip", "route", "replace", "203.0.113.9", "via", f"10.0.{server}.11"], check=True)
+            print("assigned", server, flush=True)
+            self.answer(201)
+    class Server(http.server.ThreadingHTTPServer):
+        def server_bind(self): http.server.socketserver.TCPServer.server_bind(self)
+    Server(("", 8080), Handler).serve_forever()
+    """#
+
+  /// The cluster file of Clouds.md, with these entries under `notify`.
+  private func file(with services: [String]) throws -> String {
+    let whole = try DocumentationPage.block(of: "Clouds.md", with: "api.hetzner.cloud")
+    let entries = try services.map { name in
+      let page = ["ntfy.sh", "hooks.slack.com"].contains(name) ? "Notifications.md" : "Clouds.md"
+      return try DocumentationPage.block(of: page, with: name).replacing(/(?s).*notify:\n/, with: "")
+    }
+    return (whole.replacing(/(?s)notify:\n.*/, with: "timeout: 20s\n    notify:\n") + entries.joined())
+      .replacing(#/https://[\w.]+/#, with: "http://10.0.3.1:8080").replacing("/etc/vipd", with: "/run")
+  }
+
+  private func withCloud(_ services: [String], _ body: (Cluster, _ api: NodeProcess) async throws -> Void) async throws
+  {
+    try await Cluster.with(text: file(with: services), on: RoutedTests.layout, daemons: false) { cluster in
+      try cluster["router"].perform(
+        "sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.rp_filter=1", "touch /run/broken")
+      try cluster.testbed.client.perform("ip route add default via 10.0.3.1")
+      let api = try cluster["router"].spawn("/usr/bin/python3", ["-c", Self.api])
+      for number in 1...2 {
+        let node = cluster["web\(number)"]
+        try node.perform("ip route add default via 10.0.\(number).1")
+        try node.write("s3cretToken\n", toRun: "token")
+        try node.write("T1/B2/s3cretToken\n", toRun: "slack")
+        try cluster.start(node.name)
+        try await cluster.holder(of: "public", is: "web1")
+      }
+      try await body(cluster, api)
+      #expect(!api.log.contains("too early"), "\(api.log)")
+    }
+  }
+
+  private func waitForAnswers(from node: String, in cluster: Cluster) async throws {
+    try await cluster.wait(until: "the client reaches \(node)") {
+      try cluster.testbed.client.run("curl", ["--silent", "--max-time", "0.5", "http://\(Self.address)/"]).output
+        .contains(node)
+    }
+  }
+
+  @Test(
+    "Hetzner and Slack: a failure is shown without the secrets, and a slow call that finishes after a move is corrected"
+  )
+  func hetzner() async throws {
+    try await withCloud(["api.hetzner.cloud", "hooks.slack.com"]) { cluster, api in
+      try await cluster.wait(until: "the other node knows of the failure") {
+        try cluster.status("web2").summary?.problems.contains { problem in
+          problem.kind == .failedHook && problem.severity == .critical
+            && problem.text.contains("POST 10.0.3.1:8080: HTTP status 503: “cannot serve")
+        } == true
+      }
+      let pages = try ["/v1/status", "/metrics", "/healthz", "/v1/history"].map { try cluster["web1"].ask($0).text }
+      #expect(pages[1].contains(/vipd_hooks_failing_seconds\{.*HTTP status 503/))
+      #expect(try !(pages.joined() + cluster.daemon("web1").log).contains("s3cretToken"))
+
+      try cluster["router"].perform("touch /run/slow-1", "rm /run/broken")
+      try await cluster.wait(until: "web1 asks again") { api.log.contains("asked 1") }
+      try cluster.command("drain", on: "web1")
+      try await waitForAnswers(from: "web2", in: cluster)
+      try cluster["router"].perform("rm /run/slow-1")
+      try await cluster.wait(until: "web2 has corrected web1's late call") {
+        api.log.contains(/(?s)assigned 1.*assigned 2/)
+      }
+      try await cluster.wait(until: "the message has arrived") { api.log.contains("slack 203.0.113.9 is on web2: ") }
+    }
+  }
+
+  @Test("DigitalOcean and ntfy: after a death, clients reach the other node")
+  func digitalOcean() async throws {
+    try await withCloud(["api.digitalocean.com", "ntfy.sh"]) { cluster, api in
+      try cluster["router"].perform("rm /run/broken")
+      try await waitForAnswers(from: "web1", in: cluster)
+      try cluster.testbed.killHost(cluster["web1"])
+      try await waitForAnswers(from: "web2", in: cluster)
+      try await cluster.wait(until: "the message has arrived") {
+        api.log.contains("ntfy web: 203.0.113.9 is on web2 - no advertisement from web1")
+      }
+    }
+  }
+}
