@@ -21,6 +21,11 @@ struct FirstCommandsTests {
     }
   }
 
+  /// The path of a program of this build, relative to the clone.
+  private func pathInClone(of program: String) throws -> String {
+    String(try Programs.beside(program).trimmingPrefix(Repository.root + "/"))
+  }
+
   @Test(
     "A command that cannot make namespaces names the cause and the remedy",
     arguments: ["Packaging/rehearse", "Tests/run integration", ".ci/run"],
@@ -33,7 +38,8 @@ struct FirstCommandsTests {
 
   @Test("In an ordinary container, a test that needs namespaces is skipped, and says why")
   func skip() async throws {
-    let tests = ".build/debug/vipdPackageTests.xctest --testing-library swift-testing --filter SystemTests.InitTests"
+    let tests =
+      try pathInClone(of: "vipdPackageTests.xctest") + " --testing-library swift-testing --filter SystemTests.InitTests"
     let result = try await run("\(Self.asContainerRoot) \(tests)")
     #expect(result.status.isSuccess, "\(result)")
     #expect(result.output.contains("needs namespaces: root lacks CAP_SYS_ADMIN"), "\(result)")
@@ -44,7 +50,7 @@ struct FirstCommandsTests {
     let tests = try await run("\(Self.asUser) Tests/run --help")
     #expect(tests.status.isSuccess && tests.output.contains("Tests/run integration"), "\(tests)")
     let script = try await run("\(Self.asUser) Packaging/rehearse --help")
-    let program = try await run(".build/debug/rehearse --help")
+    let program = try await run(pathInClone(of: "rehearse") + " --help")
     let options = [script, program].map { result in Set(result.output.matches(of: /--[a-z-]+/).map(\.output)) }
     #expect(script.status.isSuccess && options[0] == options[1])
   }
