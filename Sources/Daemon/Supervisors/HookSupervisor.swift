@@ -53,7 +53,9 @@ final class HookSupervisor {
 
   func run(for transition: Transition, of router: VirtualRouterConfiguration, reason: String) {
     let peer = transition.reason.otherRouter.map { other in router.peer(at: other.address)?.node ?? "\(other.address)" }
-    assignRole(in: router, from: transition.from, to: transition.to, reason: reason, peer: peer)
+    // A check's output can contain a password, and hooks post their reason to chats.
+    let shownReason = ProgramOutput.hidden(in: reason)
+    assignRole(in: router, from: transition.from, to: transition.to, reason: shownReason, peer: peer)
   }
 
   func repeatHooks(of vrid: VRID, includesAllScripts: Bool, reason: String) {

@@ -14,6 +14,11 @@ public enum ProgramOutput {
     return "“\(String(String.UnicodeScalarView(scalars)))”"
   }
 
+  /// A sentence with `“…”` in place of each output.
+  public static func hidden(in sentence: String) -> String {
+    String(decoding: hidden(in: Array(sentence.utf8), hasStrings: false), as: UTF8.self)
+  }
+
   /// The document with `“…”` in place of each output.
   ///
   /// A message that was shortened may lack the closing mark. The output then ends with its line, or with its string.
