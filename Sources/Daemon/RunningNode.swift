@@ -144,11 +144,8 @@ actor RunningNode {
     guard context.isStopping, !hooks.isAnyRunning, ending == nil else { return }
     ending = .stop
     // A last report tells the other nodes that vipd was stopped, and did not die.
-    var report = NodeReport(
-      snapshot(isBrief: true).status, transitions: history.log.transitions, moves: history.log.moves,
-      wallClock: .wallClock)
-    report.isStopped = true
-    driver.handle(.status(report.encoded))
+    let message = ReportMessage(makeCopy().snapshot.report, history: history.log, wallClock: .wallClock)
+    driver.handle(.status(message.encoded))
     driver.end()
   }
 
@@ -299,13 +296,13 @@ extension RunningNode: ControlSource {
     }
   }
 
-  nonisolated(nonsending) func status() async -> NodeStatus { await wholeStatus() }
+  nonisolated(nonsending) func status(with watch: ClusterWatch) async -> NodeStatus { await makeStatus(with: watch) }
 
   /// Makes the texts on the caller's thread: waking another one would take longer.
-  nonisolated(nonsending) func briefStatus() async -> NodeStatus { await snapshot(isBrief: true).status }
+  nonisolated(nonsending) func localState() async -> LocalState { await makeCopy().snapshot.localState }
 
-  nonisolated func publishReport(_ report: NodeReport) {
-    let encoded = report.encoded
+  nonisolated func publishReport(_ message: ReportMessage) {
+    let encoded = message.encoded
     loop.execute {
       self.assumeIsolated { node in
         // The report that vipd was stopped must stay the last one.
@@ -315,12 +312,21 @@ extension RunningNode: ControlSource {
   }
 
   /// Makes the texts on another thread than the control server's, which has other clients.
-  @concurrent private nonisolated func wholeStatus() async -> NodeStatus { await snapshot(isBrief: false).status }
+  @concurrent private nonisolated func makeStatus(with watch: ClusterWatch) async -> NodeStatus {
+    let parts = await makeCopyWithFreshCounters()
+    let snapshot = parts.snapshot
+    return snapshot.status(with: await watch.view(from: snapshot.localState), statistics: parts.statistics)
+  }
 
-  private func snapshot(isBrief: Bool) -> StatusSnapshot {
-    if !isBrief { driver.countRejectedPackets(atMost: 512, at: .now()) }
-    return StatusSnapshot(
-      isBrief: isBrief, setup: setup, context: context, clockSteps: clockSteps, trackers: trackers, hooks: hooks,
+  func makeCopyWithFreshCounters() -> DaemonCopy {
+    driver.countRejectedPackets(atMost: 512, at: .now())
+    return makeCopy()
+  }
+
+  private func makeCopy() -> DaemonCopy {
+    DaemonCopy(
+      isStopped: ending == .stop, setup: setup, context: context, clockSteps: clockSteps, trackers: trackers,
+      hooks: hooks,
       labels: labels, reloader: reloader)
   }
 }

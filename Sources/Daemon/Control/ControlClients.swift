@@ -154,7 +154,7 @@ actor ControlClients {
     let promise = eventLoop.makePromise(of: NodeStatus.self)
     cache = CachedStatus(status: promise.futureResult)
     Task {
-      let status = await cluster.absorbReports(into: source.status())
+      let status = await source.status(with: cluster)
       cache?.completed = .now()
       promise.succeed(status)
     }

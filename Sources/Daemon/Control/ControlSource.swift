@@ -6,13 +6,15 @@ import Status
 /// What the control server needs of the daemon: its status, its events, and the execution of commands.
 package protocol ControlSource: Sendable {
   /// The node's current status. Called at most every 20 ms, and never twice at the same time.
-  nonisolated(nonsending) func status() async -> NodeStatus
+  ///
+  /// - Parameter watch: has the other nodes' reports.
+  nonisolated(nonsending) func status(with watch: ClusterWatch) async -> NodeStatus
 
-  /// The status without the texts and numbers that reports between nodes do not need.
-  nonisolated(nonsending) func briefStatus() async -> NodeStatus
+  /// The node's report, and what its election knows. That is much cheaper than the whole status.
+  nonisolated(nonsending) func localState() async -> LocalState
 
   /// Sets what other nodes show about this one. Returns at once.
-  func publishReport(_ report: NodeReport)
+  func publishReport(_ message: ReportMessage)
 
   /// Executes an admin's command, and returns when it is complete.
   ///

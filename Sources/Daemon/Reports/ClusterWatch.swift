@@ -2,7 +2,7 @@
 // node's report, combines the received ones into a view of the cluster, and logs what changes in that view.
 //
 // Reports are for people. They never influence an election, so this runs on the control server's thread. It wakes after
-// each event, and once a second while anything is wrong; the VRRP thread only fills in a short status.
+// each event, and once a second while anything is wrong; the VRRP thread only copies its state.
 
 import Failover
 import HostTools
@@ -55,7 +55,6 @@ package actor ClusterWatch {
     /// The hash of the encoded report, to skip a report that has not changed.
     var reportDigest: UInt64
     var mustBeReadAgain = false
-    /// The report without its transitions and moves.
     var report: NodeReport
     /// When the node's roles or its cluster file last changed.
     var lastChange: Instant
@@ -113,36 +112,30 @@ package actor ClusterWatch {
     // The broadcaster wakes a listener only once. Rearming asks it to do so again at the next event.
     if let listener { events.rearm(listener) }
     Task {
-      let own = await source.briefStatus()
+      let local = await source.localState()
       isAwaitingStatus = false
       guard isRunning else { return }
-      let status = refresh(own)
-      scheduleRefresh(in: interval(after: status))
+      let view = refresh(local)
+      scheduleRefresh(in: interval(after: view.summary))
     }
   }
 
-  private func interval(after status: NodeStatus) -> TimeAmount {
+  private func interval(after summary: ClusterSummary) -> TimeAmount {
     if isRefreshDue { return Self.minInterval }
-    guard let summary = status.summary else { return Self.quietInterval }
     let isSettling = summary.addresses.contains(where: \.hasJustMoved)
     let isQuiet = !isSettling && summary.problems.isEmpty
     return isQuiet ? Self.quietInterval : Self.problemInterval
   }
 
   /// Brings the history, the log, and this node's report up to date.
-  ///
-  /// - Returns: The status with what this node knows of the others.
-  package func refresh(_ own: NodeStatus) -> NodeStatus {
-    let status = absorbReports(into: own)
-    recordOutages(in: status)
-    source.publishReport(
-      NodeReport(status, transitions: history.log.transitions, moves: history.log.moves, wallClock: .wallClock))
-    logAbsences(in: status)
-    if let summary = status.summary {
-      updateServiceStatus(summary.line(for: status.node))
-      logSuccessorChanges(in: summary)
-    }
-    return status
+  package func refresh(_ local: LocalState) -> ClusterView {
+    let view = view(from: local)
+    recordOutages(of: local, in: view.summary)
+    source.publishReport(ReportMessage(local.report, history: history.log, wallClock: .wallClock))
+    logAbsences(in: view, among: local.nodeNames)
+    updateServiceStatus(view.summary.line(for: local.name))
+    logSuccessorChanges(in: view.summary)
+    return view
   }
 
   private func updateServiceStatus(_ line: String) {
@@ -154,29 +147,27 @@ package actor ClusterWatch {
   // MARK: The other nodes' reports
 
   /// Reads the reports that have changed.
-  private func readReports(in status: NodeStatus, at now: Instant) {
+  private func readReports(in local: LocalState, at now: Instant) {
     // Reading a report drops the nodes and virtual routers that this node's cluster file does not name. A new file may
     // name them, so all reports are read again.
-    if status.configuration?.digest != fileDigest {
+    if local.report.digest != fileDigest {
       for peer in received.keys { received[peer]?.mustBeReadAgain = true }
     }
-    fileDigest = status.configuration?.digest
-    let nodes = Set(status.peers.map(\.node) + [status.node])
+    fileDigest = local.report.digest
+    let nodes = Set(local.peers.map(\.name) + [local.name])
     received = received.filter { nodes.contains($0.key) }
-    for peer in status.peers {
-      guard let member = peer.member else { continue }
-      if let known = received[peer.node], known.reportDigest == member.digest, !known.mustBeReadAgain { continue }
-      guard let whole = NodeReport(decoding: member.encoded) else { continue }
-      var report = whole.checked(
-        nodes: nodes, virtualRouters: Set(status.virtualRouters.map(\.name)), wallClock: .wallClock)
-      recordTransitions(report.transitions.take() ?? [], of: peer.node)
-      for entry in report.moves.take() ?? [] { history.add(entry) }
-      let old = received[peer.node]
+    for peer in local.peers {
+      guard let sent = peer.report else { continue }
+      let old = received[peer.name]
+      if let old, old.reportDigest == sent.digest, !old.mustBeReadAgain { continue }
+      guard let whole = ReportMessage(decoding: sent.encoded) else { continue }
+      let message = whole.checked(
+        nodes: nodes, virtualRouters: Set(local.report.roles.map(\.name)), wallClock: .wallClock)
+      recordTransitions(message.transitions, of: peer.name)
+      for entry in message.moves { history.add(entry) }
       var lastChange = now
-      let hasSameClusterFile = old?.report.digest == report.digest
-      if let old, old.report.roles == report.roles, hasSameClusterFile { lastChange = old.lastChange }
-      received[peer.node] = ReceivedReport(
-        reportDigest: member.digest, report: report, lastChange: lastChange)
+      if let old, old.report.hasSameState(as: message.report) { lastChange = old.lastChange }
+      received[peer.name] = ReceivedReport(reportDigest: sent.digest, report: message.report, lastChange: lastChange)
     }
   }
 
@@ -194,53 +185,43 @@ package actor ClusterWatch {
   }
 
   /// Reads the other nodes' new reports, adds their moves to the history, and publishes their transitions as events.
-  /// Returns `status` with the resulting view of the cluster.
-  func absorbReports(into status: NodeStatus) -> NodeStatus {
-    let isInClusterFile = status.addresses != nil
-    guard isInClusterFile else { return status }
+  /// Returns the resulting view of the cluster.
+  func view(from local: LocalState) -> ClusterView {
     let now = Instant.now()
-    readReports(in: status, at: now)
+    readReports(in: local, at: now)
     var reports: [String: ClusterView.KnownReport] = [:]
-    for peer in status.peers {
-      guard let known = received[peer.node], let member = peer.member else { continue }
-      reports[peer.node] = ClusterView.KnownReport(
-        report: known.report, age: member.age, unchanged: now - known.lastChange,
-        clockError: abs(member.clockOffset) > Self.clockTolerance ? member.clockOffset : nil)
+    for peer in local.peers {
+      guard let known = received[peer.name], let sent = peer.report else { continue }
+      reports[peer.name] = ClusterView.KnownReport(
+        report: known.report, age: sent.age, unchanged: now - known.lastChange,
+        clockError: abs(sent.clockOffset) > Self.clockTolerance ? sent.clockOffset : nil)
     }
-    let view = ClusterView(status, reports: reports, wallClock: .wallClock)
-    var complete = status
-    complete.nodes = view.nodes
-    let entries = history.log.moves
-    complete.summary = view.summary
-    complete.summary?.countMoves(in: entries, at: .wallClock)
-    complete.silences = Silences.all(in: entries, at: .wallClock)
-    return complete
+    return ClusterView(local, reports: reports, history: history.log.moves, wallClock: .wallClock)
   }
 
   /// Writes into the history when this node holds an address while its checks fail, and when that ends.
-  private func recordOutages(in status: NodeStatus) {
+  private func recordOutages(of local: LocalState, in summary: ClusterSummary) {
     let known = history.log.moves
     let now = Duration.wallClock
     // Only a sole holder writes. Two holders would contradict each other at each refresh.
-    let addresses = status.summary?.addresses ?? []
-    let held = Set(addresses.filter { $0.holders == [status.node] }.map(\.virtualRouter))
-    let heldRoles = NodeReport(status, wallClock: .wallClock).virtualRouters.filter { held.contains($0.name) }
+    let held = Set(summary.addresses.filter { $0.holders == [local.name] }.map(\.virtualRouter))
+    let heldRoles = local.report.roles.filter { held.contains($0.name) }
     let outageChanges = heldRoles.compactMap { role in
-      HistoryEntry(healthChangeOf: role, on: status.node, history: known, at: now)
+      HistoryEntry(healthChangeOf: role, on: local.name, history: known, at: now)
     }
     for entry in outageChanges { history.add(entry) }
   }
 
   /// Logs when another node stops answering, and when it answers again. Without that, a dead Backup would leave no
   /// trace.
-  private func logAbsences(in status: NodeStatus) {
+  private func logAbsences(in view: ClusterView, among nodes: [String]) {
     let kinds: [Problem.Kind] = [.silentNode, .stoppedNode, .plainVRRP, .wrongKey]
-    let problems = status.summary?.problems.filter { kinds.contains($0.kind) } ?? []
+    let problems = view.summary.problems.filter { kinds.contains($0.kind) }
     for (node, absence) in absences {
       let isStillAbsent = problems.contains { $0.node == node }
       if isStillAbsent { continue }
-      if absence.isLogged, let known = status.nodes?.first(where: { $0.node == node }) {
-        guard known.isAlive else { continue }
+      if absence.isLogged, nodes.contains(node) {
+        if view.isSilent(node) { continue }
         logger.notice("\(node): it answers again")
       }
       absences[node] = nil

@@ -1,4 +1,4 @@
-// A copy of everything that `GET /v1/status` needs. The VRRP thread only makes the copy, because with hundreds of
+// A copy of the daemon's parts, for a `StatusSnapshot`. The VRRP thread only makes the copy, because with hundreds of
 // virtual routers, the texts take several milliseconds.
 
 import Configuration
@@ -13,10 +13,9 @@ import ProblemTypes
 import Status
 import TextOutput
 
-struct StatusSnapshot: Sendable {
+struct DaemonCopy: Sendable {
   private let now = Instant.now()
-  /// Whether to leave out what the reports between nodes do not need.
-  private let isBrief: Bool
+  private let isStopped: Bool
   private let setup: RunningNode.Setup
   private let clock: ClockStatus
   private let configuration: ClusterConfiguration
@@ -43,10 +42,11 @@ struct StatusSnapshot: Sendable {
   private let unreloadedEdit: Problem?
 
   init(
-    isBrief: Bool, setup: RunningNode.Setup, context: NodeContext, clockSteps: ClockSteps, trackers: TrackerSupervisor,
+    isStopped: Bool, setup: RunningNode.Setup, context: NodeContext, clockSteps: ClockSteps,
+    trackers: TrackerSupervisor,
     hooks: HookSupervisor, labels: LabelSupervisor, reloader: Reloader
   ) {
-    self.isBrief = isBrief
+    self.isStopped = isStopped
     self.setup = setup
     clock = clockSteps.status(at: now)
     configuration = context.cluster
@@ -73,31 +73,28 @@ struct StatusSnapshot: Sendable {
     unreloadedEdit = reloader.unreloadedEdit
   }
 
-  var status: NodeStatus {
-    var status = NodeStatus(
-      of: node, named: setup.node.rawValue, in: configuration, version: setup.version, uptime: now - startedAt,
-      trackers: configuration.trackers.compactMap(status),
-      hooks: hookStatuses, absence: absence,
-      isBrief: isBrief, at: now, wallClock: .wallClock)
-    status.configuration = file
-    status.timerDelay = timerDelay
-    status.pid = Int(getpid())
-    status.strays?.unexamined = Int(clamping: unexamined)
-    status.strays?.unsigned = node.members.rejected + droppedEnvelopes
-    status.clock = clock
-    let results = verifications.results(at: now)
-    for (index, router) in status.virtualRouters.enumerated() {
-      status.virtualRouters[index].reachability = results[router.name]
-      if let service = router.service, let check = services[service]?.check { status.virtualRouters[index].add(check) }
-    }
-    status.labels = configuration.labels.map { LabelStatus(ranges: $0.ranges.map(\.description)) }
-    if !failedServices.isEmpty { status.health.isHealthy = false }
-    status.health.problems += failedServices + labelProblems + missingLabelProblems
-    status.connections = setup.connections?.status
-    status.health.problems += [keyProblem, unreloadedEdit, setup.exposedCredential, setup.diskProblem()].compactMap(
-      \.self)
-    status.health.problems += portProblems + keepalivedProblems + meshProblems + (status.connections?.problems ?? [])
-    return status
+  var snapshot: StatusSnapshot {
+    let daemon = DaemonFacts(
+      version: setup.version, uptime: now - startedAt, file: file, isStopped: isStopped,
+      faults: [absence].compactMap(\.self) + failedServices, warnings: warnings)
+    let helpers = HelperResults(
+      trackers: configuration.trackers.compactMap(state), hooks: hookStatuses,
+      reachability: verifications.results(at: now),
+      containers: services.compactMapValues { $0.check.map(ContainerHealth.init) })
+    return StatusSnapshot(of: node, in: configuration, daemon: daemon, helpers: helpers, at: now, wallClock: .wallClock)
+  }
+
+  var statistics: DaemonStatistics {
+    DaemonStatistics(
+      pid: Int(getpid()), timerDelay: timerDelay, clock: clock, connections: setup.connections?.status,
+      unexaminedPackets: Int(clamping: unexamined), droppedEnvelopes: droppedEnvelopes)
+  }
+
+  private var warnings: [Problem] {
+    var warnings = labelProblems + missingLabelProblems
+    warnings += [keyProblem, unreloadedEdit, setup.exposedCredential, setup.diskProblem()].compactMap(\.self)
+    warnings += portProblems + keepalivedProblems + meshProblems
+    return warnings + (setup.connections?.status.problems ?? [])
   }
 
   private var hookStatuses: [HookStatus] {
@@ -144,45 +141,40 @@ struct StatusSnapshot: Sendable {
     }
   }
 
-  private func status(of tracker: ClusterConfiguration.Tracker) -> TrackerStatus? {
-    let name = tracker.name.rawValue
-    guard let running = trackers[name] else { return nil }
-    let weights = Set(
-      node.routers.flatMap(\.configuration.trackers).filter { $0.tracker == name }.map(\.weight))
+  private func state(of tracker: ClusterConfiguration.Tracker) -> TrackerState? {
+    guard let running = trackers[tracker.name.rawValue] else { return nil }
     let report = running.lastReport
-    var status = TrackerStatus(
-      name: name, kind: tracker.kind.key, up: report?.isUp ?? false, weight: weights.count == 1 ? weights.first : nil,
-      since: now - running.since, detail: report?.detail ?? "not checked yet")
-    // These three flags are nil instead of false, which leaves them out of the JSON.
-    status.primary = tracker.isPrimary ? true : nil
-    status.elsewhere = report?.excuse == .elsewhere ? true : nil
-    status.lacksQuorum = report?.excuse == .noQuorum ? true : nil
-    status.pending = report?.isUp == nil
-    status.duration = report?.lastCheckDuration
-    status.output = report?.output
-    status.streak = report.map { max($0.successes, $0.failures) }
-    status.checks = report?.checks
-    status.timeouts = report?.timeouts
-    return status
+    return TrackerState(
+      of: tracker, report?.result ?? .pending, since: now - running.since, detail: report?.detail ?? "not checked yet",
+      statistics: report?.statistics)
   }
 }
 
-extension VirtualRouterStatus {
-  /// Adds what Docker's health check says about the running container of a label's service.
-  fileprivate mutating func add(_ check: ServiceHealth.Check) {
-    switch check {
-    case .passing: break
-    case .absent: if checks == .passing { checks = .absent }
-    case .starting: addFailure("its container is starting", .unknown)
-    case .failing: addFailure("its container is unhealthy", .outage)
-    case .unknown: addFailure("the health of its container is unknown", .harmless)
+extension TrackerReport {
+  fileprivate var result: TrackerState.Result {
+    guard let isUp else { return .pending }
+    if isUp { return .up }
+    return switch excuse {
+    case .elsewhere: .elsewhere
+    case .noQuorum: .noQuorum
+    case nil: .down
     }
   }
 
-  private mutating func addFailure(_ text: String, _ effect: Impact) {
-    checks = .failing
-    guard problem == nil || impact == .harmless else { return }
-    problem = text
-    impact = effect
+  fileprivate var statistics: TrackerState.Statistics {
+    (duration: lastCheckDuration, output: output, streak: max(successes, failures), checks: checks, timeouts: timeouts)
+  }
+}
+
+extension ContainerHealth {
+  fileprivate init(_ check: ServiceHealth.Check) {
+    self =
+      switch check {
+      case .absent: .withoutCheck
+      case .passing: .passing
+      case .starting: .starting
+      case .failing: .failing
+      case .unknown: .unknown
+      }
   }
 }

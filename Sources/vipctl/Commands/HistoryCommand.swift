@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import HostTools
+import ProblemTypes
 import Status
 import TextOutput
 
@@ -42,8 +43,8 @@ struct HistoryCommand: AsyncParsableCommand {
       let page = MovesPage(moves: moves.suffix(limit ?? moves.count), status: status, now: .wallClock)
       Terminal.write(json ? try page.json : page.text(width: Terminal.columns, color.style))
     }
-    for node in status.nodes ?? [] {
-      if let problem = node.clockProblem { Terminal.report(printable(problem.description)) }
+    for problem in status.clusterSummary.problems where problem.kind == .clockSkew {
+      Terminal.report(printable(problem.description))
     }
     if record.transitions.isEmpty, (record.moves ?? []).isEmpty {
       Terminal.report("no address has moved yet")

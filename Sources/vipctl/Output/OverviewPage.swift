@@ -150,13 +150,8 @@ struct OverviewPage {
 }
 
 extension NodeStatus {
-  /// The summary that vipd has sent, or else one of this node's own state: a status without a summary has no reports of
-  /// other nodes either.
-  var clusterSummary: ClusterSummary {
-    if let summary { return summary }
-    let own = ClusterView(self, reports: [:], wallClock: .wallClock).summary
-    return ClusterSummary(problems: own.problems.filter { $0.kind != .plainVRRP }, addresses: own.addresses)
-  }
+  /// The summary that vipd has sent. vipd 0.4 sends none if its cluster file does not name its node.
+  var clusterSummary: ClusterSummary { summary ?? ClusterSummary(problems: health.problems, addresses: []) }
 
   /// The address that moved; the virtual router's name if this node does not know it.
   func title(of move: HistoryEntry) -> String {

@@ -104,9 +104,9 @@ struct FittestDaemon: ControlSource {
   let history = History()
   let events = EventBroadcaster()
 
-  func briefStatus() async -> NodeStatus { await status() }
-  func publishReport(_ report: NodeReport) { _ = report.encoded }
-  func status() async -> NodeStatus {
+  func localState() async -> LocalState { .alone(named: "n") }
+  func publishReport(_ report: ReportMessage) { _ = report.encoded }
+  func status(with watch: ClusterWatch) async -> NodeStatus {
     let text = #"""
       {"cluster": "c", "node": "n", "version": "v", "uptime_seconds": 1, "virtual_routers": [], "trackers": [], "peers": [],
        "health": {"healthy": true, "problems": []}, "unknown_senders": []}

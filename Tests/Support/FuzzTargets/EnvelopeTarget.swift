@@ -62,8 +62,8 @@ package enum EnvelopeTarget: FuzzTarget {
     if let list = ListMessage(decoding: bytes) {
       try require(ListMessage(decoding: list.encoded) == list, "\(list) changes")
     }
-    if let report = NodeReport(decoding: bytes) {
-      try require(NodeReport(decoding: report.encoded) == report, "\(report) changes")
+    if let report = ReportMessage(decoding: bytes) {
+      try require(ReportMessage(decoding: report.encoded) == report, "\(report) changes")
     }
   }
 
@@ -216,15 +216,17 @@ private struct Victim {
 
   /// Does what the control server's thread does with the members' reports.
   func showStatus() throws(Violation) {
-    let own = NodeStatus(
-      of: node, named: "a", in: configuration, version: "1", uptime: now.sinceBoot, trackers: [], hooks: [],
-      absence: nil, isBrief: false, at: now, wallClock: .wallClock)
+    let file = ConfigurationStatus("vipd.yaml", digest: "", loaded: now.sinceBoot, rejected: nil)
+    let snapshot = StatusSnapshot(
+      of: node, in: configuration, daemon: DaemonFacts(version: "1", uptime: now.sinceBoot, file: file),
+      helpers: HelperResults(), at: now, wallClock: .wallClock)
     let loop = MultiThreadedEventLoopGroup.singleton.any()
     let logger = Logger(label: "fuzz") { _ in SwiftLogNoOpLogHandler() }
     let daemon = FittestDaemon()
     let watch = ClusterWatch(daemon, eventLoop: loop, logger: logger)
     let metrics = loop.submit {
-      let status = watch.assumeIsolated { $0.refresh(own) }
+      let view = watch.assumeIsolated { $0.refresh(snapshot.localState) }
+      let status = snapshot.status(with: view, statistics: DaemonStatistics(pid: 1))
       _ = try JSON.line(status) + JSON.line(daemon.history.log.record)
       return PrometheusMetrics.text(for: status)
     }

@@ -4,6 +4,7 @@ import HostTools
 import Logging
 import NIOCore
 import NIOPosix
+import NetworkTypes
 import Peers
 import ProblemTypes
 import TestTraits
@@ -19,12 +20,16 @@ final class ClusterWatchTests {
   private let daemon = FakeDaemon()
   private let eventLoop = MultiThreadedEventLoopGroup.singleton.any()
   private let watch: ClusterWatch
-  private var status = NodeStatus.sample
+  private var local = LocalState.alone(named: "swarm1")
 
-  init() {
+  init() throws {
     watch = ClusterWatch(daemon, eventLoop: eventLoop, logger: Logger(label: "watch"))
-    status.addresses = ["10.0.10.31"]
-    status.peers = [2, 3].map { PeerStatus(node: "swarm\($0)", address: "10.0.10.3\($0)", lastHeard: nil) }
+    local.peers = try [2, 3].map { number in
+      PeerState(name: "swarm\(number)", address: try #require(IPAddress("10.0.10.3\(number)")))
+    }
+    local.report.roles = [
+      .init(name: "ingress", state: .backup, effectivePriority: 200, addresses: [], isInstalled: false, checks: .absent)
+    ]
   }
 
   private static func transition(_ number: Int) -> ControlEvent {
@@ -38,56 +43,56 @@ final class ClusterWatchTests {
   }
 
   private func report(_ transitions: [ControlEvent] = []) -> [UInt8] {
-    var report = NodeReport(status, wallClock: .wallClock)
-    report.transitions = transitions
-    return report.encoded
+    var message = ReportMessage(report: local.report)
+    message.transitions = transitions
+    return message.encoded
   }
 
   /// - Returns: What this node knows of the peer afterwards.
   @discardableResult
   private func receive(_ encoded: [UInt8], from peer: Int = 0) async -> NodeReport? {
-    status.peers[peer].member = .init(
+    local.peers[peer].report = .init(
       encoded: encoded, digest: UInt64(truncatingIfNeeded: encoded.hashValue), age: .zero, clockOffset: 0)
-    return await watch.absorbReports(into: status).nodes?.first { $0.node == status.peers[peer].node }?.report
+    return await watch.view(from: local).cluster.reports[local.peers[peer].name]?.report
   }
 
   @Test("A report of the next version, with an unknown field, says the same")
   func newerVersion() throws {
-    var report = NodeReport(status, wallClock: .wallClock)
-    report.health.problems = [Problem("a_new_kind", virtualRouter: "ingress", "it fails", advice: "mend it")]
-    report.transitions = [
+    var message = ReportMessage(report: local.report)
+    message.report.health.problems = [Problem("a_new_kind", virtualRouter: "ingress", "it fails", advice: "mend it")]
+    message.transitions = [
       ControlEvent(kind: .transition, message: "up", family: .ipv6, from: .backup, to: .active)
     ]
-    report.moves = [Self.move(1)]
+    message.moves = [Self.move(1)]
     let unknownField: [UInt8] = [15 << 3, 1]
-    #expect(NodeReport(decoding: report.encoded + unknownField) == report)
+    #expect(ReportMessage(decoding: message.encoded + unknownField) == message)
   }
 
   @Test("A problem with a sender and no subject crashes nothing")
   func senderWithoutSubject() async {
     var problem = Problem(.oneWay, "lost")
     problem.peer = "swarm1"
-    var report = NodeReport(status, wallClock: .wallClock)
-    report.health.problems = [problem]
-    #expect(await receive(report.encoded)?.health.problems.map(\.text) == ["lost"])
+    var message = ReportMessage(report: local.report)
+    message.report.health.problems = [problem]
+    #expect(await receive(message.encoded)?.health.problems.map(\.text) == ["lost"])
     #expect([problem].oneForEachCause == [])
   }
 
   @Test("A report that is too long loses its oldest moves, and stays readable")
   func longReport() {
-    var report = NodeReport(status, wallClock: .wallClock)
-    report.moves = (0..<1000).map { Self.move(1, cause: String(repeating: "x", count: 190) + "\($0)") }
-    let received = NodeReport(decoding: report.encoded)
-    #expect(report.encoded.count <= StatusPart.maxStatusSize)
-    #expect(received?.virtualRouters == report.virtualRouters && received?.moves?.last == report.moves?.last)
+    var message = ReportMessage(report: local.report)
+    message.moves = (0..<1000).map { Self.move(1, cause: String(repeating: "x", count: 190) + "\($0)") }
+    let received = ReportMessage(decoding: message.encoded)
+    #expect(message.encoded.count <= StatusPart.maxStatusSize)
+    #expect(received?.report.roles == message.report.roles && received?.moves.last == message.moves.last)
   }
 
   @Test("Each move is in the history once and in order, whichever nodes report it")
   func moves() async throws {
     for (peer, seconds) in [(0, [1, 3]), (1, [1, 2, 3]), (0, [3, 4])] {
-      var report = NodeReport(status, wallClock: .wallClock)
-      report.moves = seconds.map { Self.move($0) }
-      await receive(report.encoded, from: peer)
+      var message = ReportMessage(report: local.report)
+      message.moves = seconds.map { Self.move($0) }
+      await receive(message.encoded, from: peer)
     }
     #expect(daemon.history.log.moves == (1...4).map { Self.move($0) })
   }
@@ -107,21 +112,21 @@ final class ClusterWatchTests {
 
   @Test("Of a member's report, only names of this node's file, short texts, and possible times are used")
   func oddReport() async throws {
-    var report = NodeReport(status, wallClock: .wallClock)
-    let role = report.virtualRouters[0]
-    report.virtualRouters += [role, role]
-    report.virtualRouters[1].name = "unknown"
-    report.virtualRouters[0].activeNode = "stranger"
-    report.virtualRouters[0].began = .min
-    report.health.problems = Array(repeating: Problem(.tracker, String(repeating: "x", count: 1000)), count: 50)
+    var message = ReportMessage(report: local.report)
+    let role = message.report.roles[0]
+    message.report.roles += [role, role]
+    message.report.roles[1].name = "unknown"
+    message.report.roles[0].activeNode = "stranger"
+    message.report.roles[0].began = .min
+    message.report.health.problems = Array(repeating: Problem(.tracker, String(repeating: "x", count: 1000)), count: 50)
     var odd = ["", "soon", "2026-99-01T00:00:00.000Z", "2026-02-31T00:00:00.000Z", "9999-01-01T00:00:00.000Z"].map {
       ControlEvent(time: $0, kind: .transition, message: "odd")
     }
     odd.append(ControlEvent(kind: .transition, message: "odd", virtualRouter: "unknown"))
-    report.transitions = odd + [Self.transition(1)]
-    let known = try #require(await receive(report.encoded))
-    #expect(known.virtualRouters.map(\.name) == ["ingress"])
-    #expect(known.virtualRouters[0].activeNode == nil && known.virtualRouters[0].began == nil)
+    message.transitions = odd + [Self.transition(1)]
+    let known = try #require(await receive(message.encoded))
+    #expect(known.roles.map(\.name) == ["ingress"])
+    #expect(known.roles[0].activeNode == nil && known.roles[0].began == nil)
     #expect(known.health.problems.map(\.text) == Array(repeating: String(repeating: "x", count: 200), count: 16))
     let record = daemon.history.log.record
     #expect(record.others?.map(\.message) == ["transition 1"])

@@ -38,14 +38,14 @@ final class FakeDaemon: ControlSource {
     self.events = events
   }
 
-  func status() async -> NodeStatus {
+  func status(with watch: ClusterWatch) async -> NodeStatus {
     state.withLock { $0.statusCount += 1 }
     await waitWhileFrozen()
     return state.withLock { $0.status }
   }
 
-  func briefStatus() async -> NodeStatus { state.withLock { $0.status } }
-  func publishReport(_ report: NodeReport) {}
+  func localState() async -> LocalState { .alone(named: "n") }
+  func publishReport(_ report: ReportMessage) {}
 
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {
@@ -358,4 +358,14 @@ extension TransitionRecord {
       kind: .transition, message: "ingress: backup → active: no advertisement was received", virtualRouter: "ingress",
       family: .ipv4, from: .backup, to: .active)
   ])
+}
+
+extension RunningNode {
+  /// The status without the other nodes' reports.
+  nonisolated func status() async -> NodeStatus {
+    let parts = await makeCopyWithFreshCounters()
+    let snapshot = parts.snapshot
+    let view = ClusterView(snapshot.localState, reports: [:], wallClock: snapshot.wallClock)
+    return snapshot.status(with: view, statistics: parts.statistics)
+  }
 }

@@ -8,73 +8,16 @@ import VRRP
 
 @testable import Status
 
-/// The time since 1970 in these tests.
-private let wallClock = Duration.seconds(1_800_000_000)
-
-/// The view of a node whose election knows what the reports say.
-private func clusterView(_ status: NodeStatus, reports: [String: ClusterView.KnownReport]) -> ClusterView {
-  var status = status
-  for (index, peer) in status.peers.enumerated() {
-    status.peers[index].isAlive = reports[peer.node].map { $0.age < .milliseconds(2500) }
-  }
-  return ClusterView(status, reports: reports, wallClock: wallClock)
-}
-
 @Suite("The cluster in a node's status")
 struct ClusterViewTests {
-  /// The status of swarm1, which holds `ingress`. All roles are an hour old.
-  private static func status(
-    state: StateName = .active, holder: String? = "swarm1", since: Duration = .seconds(3600),
-    successor: String = "swarm2"
-  ) -> NodeStatus {
-    NodeStatus(
-      cluster: "swarm-prod", node: "swarm1", version: "0.1.0", uptime: .seconds(3600),
-      virtualRouters: [
-        VirtualRouterStatus(
-          name: "ingress", family: .ipv4, vrid: 12, interface: "eth0", state: state, since: since, priority: 200,
-          effectivePriority: 200, reason: "",
-          activeRouter: holder.map { HolderStatus(node: $0, address: "10.0.10.31", priority: 200) },
-          addresses: [VirtualAddressStatus(address: "10.0.10.39/24", installed: state == .active)],
-          transitions: 1, advertisementsSent: 0, advertisementsReceived: 0, discarded: [:], successor: successor,
-          holders: [holder].compactMap(\.self))
-      ], trackers: [],
-      peers: ["swarm2", "swarm3"].enumerated().map { index, name in
-        PeerStatus(node: name, address: "10.0.10.3\(index + 2)", lastHeard: nil, sendsHellos: true)
-      }, addresses: ["10.0.10.31"], health: NodeHealth(isHealthy: true),
-      configuration: ConfigurationStatus(file: "/etc/vipd/vipd.yaml", digest: "a1", loaded: .seconds(3600)))
-  }
-
-  private static let drain = Problem(.drainedNode, "drained by an admin")
-
-  private static func report(
-    priority: Int, state: StateName = .backup, holder: String? = "swarm1", digest: String = "a1",
-    problem: String? = nil, isDrained: Bool = false, isStopped: Bool = false, age: Duration = .milliseconds(400),
-    unchanged: Duration = .seconds(60)
-  ) -> ClusterView.KnownReport {
-    var status = Self.status()
-    status.virtualRouters[0].state = state
-    status.virtualRouters[0].addresses[0].installed = state == .active
-    status.virtualRouters[0].effectivePriority = priority
-    status.virtualRouters[0].activeRouter = holder.map { HolderStatus(node: $0, address: "", priority: 200) }
-    status.virtualRouters[0].problem = isDrained ? "it is drained" : problem
-    status.virtualRouters[0].impact = isDrained ? .harmless : nil
-    status.configuration?.digest = digest
-    let problems = [problem.map { Problem(.tracker, $0) }, isDrained ? drain : nil].compactMap(\.self)
-    status.health = NodeHealth(isHealthy: problems.isEmpty, problems: problems)
-    status.drain = isDrained ? DrainStatus(forced: false, remaining: nil) : nil
-    var report = NodeReport(status, wallClock: wallClock)
-    if isStopped { report.isStopped = true }
-    return ClusterView.KnownReport(report: report, age: age, unchanged: unchanged)
-  }
-
   @Test(
     "A node that advertises, but whose messages do not arrive, is a warning that names the port",
     arguments: [true, false])
   func plainVRRP(hasReported: Bool) {
-    var status = Self.status()
-    status.peers[1].lastHeard = .milliseconds(100)
-    var reports = ["swarm2": Self.report(priority: 150)]
-    if hasReported { reports["swarm3"] = Self.report(priority: 100, age: .seconds(40)) }
+    var status = swarm1()
+    status.peers[1].lastAdvertisement = .milliseconds(100)
+    var reports = ["swarm2": report(priority: 150)]
+    if hasReported { reports["swarm3"] = report(priority: 100, age: .seconds(40)) }
     let problems = clusterView(status, reports: reports).summary.problems
     #expect(problems.map(\.kind) == [.plainVRRP])
     #expect(
@@ -83,16 +26,16 @@ struct ClusterViewTests {
 
   struct Case: Sendable, CustomTestStringConvertible {
     var testDescription: String
-    var status: NodeStatus = ClusterViewTests.status()
+    var status: LocalState = swarm1()
     var swarm2: ClusterView.KnownReport?
     var swarm3: ClusterView.KnownReport?
     var summary: String
   }
 
   /// swarm1 is drained, and already receives the advertisements of swarm3, whose last report is older.
-  private static let handedOver: NodeStatus = {
-    var status = ClusterViewTests.status(state: .backup, holder: "swarm3", since: .milliseconds(100))
-    status.virtualRouters[0].effectivePriority = 1
+  private static let handedOver: LocalState = {
+    var status = swarm1(state: .backup, holder: "swarm3", since: .milliseconds(100))
+    status.report.roles[0].effectivePriority = 1
     return status
   }()
 
@@ -103,7 +46,7 @@ struct ClusterViewTests {
       testDescription: "the Backup with the highest priority", swarm2: standby, swarm3: report(priority: 100),
       summary: "swarm2 is next, and ready"),
     Case(
-      testDescription: "the holder's answer counts", status: status(successor: "swarm3"), swarm2: standby,
+      testDescription: "the holder's answer counts", status: swarm1(successor: "swarm3"), swarm2: standby,
       swarm3: standby,
       summary: "swarm3 is next, and ready"),
     Case(
@@ -116,7 +59,7 @@ struct ClusterViewTests {
       testDescription: "receives no advertisements", swarm2: report(priority: 150, holder: nil),
       summary: "swarm2 is next, but not ready: it does not receive the advertisements of swarm1"),
     Case(
-      testDescription: "reports cross shortly after a transition of the holder", status: status(since: .seconds(1)),
+      testDescription: "reports cross shortly after a transition of the holder", status: swarm1(since: .seconds(1)),
       swarm2: report(priority: 150, holder: nil), summary: "swarm2 is next, and ready"),
     Case(
       testDescription: "a report from a pause of the holder names its stand-in",
@@ -138,7 +81,7 @@ struct ClusterViewTests {
       swarm2: report(priority: 150, digest: "b2", unchanged: .seconds(1)),
       summary: "swarm2 is next, and ready"),
     Case(
-      testDescription: "an old report says nothing", status: status(successor: "swarm3"),
+      testDescription: "an old report says nothing", status: swarm1(successor: "swarm3"),
       swarm2: report(priority: 150, age: .seconds(4)),
       swarm3: report(priority: 100), summary: "swarm3 is next, and ready"),
     Case(
@@ -152,9 +95,9 @@ struct ClusterViewTests {
       summary: "no other node can take over: swarm2: eth0 is down"),
     Case(
       testDescription: "this node is next, behind a holder without reports",
-      status: status(state: .backup, holder: "swarm2", successor: "swarm1"), summary: "swarm1 is next, and ready"),
+      status: swarm1(state: .backup, holder: "swarm2", successor: "swarm1"), summary: "swarm1 is next, and ready"),
     Case(
-      testDescription: "no node holds it", status: status(state: .backup, holder: nil),
+      testDescription: "no node holds it", status: swarm1(state: .backup, holder: nil),
       swarm2: report(priority: 150, holder: nil), summary: "no other node can take over: none participates"),
   ]
 
@@ -171,15 +114,15 @@ struct ClusterViewTests {
 
   struct Situation: Sendable, CustomTestStringConvertible {
     var testDescription: String
-    var status: NodeStatus = ClusterViewTests.status()
+    var status: LocalState = swarm1()
     var swarm2: ClusterView.KnownReport? = ClusterViewTests.standby
-    var swarm3: ClusterView.KnownReport? = ClusterViewTests.report(priority: 100)
+    var swarm3: ClusterView.KnownReport? = report(priority: 100)
     var holders: [String] = ["swarm1"]
     var problems: [String] = []
     var level = ClusterSummary.Level.ok
   }
 
-  private static func changed(_ status: NodeStatus, _ change: (inout NodeStatus) -> Void) -> NodeStatus {
+  private static func changed(_ status: LocalState, _ change: (inout LocalState) -> Void) -> LocalState {
     var status = status
     change(&status)
     return status
@@ -191,17 +134,17 @@ struct ClusterViewTests {
     Situation(testDescription: "all is well"),
     Situation(
       testDescription: "the holder's host died a moment ago, and its last report is older than the takeover",
-      status: status(since: .seconds(1)),
+      status: swarm1(since: .seconds(1)),
       swarm2: report(priority: 250, state: .active, holder: "swarm2", age: .seconds(3)),
       problems: [
         "swarm2: it stopped answering 3 s ago (check its host and its link; if both work, run `vipctl status` there)"
       ], level: .warning),
     Situation(
-      testDescription: "an old holder's next report follows", status: status(since: .milliseconds(300)),
+      testDescription: "an old holder's next report follows", status: swarm1(since: .milliseconds(300)),
       swarm2: report(priority: 250, state: .active, holder: "swarm2")),
     Situation(
       testDescription: "two holders",
-      status: changed(status()) { $0.virtualRouters[0].holders = ["swarm1", "swarm2"] },
+      status: changed(swarm1()) { $0.elections[0].holders = ["swarm1", "swarm2"] },
       swarm2: report(priority: 150, state: .active, holder: "swarm2", unchanged: .seconds(5)),
       holders: ["swarm1", "swarm2"],
       problems: [
@@ -214,16 +157,16 @@ struct ClusterViewTests {
       ], level: .warning),
     Situation(
       testDescription: "the holder has returned, and its first report follows",
-      status: status(state: .backup, holder: "swarm2"), swarm2: report(priority: 250),
+      status: swarm1(state: .backup, holder: "swarm2"), swarm2: report(priority: 250),
       holders: ["swarm2"], level: .starting),
     Situation(
       testDescription: "vipd was stopped there", swarm3: report(priority: 100, isStopped: true, age: .seconds(5)),
       problems: ["swarm3: vipd was stopped 5 s ago (check vipd there)"], level: .warning),
     Situation(
       testDescription: "every node is drained by force",
-      status: changed(status(state: .initialize, holder: nil)) {
-        $0.drain = DrainStatus(forced: true, remaining: nil)
-        $0.health = NodeHealth(isHealthy: false, problems: [drain])
+      status: changed(swarm1(state: .initialize, holder: nil)) {
+        $0.report.isDrained = true
+        $0.report.health = NodeHealth(isHealthy: false, problems: [drain])
       }, swarm2: drained, swarm3: drained, holders: [],
       problems: [
         "10.0.10.39: no node holds it: every node is drained (`vipctl resume` on one of them)",
@@ -231,14 +174,14 @@ struct ClusterViewTests {
       ], level: .critical),
     Situation(
       testDescription: "this node was unplugged",
-      status: changed(status(state: .initialize, holder: nil)) { $0.virtualRouters[0].isCutOff = true },
+      status: changed(swarm1(state: .initialize, holder: nil)) { $0.elections[0].isCutOff = true },
       swarm2: report(priority: 150, age: .seconds(9)), swarm3: nil, holders: [],
       problems: ["swarm1: it is cut off from the other nodes, which may still be serving (ask swarm2, 10.0.10.32)"],
       level: .critical),
     Situation(
       testDescription: "it was unplugged a moment ago, and the last reports name it as the holder",
-      status: changed(status(state: .initialize, holder: nil, since: .seconds(1))) {
-        $0.virtualRouters[0].isCutOff = true
+      status: changed(swarm1(state: .initialize, holder: nil, since: .seconds(1))) {
+        $0.elections[0].isCutOff = true
       },
       swarm2: report(priority: 150, age: .seconds(2)), swarm3: nil, holders: [],
       problems: ["swarm1: it is cut off from the other nodes, which may still be serving (ask swarm2, 10.0.10.32)"],
@@ -253,9 +196,9 @@ struct ClusterViewTests {
       }(), problems: ["swarm2: proxy fails: connection refused"], level: .warning),
     Situation(
       testDescription: "the service has failed everywhere",
-      status: changed(status()) {
-        $0.virtualRouters[0].problem = "proxy fails"
-        $0.health = NodeHealth(isHealthy: false, problems: [Problem(.tracker, "proxy fails: refused")])
+      status: changed(swarm1()) {
+        $0.report.roles[0].fault = .init("proxy fails", .outage)
+        $0.report.health = NodeHealth(isHealthy: false, problems: [Problem(.tracker, "proxy fails: refused")])
       }, swarm2: report(priority: 30, problem: "proxy fails"), swarm3: report(priority: 20, problem: "proxy fails"),
       problems: [
         "10.0.10.39: swarm1 holds it, but proxy fails; no other node is better", "swarm1: proxy fails: refused",
@@ -263,7 +206,7 @@ struct ClusterViewTests {
       ], level: .critical),
     Situation(
       testDescription: "a node that never answered",
-      status: changed(status()) { $0.peers[$0.peers.count - 1].sendsHellos = false }, swarm3: nil,
+      status: swarm1(), swarm3: nil,
       problems: [
         "swarm3: no vipd messages have arrived from there, so it is unknown whether it would take over (start vipd there; if it runs with the cluster key, allow UDP port 9112 between the nodes)"
       ], level: .warning),
@@ -287,23 +230,23 @@ struct ClusterViewTests {
       (.unknown, "starting, 10.0.10.39 is not checked yet"),
     ])
   func service(_ impact: Impact, _ expected: String) throws {
-    var holder = Self.report(priority: 250, state: .active, holder: "swarm2", problem: "a check is down")
-    holder.report.virtualRouters[0].impact = impact
-    holder.report = try #require(NodeReport(decoding: holder.report.encoded))
-    let reports = ["swarm2": holder, "swarm3": Self.report(priority: 100, holder: "swarm2")]
-    let summary = clusterView(Self.status(state: .backup, holder: "swarm2"), reports: reports)
+    var holder = report(priority: 250, state: .active, holder: "swarm2", problem: "a check is down")
+    holder.report.roles[0].fault?.impact = impact
+    holder.report = try #require(holder.report.received)
+    let reports = ["swarm2": holder, "swarm3": report(priority: 100, holder: "swarm2")]
+    let summary = clusterView(swarm1(state: .backup, holder: "swarm2"), reports: reports)
       .summary
     #expect("\(summary.level.rawValue), \(summary.verdict)" == expected)
   }
 
   @Test("A holder without vipd, or another host with the address, is never called held")
   func doubts() {
-    var status = Self.status(state: .backup, holder: "swarm2")
-    status.peers[0].lastHeard = .milliseconds(100)
+    var status = swarm1(state: .backup, holder: "swarm2")
+    status.peers[0].lastAdvertisement = .milliseconds(100)
     #expect(
       clusterView(status, reports: [:]).summary.verdict == "10.0.10.39 is in an unknown state")
-    status = Self.status()
-    status.health.problems = [Problem(.addressConflict, address: "10.0.10.39", "another host claims it")]
+    status = swarm1()
+    status.report.health.problems = [Problem(.addressConflict, address: "10.0.10.39", "another host claims it")]
     #expect(clusterView(status, reports: [:]).summary.verdict == "10.0.10.39 is in doubt")
   }
 
@@ -318,11 +261,11 @@ struct ClusterViewTests {
       (.passing, .reachable, 1, "healthy"), (.passing, .unreachable, 1, "healthy"),
     ])
   func words(checks: CheckSummary, outside: Reachability.Result, secondsHeld: Int, expected: String) throws {
-    var status = Self.status(since: .seconds(secondsHeld))
-    status.virtualRouters[0].checks = checks
+    var status = swarm1(since: .seconds(secondsHeld))
+    status.report.roles[0].checks = checks
     var standby = Self.standby
-    standby.report.virtualRouters[0].reachability = Reachability(result: outside, hasSucceeded: true)
-    standby.report = try #require(NodeReport(decoding: standby.report.encoded))
+    standby.report.roles[0].reachability = Reachability(result: outside, hasSucceeded: true)
+    standby.report = try #require(standby.report.received)
     #expect(
       clusterView(status, reports: ["swarm2": standby]).summary.verdict
         == "10.0.10.39 is \(expected)")
@@ -330,10 +273,10 @@ struct ClusterViewTests {
 
   @Test("An address conflict is named as the cause only of its own address", arguments: ["10.0.10.39", "10.0.10.40"])
   func conflictAsCause(address: String) {
-    var status = Self.status(since: .seconds(60))
-    status.health.problems = [Problem(.addressConflict, address: address, "another host claims it")]
+    var status = swarm1(since: .seconds(60))
+    status.report.health.problems = [Problem(.addressConflict, address: address, "another host claims it")]
     var standby = Self.standby
-    standby.report.virtualRouters[0].reachability = Reachability(result: .unreachable, hasSucceeded: true)
+    standby.report.roles[0].reachability = Reachability(result: .unreachable, hasSucceeded: true)
     let headline = Headline(summary: clusterView(status, reports: ["swarm2": standby]).summary).text
     let cause = address == "10.0.10.39" ? ": another host claims 10.0.10.39" : ""
     #expect(headline == "10.0.10.39 is unreachable" + cause)
@@ -342,20 +285,22 @@ struct ClusterViewTests {
   @Test("A standby that has lost its own link does not make the address unreachable")
   func brokenObserver() {
     var standby = Self.standby
-    standby.report.virtualRouters[0].reachability = Reachability(result: .unreachable, hasSucceeded: true)
+    standby.report.roles[0].reachability = Reachability(result: .unreachable, hasSucceeded: true)
     standby.report.health.problems = [Problem(.blocked, virtualRouter: "ingress", "eth0 is down")]
     #expect(
-      clusterView(Self.status(), reports: ["swarm2": standby]).summary.addresses.map(\.state) == [
-        .held
+      clusterView(swarm1(), reports: ["swarm2": standby]).summary.addresses.map(\.state) == [
+        .healthy
       ])
   }
 
   @Test("The first line names the address that fails")
   func oneOfTwo() {
-    var status = Self.status()
-    status.virtualRouters.append(status.virtualRouters[0])
-    (status.virtualRouters[1].name, status.virtualRouters[1].problem) = ("mail", "postfix fails")
-    status.virtualRouters[1].addresses[0].address = "10.0.10.40/24"
+    var status = swarm1()
+    status.elections.append(status.elections[0])
+    status.elections[1].name = "mail"
+    status.elections[1].addresses = [ip(40)]
+    status.report.roles += report(priority: 200, state: .active, problem: "postfix fails").report.roles
+    status.report.roles[1].name = "mail"
     #expect(clusterView(status, reports: [:]).summary.verdict == "10.0.10.40 is unhealthy")
   }
 
@@ -366,29 +311,28 @@ struct ClusterViewTests {
     var history = [
       HistoryEntry(time: future, virtualRouter: "ingress", kind: .move(from: "swarm2", to: "swarm1"), cause: "")
     ]
-    var role = NodeReport(Self.status(), wallClock: wallClock).virtualRouters[0]
+    var role = swarm1().report.roles[0]
     for impact in [Impact.harmless, .outage, .outage, .unknown, .harmless, .harmless] {
-      role.impact = impact
+      role.fault = .init("proxy fails", impact)
       history += [HistoryEntry(healthChangeOf: role, on: "swarm1", history: history, at: now)].compactMap(\.self)
     }
     #expect(history.map(\.isHealthy) == [nil, false, true])
     #expect(history.map(\.time) == history.map(\.time).uniqued.sorted())
-    var summary = clusterView(Self.status(), reports: [:]).summary
-    summary.countMoves(in: history, at: now + .seconds(120))
+    let summary = clusterView(swarm1(), reports: [:], history: history).summary
     #expect(summary.addresses.map(\.movesLastHour) == [1])
   }
 
   @Test("A problem keeps its kind on its way from another node, whatever its text says, and brings no commands")
   func kinds() {
-    var status = Self.status()
+    var status = swarm1()
     var lookalike = Problem(
       .tracker, severity: .critical, subject: "t", "ingress: failing since today, and drained by an admin")
     lookalike.fix.commands = ["reboot"]
-    status.health.problems = [lookalike, Problem(.failedHook, virtualRouter: "ingress", "no")]
+    status.report.health.problems = [lookalike, Problem(.failedHook, virtualRouter: "ingress", "no")]
     var standby = Self.standby
-    standby.report.health = NodeReport(status, wallClock: wallClock).health
+    standby.report.health = status.report.limited.health
     let problems = clusterView(
-      status, reports: ["swarm2": standby, "swarm3": Self.report(priority: 100)]
+      status, reports: ["swarm2": standby, "swarm3": report(priority: 100)]
     ).summary
       .problems
     #expect(
@@ -401,51 +345,49 @@ struct ClusterViewTests {
 
   @Test("Long output of trackers and hooks pushes no role or transition out of a report")
   func size() throws {
-    var status = Self.status()
+    var status = swarm1()
     let long = String(repeating: "ä", count: 10_000)
-    status.health = NodeHealth(
+    status.report.health = NodeHealth(
       isHealthy: false, problems: Array(repeating: Problem(.tracker, subject: long, long, advice: long), count: 100))
-    status.trackers = Array(
-      repeating: TrackerStatus(name: "t", kind: "script", up: false, weight: -1, since: .zero, detail: long), count: 100
-    )
+    status.report.trackers = Array(repeating: .init(name: "t", failure: long), count: 100)
     let transitions = Array(
       repeating: ControlEvent(time: wallClock.timestamp(), kind: .transition, message: long), count: 100)
-    let report = NodeReport(status, transitions: transitions, wallClock: wallClock)
+    let report = ReportMessage(limiting: status.report, transitions: transitions, moves: [])
     // The encoder drops transitions and roles from a report that is too long.
-    let received = try #require(NodeReport(decoding: report.encoded))
-    #expect(received.virtualRouters.map(\.name) == ["ingress"])
-    #expect(try #require(received.transitions).count == report.transitions?.count)
+    let received = try #require(ReportMessage(decoding: report.encoded))
+    #expect(received.report.roles.map(\.name) == ["ingress"])
+    #expect(received.transitions.count == report.transitions.count)
   }
 
   @Test("A role in a hello counts, and not the one in an older report")
   func roleFromHello() {
-    var status = Self.status()
-    status.virtualRouters[0].memberRoles["swarm2"] = MemberRole(state: .backup, since: .zero)
-    let summary = clusterView(status, reports: ["swarm2": Self.report(priority: 150, state: .active)]).summary
+    var status = swarm1()
+    status.elections[0].memberRoles["swarm2"] = MemberRole(state: .backup, since: .zero)
+    let summary = clusterView(status, reports: ["swarm2": report(priority: 150, state: .active)]).summary
     #expect(summary.addresses.map(\.outlook) == ["swarm2 is next, and ready"])
   }
 
   @Test("The first line names the cause, and its effect")
   func firstLine() {
     func line(_ swarm2: ClusterView.KnownReport, _ swarm3: ClusterView.KnownReport) -> String {
-      clusterView(Self.status(), reports: ["swarm2": swarm2, "swarm3": swarm3]).summary.firstLine
+      clusterView(swarm1(), reports: ["swarm2": swarm2, "swarm3": swarm3]).summary.firstLine
     }
-    let dead = Self.report(priority: 100, age: .seconds(60))
-    #expect(line(Self.standby, Self.standby) == "OK, 10.0.10.39 is held")
-    #expect(line(Self.standby, dead) == "WARNING: swarm3 does not answer; 10.0.10.39 is held")
+    let dead = report(priority: 100, age: .seconds(60))
+    #expect(line(Self.standby, Self.standby) == "OK, 10.0.10.39 is healthy")
+    #expect(line(Self.standby, dead) == "WARNING: swarm3 does not answer; 10.0.10.39 is healthy")
     #expect(line(dead, dead) == "WARNING: swarm2 and swarm3 do not answer, so 10.0.10.39 has no standby")
   }
 
   @Test("A standby whose host answers may lack only the key, so the successor is unknown")
   func standbyWithoutKey() {
-    let status = Self.changed(Self.status()) { $0.peers[0].isHostUp = true }
+    let status = Self.changed(swarm1()) { $0.peers[0].contact = .hostOnly }
     #expect(clusterView(status, reports: [:]).summary.addresses.map(\.outlook) == ["it is unknown which node is next"])
   }
 
   @Test("An unhealthy holder beside a drained node brings the advice to resume that node")
   func drainedRescuer() {
-    let status = Self.changed(Self.status()) { $0.virtualRouters[0].problem = "proxy fails" }
-    let summary = clusterView(status, reports: ["swarm2": Self.report(priority: 1, isDrained: true)]).summary
+    let status = Self.changed(swarm1()) { $0.report.roles[0].fault = .init("proxy fails", .outage) }
+    let summary = clusterView(status, reports: ["swarm2": report(priority: 1, isDrained: true)]).summary
     #expect(summary.problems.first?.fix.advice?.contains("vipctl resume") == true)
   }
 }

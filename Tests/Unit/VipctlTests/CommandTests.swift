@@ -21,7 +21,9 @@ import TextOutput
     try await withDaemon { daemon in
       let table = try await vipctl("status", "--timeout", "30s", "--control", daemon.path)
       #expect(table.code == 0)
-      #expect(table.output == OverviewPage(status: .failedOver, width: 80, style: TextStyle(isColored: false)).text)
+      #expect(
+        table.output == OverviewPage(status: .failedOver.summarized, width: 80, style: TextStyle(isColored: false)).text
+      )
       // The same output without the command's name, over TCP, and with the socket from the environment.
       #expect(try await vipctl("--timeout", "30s", "--control", daemon.path) == table)
       #expect(try await vipctl("status", "--timeout", "30s", "--url", "http://127.0.0.1:\(daemon.port)") == table)
@@ -36,7 +38,7 @@ import TextOutput
     try await withDaemon { daemon in
       let run = try await vipctl("status", "--json", "--timeout", "30s", "--control", daemon.path)
       #expect(run.code == 0)
-      #expect(try JSON.decode(NodeStatus.self, from: run.output.utf8) == .failedOver)
+      #expect(try JSON.decode(NodeStatus.self, from: run.output.utf8) == .failedOver.summarized)
       #expect(run.output.hasSuffix("}\n"))
     }
   }
@@ -46,7 +48,7 @@ import TextOutput
     try await withDaemon { daemon in
       let run = try await vipctl("probe", "--timeout", "30s", "--control", daemon.path)
       #expect(run.code == 1)
-      #expect(run.output == ProbeResult(.failedOver).line + "\n")
+      #expect(run.output == ProbeResult(.failedOver.summarized).line + "\n")
     }
     let down = try await vipctl("probe", "--control", "/nonexistent/vipd.sock")
     #expect(down.code == 2)
@@ -279,10 +281,10 @@ private final class FakeSource: ControlSource {
   private let refusesReloads = Mutex(false)
   private let reloadTime = Mutex(Duration.zero)
 
-  func briefStatus() async -> NodeStatus { await status() }
-  func publishReport(_ report: NodeReport) {}
-  func status() async -> NodeStatus {
-    .failedOver
+  func localState() async -> LocalState { .alone(named: "n") }
+  func publishReport(_ report: ReportMessage) {}
+  func status(with watch: ClusterWatch) async -> NodeStatus {
+    .failedOver.summarized
   }
 
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {

@@ -1,5 +1,6 @@
 // The status of nodes in common situations.
 
+import NetworkTypes
 import ProblemTypes
 import TextOutput
 
@@ -120,4 +121,39 @@ extension NodeStatus {
     status.peers[1].lastHeard = nil
     return status
   }()
+}
+
+extension NodeStatus {
+  /// This status with the summary that its vipd would make before it has any report of another node.
+  var summarized: NodeStatus {
+    var local = LocalState.alone(named: node)
+    local.uptime = uptime
+    local.report.health = health
+    local.file.rejected = configuration?.rejected
+    local.nodeNames += peers.map(\.node)
+    local.peers = peers.compactMap { peer in IPAddress(peer.address).map { PeerState(name: peer.node, address: $0) } }
+    for name in virtualRouters.map(\.name).uniqued { local.add(virtualRouters.filter { $0.name == name }) }
+    var status = self
+    status.summary = ClusterView(local, reports: [:], wallClock: .zero).summary
+    return status
+  }
+}
+
+extension LocalState {
+  fileprivate mutating func add(_ families: [VirtualRouterStatus]) {
+    let first = families[0]
+    let addresses = families.flatMap(\.addresses).compactMap { InterfaceAddress($0.address)?.ip }
+    let missing = families.filter { $0.state == .active }.flatMap(\.addresses).last { !$0.installed }
+    var election = ElectionState(
+      name: first.name, addresses: addresses, interval: .zero, since: first.since,
+      holders: families.compactMap(\.activeRouter?.node).uniqued, successor: first.successor)
+    if let missing, let address = InterfaceAddress(missing.address) { election.missing = (address, missing.problem) }
+    elections.append(election)
+    report.roles.append(
+      NodeReport.Role(
+        name: first.name, state: first.state, effectivePriority: first.effectivePriority,
+        activeNode: first.activeRouter?.node,
+        fault: first.problem.map { .init($0, .outage) }, addresses: addresses, isInstalled: missing == nil,
+        checks: .failing))
+  }
 }

@@ -15,7 +15,7 @@ import TextOutput
       time: "2026-12-26T03:00:12.000Z", virtualRouter: "ingress", kind: .move(from: "swarm1", to: "swarm2"),
       cause: "proxy failed on swarm1: web_traefik is not running here: Exited (137)")
     let now = (Duration(timestamp: move.time) ?? .zero) + .seconds(385)
-    let page = MovesPage(moves: [move], status: .fine, now: now).text(width: 80, TextStyle(isColored: false))
+    let page = MovesPage(moves: [move], status: .fine.summarized, now: now).text(width: 80, TextStyle(isColored: false))
     #expect(
       page == """
         TIME (UTC)           AGO         ADDRESS     MOVE
@@ -27,7 +27,7 @@ import TextOutput
 
   private static func page(_ status: NodeStatus, width: Int = 80, isColored: Bool = false) -> String {
     let style = TextStyle(isColored: isColored)
-    return OverviewPage(status: status, width: width, style: style).text + "\n"
+    return OverviewPage(status: status.summarized, width: width, style: style).text + "\n"
       + DetailsPage(status: status, width: width, style: style).text
   }
 
@@ -100,7 +100,7 @@ import TextOutput
     status.virtualRouters[0].reason = "it has failed 2 times"
     status.virtualRouters[0].activeRouter = HolderStatus(
       node: "swarm2", address: "10.0.10.32", priority: holderPriority)
-    let text = OverviewPage(status: status, width: 80, style: .plain).text
+    let text = OverviewPage(status: status.summarized, width: 80, style: .plain).text
     #expect(text.contains("\ningress: it has failed 2 times\n") == isShown, "\(text)")
   }
 
@@ -207,7 +207,7 @@ import TextOutput
       router.activeRouter?.node = number > 5 ? "swarm3" : "swarm2"
       return router
     }
-    let lines = OverviewPage(status: status, width: 80, style: TextStyle(isColored: false)).text.split(
+    let lines = OverviewPage(status: status.summarized, width: 80, style: TextStyle(isColored: false)).text.split(
       separator: "\n", omittingEmptySubsequences: false)
     #expect(lines.count < 24)
     #expect(lines.contains { $0.hasPrefix("10.0.10.46  service6  swarm3  ") })
@@ -247,7 +247,7 @@ import TextOutput
     status.peers[0].node = evil
     status.configuration?.rejected = evil
     let text =
-      Self.page(status) + ProbeResult(status).line
+      Self.page(status) + ProbeResult(status.summarized).line
       + EventLine(ControlEvent(time: evil, kind: .address, message: evil))
       .text(TextStyle(isColored: false))
     for scalar in text.unicodeScalars where scalar != "\n" {
@@ -265,7 +265,7 @@ import TextOutput
     status.virtualRouters[0].since = .seconds(-5)
     status.trackers[0].weight = .min
     _ = Self.page(status)
-    _ = ProbeResult(status)
+    _ = ProbeResult(status.summarized)
     status.virtualRouters[0].priority = 100
     status.virtualRouters[0].effectivePriority = 1
     status.virtualRouters[0].adjustments = [.init(tracker: "docker", amount: -120)]
@@ -295,19 +295,19 @@ import TextOutput
     let cases: [(NodeStatus, Int32)] = [
       (.fine, 0), (warned, 1), (refused, 1), (.failedOver, 1), (.interfaceMissing, 2), (.nothingHeard, 3),
     ]
-    for (status, code) in cases { #expect(ProbeResult(status).level.rawValue == code) }
+    for (status, code) in cases { #expect(ProbeResult(status.summarized).level.rawValue == code) }
   }
 
   @Test func isOneLineWithPerformanceData() {
     #expect(
-      ProbeResult(.fine).line == """
+      ProbeResult(.fine.summarized).line == """
         VIPD OK - swarm-prod: 2 addresses are held; 10.0.10.39 on swarm1 | 'ingress_ipv4_active'=1;;;0;1 'ingress_ipv4_priority'=200;;;0;255 \
         'ingress_ipv4_transitions'=1c trackers_down=0;;;0;2
         """)
     var status = NodeStatus.fine
     status.virtualRouters[0].name = "a|b'c=d\ne"
-    #expect(ProbeResult(status).line.split(separator: "|").count == 2)
-    #expect(!ProbeResult(status).line.contains("\n"))
+    #expect(ProbeResult(status.summarized).line.split(separator: "|").count == 2)
+    #expect(!ProbeResult(status.summarized).line.contains("\n"))
   }
 
   @Test func tellsADeadDaemonFromAForbiddenOne() {

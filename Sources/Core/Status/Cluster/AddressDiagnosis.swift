@@ -13,13 +13,12 @@ struct AddressDiagnosis {
   private static let minElectionTime = Duration.seconds(2)
 
   let cluster: ClusterReports
+  let election: ElectionState
   /// Where the addresses are, according to ``AddressLocator``.
   let summary: AddressSummary
 
   private var router: String { summary.virtualRouter }
   private var members: [ReportedRole] { cluster.members(of: router) }
-  /// This node's own status of the virtual router, in its first address family.
-  private var ownRouter: VirtualRouterStatus? { cluster.families(of: router).first }
 
   /// The problems of the addresses. A missing or failing holder hides all lesser problems.
   var problems: [Problem] {
@@ -45,11 +44,11 @@ struct AddressDiagnosis {
     if problems.contains(where: { divertsClients($0, from: holder) }) { return .inDoubt }
 
     if let seenFromOutside = summary.outsideView?.state { return seenFromOutside }
-    guard let role = cluster.member(holder, in: router)?.role, role.state == .active, role.isInstalled else {
+    guard let member = cluster.member(holder, in: router), member.state == .active, member.role.isInstalled else {
       return .unknown
     }
-    if role.impact == .unknown { return .starting }
-    return role.checks == .passing ? .healthy : .held
+    if member.role.impact == .unknown { return .starting }
+    return member.role.checks == .passing ? .healthy : .held
   }
 
   /// The state that follows from this virtual router's critical problems; nil if it has none.
@@ -57,7 +56,7 @@ struct AddressDiagnosis {
     let kinds = problems.filter { $0.severity == .critical && $0.virtualRouter == router }.map(\.kind)
     if kinds.isEmpty { return nil }
     if kinds.contains(.noHolder) || kinds.contains(.missingAddress) { return .notHeld }
-    if kinds.contains(.orphanedAddress), !summary.addresses.contains(where: cluster.isHeldInAnyRouter) {
+    if kinds.contains(.orphanedAddress), !election.addresses.contains(where: cluster.isHeldInAnyRouter) {
       return .notHeld
     }
     if kinds.contains(.unhealthyHolder) { return .unhealthy }
@@ -83,21 +82,20 @@ struct AddressDiagnosis {
 
   /// Whether this node has just started or got its link back, and has not waited long enough for a holder yet.
   private var isElecting: Bool {
-    guard let ownRouter else { return false }
-    let waited = ownRouter.state == .backup ? ownRouter.since : cluster.status.uptime
-    let electionTime = (ownRouter.interval ?? .zero) * Self.electionIntervals + Self.electionMargin
+    let isBackup = cluster.member(cluster.local.name, in: router)?.state == .backup
+    let waited = isBackup ? election.since : cluster.local.uptime
+    let electionTime = election.interval * Self.electionIntervals + Self.electionMargin
     return waited < max(Self.minElectionTime, electionTime)
   }
 
   /// The problem that no node holds the addresses, with the cause if one is known.
   private var noHolder: Problem {
-    if let quorum = ownRouter?.quorum, let obstacle = quorum.obstacle, mayHaveCandidate {
+    if let quorum = election.quorum, let obstacle = quorum.obstacle, mayHaveCandidate {
       let hasSilentVoter = quorum.votes.contains { $0.state == .silent }
-      let nobody = hasSilentVoter ? "no node that \(cluster.status.node) reaches" : "no node"
+      let nobody = hasSilentVoter ? "no node that \(cluster.local.name) reaches" : "no node"
       return summary.problem(.noHolder, .critical, "\(nobody) holds it: \(obstacle)")
     }
-    let answering = cluster.nodes.filter { !cluster.isSilent($0.node) }.compactMap(\.report)
-    if !answering.isEmpty, answering.allSatisfy(\.isDrained) {
+    if cluster.liveNodes.allSatisfy(\.known.report.isDrained) {
       let text = "no node holds it: every node is drained"
       return summary.problem(.noHolder, .critical, text, advice: "`vipctl resume` on one of them")
     }
@@ -107,14 +105,14 @@ struct AddressDiagnosis {
 
   /// Whether some node is a Backup, or is silent and so may be one.
   private var mayHaveCandidate: Bool {
-    members.contains { $0.role.state == .backup } || cluster.nodeNames.contains(where: cluster.isSilent)
+    members.contains { $0.state == .backup } || cluster.nodeNames.contains(where: cluster.isSilent)
   }
 
   /// Why each node cannot hold the addresses; nil if no node reports a cause.
   private var causesOfAllNodes: String? {
-    if let grouped = cluster.groupedCauses(of: cluster.nodeNames, in: router) { return grouped }
+    if let grouped = cluster.groupedCauses(of: cluster.nodeNames, in: election) { return grouped }
     let causes = members.compactMap { member in
-      member.role.problem.map { problem in "\(member.node): \(problem)" }
+      member.role.fault.map { fault in "\(member.node): \(fault.text)" }
     }
     return causes.isEmpty ? nil : causes.joined(separator: "; ")
   }
@@ -130,23 +128,20 @@ struct AddressDiagnosis {
 
   /// The problem that this node is the holder, but its kernel lacks one of the addresses.
   private func missingAddress(on holder: String) -> Problem? {
-    guard holder == cluster.status.node else { return nil }
-    let activeFamilies = cluster.families(of: router).filter { $0.state == .active }
-    guard let missing = activeFamilies.flatMap(\.addresses).last(where: { !$0.installed }) else { return nil }
+    guard holder == cluster.local.name, let missing = election.missing else { return nil }
     var text = "\(holder) holds it, but \(missing.address) is not on the host"
-    if let cause = missing.problem { text += ": \(cause)" }
+    if let cause = missing.cause { text += ": \(cause)" }
     var problem = summary.problem(.missingAddress, .critical, text)
-    problem.address = InterfaceAddress(missing.address)?.ip.description
+    problem.address = missing.address.ip.description
     return problem
   }
 
   /// The problem that the check for a database's primary passes on a standby too.
   private func severalPrimaries(besides holder: String) -> Problem? {
-    let followsPrimary = cluster.families(of: router).contains { $0.primaryTracker != nil }
-    guard followsPrimary else { return nil }
+    guard election.followsPrimary else { return nil }
     // A node whose primary check fails does not participate, so each Backup is a primary too. Backups that are new do
     // not count: in a switchover, the check may pass on two nodes for a moment.
-    let others = members.filter { $0.role.state == .backup && $0.since > PeerTiming.peerTimeout }.map(\.node)
+    let others = members.filter { $0.state == .backup && $0.since > PeerTiming.peerTimeout }.map(\.node)
     guard !others.isEmpty else { return nil }
     let verb = others.count == 1 ? "is" : "are"
     let text = "\(holder) holds it, but \(others.inWords) \(verb) the primary too"
@@ -155,7 +150,7 @@ struct AddressDiagnosis {
 
   private func unhealthyHolder(_ holder: String) -> Problem? {
     guard let role = cluster.member(holder, in: router)?.role else { return nil }
-    guard role.impact == .outage, let cause = role.problem else { return nil }
+    guard role.impact == .outage, let cause = role.fault?.text else { return nil }
     let text = "\(holder) holds it, but \(cause)"
     let drained = members.first { member in
       member.node != holder && member.known.report.isDrained && member.role.checks != .failing
@@ -171,7 +166,7 @@ struct AddressDiagnosis {
   /// Why an unhealthy holder still has the addresses.
   private func reasonToStay(of holder: NodeReport.Role) -> String {
     guard summary.isReady, summary.next != nil else { return "no other node is better" }
-    let standbys = members.map(\.role).filter { $0.state == .backup }
+    let standbys = members.filter { $0.state == .backup }.map(\.role)
     let isOutranked = standbys.contains { $0.effectivePriority > holder.effectivePriority }
     return isOutranked ? "it has not handed over yet" : "its weight is too small to move it"
   }
@@ -183,7 +178,7 @@ struct AddressDiagnosis {
       let orphans = Set(member.role.addresses).subtracting(held).filter { !cluster.isHeldInAnyRouter($0) }
       guard let address = orphans.min() else { continue }
       return Problem(
-        .orphanedAddress, severity: .critical, virtualRouter: router, address: address,
+        .orphanedAddress, severity: .critical, virtualRouter: router, address: address.description,
         "no host has \(address): it is in the file of \(member.node), but not in that of the holder \(holder)",
         advice: "give all nodes the same file, and `vipctl reload`")
     }
@@ -197,7 +192,7 @@ struct AddressDiagnosis {
     if onlyHolderHasLabel { return summary.problem(.unreadyStandby, .warning, "it has no standby (\(reason))") }
     guard let next = summary.next, !summary.isReady else { return nil }
     // A node's own problems are listed with the node.
-    guard cluster.member(next, in: router)?.role.problem == nil else { return nil }
+    guard cluster.member(next, in: router)?.role.fault == nil else { return nil }
     var problem = summary.problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")
     problem.subject = next
     return problem

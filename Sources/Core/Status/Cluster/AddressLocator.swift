@@ -8,26 +8,25 @@ import VRRP
 
 struct AddressLocator {
   private let cluster: ClusterReports
-  private let router: String
-  /// This node's own status of the virtual router, for each address family.
-  private let families: [VirtualRouterStatus]
+  private let election: ElectionState
   private let members: [ReportedRole]
 
-  init(of router: String, in cluster: ClusterReports) {
+  init(of election: ElectionState, in cluster: ClusterReports) {
     self.cluster = cluster
-    self.router = router
-    families = cluster.families(of: router)
-    members = cluster.members(of: router)
+    self.election = election
+    members = cluster.members(of: election.name)
   }
+
+  private var router: String { election.name }
 
   /// The virtual router's summary, except for its `state`, which ``AddressDiagnosis`` judges.
   var summary: AddressSummary {
     // While this node is cut off, all that it has heard is out of date.
-    let holders = cluster.isCutOff ? [] : families.flatMap(\.knownHolders).uniqued
-    let since = members.first { $0.node == holders.first && $0.role.state == .active }?.since
+    let holders = cluster.isCutOff ? [] : election.holders
+    let since = members.first { $0.node == holders.first && $0.state == .active }?.since
     var summary = AddressSummary(
       virtualRouter: router, addresses: shownAddresses, holders: holders, since: since, next: nil, isReady: false)
-    summary.service = families.first?.service
+    summary.service = election.service
     summary.outsideView = outsideView(of: summary)
     guard let holder = holders.first else { return summary }
     if let role = cluster.member(holder, in: router)?.role {
@@ -40,9 +39,8 @@ struct AddressLocator {
 
   /// The addresses without prefix lengths. Link-local ones are shown only if there are no others.
   private var shownAddresses: [String] {
-    let all = families.flatMap(\.addresses).map { virtual in String(virtual.address.prefix { $0 != "/" }) }
-    let global = all.filter { IPAddress($0)?.isLinkLocal != true }
-    return global.isEmpty ? all.uniqued : global
+    let global = election.addresses.filter { !$0.isLinkLocal }
+    return (global.isEmpty ? election.addresses.uniqued : global).map(\.description)
   }
 
   // MARK: The outside view
@@ -73,27 +71,26 @@ struct AddressLocator {
 
   /// Fills in which node is next, whether it is ready, and why not.
   private func addSuccessor(of holder: String, to summary: inout AddressSummary) {
-    let followsPrimary = families.first?.primaryTracker != nil
     if cluster.lacksKey {
       summary.isNextUnknown = true
       summary.reason = "no cluster key"
-    } else if followsPrimary {
+    } else if election.followsPrimary {
       summary.isReady = members.contains { $0.node != holder }
       summary.reason = summary.isReady ? nil : reasonForNoSuccessor(of: holder)
     } else if let next = namedSuccessor(besides: summary.holders) {
       summary.next = next.node
       summary.reason = obstacle(for: next, toReplacing: holder, isSplitBrain: summary.holders.count > 1)
       summary.isReady = summary.reason == nil
-    } else if cluster.status.peers.isEmpty {
+    } else if cluster.local.peers.isEmpty {
       summary.reason = "this is the only node"
     } else {
       // A node without this cluster key takes over by plain VRRP, but reports nothing.
       let others = cluster.nodeNames.filter { $0 != holder }
       // And a holder that receives nothing names no successor, although there are standbys.
       let hasStandby = members.contains { member in
-        member.node != holder && member.role.state == .backup && member.role.problem == nil
+        member.node != holder && member.state == .backup && member.role.fault == nil
       }
-      let mayStandbyTakeOver = hasStandby && families.first?.quorum == nil
+      let mayStandbyTakeOver = hasStandby && election.quorum == nil
       if others.contains(where: cluster.mayBePlainRouter) || mayStandbyTakeOver {
         summary.isNextUnknown = true
       }
@@ -103,31 +100,29 @@ struct AddressLocator {
 
   /// The successor that the election names; nil unless it is a Backup that answers.
   private func namedSuccessor(besides holders: [String]) -> ReportedRole? {
-    guard let name = families.first?.successor, !holders.contains(name) else { return nil }
-    return members.first { $0.node == name && $0.role.state == .backup }
+    guard let name = election.successor, !holders.contains(name) else { return nil }
+    return members.first { $0.node == name && $0.state == .backup }
   }
 
   /// Why the successor is not ready; nil if it is ready.
   private func obstacle(for next: ReportedRole, toReplacing holder: String, isSplitBrain: Bool) -> String? {
-    if let problem = next.role.problem { return problem }
+    if let problem = next.role.fault?.text { return problem }
     if !isSplitBrain, let mismatch = mismatch(of: next, with: holder) { return mismatch }
-    let quorumNeedsHolder = families.first?.quorum?.needed.contains(holder) == true
+    let quorumNeedsHolder = election.quorum?.needed.contains(holder) == true
     return quorumNeedsHolder ? "it has no majority if \(holder) fails" : nil
   }
 
   /// What the successor and the holder report differently; nil if they agree.
   private func mismatch(of next: ReportedRole, with holder: String) -> String? {
-    // Shortly after a change, one of the reports may be older than the change.
-    let reportsHaveSettled = cluster.reports.values.allSatisfy { $0.unchanged >= PeerTiming.peerTimeout }
-    guard reportsHaveSettled else { return nil }
+    guard cluster.haveReportsSettled else { return nil }
     guard receivesAdvertisements(next, holder: holder) else {
       return "it does not receive the advertisements of \(holder)"
     }
-    guard let nextDigest = next.known.report.digest, let holderDigest = cluster.reports[holder]?.report.digest,
-      nextDigest != holderDigest
+    guard let holderDigest = cluster.reports[holder]?.report.digest,
+      next.known.report.digest != holderDigest
     else { return nil }
     return "its configuration differs from that of \(holder) "
-      + "(give both the same \(families.first?.service == nil ? "cluster file, and run `vipctl reload`" : "settings"))"
+      + "(give both the same \(election.service == nil ? "cluster file, and run `vipctl reload`" : "settings"))"
   }
 
   /// Whether a standby receives the advertisements of the holder, or of another node with a live report. That other
@@ -146,10 +141,10 @@ struct AddressLocator {
       let verb = silent.count == 1 ? "does" : "do"
       return "\(silent.inWords) \(verb) not answer"
     }
-    if silent.isEmpty, let causes = cluster.groupedCauses(of: others, in: router) { return causes }
+    if silent.isEmpty, let causes = cluster.groupedCauses(of: others, in: election) { return causes }
     let reasons = others.compactMap { node -> String? in
       if silent.contains(node) { return "\(node) does not answer" }
-      guard let problem = cluster.member(node, in: router)?.role.problem else { return nil }
+      guard let problem = cluster.member(node, in: router)?.role.fault?.text else { return nil }
       return "\(node): \(problem)"
     }
     return reasons.isEmpty ? "none participates" : reasons.joined(separator: "; ")

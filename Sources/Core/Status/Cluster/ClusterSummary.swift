@@ -85,17 +85,6 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
     let amount = count == total ? "\(total)" : "\(count) of \(total)"
     return "\(amount) addresses are \(state)\(observers)"
   }
-
-  /// Sets each address's `movesLastHour`.
-  ///
-  /// - Parameter now: time since 1970.
-  package mutating func countMoves(in history: [HistoryEntry], at now: Duration) {
-    let anHourAgo = (now - .seconds(3600)).timestamp()
-    let recent = Dictionary(grouping: history.filter { $0.isMove && $0.time >= anHourAgo }, by: \.virtualRouter)
-    for index in addresses.indices {
-      addresses[index].movesLastHour = recent[addresses[index].virtualRouter]?.count ?? 0
-    }
-  }
 }
 
 /// Where the addresses of one virtual router are, and which node takes over next.

@@ -1,13 +1,12 @@
-// Combines this node's status with the reports of the others into one view of the cluster.
+// Combines this node's state with the reports of the others into one view of the cluster.
 //
 // `ClusterReports` has the facts. From those, `AddressLocator` describes each address's holder and successor,
 // `AddressDiagnosis` its problems and its state, and `NodeDiagnosis` the problems of the nodes.
 
-import ProblemTypes
 import TextOutput
 
 /// The whole cluster, as one node sees it at one moment.
-package struct ClusterView {
+package struct ClusterView: Sendable {
   /// What another node has reported.
   package struct KnownReport: Sendable {
     package var report: NodeReport
@@ -28,30 +27,34 @@ package struct ClusterView {
     }
   }
 
-  private let cluster: ClusterReports
+  let cluster: ClusterReports
+  /// The history without the transitions, the oldest entry first.
+  let history: [HistoryEntry]
+  /// Where each address is, and what is wrong.
+  package let summary: ClusterSummary
 
   /// - Parameters:
-  ///   - status: this node's own status.
   ///   - reports: the other nodes' reports, by node name.
   ///   - wallClock: the time since 1970.
-  package init(_ status: NodeStatus, reports: [String: KnownReport], wallClock: Duration) {
-    cluster = ClusterReports(status, peerReports: reports, wallClock: wallClock)
-  }
-
-  /// All nodes, including this one, in the cluster file's order.
-  package var nodes: [ClusterNodeStatus] { cluster.nodes }
-
-  /// Where each address is, and what is wrong. It is computed at each access.
-  package var summary: ClusterSummary {
-    let diagnoses = cluster.status.virtualRouters.map(\.name).uniqued.map { router in
-      AddressDiagnosis(cluster: cluster, summary: AddressLocator(of: router, in: cluster).summary)
+  package init(_ local: LocalState, reports: [String: KnownReport], history: [HistoryEntry] = [], wallClock: Duration) {
+    let cluster = ClusterReports(local, peerReports: reports, wallClock: wallClock)
+    let diagnoses = local.elections.map { election in
+      AddressDiagnosis(cluster: cluster, election: election, summary: AddressLocator(of: election, in: cluster).summary)
     }
     let problems = diagnoses.flatMap(\.problems) + NodeDiagnosis(cluster: cluster).problems
+    let anHourAgo = (wallClock - .seconds(3600)).timestamp()
+    let recentMoves = Dictionary(grouping: history.filter { $0.isMove && $0.time >= anHourAgo }, by: \.virtualRouter)
     let addresses = diagnoses.map { diagnosis in
       var address = diagnosis.summary
       address.state = diagnosis.state(given: problems)
+      address.movesLastHour = recentMoves[address.virtualRouter]?.count ?? 0
       return address
     }
-    return ClusterSummary(problems: problems.oneForEachCause, addresses: addresses)
+    self.cluster = cluster
+    self.history = history
+    summary = ClusterSummary(problems: problems.oneForEachCause, addresses: addresses)
   }
+
+  /// Whether a node of the cluster file does not answer.
+  package func isSilent(_ node: String) -> Bool { cluster.isSilent(node) }
 }

@@ -18,7 +18,7 @@ struct NodeDiagnosis {
     cluster.isCutOff ? cutOffProblems : cluster.nodeNames.flatMap(problems(of:))
   }
 
-  private var ownName: String { cluster.status.node }
+  private var ownName: String { cluster.local.name }
 
   private func problems(of node: String) -> [Problem] {
     if cluster.lacksKey, node != ownName { return [] }
@@ -33,19 +33,25 @@ struct NodeDiagnosis {
       return [silence]
     }
     var problems = reportedProblems(in: known.report, of: node)
-    if node == ownName, let rejection = cluster.status.configuration?.rejected {
+    if node == ownName, let rejection = cluster.local.file.rejected {
       problems += rejection.split(separator: "\n").map { line in
         Problem(.notReloaded, node: node, "the last reload was rejected: \(line)")
       }
     }
-    let clockProblem = cluster.nodes.first { $0.node == node }?.clockProblem
-    if let clockProblem { problems.append(clockProblem) }
+    if let seconds = known.clockError { problems.append(clockSkew(of: node, seconds: seconds)) }
     return problems
+  }
+
+  /// The warning that the times in a node's logs cannot be compared with this host's.
+  private func clockSkew(of node: String, seconds: Int) -> Problem {
+    let difference = "\(Duration.seconds(seconds.magnitude).inWords) \(seconds > 0 ? "ahead of" : "behind")"
+    return Problem(
+      .clockSkew, node: node, "its clock is about \(difference) this host's", advice: "`timedatectl` on both")
   }
 
   /// The problems in a node's report, with the severity and the advice that follow from the cluster's state.
   private func reportedProblems(in report: NodeReport, of node: String) -> [Problem] {
-    let held = cluster.status.virtualRouters.filter { $0.knownHolders.contains(node) }.map(\.name)
+    let held = cluster.local.elections.filter { $0.holders.contains(node) }.map(\.name)
     return report.health.problems.map { reported in
       var problem = reported
       problem.node = node
@@ -60,8 +66,8 @@ struct NodeDiagnosis {
 
   /// The problem of a node whose reports do not arrive; nil if the node may only be about to start.
   private func silence(of node: String) -> Problem? {
-    let isAdvertising = cluster.status.peers.contains { peer in
-      guard peer.node == node, let lastHeard = peer.lastHeard else { return false }
+    let isAdvertising = cluster.local.peers.contains { peer in
+      guard peer.name == node, let lastHeard = peer.lastAdvertisement else { return false }
       return lastHeard < PeerTiming.peerTimeout
     }
     guard let known = cluster.reports[node] else { return noMessages(from: node, isAdvertising: isAdvertising) }
@@ -69,7 +75,7 @@ struct NodeDiagnosis {
     if isAdvertising, isLongOverdue { return noMessages(from: node, isAdvertising: true) }
 
     let age = known.age.ageInWords
-    if known.report.isStopped == true {
+    if known.report.isStopped {
       return Problem(.stoppedNode, node: node, "vipd was stopped \(age) ago", advice: "check vipd there")
     }
     return Problem(
@@ -79,7 +85,7 @@ struct NodeDiagnosis {
 
   /// The problem of a node that seems to run no vipd; nil shortly after this node's start or reload.
   private func noMessages(from node: String, isAdvertising: Bool) -> Problem? {
-    let waited = min(cluster.status.uptime, cluster.status.configuration?.loaded ?? .zero)
+    let waited = min(cluster.local.uptime, cluster.local.file.loaded)
     guard waited > Self.firstContactTimeout else { return nil }
     if isAdvertising {
       return Problem(
@@ -96,7 +102,7 @@ struct NodeDiagnosis {
     let own = problems(of: ownName)
     var cutOff = Problem(
       .cutOff, severity: .critical, node: ownName, "it is cut off from the other nodes, which may still be serving",
-      advice: cluster.status.peers.first.map { peer in "ask \(peer.node), \(peer.address)" })
+      advice: cluster.local.peers.first.map { peer in "ask \(peer.name), \(peer.address)" })
     if let address = own.first(where: { $0.kind == .nodeAddress })?.address {
       cutOff.kind = .nodeAddress
       cutOff.address = address

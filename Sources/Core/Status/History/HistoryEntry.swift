@@ -114,7 +114,7 @@ extension HistoryEntry {
     // The last entry may be from a node whose clock is ahead.
     var time = now
     if let last, let lastTime = Duration(timestamp: last.time) { time = max(now, lastTime + .milliseconds(1)) }
-    let cause = isHealthy ? "healthy again" : "unhealthy: \(role.problem ?? "unknown")"
+    let cause = isHealthy ? "healthy again" : "unhealthy: \(role.fault?.text ?? "unknown")"
     self.init(
       time: time.timestamp(), virtualRouter: role.name, kind: .health(isHealthy: isHealthy, holder: node),
       cause: NodeReport.short(cause))

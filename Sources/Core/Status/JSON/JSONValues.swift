@@ -53,3 +53,8 @@ public struct ExplicitNull<Value: Codable & Sendable & Hashable>: Codable, Senda
 
   public func encode(to encoder: any Encoder) throws { try wrappedValue.encode(to: encoder) }
 }
+
+extension Bool {
+  /// For a key that is left out unless it is true.
+  var nilIfFalse: Bool? { self ? true : nil }
+}

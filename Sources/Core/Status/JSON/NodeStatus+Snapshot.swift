@@ -1,4 +1,5 @@
-// The status of a node, from the state of its protocol. vipd adds what it knows about itself and the host.
+// Converts a node's report and its view of the cluster into the JSON status, and adds the counters and other details that
+// only this node has.
 
 import Configuration
 import Failover
@@ -9,119 +10,126 @@ import RouterTypes
 import TextOutput
 import VRRP
 
-extension NodeStatus {
-  /// The status of `node` at the time `now`.
-  ///
-  /// - Parameters:
-  ///   - name: this node's name in the file.
-  ///   - trackers: the running trackers.
-  ///   - absence: why this node has no part in the file; nil if it has one.
-  ///   - isBrief: whether to leave out the texts and numbers that reports to other nodes do not need.
-  ///   - wallClock: the time since 1970, for the times of day in messages.
+/// The daemon's measurements, which only the JSON and the metrics show.
+package struct DaemonStatistics: Sendable {
+  let pid: Int
+  let timerDelay: TimerDelayStatus
+  let clock: ClockStatus?
+  let connections: ConnectionsStatus?
+  /// The number of packets that the kernel's filter has rejected without keeping a sample.
+  let unexaminedPackets: Int
+  let droppedEnvelopes: Int
+
   package init(
-    of node: Node, named name: String, in configuration: ClusterConfiguration, version: String, uptime: Duration,
-    trackers: [TrackerStatus], hooks: [HookStatus], absence: Problem?, isBrief: Bool, at now: Instant,
-    wallClock: Duration
+    pid: Int, timerDelay: TimerDelayStatus = .none, clock: ClockStatus? = nil, connections: ConnectionsStatus? = nil,
+    unexaminedPackets: Int = 0, droppedEnvelopes: Int = 0
   ) {
-    let builder = NodeStatusBuilder(
-      node: node, name: name, trackers: trackers, isBrief: isBrief, now: now, wallClock: wallClock)
-    self.init(
-      cluster: configuration.name, node: name, version: version, uptime: uptime,
-      virtualRouters: builder.virtualRouters(in: configuration), trackers: trackers, peers: builder.peers)
-    self.hooks = hooks
-    addresses = configuration.nodes.first { $0.name.rawValue == name }?.addresses.map(\.description)
-    strays = builder.strays
-    addressConflicts = builder.addressConflicts
-    unknownSenders = builder.unknownSenders
-    drain = builder.drain
-    signing = configuration.signing?.summary
-    fingerprint = node.members.keys?.sealing.fingerprint
-    nodeNames = configuration.nodes.map(\.name.rawValue)
-    health = builder.health(hooks: hooks, absence: absence)
+    self.pid = pid
+    self.timerDelay = timerDelay
+    self.clock = clock
+    self.connections = connections
+    self.unexaminedPackets = unexaminedPackets
+    self.droppedEnvelopes = droppedEnvelopes
   }
 }
 
-/// Makes the parts of a ``NodeStatus`` from a node at one moment.
-private struct NodeStatusBuilder {
-  let node: Node
-  let name: String
-  let trackers: [TrackerStatus]
-  let isBrief: Bool
-  let now: Instant
-  let wallClock: Duration
-
-  private var diagnosis: Diagnosis { Diagnosis(of: node, at: now) }
+extension StatusSnapshot {
+  /// - Parameter view: the view that was made of this snapshot's ``localState``.
+  package func status(with view: ClusterView, statistics: DaemonStatistics) -> NodeStatus {
+    let local = view.cluster.local
+    return NodeStatus(
+      cluster: configuration.name,
+      node: name,
+      version: daemon.version,
+      uptime: daemon.uptime,
+      virtualRouters: virtualRouters(of: local),
+      trackers: helpers.trackers.map(status(of:)),
+      peers: peerAddresses.map { status(of: $0, local.peer($0.node)) },
+      hooks: helpers.hooks,
+      connections: statistics.connections,
+      addresses: configuration.nodes.first { $0.name.rawValue == name }?.addresses.map(\.description),
+      nodes: view.nodes,
+      nodeNames: configuration.nodes.map(\.name.rawValue),
+      summary: view.summary,
+      silences: Silences.all(in: view.history, at: wallClock),
+      health: local.report.health,
+      configuration: daemon.file,
+      timerDelay: statistics.timerDelay,
+      pid: statistics.pid,
+      signing: configuration.signing?.summary,
+      fingerprint: node.members.keys?.sealing.fingerprint,
+      strays: strays(statistics),
+      addressConflicts: addressConflicts,
+      unknownSenders: unknownSenders,
+      drain: drain,
+      clock: statistics.clock,
+      labels: configuration.labels.map { LabelStatus(ranges: $0.ranges.map(\.description)) })
+  }
 
   // MARK: The node
 
-  /// The node's health. It is healthy if it participates in all its virtual routers and has no problems of its own.
-  func health(hooks: [HookStatus], absence: Problem?) -> NodeHealth {
-    var ownProblems = [absence, drainProblem].compactMap(\.self)
-    ownProblems += diagnosis.problems
-    ownProblems += trackers.filter(\.isFailing).map { tracker in
-      let grace = diagnosis.isIgnored(tracker: tracker.name) ? "; that is \(MessageFormatter.graceExplanation)" : ""
-      return Problem(.tracker, subject: tracker.name, "\(tracker.name) fails: \(tracker.detail)\(grace)")
-    }
-    ownProblems += hooks.compactMap { $0.problem(wallClock: wallClock) }
-    let checksPass = trackers.allSatisfy { tracker in
-      let mayBeDown = tracker.primary == true && tracker.pending != true
-      return tracker.up || mayBeDown
-    }
-    return NodeHealth(
-      isHealthy: ownProblems.isEmpty && checksPass,
-      problems: ownProblems + hooks.compactMap(\.scriptProblem) + diagnosis.foreignProblems)
-  }
-
-  var drain: DrainStatus? {
+  private var drain: DrainStatus? {
     guard let drain = node.conditions.drain else { return nil }
     return DrainStatus(forced: drain.isForced, remaining: drain.end.map { end in max(.zero, end - now) })
   }
 
-  /// The warning while the node is drained: `drained by an admin for another 29 min, until 2026-03-01 02:16 UTC`.
-  private var drainProblem: Problem? {
-    guard let drain = node.conditions.drain else { return nil }
-    var text = "drained by an admin"
-    if let end = drain.end {
-      let remaining = end - now
-      // In whole minutes, so that the report rarely changes.
-      let minutes = remaining.components.seconds / 60 + 1
-      text += " for another \(Duration.seconds(minutes * 60).inWords), until \((wallClock + remaining).clockTime)"
-    }
-    return Problem(.drainedNode, text, advice: "`vipctl resume` there")
-  }
-
-  var strays: StrayStatus {
+  private func strays(_ statistics: DaemonStatistics) -> StrayStatus {
     let malformed = node.claims.malformed.map { defect, count in (defect.rawValue, count) }
     return StrayStatus(
-      discarded: counts(node.reception.strays), unexamined: 0,
-      malformedClaims: Dictionary(malformed, uniquingKeysWith: +), unsigned: node.members.rejected)
+      discarded: counts(node.reception.strays), unexamined: statistics.unexaminedPackets,
+      malformedClaims: Dictionary(malformed, uniquingKeysWith: +),
+      unsigned: node.members.rejected + statistics.droppedEnvelopes)
   }
 
-  var addressConflicts: [AddressConflictStatus] {
+  private var addressConflicts: [AddressConflictStatus] {
     node.claims.sorted(node.members).map { claim, sightings in AddressConflictStatus(claim, sightings, at: now) }
+  }
+
+  private func status(of tracker: TrackerState) -> TrackerStatus {
+    let uses = node.routers.flatMap(\.configuration.trackers).filter { $0.tracker == tracker.name }
+    let weights = Set(uses.map(\.weight))
+    let statistics = tracker.statistics
+    return TrackerStatus(
+      name: tracker.name,
+      kind: tracker.definition.kind.key,
+      up: tracker.result == .up,
+      weight: weights.count == 1 ? weights.first : nil,
+      since: tracker.since,
+      detail: tracker.detail,
+      pending: tracker.result == .pending,
+      primary: tracker.definition.isPrimary.nilIfFalse,
+      elsewhere: (tracker.result == .elsewhere).nilIfFalse,
+      lacksQuorum: (tracker.result == .noQuorum).nilIfFalse,
+      duration: statistics?.duration,
+      output: statistics?.output,
+      streak: statistics?.streak,
+      checks: statistics?.checks,
+      timeouts: statistics?.timeouts)
   }
 
   // MARK: Virtual routers
 
   /// One status for each virtual router and address family.
-  func virtualRouters(in cluster: ClusterConfiguration) -> [VirtualRouterStatus] {
+  private func virtualRouters(of local: LocalState) -> [VirtualRouterStatus] {
     var trackerNames: [String: [String]] = [:]
-    for entry in cluster.virtualRouters { trackerNames[entry.name.rawValue] = entry.trackers.map(\.tracker.rawValue) }
-    return node.routers.filter { !$0.hasLeft }.flatMap { router in
-      router.configuration.families.map { family in
-        status(of: router, family, trackerNames: trackerNames[router.configuration.name])
+    for entry in configuration.virtualRouters {
+      trackerNames[entry.name.rawValue] = entry.trackers.map(\.tracker.rawValue)
+    }
+    // The roles and the elections were made of the same virtual routers, in the same order.
+    return routers.enumerated().flatMap { index, router in
+      let role = local.report.roles[index]
+      return router.configuration.families.map { family in
+        status(of: router, family, role, local.elections[index], trackerNames: trackerNames[role.name])
       }
     }
   }
 
-  private func status(of router: Router, _ family: FamilyConfiguration, trackerNames: [String]?) -> VirtualRouterStatus
-  {
+  private func status(
+    of router: Router, _ family: FamilyConfiguration, _ role: NodeReport.Role, _ election: ElectionState,
+    trackerNames: [String]?
+  ) -> VirtualRouterStatus {
     let configuration = router.configuration
-    let statistics = router.statistics
     let traffic = router.advertiser[family.family]
-    let problem = problem(of: router)
-    let effectivePriority =
-      router.isActive ? router.participation.fitness.priority : router.participation.priority.rawValue
     let adjustments = router.participation.health.adjustments.map { adjustment in
       PriorityAdjustment(tracker: adjustment.tracker, amount: adjustment.weight)
     }
@@ -131,86 +139,42 @@ private struct NodeStatusBuilder {
       vrid: Int(configuration.advertisedVRID.rawValue),
       interface: interface(of: router, family),
       state: router.role,
-      since: now - statistics.since,
+      since: election.since,
       priority: Int(configuration.priority.rawValue),
-      effectivePriority: Int(effectivePriority),
-      reason: isBrief ? "" : MessageFormatter(configuration: configuration, now: now).standing(of: router),
+      effectivePriority: role.effectivePriority,
+      reason: MessageFormatter(configuration: configuration, now: now).standing(of: router),
       activeRouter: activeRouter(of: router, family),
       addresses: family.addresses.map { status(of: $0, router) },
-      transitions: statistics.transitions,
+      transitions: router.statistics.transitions,
       advertisementsSent: traffic.sent,
       advertisementsReceived: traffic.received,
-      discarded: isBrief ? [:] : counts(traffic.discarded),
+      discarded: counts(traffic.discarded),
       adjustments: adjustments,
       interval: configuration.interval.duration,
       protocolVersion: Int(configuration.version.rawValue),
       announcementsSent: traffic.announcements,
       addressesLost: router.addressFailures.losses,
       conflicts: router.splitBrain.count,
-      problem: problem?.text,
-      impact: problem?.impact,
-      isPinned: router.participation.isPinned ? true : nil,
+      problem: role.fault?.text,
+      impact: role.fault?.impact,
+      isPinned: role.isPinned.nilIfFalse,
       isCutOff: router.blocker?.isCutOff,
       oneWayLinks: router.oneWayLinks(among: node.members, at: now).map { OneWayLinkStatus($0) },
-      settings: isBrief ? nil : configuration.settings.lines,
-      quorum: router.quorum.map { QuorumStatus($0.voting, at: now) },
+      settings: configuration.settings.lines,
+      quorum: election.quorum,
       primaryTracker: configuration.trackers.first(where: \.isPrimary)?.tracker,
       service: configuration.service,
-      successor: router.nextHolder(at: now),
+      successor: election.successor,
       trackers: trackerNames,
-      checks: checks(of: router),
-      holders: router.holders(at: now),
-      memberRoles: memberRoles(in: router))
-  }
-
-  private func memberRoles(in router: Router) -> [String: MemberRole] {
-    var roles: [String: MemberRole] = [:]
-    for member in router.members.states where member.isAlive(at: now) {
-      let knowsBegin = member.report.roleAge != nil
-      roles[member.node] = MemberRole(state: member.role, since: knowsBegin ? now - member.roleBegin : nil)
-    }
-    return roles
+      checks: role.checks,
+      reachability: role.reachability,
+      holders: election.holders)
   }
 
   /// The interface that VRRP uses, or the one in the file while the router does not participate.
   private func interface(of router: Router, _ family: FamilyConfiguration) -> String? {
     if let blocker = router.blocker, !blocker.isLastResort { return family.interface }
     return router.binding.placement?.speaking[family.family]?.name ?? family.interface
-  }
-
-  private func checks(of router: Router) -> CheckSummary {
-    if router.configuration.trackers.isEmpty { return .absent }
-    return failedTrackers(of: router).isEmpty && !router.lacksContainer ? .passing : .failing
-  }
-
-  private func failedTrackers(of router: Router) -> [TrackerStatus] {
-    let tracked = router.configuration.trackers.map(\.tracker)
-    return trackers.filter { tracker in tracked.contains(tracker.name) && !tracker.up }
-  }
-
-  /// Why this node is not fit to hold the addresses; nil if it is fit. A failed tracker matters only to the virtual
-  /// routers that use it.
-  private func problem(of router: Router) -> (text: String, impact: Impact)? {
-    if router.isWitness { return ("it only votes", .outage) }
-    let failed = failedTrackers(of: router)
-    let isFailingHolder = router.isActive && !failed.isEmpty
-    if case .drained? = router.blocker, !isFailingHolder { return ("it is drained", .harmless) }
-    if router.lacksContainer { return ("no running container", .outage) }
-    if router.isOccupied { return ("refused, because another host answers for it", .outage) }
-    if case .notPrimary(let name)? = router.blocker {
-      var text = "it is not the primary"
-      if let tracker = trackers.first(where: { $0.name == name }) { text += ": \(tracker.detail)" }
-      return (text, .outage)
-    }
-    // The election lets a holder keep its rank until its first check is over.
-    let isUnchecked = failed.contains { tracker in tracker.pending == true }
-    let mayBeUnhealthy = !router.participation.fitness.isHealthy || isUnchecked
-    guard mayBeUnhealthy, !failed.isEmpty else {
-      return router.blocker.map { ($0.sentence, .outage) }
-    }
-    let impacts = failed.map(\.impact)
-    let worst = [Impact.outage, .unknown].first(where: impacts.contains) ?? .harmless
-    return (failed.map(\.failure).joined(separator: ", "), worst)
   }
 
   /// The number of discarded packets for each reason, even where it is still zero.
@@ -246,48 +210,36 @@ private struct NodeStatusBuilder {
 
   // MARK: Other routers
 
-  /// One status for each address of a peer.
-  var peers: [PeerStatus] {
-    let all = node.routers.flatMap { $0.configuration.families.flatMap(\.peers) }
-    var seen: Set<IPAddress> = []
-    return all.compactMap { peer in
-      guard seen.insert(peer.address).inserted else { return nil }
-      var status = PeerStatus(node: peer.node, address: peer.address.description, lastHeard: nil, sendsHellos: false)
-      status.key = diagnosis.key(of: peer).map { Int($0) }
-      status.mismatches = diagnosis.problems(ofPeer: peer.address)
-      addAdvertisements(from: peer.address, to: &status)
-      addMessages(from: peer.node, to: &status)
-      return status
-    }
+  private func status(of peer: Peer, _ state: PeerState?) -> PeerStatus {
+    let heard = diagnosis.heard(from: peer.address)
+    let member = member(named: peer.node)
+    let isHostUp: Bool? =
+      switch state?.contact {
+      case .hellos, .hostOnly: true
+      case .hostDown: false
+      case .unknown, nil: nil
+      }
+    return PeerStatus(
+      node: peer.node,
+      address: peer.address.description,
+      lastHeard: heard.map { now - $0.last },
+      sendsHellos: member?.heard != nil,
+      isAlive: member?.isAlive(at: now),
+      isHostUp: isHostUp,
+      checksum: heard?.checksums,
+      priority: heard.map { Int($0.advertisement.priority.fieldValue) },
+      advertisementsReceived: heard?.count,
+      protocolVersion: heard.map { Int($0.advertisement.version.rawValue) },
+      interval: heard?.advertisement.interval.duration,
+      hopLimit: heard.map { Int($0.hopLimit) },
+      key: diagnosis.key(of: peer).map { Int($0) },
+      mismatches: diagnosis.problems(ofPeer: peer.address),
+      fingerprint: member?.fingerprint,
+      hasKeyMismatch: state?.hasKeyMismatch.nilIfFalse,
+      carriers: member?.carriers(at: now).map(\.rawValue))
   }
 
-  /// Fills in what a peer's VRRP advertisements show.
-  private func addAdvertisements(from address: IPAddress, to status: inout PeerStatus) {
-    guard let heard = diagnosis.heard(from: address) else { return }
-    status.lastHeard = now - heard.last
-    status.checksum = heard.checksums
-    status.priority = Int(heard.advertisement.priority.fieldValue)
-    status.advertisementsReceived = heard.count
-    status.protocolVersion = Int(heard.advertisement.version.rawValue)
-    status.interval = heard.advertisement.interval.duration
-    status.hopLimit = Int(heard.hopLimit)
-  }
-
-  /// Fills in what the messages of a peer's vipd show.
-  private func addMessages(from peer: String, to status: inout PeerStatus) {
-    guard let member = node.members.first(where: { $0.isConfigured && $0.node == peer }) else { return }
-    status.sendsHellos = member.heard != nil
-    status.isAlive = member.isAlive(at: now)
-    status.fingerprint = member.fingerprint
-    let answers = member.isAlive(at: now) || member.answered.isWithinPeerTimeout(of: now)
-    if answers || node.host.isNeighbor(member) { status.isHostUp = answers }
-    // Any host can send junk in a dead node's name.
-    if member.hasKeyMismatch(at: now), status.isHostUp != false { status.hasKeyMismatch = true }
-    status.carriers = member.carriers(at: now).map(\.rawValue)
-    status.member = PeerStatus.EncodedReport(member, at: now)
-  }
-
-  var unknownSenders: [UnknownSenderStatus] {
+  private var unknownSenders: [UnknownSenderStatus] {
     diagnosis.unknownSenders.compactMap { address in
       diagnosis.heard(from: address).map { heard in
         UnknownSenderStatus(
@@ -317,27 +269,5 @@ extension OneWayLinkStatus {
       case .vrid: .vrid
       }
     self.init(from: link.from, to: link.to, cause: cause)
-  }
-}
-
-extension PeerStatus.EncodedReport {
-  fileprivate init?(_ member: Member, at now: Instant) {
-    guard let heard = member.heard, !member.status.encoded.isEmpty else { return nil }
-    self.init(
-      encoded: member.status.encoded, digest: member.status.digest, age: now - heard, clockOffset: member.clockOffset)
-  }
-}
-
-extension TrackerStatus {
-  /// What it means for clients that the tracker is down. Containers continue to serve while their Swarm has no quorum.
-  fileprivate var impact: Impact {
-    if lacksQuorum == true { return .harmless }
-    return pending == true ? .unknown : .outage
-  }
-
-  /// Why the tracker is down, in a few words.
-  fileprivate var failure: String {
-    if pending == true { return "\(name) is not checked yet" }
-    return elsewhere == true ? "\(name) runs on other nodes" : "\(name) fails"
   }
 }

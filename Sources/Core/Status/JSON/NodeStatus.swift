@@ -1,9 +1,9 @@
-// The status of a running vipd: the response of `GET /v1/status`, which `vipctl status --json` prints.
+// The response of `GET /v1/status`, which `vipctl status --json` prints. The metrics and vipctl's pages show this
+// document. vipd draws no conclusions from it: those come from `NodeReport` and `LocalState`.
 //
 // vipctl and vipd can have different versions: `--url` asks another host. So unknown keys are ignored, and keys that
 // are added after a release must be optional.
 
-import ProblemTypes
 import TextOutput
 
 /// One node's view of its cluster at one moment.
@@ -71,20 +71,6 @@ public struct NodeStatus: Codable, Sendable, Hashable {
 public struct LabelStatus: Codable, Sendable, Hashable {
   /// The allowed address ranges: `192.168.20.50-192.168.20.99/24`
   public var ranges: [String]
-
-  package init(ranges: [String]) { self.ranges = ranges }
-}
-
-/// Whether a node can hold its addresses.
-public struct NodeHealth: Codable, Sendable, Hashable {
-  public var isHealthy: Bool
-  /// The node's problems. A healthy node may have some too.
-  public var problems: [Problem] = []
-
-  enum CodingKeys: String, CodingKey {
-    case isHealthy = "healthy"
-    case problems
-  }
 }
 
 /// The current cluster file.
@@ -226,7 +212,7 @@ public struct AddressConflictStatus: Codable, Sendable, Hashable {
   }
 }
 
-// Initializers for the parts that the daemon adds. `NodeStatus.init(of:…)` creates the rest.
+// Initializers for the parts that the daemon puts into a `StatusSnapshot`.
 
 extension ConfigurationStatus {
   package init(_ file: String, digest: String, loaded: Duration, rejected: String?) {

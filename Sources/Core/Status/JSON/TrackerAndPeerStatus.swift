@@ -42,12 +42,6 @@ public struct TrackerStatus: Codable, Sendable, Hashable {
   }
 }
 
-extension TrackerStatus {
-  package init(name: String, kind: String, up: Bool, weight: Int?, since: Duration, detail: String) {
-    self.init(name: name, kind: kind, up: up, weight: weight, since: since, detail: detail, pending: nil)
-  }
-}
-
 /// What this node has received from one address of another node.
 public struct PeerStatus: Codable, Sendable, Hashable {
   public var node: String
@@ -82,20 +76,6 @@ public struct PeerStatus: Codable, Sendable, Hashable {
   public var hasKeyMismatch: Bool?
   /// How its messages arrive now: `udp`, `ethernet`, both, or not at all.
   public var carriers: [String]?
-  /// The peer's report; nil until one has arrived. Not in JSON.
-  package var member: EncodedReport?
-
-  /// A member's report, as the channel between nodes has received it.
-  package struct EncodedReport: Sendable, Hashable {
-    /// The bytes for ``NodeReport/init(decoding:)``.
-    package var encoded: [UInt8]
-    /// The digest of `encoded`.
-    package var digest: UInt64
-    /// Time since the peer's last hello.
-    package var age: Duration
-    /// By how many seconds its clock is ahead of this host's.
-    package var clockOffset: Int
-  }
 
   enum CodingKeys: String, CodingKey {
     case node, address, checksum, priority, key, mismatches, fingerprint, carriers

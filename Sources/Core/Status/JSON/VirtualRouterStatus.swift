@@ -21,25 +21,6 @@ public struct OneWayLinkStatus: Codable, Sendable, Hashable {
   }
 }
 
-/// What a node's problem means for clients while that node holds the addresses.
-public enum Impact: String, Codable, Sendable, Hashable {
-  /// The node's service does not answer.
-  case outage
-  /// The node's service is not affected: the node is only drained, or its Swarm has no quorum.
-  case harmless
-  /// A health check has no result yet.
-  case unknown
-}
-
-/// The health checks of one virtual router on one node.
-public enum CheckSummary: String, Codable, Sendable, Hashable {
-  /// The file has no health check for the virtual router.
-  case absent
-  case passing
-  /// A check fails, or has no result yet.
-  case failing
-}
-
 /// The state and the counters of one virtual router in one address family.
 public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var name: String
@@ -105,10 +86,6 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var reachability: Reachability?
   /// The nodes that hold the addresses, as the election knows them: usually one.
   public var holders: [String]?
-  /// ``holders``, or the one holder that a status of vipd 0.3 has.
-  var knownHolders: [String] { holders ?? activeRouter.map { [$0.node ?? $0.address] } ?? [] }
-  /// The roles in the live members' hellos, by name. Not in JSON.
-  var memberRoles: [String: MemberRole] = [:]
 
   enum CodingKeys: String, CodingKey {
     case name, family, vrid, interface, state, priority, reason, addresses, transitions, discarded, adjustments,
@@ -156,11 +133,4 @@ public struct PriorityAdjustment: Codable, Sendable, Hashable {
   public var tracker: String
   /// What is added to the priority: −120 for a failed tracker of weight −120.
   public var amount: Int
-}
-
-/// Another node's state in a virtual router, and for how long it has had it.
-struct MemberRole: Sendable, Hashable {
-  var state: StateName
-  /// Nil from vipd 0.3.
-  var since: Duration?
 }

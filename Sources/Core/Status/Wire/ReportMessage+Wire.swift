@@ -7,18 +7,17 @@ import RouterTypes
 import TextOutput
 import VRRP
 
-extension NodeReport {
+extension ReportMessage {
   /// Decodes a received report; nil if the bytes are not a status. The result is not
   /// ``checked(nodes:virtualRouters:wallClock:)`` yet.
   package init?(decoding bytes: [UInt8]) {
     guard let wire = try? WireStatus(serializedBytes: bytes) else { return nil }
-    version = wire.version
-    digest = wire.fileDigest.nonEmpty
-    health = NodeHealth(isHealthy: wire.isHealthy, problems: wire.problems.map(Problem.init))
-    isDrained = wire.isDrained
-    isStopped = wire.isStopped ? true : nil
-    virtualRouters = wire.roles.compactMap(Role.init)
-    trackers = wire.trackers.map(TrackerSummary.init)
+    report = NodeReport(
+      version: wire.version, digest: wire.fileDigest,
+      health: NodeHealth(isHealthy: wire.isHealthy, problems: wire.problems.map(Problem.init)),
+      isDrained: wire.isDrained,
+      isStopped: wire.isStopped, roles: wire.roles.compactMap(NodeReport.Role.init),
+      trackers: wire.trackers.map(NodeReport.Tracker.init))
     moves = wire.moves.map(HistoryEntry.init)
     transitions = wire.transitions.map(ControlEvent.init)
   }
@@ -38,16 +37,16 @@ extension NodeReport {
 
   private var wire: WireStatus {
     var wire = WireStatus()
-    wire.version = version
-    wire.fileDigest = digest ?? ""
-    wire.isHealthy = health.isHealthy
-    wire.isDrained = isDrained
-    wire.isStopped = isStopped == true
-    wire.problems = health.problems.map(\.wire)
-    wire.trackers = trackers.map(\.wire)
-    wire.roles = virtualRouters.map(\.wire)
-    wire.moves = (moves ?? []).map(\.wire)
-    wire.transitions = (transitions ?? []).map(\.wire)
+    wire.version = report.version
+    wire.fileDigest = report.digest
+    wire.isHealthy = report.health.isHealthy
+    wire.isDrained = report.isDrained
+    wire.isStopped = report.isStopped
+    wire.problems = report.health.problems.map(\.wire)
+    wire.trackers = report.trackers.map(\.wire)
+    wire.roles = report.roles.map(\.wire)
+    wire.moves = moves.map(\.wire)
+    wire.transitions = transitions.map(\.wire)
     return wire
   }
 }
@@ -58,19 +57,20 @@ extension NodeReport.Role {
     self.state = state
     name = wire.virtualRouter
     effectivePriority = Int(UInt8(clamping: wire.priority))
-    began = wire.began == 0 ? nil : Int(wire.began)
+    began = wire.began == 0 ? nil : wire.began
     activeNode = wire.holder.nonEmpty
-    problem = wire.problem.nonEmpty
     isPinned = wire.isPinned
-    addresses = wire.addresses
+    addresses = wire.addresses.compactMap { IPAddress($0) }
     isInstalled = wire.isInstalled
-    checks = CheckSummary(rawValue: wire.checks)
+    checks = CheckSummary(rawValue: wire.checks) ?? .failing
     reachability = wire.hasReachability ? Reachability(wire.reachability) : nil
-    switch wire.impact {
-    case .harmless: impact = .harmless
-    case .outage: impact = .outage
-    case .unknown, .UNRECOGNIZED: impact = .unknown
-    }
+    let impact: Impact =
+      switch wire.impact {
+      case .harmless: .harmless
+      case .outage: .outage
+      case .unknown, .UNRECOGNIZED: .unknown
+      }
+    fault = wire.problem.nonEmpty.map { NodeReport.Fault($0, impact) }
   }
 
   fileprivate var wire: WireStatus.Role {
@@ -78,13 +78,13 @@ extension NodeReport.Role {
     wire.virtualRouter = name
     wire.state = state.rawValue
     wire.priority = UInt32(clamping: effectivePriority)
-    wire.began = UInt32(clamping: began ?? 0)
+    wire.began = began ?? 0
     wire.holder = activeNode ?? ""
-    wire.problem = problem ?? ""
+    wire.problem = fault?.text ?? ""
     wire.isPinned = isPinned
-    wire.addresses = addresses
+    wire.addresses = addresses.map(\.description)
     wire.isInstalled = isInstalled
-    wire.checks = checks?.rawValue ?? ""
+    wire.checks = checks.rawValue
     if let reachability { wire.reachability = reachability.wire }
     switch impact {
     case .harmless: wire.impact = .harmless
@@ -113,16 +113,16 @@ extension Reachability {
   }
 }
 
-extension NodeReport.TrackerSummary {
+extension NodeReport.Tracker {
   fileprivate init(_ wire: WireStatus.Tracker) {
-    self.init(name: wire.name, isUp: wire.isUp, detail: wire.detail.nonEmpty)
+    self.init(name: wire.name, failure: wire.isUp ? nil : wire.detail)
   }
 
   fileprivate var wire: WireStatus.Tracker {
     var wire = WireStatus.Tracker()
     wire.name = name
-    wire.isUp = isUp
-    wire.detail = detail ?? ""
+    wire.isUp = failure == nil
+    wire.detail = failure ?? ""
     return wire
   }
 }

@@ -116,7 +116,7 @@ extension NodeStatus {
     (status.trackers[0].checks, status.trackers[0].timeouts) = (1, 0)
     (status.peers[0].protocolVersion, status.peers[0].interval) = (3, .seconds(1))
     status.nodes = [ClusterNodeStatus(node: "swarm2", lastReport: .zero)]
-    status.summary = ClusterView(status, reports: [:], wallClock: .wallClock).summary
+    status = status.summarized
     status.summary?.addresses[0].outsideView = OutsideView(
       nodes: ["swarm2": Reachability(result: .reachable)], hasSucceeded: true)
     return status

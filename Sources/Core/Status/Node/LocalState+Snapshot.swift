@@ -1,0 +1,102 @@
+// Reads from the election what the cluster's summary needs besides the nodes' reports.
+
+import Configuration
+import Failover
+import NetworkTypes
+import Peers
+import ProblemTypes
+import RouterTypes
+import TextOutput
+import VRRP
+
+extension StatusSnapshot {
+  package var localState: LocalState {
+    let peers = peerStates
+    let inFile = configuration.nodes.map(\.name.rawValue)
+    let related = [name] + peers.map(\.name)
+    // A node that was removed from the file no longer speaks for the cluster.
+    let nodeNames = inFile.contains(name) ? inFile.filter(related.contains) : [name]
+    return LocalState(
+      name: name, report: report, uptime: daemon.uptime, file: daemon.file, nodeNames: nodeNames,
+      elections: routers.map(election(of:)), peers: peers)
+  }
+
+  // MARK: Elections
+
+  private func election(of router: Router) -> ElectionState {
+    let configuration = router.configuration
+    return ElectionState(
+      name: configuration.name,
+      addresses: configuration.addresses.map(\.ip),
+      interval: configuration.interval.duration,
+      service: configuration.service,
+      followsPrimary: configuration.trackers.contains(where: \.isPrimary),
+      since: now - router.statistics.since,
+      holders: router.holders(at: now),
+      successor: router.nextHolder(at: now),
+      memberRoles: memberRoles(in: router),
+      quorum: router.quorum.map { QuorumStatus($0.voting, at: now) },
+      isCutOff: router.role == .initialize && router.blocker?.isCutOff == true,
+      missing: missingAddress(of: router))
+  }
+
+  private func memberRoles(in router: Router) -> [String: MemberRole] {
+    var roles: [String: MemberRole] = [:]
+    for member in router.members.states where member.isAlive(at: now) {
+      let knowsBegin = member.report.roleAge != nil
+      roles[member.node] = MemberRole(state: member.role, since: knowsBegin ? now - member.roleBegin : nil)
+    }
+    return roles
+  }
+
+  private func missingAddress(of router: Router) -> (address: InterfaceAddress, cause: String?)? {
+    guard router.isActive else { return nil }
+    for virtual in router.configuration.addresses.reversed() {
+      let condition = diagnosis.condition(of: virtual, router)
+      if !condition.isInstalled { return (virtual.address, condition.problem?.sentence) }
+    }
+    return nil
+  }
+
+  // MARK: Peers
+
+  /// Each address of each peer, once.
+  var peerAddresses: [Peer] {
+    var seen: Set<IPAddress> = []
+    return node.routers.flatMap { $0.configuration.families.flatMap(\.peers) }.filter {
+      seen.insert($0.address).inserted
+    }
+  }
+
+  func member(named name: String) -> Member? { node.members.first { $0.isConfigured && $0.node == name } }
+
+  private var peerStates: [PeerState] {
+    let all = peerAddresses
+    return all.map(\.node).uniqued.map { name in
+      state(ofPeer: name, at: all.filter { $0.node == name }.map(\.address))
+    }
+  }
+
+  private func state(ofPeer name: String, at addresses: [IPAddress]) -> PeerState {
+    let member = member(named: name)
+    let contact = member.map(contact(with:)) ?? .unknown
+    // Any host can send junk in a dead node's name.
+    let hasKeyMismatch = member?.hasKeyMismatch(at: now) == true && contact != .hostDown
+    let lastHeard = addresses.compactMap { diagnosis.heard(from: $0)?.last }.max()
+    return PeerState(
+      name: name, address: addresses[0], contact: contact, hasKeyMismatch: hasKeyMismatch,
+      lastAdvertisement: lastHeard.map { now - $0 }, report: member.flatMap(encodedReport(of:)))
+  }
+
+  private func contact(with member: Member) -> PeerState.Contact {
+    if member.isAlive(at: now) { return .hellos }
+    if member.answered.isWithinPeerTimeout(of: now) { return .hostOnly }
+    return node.host.isNeighbor(member) ? .hostDown : .unknown
+  }
+
+  private func encodedReport(of member: Member) -> PeerState.EncodedReport? {
+    guard let heard = member.heard, !member.status.encoded.isEmpty else { return nil }
+    return PeerState.EncodedReport(
+      encoded: member.status.encoded, digest: member.status.digest, age: now - heard, clockOffset: member.clockOffset)
+  }
+}

@@ -1,0 +1,98 @@
+// What this node knows first-hand: its own report, and what its election has seen of the other nodes. Holders, roles, and
+// liveness come from here, because hellos are fresher than reports.
+
+import NetworkTypes
+import RouterTypes
+
+package struct LocalState: Sendable {
+  /// This node's name in the cluster file.
+  package var name: String
+  package var report: NodeReport
+  var uptime: Duration
+  var file: ConfigurationStatus
+  /// This node and its peers, in the cluster file's order.
+  package var nodeNames: [String]
+  var elections: [ElectionState]
+  package var peers: [PeerState]
+
+  /// For how long this node's roles and cluster file have been the same.
+  var unchanged: Duration { elections.map(\.since).reduce(file.loaded, min) }
+
+  func peer(_ name: String) -> PeerState? { peers.first { $0.name == name } }
+}
+
+/// The election of one virtual router, as this node sees it.
+struct ElectionState: Sendable {
+  /// The virtual router's name.
+  var name: String
+  /// All virtual addresses, including link-local ones.
+  var addresses: [IPAddress]
+  var interval: Duration
+  /// The service whose label has made the virtual router; nil for one of the cluster file.
+  var service: String?
+  var followsPrimary = false
+  /// For how long this node has been in its state.
+  var since: Duration
+  /// The nodes that hold the addresses: usually one.
+  var holders: [String]
+  /// The node that takes over next, as the holder says; nil if it knows none.
+  var successor: String?
+  /// The roles in the live members' hellos, by name.
+  var memberRoles: [String: MemberRole] = [:]
+  /// The votes; nil unless the holder needs a quorum.
+  var quorum: QuorumStatus?
+  /// Whether this node stays out because its host has no network for the virtual router.
+  var isCutOff = false
+  /// An address that this host lacks although this node is the holder.
+  var missing: (address: InterfaceAddress, cause: String?)?
+}
+
+/// Another node's state in a virtual router, and for how long it has had it.
+struct MemberRole: Sendable {
+  var state: StateName
+  /// Nil from vipd 0.3.
+  var since: Duration?
+}
+
+/// What arrives from another node.
+package struct PeerState: Sendable {
+  enum Contact: Sendable {
+    case hellos
+    /// Its kernel answers, but no vipd does.
+    case hostOnly
+    case hostDown
+    /// It is silent behind a router, where its kernel cannot be probed.
+    case unknown
+  }
+
+  package var name: String
+  var address: IPAddress
+  var contact = Contact.unknown
+  /// Whether one of the two nodes lacks the cluster key with which the other one seals.
+  var hasKeyMismatch = false
+  /// Time since its last advertisement; nil if there was none.
+  var lastAdvertisement: Duration?
+  /// Nil until a report has arrived.
+  package var report: EncodedReport?
+
+  /// A member's report, as the channel between nodes has received it.
+  package struct EncodedReport: Sendable, Hashable {
+    /// The bytes for ``ReportMessage/init(decoding:)``.
+    package var encoded: [UInt8]
+    /// The digest of `encoded`.
+    package var digest: UInt64
+    /// Time since the peer's last hello.
+    package var age: Duration
+    /// By how many seconds its clock is ahead of this host's.
+    package var clockOffset: Int
+  }
+}
+
+extension LocalState {
+  /// A healthy node without virtual routers and without peers.
+  package static func alone(named name: String) -> LocalState {
+    LocalState(
+      name: name, report: NodeReport(version: "", digest: "", health: NodeHealth(isHealthy: true)), uptime: .zero,
+      file: ConfigurationStatus(file: "", digest: "", loaded: .zero), nodeNames: [name], elections: [], peers: [])
+  }
+}

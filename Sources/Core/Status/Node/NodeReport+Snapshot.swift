@@ -1,0 +1,145 @@
+// The one place that builds this node's report.
+
+import Configuration
+import Failover
+import NetworkTypes
+import ProblemTypes
+import RouterTypes
+import TextOutput
+import VRRP
+
+extension StatusSnapshot {
+  package var report: NodeReport {
+    let trackers = helpers.trackers.map { tracker in
+      NodeReport.Tracker(name: tracker.name, failure: tracker.result == .up ? nil : tracker.detail)
+    }
+    return NodeReport(
+      version: daemon.version, digest: daemon.file.digest, health: health, isDrained: node.conditions.drain != nil,
+      isStopped: daemon.isStopped, roles: routers.map(role(in:)), trackers: trackers)
+  }
+
+  // MARK: The node
+
+  /// A node is healthy if it participates in all its virtual routers, and has no problems of its own.
+  private var health: NodeHealth {
+    var faults = [drainProblem].compactMap(\.self) + diagnosis.problems
+    faults += helpers.trackers.filter(\.needsRepair).map(problem(of:))
+    faults += helpers.hooks.compactMap { $0.problem(wallClock: wallClock) }
+    faults += daemon.faults
+    let warnings = helpers.hooks.compactMap(\.scriptProblem) + diagnosis.foreignProblems + daemon.warnings
+    let checksPass = helpers.trackers.allSatisfy { $0.result == .up || $0.showsReplica }
+    return NodeHealth(isHealthy: faults.isEmpty && checksPass, problems: faults + warnings)
+  }
+
+  private func problem(of tracker: TrackerState) -> Problem {
+    let grace = diagnosis.isIgnored(tracker: tracker.name) ? "; that is \(MessageFormatter.graceExplanation)" : ""
+    return Problem(.tracker, subject: tracker.name, "\(tracker.name) fails: \(tracker.detail)\(grace)")
+  }
+
+  /// The warning while the node is drained: `drained by an admin for another 29 min, until 2026-03-01 02:16 UTC`.
+  private var drainProblem: Problem? {
+    guard let drain = node.conditions.drain else { return nil }
+    var text = "drained by an admin"
+    if let end = drain.end {
+      let remaining = end - now
+      // In whole minutes, so that the report rarely changes.
+      let minutes = remaining.components.seconds / 60 + 1
+      text += " for another \(Duration.seconds(minutes * 60).inWords), until \((wallClock + remaining).clockTime)"
+    }
+    return Problem(.drainedNode, text, advice: "`vipctl resume` there")
+  }
+
+  // MARK: Its roles
+
+  private func role(in router: Router) -> NodeReport.Role {
+    let configuration = router.configuration
+    let participation = router.participation
+    let began = wallClock - (now - router.statistics.since)
+    let followed = router.advertisingHolder(at: now).flatMap { router.node(at: $0.address) }
+    return NodeReport.Role(
+      name: configuration.name,
+      state: router.role,
+      effectivePriority: Int(router.isActive ? participation.fitness.priority : participation.priority.rawValue),
+      began: UInt32(exactly: began.components.seconds),
+      activeNode: router.isActive ? name : followed,
+      fault: fault(in: router),
+      isPinned: participation.isPinned,
+      addresses: configuration.addresses.map(\.ip).filter { !$0.isLinkLocal },
+      isInstalled: configuration.addresses.allSatisfy { diagnosis.condition(of: $0, router).isInstalled },
+      checks: checks(of: router),
+      reachability: helpers.reachability[configuration.name])
+  }
+
+  private func checks(of router: Router) -> CheckSummary {
+    let container = container(of: router)
+    if container?.fault != nil || router.lacksContainer || !failedTrackers(of: router).isEmpty { return .failing }
+    return router.configuration.trackers.isEmpty || container == .withoutCheck ? .absent : .passing
+  }
+
+  private func fault(in router: Router) -> NodeReport.Fault? {
+    let fault = electionFault(in: router)
+    if let fault, fault.impact != .harmless { return fault }
+    return container(of: router)?.fault ?? fault
+  }
+
+  private func electionFault(in router: Router) -> NodeReport.Fault? {
+    if router.isWitness { return .init("it only votes", .outage) }
+    let failed = failedTrackers(of: router)
+    let isFailingHolder = router.isActive && !failed.isEmpty
+    if case .drained? = router.blocker, !isFailingHolder { return .init("it is drained", .harmless) }
+    if router.lacksContainer { return .init("no running container", .outage) }
+    if router.isOccupied { return .init("refused, because another host answers for it", .outage) }
+    if case .notPrimary(let name)? = router.blocker {
+      var text = "it is not the primary"
+      if let tracker = helpers.trackers.first(where: { $0.name == name }) { text += ": \(tracker.detail)" }
+      return .init(text, .outage)
+    }
+    // The election lets a holder keep its rank until its first check is over.
+    let isUnchecked = failed.contains { $0.result == .pending }
+    let mayBeUnhealthy = !router.participation.fitness.isHealthy || isUnchecked
+    guard mayBeUnhealthy, !failed.isEmpty else { return router.blocker.map { .init($0.sentence, .outage) } }
+
+    let faults = failed.compactMap(\.fault)
+    let worst = [Impact.outage, .unknown].first(where: faults.map(\.impact).contains) ?? .harmless
+    return .init(faults.map(\.text).joined(separator: ", "), worst)
+  }
+
+  /// A failed tracker matters only to the virtual routers that use it.
+  private func failedTrackers(of router: Router) -> [TrackerState] {
+    let tracked = router.configuration.trackers.map(\.tracker)
+    return helpers.trackers.filter { tracked.contains($0.name) && $0.result != .up }
+  }
+
+  private func container(of router: Router) -> ContainerHealth? {
+    router.configuration.service.flatMap { helpers.containers[$0] }
+  }
+}
+
+extension TrackerState {
+  /// Whether this is the check for a database's primary, and has found that this node is not the primary.
+  fileprivate var showsReplica: Bool { definition.isPrimary && result != .up && result != .pending }
+
+  fileprivate var needsRepair: Bool { [.down, .noQuorum].contains(result) && !showsReplica }
+
+  fileprivate var fault: NodeReport.Fault? {
+    switch result {
+    case .up: nil
+    case .pending: .init("\(name) is not checked yet", .unknown)
+    case .down: .init("\(name) fails", .outage)
+    case .elsewhere: .init("\(name) runs on other nodes", .outage)
+    // Containers continue to serve while their Swarm has no quorum.
+    case .noQuorum: .init("\(name) fails", .harmless)
+    }
+  }
+}
+
+extension ContainerHealth {
+  fileprivate var fault: NodeReport.Fault? {
+    switch self {
+    case .withoutCheck, .passing: nil
+    case .starting: .init("its container is starting", .unknown)
+    case .failing: .init("its container is unhealthy", .outage)
+    case .unknown: .init("the health of its container is unknown", .harmless)
+    }
+  }
+}

@@ -1,0 +1,125 @@
+// All facts about this node at one moment. Its report, its local state, and its JSON are each derived from this value.
+
+import Configuration
+import Failover
+import NetworkTypes
+import ProblemTypes
+import RouterTypes
+
+package struct StatusSnapshot: Sendable {
+  let node: Node
+  let configuration: ClusterConfiguration
+  let daemon: DaemonFacts
+  let helpers: HelperResults
+  let now: Instant
+  /// The time since 1970.
+  let wallClock: Duration
+
+  package init(
+    of node: Node, in configuration: ClusterConfiguration, daemon: DaemonFacts, helpers: HelperResults, at now: Instant,
+    wallClock: Duration
+  ) {
+    self.node = node
+    self.configuration = configuration
+    self.daemon = daemon
+    self.helpers = helpers
+    self.now = now
+    self.wallClock = wallClock
+  }
+
+  /// This node's name in the cluster file.
+  var name: String { node.conditions.name }
+  var diagnosis: Diagnosis { Diagnosis(of: node, at: now) }
+
+  /// One virtual router for each name. After a reload, one that is still leaving may have the name of its replacement.
+  var routers: [Router] {
+    var names: Set<String> = []
+    return node.routers.filter { !$0.hasLeft && names.insert($0.configuration.name).inserted }
+  }
+}
+
+/// What vipd knows about its own process, its files, and its host.
+package struct DaemonFacts: Sendable {
+  let version: String
+  let uptime: Duration
+  let file: ConfigurationStatus
+  /// Whether vipd has left all elections, and is about to exit.
+  let isStopped: Bool
+  /// The problems that make the node unhealthy.
+  let faults: [Problem]
+  /// All other problems.
+  let warnings: [Problem]
+
+  package init(
+    version: String, uptime: Duration, file: ConfigurationStatus, isStopped: Bool = false, faults: [Problem] = [],
+    warnings: [Problem] = []
+  ) {
+    self.version = version
+    self.uptime = uptime
+    self.file = file
+    self.isStopped = isStopped
+    self.faults = faults
+    self.warnings = warnings
+  }
+}
+
+/// The latest results of the helper processes.
+package struct HelperResults: Sendable {
+  let trackers: [TrackerState]
+  let hooks: [HookStatus]
+  /// The results of `verify`, by the virtual router's name.
+  let reachability: [String: Reachability]
+  /// The running containers of services with labels, by the service's name.
+  let containers: [String: ContainerHealth]
+
+  package init(
+    trackers: [TrackerState] = [], hooks: [HookStatus] = [], reachability: [String: Reachability] = [:],
+    containers: [String: ContainerHealth] = [:]
+  ) {
+    self.trackers = trackers
+    self.hooks = hooks
+    self.reachability = reachability
+    self.containers = containers
+  }
+}
+
+/// What Docker's health check says about a running container.
+package enum ContainerHealth: Sendable {
+  case withoutCheck, passing, starting, failing, unknown
+}
+
+/// One health check on this node.
+package struct TrackerState: Sendable {
+  package enum Result: Sendable {
+    case pending, up, down
+    /// Down only because the Swarm runs the service on other nodes.
+    case elsewhere
+    /// Down only because the Swarm has no quorum.
+    case noQuorum
+  }
+
+  /// Details that only this node's JSON shows. ``TrackerStatus`` describes them.
+  package typealias Statistics = (duration: Duration?, output: String?, streak: Int, checks: Int, timeouts: Int)
+
+  let definition: ClusterConfiguration.Tracker
+  let result: Result
+  /// Time since the tracker went up or down.
+  let since: Duration
+  /// The last result in one line.
+  let detail: String
+  /// Nil before the helper's first report.
+  let statistics: Statistics?
+
+  package init(
+    of definition: ClusterConfiguration.Tracker, _ result: Result, since: Duration, detail: String,
+    statistics: Statistics?
+  ) {
+    self.definition = definition
+    self.result = result
+    self.since = since
+    self.detail = detail
+    self.statistics = statistics
+  }
+
+  var name: String { definition.name.rawValue }
+}

@@ -1,0 +1,120 @@
+// What a node sends to the others for their status: its report and its recent history. This file has the limits on what
+// a node may say, and `ReportMessage+Wire.swift` has the encoding.
+
+import ProblemTypes
+import TextOutput
+
+package struct ReportMessage: Sendable, Hashable {
+  package var report: NodeReport
+  /// The node's latest transitions, the oldest first.
+  package var transitions: [ControlEvent] = []
+  /// The latest moves that the node knows of, whichever node has recorded them.
+  package var moves: [HistoryEntry] = []
+}
+
+extension ReportMessage {
+  /// A message repeats the history of this period, because earlier messages may be lost.
+  private static let repeatPeriod = Duration.seconds(3)
+  private static let minTransitions = 4
+  private static let maxTransitions = 64
+  /// A message repeats at least this many of the latest moves, so that a node that was absent learns of them.
+  private static let minMoves = 32
+  /// The limit for recent moves. Hundreds of virtual routers may move together.
+  private static let maxMoves = 256
+  /// How far in the future an entry of a received history may be.
+  private static let maxClockLead = Duration.seconds(86_400)
+
+  /// This node's message.
+  ///
+  /// - Parameter wallClock: the time since 1970.
+  package init(_ report: NodeReport, history: HistoryLog, wallClock: Duration) {
+    let periodStart = (wallClock - Self.repeatPeriod).timestamp()
+    let transitions = history.transitions
+    let moves = history.moves
+    let recentTransitions = transitions.suffix(Self.maxTransitions).count { $0.time > periodStart }
+    let recentMoves = moves.count { $0.time > periodStart }
+    self.init(
+      limiting: report, transitions: transitions.suffix(max(Self.minTransitions, recentTransitions)),
+      moves: moves.suffix(max(Self.minMoves, recentMoves)))
+  }
+
+  /// Applies the limits on texts and lists. The receiver does this again, because the sender may have other limits.
+  init(limiting report: NodeReport, transitions: [ControlEvent], moves: [HistoryEntry]) {
+    self.report = report.limited
+    self.moves = moves.suffix(Self.maxMoves)
+    self.transitions = transitions.suffix(Self.maxTransitions).map { event in
+      var event = event
+      event.message = NodeReport.short(event.message)
+      return event
+    }
+  }
+
+  /// The part of a received message that this node uses. The sender may have another version, or a wrong clock.
+  ///
+  /// - Parameters:
+  ///   - nodes: the names of the nodes in this node's cluster file.
+  ///   - names: the names of this node's virtual routers.
+  ///   - wallClock: the time since 1970.
+  package func checked(nodes: Set<String>, virtualRouters names: Set<String>, wallClock: Duration) -> ReportMessage {
+    func isPlausible(_ timestamp: String) -> Bool {
+      guard let time = Duration(timestamp: timestamp) else { return false }
+      return time <= wallClock + Self.maxClockLead
+    }
+    let usableTransitions = transitions.filter { event in
+      if let router = event.virtualRouter, !names.contains(router) { return false }
+      return isPlausible(event.time)
+    }
+    return ReportMessage(
+      limiting: report.restricted(to: nodes, virtualRouters: names), transitions: usableTransitions,
+      moves: moves.filter { move in names.contains(move.virtualRouter) && isPlausible(move.time) })
+  }
+}
+
+extension NodeReport {
+  /// The most problems, and the most trackers, in a report.
+  private static let maxDetails = 16
+  /// The longest text in a report, in Unicode scalars.
+  private static let maxTextLength = 200
+
+  /// A text as a report may carry it: limited in length, and safe to print.
+  static func short(_ text: String) -> String { printable(String(text.unicodeScalars.prefix(maxTextLength))) }
+
+  /// The report as the other nodes get it, with short texts and short lists.
+  var limited: NodeReport {
+    var report = self
+    report.version = Self.short(version)
+    report.digest = Self.short(digest)
+    report.health.problems = health.problems.prefix(Self.maxDetails).map(Self.shortened)
+    for (index, role) in roles.enumerated() {
+      report.roles[index].fault = role.fault.map { Fault(Self.short($0.text), $0.impact) }
+      report.roles[index].reachability?.detail = role.reachability?.detail.map(Self.short)
+    }
+    report.trackers = trackers.prefix(Self.maxDetails).map { tracker in
+      Tracker(name: Self.short(tracker.name), failure: tracker.failure.map(Self.short))
+    }
+    return report
+  }
+
+  /// A problem with short texts and without commands: what another node says must not end up in an admin's shell.
+  private static func shortened(_ problem: Problem) -> Problem {
+    var shortened = Problem(
+      Problem.Kind(rawValue: short(problem.kind.rawValue)), virtualRouter: problem.virtualRouter.map(short),
+      address: problem.address.map(short), subject: problem.subject.map(short), short(problem.text),
+      advice: problem.fix.advice.map(short))
+    shortened.peer = problem.peer.map(short)
+    return shortened
+  }
+
+  /// The report without unknown nodes, and without unknown or repeated virtual routers.
+  fileprivate func restricted(to nodes: Set<String>, virtualRouters: Set<String>) -> NodeReport {
+    var unseen = virtualRouters
+    var report = self
+    report.roles = roles.compactMap { role in
+      guard unseen.remove(role.name) != nil else { return nil }
+      var role = role
+      if let holder = role.activeNode, !nodes.contains(holder) { role.activeNode = nil }
+      return role
+    }
+    return report
+  }
+}
