@@ -224,7 +224,6 @@ extension Problem.Kind {
   public static let networkManager: Self = "network_manager"
   public static let foreignVRID: Self = "foreign_vrid"
   public static let peerUnreachable: Self = "peer_unreachable"
-  public static let peerSilent: Self = "peer_silent"
   public static let peerUnreadable: Self = "peer_unreadable"
   public static let peerVersion: Self = "peer_version"
   public static let peerInterval: Self = "peer_interval"

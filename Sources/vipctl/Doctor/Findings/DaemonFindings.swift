@@ -15,10 +15,8 @@ struct DaemonFindings: Sendable {
   /// The maximum age of the events that are reported.
   let maxEventAge: Duration
 
-  var findings: [Problem] {
-    [fileNotLoaded, clockStep, connections].compactMap(\.self) + addressConflicts + silentPeers + brokenTrackers
-      + missingAddresses + silences
-  }
+  /// What vipd does not report as a problem itself.
+  var findings: [Problem] { [editedFile, clockStep].compactMap(\.self) + silences }
 
   /// What the doctor finds by listening, where vipd reports a ``Problem/Kind/peerMismatch``.
   private static let mismatchKinds: [Problem.Kind] = [
@@ -51,13 +49,12 @@ struct DaemonFindings: Sendable {
   /// Whether a finding of the doctor says what a problem of the status says.
   private func explains(_ finding: Problem, _ problem: Problem) -> Bool {
     switch problem.kind {
-    case .silentNode, .stoppedNode, .plainVRRP: finding.kind == .peerSilent && finding.subject == problem.node
     case .peerMismatch: Self.mismatchKinds.contains(finding.kind)
     case .oneWay where problem.node == nil: [.oneWay, .firewall].contains(finding.kind)
     case .severalHolders: finding.kind == .splitBrain
     case _ where isOnOtherNode(problem): false
     case .nodeAddress: finding.kind == .interface && finding.subject == problem.address
-    case .firewall, .notReloaded, .missingAddress: finding.kind == problem.kind
+    case .firewall, .notReloaded: finding.kind == problem.kind
     case _ where problem.subject == nil: finding.kind == problem.kind
     default: finding.kind == problem.kind && finding.subject == problem.subject
     }
@@ -65,6 +62,7 @@ struct DaemonFindings: Sendable {
 
   private func finding(for problem: Problem) -> Problem {
     var finding = problem
+    if isErrorOfThisHost(problem) { finding.severity = .error }
     finding.consequence = consequence(of: problem)
     finding.fix.commands = commands(for: problem)
     if problem.kind == .tracker, problem.fix.advice == nil { finding.fix.advice = Self.trackerAdvice }
@@ -72,11 +70,24 @@ struct DaemonFindings: Sendable {
     return finding
   }
 
+  /// Whether a warning about the cluster means that something on this host does not work.
+  private func isErrorOfThisHost(_ problem: Problem) -> Bool {
+    guard problem.node == status.node, problem.severity == .warning else { return false }
+    return switch problem.kind {
+    case .notReloaded: status.configuration?.rejected != nil
+    case .addressConflict: (status.addressConflicts ?? []).contains { $0.address == problem.address }
+    case .tracker: status.trackers.contains { $0.name == problem.subject && hasNeverPassed($0) }
+    default: false
+    }
+  }
+
   private func consequence(of problem: Problem) -> String {
     switch problem.kind {
     case .noHolder, .orphanedAddress: "clients get no answer"
     case .severalPrimaries: "both may accept writes"
-    case .severalHolders, .splitBrain: "clients may reach either one"
+    case .severalHolders, .splitBrain, .addressConflict: "clients may reach either one"
+    case .notReloaded: "vipd keeps the previous configuration"
+    case .connections: ConnectionsStatus.consequence
     case .missingAddress, .unhealthyHolder, .unreachable, .partlyReachable, .neverReached: "clients may get no answer"
     case .stateDisk: "failover works without it, but a drained node may take the address back after a restart"
     case .failedScript: "its work may be incomplete"
@@ -112,6 +123,9 @@ struct DaemonFindings: Sendable {
     case .noHolder, .unhealthyHolder, .severalPrimaries, .unreadyStandby: []
     case _ where isOnOtherNode(problem): ["vipctl doctor"]
     case .unmanagedAddress: ["ip -brief address"]
+    case .missingAddress: ["ip -brief link"]
+    case .connections: ["vipctl explain connections"]
+    case .notReloaded: ["vipctl check \(context.file.path.shellWord)"]
     default: []
     }
   }
@@ -122,27 +136,14 @@ struct DaemonFindings: Sendable {
     return isInContainer ? "docker node ps --no-trunc" : "systemctl status vipd"
   }
 
-  private var fileNotLoaded: Problem? {
-    guard let configuration = status.configuration else { return nil }
-    if let rejection = configuration.rejected {
-      return Problem(
-        .notReloaded, .error, configuration.file, seen: "vipd rejected it at the last reload: \(rejection)",
-        why: "vipd keeps the previous configuration, and may not start again",
-        advice: "fix the reported error, and run `vipctl reload`",
-        fix: ["vipctl check \(configuration.file.shellWord)"])
-    }
+  /// vipd looks for edits only every 10 s, and an admin runs the doctor right after one.
+  private var editedFile: Problem? {
+    guard let configuration = status.configuration, configuration.rejected == nil else { return nil }
     guard configuration.file == context.file.path, configuration.digest != context.file.digest else { return nil }
     return Problem(
       .notReloaded, .warning, configuration.file,
       seen: "it was changed after vipd read it \(configuration.loaded.inWords) ago",
       why: "vipd keeps the previous configuration until the next reload or restart", fix: ["vipctl reload"])
-  }
-
-  private var connections: Problem? {
-    guard let problem = status.connections?.problem else { return nil }
-    return Problem(
-      .connections, .warning, "connections", seen: problem, why: ConnectionsStatus.consequence,
-      fix: ["vipctl explain connections"])
   }
 
   private var clockStep: Problem? {
@@ -198,92 +199,16 @@ struct DaemonFindings: Sendable {
     }
   }
 
-  private var addressConflicts: [Problem] {
-    (status.addressConflicts ?? []).map { conflict in
-      let isVirtual = context.virtualAddresses.contains { "\($0.ip)" == conflict.address }
-      let host = conflict.node ?? conflict.hardwareAddress
-      return Problem(
-        .addressConflict, .error, conflict.address,
-        seen: "\(host) on \(conflict.interface) also claims it, last seen \(conflict.lastHeard.inWords) ago",
-        why: "two hosts have the same address, and \(isVirtual ? "clients" : "other nodes") may reach either one",
-        advice: "remove the address from that host, or choose another one",
-        fix: [conflict.node == nil ? "ip neighbor show" : "ip -brief address show to \(conflict.address)"],
-        on: conflict.node)
-    }
-  }
-
-  /// Peers that should be Active instead of this node, and never sent an advertisement.
-  private var silentPeers: [Problem] {
-    context.peers.compactMap { peer in
-      let known = status.peers.filter { $0.node == peer.name.rawValue }
-      guard !known.isEmpty, known.allSatisfy({ $0.lastHeard == nil }) else { return nil }
-      // A peer that is alive reports itself why it is not Active.
-      guard status.nodes?.first(where: { $0.node == peer.name.rawValue })?.isAlive != true else { return nil }
-      guard let router = context.routers.first(where: { shouldHavePreempted(peer, in: $0) }) else { return nil }
-      let timeToPreempt = router.interval.duration * 4 + router.preemption.delay
-      guard status.uptime > timeToPreempt else { return nil }
-      return Problem(
-        .peerSilent, .warning, peer.name.rawValue,
-        seen: "it has a higher priority in \(router.name), which this node holds, and sent no advertisement for "
-          + "\(status.uptime.inWords)",
-        why:
-          "either its vipd is down or unhealthy, and cannot take over; or its advertisements do not arrive, and it also holds the "
-          + "address",
-        fix: [serviceCommand], on: peer.name.rawValue)
-    }
-  }
-
-  /// Whether this node is the holder, although the peer has a higher priority and may preempt.
-  private func shouldHavePreempted(_ peer: ClusterConfiguration.Node, in router: ClusterConfiguration.VirtualRouter)
-    -> Bool
-  {
-    guard let mine = router.members.first(where: { $0.node == context.node.name })?.priority,
-      let theirs = router.members.first(where: { $0.node == peer.name })?.priority
-    else { return false }
-    return theirs > mine && router.preemption != .never && holds(router)
-  }
-
-  private func holds(_ router: ClusterConfiguration.VirtualRouter) -> Bool {
-    status.virtualRouters.contains { $0.name == router.name.rawValue && $0.state == .active }
-  }
-
-  private var missingAddresses: [Problem] {
-    status.virtualRouters.flatMap { router in
-      router.addresses.compactMap { address in
-        guard router.state == .active, !address.installed else { return nil }
-        return Problem(
-          .missingAddress, .error, "\(router.name) \(address.address)",
-          seen: "this node is Active, but the address is not on \(address.interface ?? "any interface")"
-            + (address.problem.map { ": \($0)" } ?? ""),
-          why: "no host answers for it",
-          fix: ["ip -brief link"])
-      }
-    }
-  }
-
   // MARK: Trackers
 
   static let trackerAdvice =
     "repair what it checks, or correct the check in the cluster file or in vipd's arguments"
 
-  /// Trackers that were never up since vipd started: the mistake is in the file or in the host's setup.
-  private var brokenTrackers: [Problem] {
-    status.trackers.compactMap { tracker in
-      // A tracker that counts its checks is reported only from its second check on.
-      if let checks = tracker.checks, checks <= 1 { return nil }
-      let hasJustStarted = status.uptime <= .seconds(2)
-      let hasFailedSinceStart = tracker.isFailing && tracker.since > status.uptime - .seconds(5)
-      guard hasFailedSinceStart, !hasJustStarted,
-        let configured = context.configuration.trackers.first(where: { $0.name.rawValue == tracker.name })
-      else { return nil }
-      let hint = status.summary?.problems.first { $0.kind == .tracker && $0.subject == tracker.name }?.fix.advice
-      let checks = tracker.checks.map { ", \($0) checks" } ?? ""
-      return Problem(
-        .tracker, .error, tracker.name,
-        seen: "it has failed since vipd started (\(status.uptime.inWords)\(checks)): \(tracker.detail)",
-        why: "this node does not take over from healthy nodes",
-        advice: hint ?? Self.trackerAdvice,
-        fix: configured.commandsToExamine)
-    }
+  /// Whether a tracker was never up since vipd started. The mistake is then in the file, or in the host's setup.
+  private func hasNeverPassed(_ tracker: TrackerStatus) -> Bool {
+    // A single check may have come before the service was up.
+    if let checks = tracker.checks, checks <= 1 { return false }
+    let hasJustStarted = status.uptime <= .seconds(2)
+    return !hasJustStarted && tracker.since > status.uptime - .seconds(5)
   }
 }

@@ -75,9 +75,7 @@ public struct Doctor: Sendable {
   /// Adds what the running vipd knows, unless an earlier finding says the same.
   private func addDaemonFindings(to findings: inout [Problem], status: NodeStatus, observations: [Observation]?) async {
     let daemon = DaemonFindings(context: context, status: status, maxEventAge: maxEventAge)
-    // The advice for a failed tracker is to run its script by hand, which is wrong for one that vipd refuses.
-    let refused = findings.filter { $0.kind == .tracker }.map(\.subject)
-    findings += daemon.findings.filter { $0.kind != .tracker || !refused.contains($0.subject) }
+    findings += daemon.findings
     findings += await LinkFindings(context: context, status: status, observations: observations).findings()
     findings += daemon.reported(besides: findings)
   }

@@ -250,7 +250,7 @@ struct DoctorTests {
     try await Cluster.with(ClusterFile(), daemons: false) { cluster in
       try cluster.start("n2")
       try await cluster.wait(until: "n2 holds the address") { try cluster.router(on: "n2").state == .active }
-      try await cluster.doctor.cure("peer_silent", on: "n2", saying: "sent no advertisement") {
+      try await cluster.doctor.cure("plain_vrrp", on: "n2", saying: "n1: no vipd messages") {
         try cluster.start("n1")
       }
     }
@@ -328,9 +328,12 @@ struct DoctorTests {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
       try cluster.testbed.client.require("ip", ["addr", "add", "\(Cluster.address)/24", "dev", "eth0"])
-      try await cluster.doctor.cure("address_conflict", on: "n1", saying: "also claims it", within: .seconds(150)) {
+      let finding = try await cluster.doctor.cure(
+        "address_conflict", on: "n1", saying: "is also claimed by", within: .seconds(150)
+      ) {
         try cluster.testbed.client.deleteAddress("\(Cluster.address)/24")
       }
+      #expect(finding.severity == .error)
     }
   }
 
@@ -347,8 +350,11 @@ struct DoctorTests {
         try node.perform("chmod 755 /run/check")
         try cluster.start(node.name)
       }
+      if isRunning {
+        try await cluster.wait(until: "it is an error") { try cluster.doctor.examine("n1").status == .exited(3) }
+      }
       try await cluster.doctor.cure(
-        "tracker", on: "n1", saying: isRunning ? "since vipd started" : "not executable",
+        "tracker", on: "n1", saying: isRunning ? "n1: web fails: exit status 1" : "not executable",
         arguments: isRunning ? [] : ["--config", "/run/vipd.yaml"]
       ) { try cluster["n1"].perform("chmod 755 /run/check", "touch /run/good") }
     }
