@@ -29,6 +29,8 @@ final class Reloader {
   /// Nil while a check waits for the disk.
   private var nextEditCheck: Instant? = Instant.now() + Reloader.editCheckInterval
 
+  /// The settings with which the control server has started.
+  private let runningControl: ClusterConfiguration.Control
   private let source: ClusterSource
   private let context: NodeContext
   private let trackers: TrackerSupervisor
@@ -45,6 +47,7 @@ final class Reloader {
     self.labels = labels
     self.hooks = hooks
     accepted = loaded
+    runningControl = loaded.cluster.control
   }
 
   private var driver: NodeDriver { context.driver }
@@ -62,6 +65,13 @@ final class Reloader {
     return Problem(
       .notReloaded, "\(source.name) was edited but not reloaded, so checks and hooks may fail if a helper restarts",
       advice: "run `vipctl reload`, or undo the edit")
+  }
+
+  /// The problem that the file has changes that a reload cannot apply; nil if it has none.
+  var pendingRestart: Problem? {
+    guard context.cluster.control != runningControl else { return nil }
+    return Problem(
+      .restartNeeded, "changes under 'control' take effect when vipd is restarted", advice: "restart vipd there")
   }
 
   /// The problem of a node that the file does not name; nil if the file names it.
@@ -169,10 +179,9 @@ final class Reloader {
     hooks.applyConfiguration(because: "the cluster file has changed")
     driver.finishBatch()
 
-    var changes = [routerChanges(since: oldRouters, in: oldCluster), keyChange, absence?.sentence]
-    if oldCluster.control != context.cluster.control {
-      changes.append("changes under 'control' take effect when vipd is restarted")
-    }
+    let changes = [
+      routerChanges(since: oldRouters, in: oldCluster), keyChange, absence?.sentence, pendingRestart?.text,
+    ]
     let message = changes.compactMap(\.self).joined(separator: "; ")
     for warning in loaded.warnings { context.journal.logger.warning("\(warning)") }
     context.journal.announce(.configuration, "\(source.name) applied: \(message)")

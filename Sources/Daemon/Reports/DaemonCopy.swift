@@ -38,8 +38,7 @@ struct DaemonCopy: Sendable {
   private let file: ConfigurationStatus
   /// The problem that the cluster file does not name this node; nil if the file names it.
   private let absence: Problem?
-  private let keyProblem: Problem?
-  private let unreloadedEdit: Problem?
+  private let fileProblems: [Problem]
 
   init(
     isStopped: Bool, setup: RunningNode.Setup, context: NodeContext, clockSteps: ClockSteps,
@@ -69,8 +68,7 @@ struct DaemonCopy: Sendable {
     file = ConfigurationStatus(
       setup.source.name, digest: reloader.digest, loaded: now - context.configuredAt, rejected: reloader.lastRejection)
     absence = reloader.absence
-    keyProblem = reloader.keyProblem
-    unreloadedEdit = reloader.unreloadedEdit
+    fileProblems = [reloader.keyProblem, reloader.unreloadedEdit, reloader.pendingRestart].compactMap(\.self)
   }
 
   var snapshot: StatusSnapshot {
@@ -92,7 +90,7 @@ struct DaemonCopy: Sendable {
 
   private var warnings: [Problem] {
     var warnings = labelProblems + missingLabelProblems
-    warnings += [keyProblem, unreloadedEdit, setup.exposedCredential, setup.diskProblem()].compactMap(\.self)
+    warnings += fileProblems + [setup.exposedCredential, setup.diskProblem()].compactMap(\.self)
     warnings += portProblems + keepalivedProblems + meshProblems
     return warnings + (setup.connections?.status.problems ?? [])
   }

@@ -10,6 +10,16 @@ extension Cluster {
     try self[node].require(Programs.beside("vipctl"), words)
   }
 
+  /// Runs vipctl, which may fail.
+  func vipctl(_ words: String..., on node: String) throws -> CommandResult {
+    try self[node].run(Programs.beside("vipctl"), words)
+  }
+
+  /// Waits until the log of a node's vipd has all these texts.
+  func awaitLog(of node: String, saying texts: String...) async throws {
+    try await wait(until: "\(node) logs \(texts)") { try texts.allSatisfy(daemon(node).log.contains) }
+  }
+
   func filter(_ hook: String, _ rule: String, on node: String) throws {
     try self[node].require(
       "nft", ["table inet firewall { chain a { type filter hook \(hook) priority 0; \(rule); }; }"])

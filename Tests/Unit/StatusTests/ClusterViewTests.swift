@@ -73,13 +73,16 @@ struct ClusterViewTests {
       swarm3: report(priority: 100), summary: "swarm2 is next, and ready"),
     Case(
       testDescription: "another file", swarm2: report(priority: 150, digest: "b2"),
-      summary:
-        "swarm2 is next, but not ready: its configuration differs from that of swarm1 (give both the same cluster file, and run `vipctl reload`)"
-    ),
+      summary: "swarm2 is next, and ready"),
     Case(
       testDescription: "another file since a moment",
       swarm2: report(priority: 150, digest: "b2", unchanged: .seconds(1)),
       summary: "swarm2 is next, and ready"),
+    Case(
+      testDescription: "a file without one of the addresses",
+      status: changed(swarm1()) { $0.report.roles[0].addresses.append(ip(40)) },
+      swarm2: report(priority: 150, digest: "b2"),
+      summary: "swarm2 is next, but not ready: its cluster file lacks 10.0.10.40"),
     Case(
       testDescription: "an old report says nothing", status: swarm1(successor: "swarm3"),
       swarm2: report(priority: 150, age: .seconds(4)),
@@ -132,6 +135,14 @@ struct ClusterViewTests {
 
   static let situations: [Situation] = [
     Situation(testDescription: "all is well"),
+    Situation(
+      testDescription: "the last node has another file", swarm3: report(priority: 100, digest: "b2"),
+      problems: [
+        "the configuration of swarm3 differs from that of swarm1 and swarm2 (give all nodes the same cluster file, and run `vipctl reload`)"
+      ], level: .warning),
+    Situation(
+      testDescription: "a new file is being rolled out",
+      swarm3: report(priority: 100, digest: "b2", unchanged: .seconds(1))),
     Situation(
       testDescription: "the holder's host died a moment ago, and its last report is older than the takeover",
       status: swarm1(since: .seconds(1)),

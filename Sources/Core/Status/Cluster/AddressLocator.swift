@@ -118,11 +118,9 @@ struct AddressLocator {
     guard receivesAdvertisements(next, holder: holder) else {
       return "it does not receive the advertisements of \(holder)"
     }
-    guard let holderDigest = cluster.reports[holder]?.report.digest,
-      next.known.report.digest != holderDigest
-    else { return nil }
-    return "its configuration differs from that of \(holder) "
-      + "(give both the same \(election.service == nil ? "cluster file, and run `vipctl reload`" : "settings"))"
+    let held = cluster.member(holder, in: router)?.role.addresses ?? []
+    let lacking = held.first { !next.role.addresses.contains($0) }
+    return lacking.map { "its cluster file lacks \($0)" }
   }
 
   /// Whether a standby receives the advertisements of the holder, or of another node with a live report. That other

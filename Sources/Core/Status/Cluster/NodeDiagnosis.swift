@@ -15,7 +15,7 @@ struct NodeDiagnosis {
 
   /// The problems of all nodes, or only those of this node while it is cut off.
   var problems: [Problem] {
-    cluster.isCutOff ? cutOffProblems : cluster.nodeNames.flatMap(problems(of:))
+    cluster.isCutOff ? cutOffProblems : cluster.nodeNames.flatMap(problems(of:)) + differentFiles
   }
 
   private var ownName: String { cluster.local.name }
@@ -52,7 +52,9 @@ struct NodeDiagnosis {
   /// The problems in a node's report, with the severity and the advice that follow from the cluster's state.
   private func reportedProblems(in report: NodeReport, of node: String) -> [Problem] {
     let held = cluster.local.elections.filter { $0.holders.contains(node) }.map(\.name)
-    return report.health.problems.map { reported in
+    // In place of its own rejected reload, this node shows the errors.
+    let shown = report.health.problems.filter { node != ownName || $0 != .rejectedReload }
+    return shown.map { reported in
       var problem = reported
       problem.node = node
       // The holder's addresses, hooks, and Swarm tasks are a part of the service.
@@ -60,6 +62,24 @@ struct NodeDiagnosis {
       if affectsService, let router = problem.virtualRouter, held.contains(router) { problem.severity = .critical }
       return problem
     }
+  }
+
+  /// One warning if the live nodes' files differ. It names the minority first, and is the same on all nodes.
+  private var differentFiles: [Problem] {
+    let groups = cluster.liveNodes.map(\.known.report.digest).uniqued.map { digest in
+      cluster.liveNodes.filter { $0.known.report.digest == digest }.map(\.name)
+    }
+    guard groups.count > 1, cluster.haveReportsSettled, let majority = groups.max(by: { $0.count < $1.count }) else {
+      return []
+    }
+    let others = cluster.liveNodes.map(\.name).filter { !majority.contains($0) }
+    let usesOnlyLabels = cluster.local.elections.allSatisfy { $0.service != nil }
+    return [
+      Problem(
+        .differentFiles, "the configuration of \(others.inWords) differs from that of \(majority.inWords)",
+        advice: usesOnlyLabels
+          ? "give all nodes the same settings" : "give all nodes the same cluster file, and run `vipctl reload`")
+    ]
   }
 
   // MARK: Nodes that do not report

@@ -51,6 +51,8 @@ extension Problem {
     case .connectionTracking: "the connection tracking table of \(node) is nearly full"
     case .clusterFile: "the cluster file does not match the host of \(node)"
     case .notReloaded: "\(node) does not use its latest cluster file"
+    case .restartNeeded: "vipd needs a restart on \(all)"
+    case .differentFiles: "the nodes have different configurations"
     case .swarm: "the service \(subjectAndSpace)runs on no node"
     case .peerMismatch: "\(node) receives advertisements that do not match its cluster file"
     case .noKey: "\(node) has no cluster key"

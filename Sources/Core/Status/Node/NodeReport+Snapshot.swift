@@ -26,7 +26,8 @@ extension StatusSnapshot {
     faults += helpers.trackers.filter(\.needsRepair).map(problem(of:))
     faults += helpers.hooks.compactMap { $0.problem(wallClock: wallClock) }
     faults += daemon.faults
-    let warnings = helpers.hooks.compactMap(\.scriptProblem) + diagnosis.foreignProblems + daemon.warnings
+    var warnings = daemon.file.rejected == nil ? [] : [Problem.rejectedReload]
+    warnings += helpers.hooks.compactMap(\.scriptProblem) + diagnosis.foreignProblems + daemon.warnings
     let checksPass = helpers.trackers.allSatisfy { $0.result == .up || $0.showsReplica }
     return NodeHealth(isHealthy: faults.isEmpty && checksPass, problems: faults + warnings)
   }
@@ -113,6 +114,12 @@ extension StatusSnapshot {
   private func container(of router: Router) -> ContainerHealth? {
     router.configuration.service.flatMap { helpers.containers[$0] }
   }
+}
+
+extension Problem {
+  /// What the other nodes learn of a rejected reload. The errors stay on the node, because they quote its file.
+  static let rejectedReload = Problem(
+    .notReloaded, "the last reload was rejected", advice: "`vipctl status` there shows why")
 }
 
 extension TrackerState {

@@ -142,8 +142,10 @@ extension Problem.Kind {
   public static let neverReached: Self = "never_reached"
   /// This node has lost its network, and knows nothing of the others.
   public static let cutOff: Self = "cut_off"
-  /// The node that is next would not serve, although it is healthy: it has another file, for example.
+  /// The node that is next would not serve, although it is healthy: it receives no advertisements, for example.
   public static let unreadyStandby: Self = "unready_standby"
+  /// The nodes do not all use the same cluster file.
+  public static let differentFiles: Self = "different_files"
   public static let silentNode: Self = "silent_node"
   /// Only VRRP connects this node with another one: the other node runs no vipd, or neither carrier passes.
   public static let plainVRRP: Self = "plain_vrrp"
@@ -170,7 +172,7 @@ extension Problem.Kind {
   public static let tracker: Self = "tracker"
   /// A request or a script with `retry` fails.
   public static let failedHook: Self = "failed_hook"
-  /// A script that runs only once has failed.
+  /// A hook that runs only once has failed.
   public static let failedScript: Self = "failed_script"
   /// The node does not participate, or only as the last resort.
   public static let blocked: Self = "blocked"
@@ -194,6 +196,8 @@ extension Problem.Kind {
   public static let clusterFile: Self = "cluster_file"
   /// vipd does not use the latest cluster file.
   public static let notReloaded: Self = "not_reloaded"
+  /// The cluster file has a change that a reload cannot apply.
+  public static let restartNeeded: Self = "restart_needed"
   /// keepalived runs beside vipd.
   public static let keepalived: Self = "keepalived"
   public static let swarm: Self = "swarm"

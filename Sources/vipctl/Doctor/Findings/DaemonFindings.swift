@@ -86,7 +86,8 @@ struct DaemonFindings: Sendable {
     case .noHolder, .orphanedAddress: "clients get no answer"
     case .severalPrimaries: "both may accept writes"
     case .severalHolders, .splitBrain, .addressConflict: "clients may reach either one"
-    case .notReloaded: "vipd keeps the previous configuration"
+    case .notReloaded, .restartNeeded: "vipd keeps the previous configuration"
+    case .differentFiles: "the cluster may behave differently after a failover"
     case .connections: ConnectionsStatus.consequence
     case .missingAddress, .unhealthyHolder, .unreachable, .partlyReachable, .neverReached: "clients may get no answer"
     case .stateDisk: "failover works without it, but a drained node may take the address back after a restart"
@@ -114,7 +115,7 @@ struct DaemonFindings: Sendable {
       context.configuration.trackers.first { $0.name.rawValue == problem.subject }?.commandsToExamine ?? []
     case .silentNode, .stoppedNode, .plainVRRP: [serviceCommand]
     case .wrongKey: ["vipctl status --details"]
-    case .noKey, .exposedSecret, .stateDisk: []
+    case .noKey, .exposedSecret, .stateDisk, .restartNeeded: []
     case .label: ["docker ps --all"]
     case .drainedNode: ["vipctl history"]
     case .severalHolders, .splitBrain: [Problem.showAdvertisements]

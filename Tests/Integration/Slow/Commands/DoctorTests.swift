@@ -312,8 +312,8 @@ struct DoctorTests {
       _ = try DaemonUnderTest.vipd(file: right).start(cluster["n1"])
       _ = try DaemonUnderTest.vipd(file: wrong).start(cluster["n2"])
       func reportsDifference() throws -> Bool {
-        try cluster.doctor.examine("n1", ["--listen", "0"])["unready_standby"].contains {
-          $0.text.contains("cluster file")
+        try cluster.doctor.examine("n1", ["--listen", "0"])["different_files"].contains {
+          $0.text.contains("differs from that of")
         }
       }
       try await cluster.wait(until: "the doctor reports it", reportsDifference)
