@@ -118,9 +118,16 @@ struct DaemonCopy: Sendable {
     return [Problem(.portInUse, subject: failure.subject, text, advice: failure.remedy)]
   }
 
+  /// A service in the routing mesh that has no task fails the clients of each virtual router that tracks it.
   private var meshProblems: [Problem] {
-    let services = Set(trackers.values.compactMap(\.mesh))
-    return services.sorted { $0.name < $1.name }.compactMap(\.outage)
+    configuration.virtualRouters.flatMap { router in
+      let services = router.trackers.compactMap { trackers[$0.tracker.rawValue]?.mesh }.uniqued
+      return services.compactMap(\.outage).map { outage in
+        var problem = outage
+        problem.virtualRouter = router.name.rawValue
+        return problem
+      }
+    }
   }
 
   /// Names keepalived if it has added a virtual address here. Files are read only while the host has such an address.

@@ -43,6 +43,9 @@ struct AddressDiagnosis {
     guard let holder = summary.holders.first else { return cluster.isCutOff ? .unknown : .starting }
     if problems.contains(where: { divertsClients($0, from: holder) }) { return .inDoubt }
 
+    // The holder may be a worker, which cannot see that its service has no task.
+    if problems.contains(where: { $0.kind == .swarm && $0.virtualRouter == router }) { return .inDoubt }
+
     if let seenFromOutside = summary.outsideView?.state { return seenFromOutside }
     guard let member = cluster.member(holder, in: router), member.state == .active, member.role.isInstalled else {
       return .unknown

@@ -38,6 +38,10 @@ struct RoutingMeshTests {
         try cluster.status("n1").health.problems.map(\.sentence) == [
           "service proxy: no task runs on any node (docker service ps proxy)"
         ])
+      try await cluster.awaitStatus(on: "n2", saying: "CRITICAL: the service proxy runs on no node")
+      #expect(try cluster.status("n2").summary?.addresses.map(\.state) == [.inDoubt])
+      try cluster["n1"].setEngine(Self.engine(modes: ["ingress"]))
+      try await cluster.awaitStatus(on: "n2", saying: "OK, 10.0.10.39 is healthy")
 
       try cluster["n1"].setEngine(Self.engine(modes: ["ingress", "host"]))
       try await cluster.holder(is: "n2")
