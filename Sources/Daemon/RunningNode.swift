@@ -223,13 +223,13 @@ actor RunningNode {
     case .recheck(let names): trackers.recheck(names, at: now)
     case .drainEnded: drains.recordExpiry()
 
-    case .follow(let transition, let router):
-      hooks.run(for: transition, of: router, reason: cause(of: transition, in: router, at: now))
+    case .follow(let transition, let router, let cause):
+      hooks.run(for: transition, of: router, reason: cause ?? reason(for: transition, in: router, at: now))
     case .repeatHooks(let vrid, let includesAllScripts, let reason):
       hooks.repeatHooks(of: vrid, includesAllScripts: includesAllScripts, reason: reason)
 
-    case .transition(let transition, let router):
-      journal.record(transition, of: router, cause: cause(of: transition, in: router, at: now))
+    case .transition(let transition, let router, let cause):
+      journal.record(transition, of: router, reason: reason(for: transition, in: router, at: now), cause: cause)
     case .moved(let move): journal.record(move)
     case .membersChanged: journal.statusChanged()
     case .log(let message): journal.log(message)
@@ -242,16 +242,10 @@ actor RunningNode {
     for holding in desired.holdings where holding.isStrict { hooks.sendQuorumLimit(of: holding.vrid) }
   }
 
-  /// Why a transition has happened. If another node took over, the sentence ends with this node's failed checks.
-  private func cause(of transition: Transition, in router: VirtualRouterConfiguration, at now: Instant) -> String {
+  /// Why the election has made a transition.
+  private func reason(for transition: Transition, in router: VirtualRouterConfiguration, at now: Instant) -> String {
     let health = driver.node.routers[router.vrid]?.participation.health
-    var cause = MessageFormatter(configuration: router, now: now).cause(of: transition.reason, health: health)
-    guard case .superseded = transition.reason, let health else { return cause }
-    for adjustment in health.adjustments {
-      guard let report = trackers.running[adjustment.tracker]?.lastReport, report.isUp == false else { continue }
-      cause += "; \(report.name): \(report.detail)"
-    }
-    return cause
+    return MessageFormatter(configuration: router, now: now).cause(of: transition.reason, health: health)
   }
 
   private func timerFired(at now: Instant) {

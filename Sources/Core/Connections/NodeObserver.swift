@@ -33,7 +33,7 @@ public struct NodeObserver: Sendable {
         let new = ConnectionSettings(of: node, at: now)
         if settings != new { events.append(.settings(new)) }
         settings = new
-      case .daemon(.transition(let transition, let configuration)) where configuration.keepsConnections:
+      case .daemon(.transition(let transition, let configuration, _)) where configuration.keepsConnections:
         if let router = node.routers[configuration.vrid] { events += self.events(for: transition, of: router) }
       case .connections(.contested(let vrid)):
         if let router = node.routers[vrid], let pause = pauseResets(of: router, at: now) { events.append(pause) }

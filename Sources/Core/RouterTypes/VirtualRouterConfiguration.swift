@@ -145,9 +145,4 @@ public struct TrackerWeight: Sendable, Hashable {
 }
 
 extension VirtualRouterConfiguration {
-  /// Whether `vipctl move` has pinned the addresses to this holder: its priority is higher than in the file.
-  public func isPinned(_ holder: ActiveRouter) -> Bool {
-    guard let healthy = peer(at: holder.address)?.healthyPriority else { return false }
-    return holder.priority == .contending(.pinned) && healthy < .pinned
-  }
 }

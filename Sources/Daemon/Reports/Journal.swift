@@ -68,8 +68,12 @@ final class Journal {
     logger.warning("vipd was stalled for \(delay.inWords), which is longer than an advertisement interval")
   }
 
-  func record(_ transition: Transition, of router: VirtualRouterConfiguration, cause: String) {
-    let message = "\(router.name): \(transition.from) → \(transition.to): \(cause)"
+  /// - Parameters:
+  ///   - reason: what the election has seen.
+  ///   - cause: why the addresses moved, as in the history.
+  func record(_ transition: Transition, of router: VirtualRouterConfiguration, reason: String, cause: String?) {
+    var message = "\(router.name): \(transition.from) → \(transition.to): \(reason)"
+    if let cause { message += "; cause: \(cause)" }
     logger.notice("\(message)")
     for family in router.families {
       let event = ControlEvent(

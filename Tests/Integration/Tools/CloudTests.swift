@@ -125,7 +125,7 @@ struct CloudTests {
       try cluster.testbed.killHost(cluster["web1"])
       try await waitForAnswers(from: "web2", in: cluster)
       try await cluster.wait(until: "the message has arrived") {
-        api.log.contains("ntfy web: 203.0.113.9 is on web2 - no advertisement from web1")
+        api.log.contains("ntfy web: 203.0.113.9 is on web2 - web1 stopped answering")
       }
     }
   }

@@ -418,9 +418,9 @@ extension Simulation {
       hosts[node].memory = memory
     case .recheck: break
     case .drainEnded: hosts[node].drain = nil
-    case .transition(let transition, let configuration):
+    case .transition(let transition, let configuration, _):
       trace.append(.transition(hosts[node].name, configuration.vrid, transition))
-    case .follow(let transition, let configuration):
+    case .follow(let transition, let configuration, _):
       trace.append(.followed(hosts[node].name, configuration.vrid, transition.to))
       let isStopping = hosts[node].isStopping
       changeHelper(of: configuration.vrid, on: node, isNewOrder: true) { [now] helper in

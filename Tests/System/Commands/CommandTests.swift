@@ -104,7 +104,7 @@ struct CommandTests {
 
       let cause =
         "active → backup: n2 (10.0.10.32) won the election with priority 150; this node has 120 (200 − 80 docker);"
-        + " docker: no running process"
+        + " cause: docker failed on n1: no running process"
       try await eventually("history shows the transitions of both nodes") {
         let history = try vipctl("history", "--details", on: "n1", of: cluster).output.split(separator: "\n")
         return history.contains { $0.contains(cause) }

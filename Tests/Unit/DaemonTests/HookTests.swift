@@ -79,7 +79,7 @@ struct HookTests {
     let expected = transitions.flatMap { change in ["one \(change)", "end one", "two \(change)", "end two"] }
     #expect(reported.map { $0.split(separator: " ").prefix(3).joined(separator: " ") } == expected)
     #expect(lines.contains("one active backup ingress 12 n1 [n2] 10.0.0.9/24"))
-    #expect(lines.contains("n2 (10.0.0.2) won the election with priority 250"))
+    #expect(lines.contains("n2 is ready, and has the higher priority"))
     struct Notice: Decodable {
       var time, cluster, node, role, reason, virtualRouter: String
       var addresses: [String]

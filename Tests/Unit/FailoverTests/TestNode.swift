@@ -118,7 +118,7 @@ extension [Directive] {
 /// `12 backup → active` for each transition.
 func transitions(_ directives: [Directive]) -> [String] {
   directives.compactMap { directive in
-    guard case .daemon(.transition(let transition, let configuration)) = directive else { return nil }
+    guard case .daemon(.transition(let transition, let configuration, _)) = directive else { return nil }
     return "\(configuration.vrid) \(transition.from.rawValue) → \(transition.to.rawValue)"
   }
 }

@@ -37,8 +37,6 @@ public struct MessageFormatter {
     case .preemption(let predecessor):
       "\(name(of: predecessor.address)) advertised priority \(predecessor.priority.fieldValue), which is lower than this node's"
     case .moved(let predecessor): "an admin has moved the addresses here from \(name(of: predecessor.address))"
-    case .superseded(let successor) where configuration.isPinned(successor):
-      "an admin has moved the addresses to \(name(of: successor.address))"
     case .superseded(let successor):
       "\(name(of: successor.address)) won the election with priority \(successor.priority.fieldValue)"
         + adjustedPriority(health)

@@ -63,10 +63,11 @@ public indirect enum DaemonDirective: Sendable, Hashable {
   /// A member has appeared, or has sent another status.
   case membersChanged
 
-  /// The role has changed. This runs no hooks.
-  case transition(Transition, of: VirtualRouterConfiguration)
+  /// The role has changed. This runs no hooks. The cause is that of the move, as in the history; nil if nothing has
+  /// moved, or if this node has not seen why.
+  case transition(Transition, of: VirtualRouterConfiguration, cause: String?)
   /// Run the hooks for a new role. For the Active role, this comes only when the kernel has the addresses.
-  case follow(Transition, of: VirtualRouterConfiguration)
+  case follow(Transition, of: VirtualRouterConfiguration, cause: String?)
   /// Add this to the history of the cluster.
   case moved(Move)
   /// Run the hooks of the Active role once more: those that are retried, and perhaps the other scripts too.

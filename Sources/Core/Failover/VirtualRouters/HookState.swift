@@ -32,15 +32,17 @@ package struct HookState: Sendable {
   ///
   /// - Parameters:
   ///   - reason: the reason for the election's last transition.
+  ///   - cause: why that transition has moved the addresses, if this node knows.
   ///   - hasAddresses: whether the kernel has confirmed the addresses.
   mutating func align(
-    with phase: Phase, because reason: Transition.Reason, hasAddresses: Bool,
+    with phase: Phase, because reason: Transition.Reason, cause: String?, hasAddresses: Bool,
     of configuration: VirtualRouterConfiguration, _ outbox: inout Outbox
   ) {
     guard phase.role != role else { return }
     let isServing = hasAddresses && phase.handover?.hasBegunTransfer != true
     guard phase.role != .active || isServing else { return }
-    outbox.add(.daemon(.follow(Transition(from: role, to: phase.role, reason: reason), of: configuration)))
+    outbox.add(
+      .daemon(.follow(Transition(from: role, to: phase.role, reason: reason), of: configuration, cause: cause)))
     role = phase.role
     progress = nil
   }

@@ -24,6 +24,9 @@ public struct Move: Sendable, Hashable {
 }
 
 struct MoveRecorder: Sendable {
+  /// Why the addresses moved in this node's last transition, in the history's words; nil if they did not move, or if
+  /// this node has not seen why. The log and the hooks show it too.
+  private(set) var cause: String?
   /// The members that have been Backups while this node was the holder. If one of them is Active, it has taken over,
   /// and has recorded that.
   private var standbys: Set<String> = []
@@ -39,10 +42,17 @@ struct MoveRecorder: Sendable {
     if !standbys.contains(node) { standbys.insert(node) }
   }
 
-  /// The history's entry for a transition; nil if nothing has moved, or another node records it.
+  /// A member has left the election. If its host takes over, another program runs there, which records nothing.
+  mutating func recordDeparture(of node: String) {
+    if standbys.contains(node) { standbys.remove(node) }
+  }
+
+  /// Sets ``cause``, and returns the history's entry; nil if nothing has moved, or another node records it.
   ///
-  /// - Parameter router: after the transition.
-  mutating func move(for transition: Transition, of router: Router, at now: Instant) -> Move? {
+  /// - Parameters:
+  ///   - router: after the transition.
+  ///   - endsHandover: whether this node was handing the addresses over.
+  mutating func record(_ transition: Transition, of router: Router, endsHandover: Bool, at now: Instant) -> Move? {
     defer { standbys = [] }
     if transition.to == .active { lastTenure = (now, nil) }
     if transition.from == .active { lastTenure?.end = now }
@@ -50,13 +60,15 @@ struct MoveRecorder: Sendable {
     if case .absence = transition.reason { lastTenure = nil }
     if transition.reason == .noQuorum { lastTenure = nil }
     if case .absence(let duration) = transition.reason { standstill = duration }
-    if transition.from == .active { return moveForRelease(transition, of: router, at: now) }
-    // If this node has found no other holder after its pause, nothing has moved.
-    let isBackAfterPause = standstill != nil && transition.reason == .noAdvertisement
-    guard transition.to == .active, !isBackAfterPause, let cause = router.cause(ofTakeover: transition.reason, at: now)
-    else { return nil }
-    let from = transition.reason.otherRouter.map { router.name(of: $0.address) }
-    return Move(virtualRouter: router.configuration.name, from: from, to: router.nodeName, cause: cause)
+
+    guard transition.from == .active else {
+      let move = moveForTakeover(transition, of: router, at: now)
+      cause = move?.cause
+      return move
+    }
+    let move = moveForRelease(transition, of: router, at: now)
+    cause = move?.cause ?? router.cause(ofRelease: transition.reason, endsHandover: endsHandover)
+    return move
   }
 
   /// The history's entry for a standstill, once this node has found the holder. Only the node that stalled knows
@@ -78,6 +90,15 @@ struct MoveRecorder: Sendable {
     guard length > Timing.maxOverlap else { return nil }
     let cause = "\(holder.node) and \(node) were both Active for \(length.inWords)"
     return Move(virtualRouter: router, from: holder.node, to: holder.node, cause: cause, splitBrain: length)
+  }
+
+  private func moveForTakeover(_ transition: Transition, of router: Router, at now: Instant) -> Move? {
+    // If this node has found no other holder after its pause, nothing has moved.
+    let isBackAfterPause = standstill != nil && transition.reason == .noAdvertisement
+    guard transition.to == .active, !isBackAfterPause, let cause = router.cause(ofTakeover: transition.reason, at: now)
+    else { return nil }
+    let from = transition.reason.otherRouter.map { router.name(of: $0.address) }
+    return Move(virtualRouter: router.configuration.name, from: from, to: router.nodeName, cause: cause)
   }
 
   private func moveForRelease(_ transition: Transition, of router: Router, at now: Instant) -> Move? {
@@ -141,13 +162,28 @@ extension Router {
       return hasWaited && hasMissedAllAnswers(since: holder.heard, at: now)
         ? "\(nodeName) no longer heard any other node" : "\(predecessor) stopped answering"
     case .released: return state?.report.cause ?? "\(predecessor) released it"
-    case .preemption: return state?.report.cause ?? "\(nodeName) is ready, and has the higher priority"
-    case .moved: return "an admin moved it to \(nodeName)"
+    case .preemption(let holder):
+      return state?.report.cause
+        ?? Self.ranking(of: nodeName, participation.fitness.priority, over: priority(of: holder))
+    case .moved: return Self.pin(to: nodeName)
     case .noAdvertisement:
       return configuration.trackers.contains(where: \.isPrimary)
         ? "\(nodeName) is the primary" : "no other node held it"
     case .addressOwner: return "\(nodeName) owns it"
     case .resumption, .startup, .superseded, .unheard, .blocker, .absence, .noQuorum: return nil
+    }
+  }
+
+  /// Why this node has released the addresses, as its successor records it; nil if this node has not seen why.
+  fileprivate func cause(ofRelease reason: Transition.Reason, endsHandover: Bool) -> String? {
+    switch reason {
+    case .blocker: return unhealthyCause
+    case .superseded(let successor) where endsHandover:
+      let node = name(of: successor.address)
+      if isPinned(to: successor) { return Self.pin(to: node) }
+      let fault = participation.fitness.isHealthy ? nil : unhealthyCause
+      return fault ?? Self.ranking(of: node, priority(of: successor), over: participation.fitness.priority)
+    default: return nil
     }
   }
 
@@ -164,11 +200,24 @@ extension Router {
     switch statistics.takeover {
     case .silence(let predecessor) where predecessor.address == holder.address:
       return "\(node) had kept it, and \(nodeName) hears it again"
-    case _ where configuration.isPinned(holder): return "an admin moved it to \(node)"
+    case _ where isPinned(to: holder): return Self.pin(to: node)
     case .noAdvertisement where members[node] != nil || participation.probation.end != nil,
       .silence where members[node] != nil:
       return "\(node) held it too, and \(nodeName) had not heard it"
-    default: return "\(node) is ready, and has the higher priority"
+    default: return Self.ranking(of: node, priority(of: holder), over: participation.fitness.priority)
     }
   }
+
+  /// A member may advertise less than its priority for a while. Its hellos show that nothing is wrong with it.
+  private func priority(of holder: ActiveRouter) -> UInt8 {
+    let advertised = holder.priority.fieldValue
+    guard let report = members[name(of: holder.address)]?.report, report.fitness.isHealthy else { return advertised }
+    return max(advertised, report.healthyPriority.rawValue)
+  }
+
+  private static func ranking(of winner: String, _ priority: UInt8, over other: UInt8) -> String {
+    priority > other ? "\(winner) is ready, and has the higher priority" : "\(winner) won the election"
+  }
+
+  private static func pin(to node: String) -> String { "an admin moved it to \(node)" }
 }

@@ -238,6 +238,7 @@ extension Router {
       return .conditions
     }
     if isActive, !report.isHolder { moves.recordStandby(member.node) }
+    if report.fitness.priority == 0 { moves.recordDeparture(of: member.node) }
     if report.succession != oldSuccession { storeAborts(in: report.succession, after: oldSuccession, at: now) }
 
     // `vipctl move`: the member has accepted this node's request to pin the addresses there.
@@ -502,11 +503,12 @@ extension Router {
     } else if transition.from == .active {
       endHolding(because: transition.reason, &outbox, at: now)
     }
-    outbox.add(.daemon(.transition(transition, of: configuration)))
     // The recorder reads `self`, so Swift does not allow changing it in place.
     var recorder = moves
-    if let move = recorder.move(for: transition, of: self, at: now) { outbox.add(.daemon(.moved(move))) }
+    let move = recorder.record(transition, of: self, endsHandover: lastNews?.successor != nil, at: now)
     moves = recorder
+    outbox.add(.daemon(.transition(transition, of: configuration, cause: moves.cause)))
+    if let move { outbox.add(.daemon(.moved(move))) }
   }
 
   private mutating func beginHolding(because reason: Transition.Reason, _ outbox: inout Outbox, at now: Instant) {
@@ -574,7 +576,9 @@ extension Router {
 
   private mutating func deriveOutputs(_ outbox: inout Outbox, at now: Instant) {
     if let reason = statistics.lastTransition?.reason {
-      hooks.align(with: election.phase, because: reason, hasAddresses: kernel == .installed, of: configuration, &outbox)
+      hooks.align(
+        with: election.phase, because: reason, cause: moves.cause, hasAddresses: kernel == .installed,
+        of: configuration, &outbox)
     }
     if moves.awaitsHolder {
       var recorder = moves

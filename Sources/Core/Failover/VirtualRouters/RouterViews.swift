@@ -49,10 +49,10 @@ extension Router {
     ]
   }
 
-  /// Whether `vipctl move` has pinned the addresses to another holder.
+  /// Whether `vipctl move` has pinned the addresses to another holder. Only its hellos show that: any VRRP router may
+  /// advertise the same priority.
   package func isPinned(to holder: ActiveRouter) -> Bool {
-    guard let node = node(at: holder.address), let member = members[node] else { return configuration.isPinned(holder) }
-    return holder.priority == .contending(.pinned) && member.report.healthyPriority < .pinned
+    holder.priority == .contending(.pinned) && members[name(of: holder.address)]?.report.isPinned == true
   }
 }
 
