@@ -39,6 +39,7 @@ package actor ClusterWatch {
   private var isRefreshDue = false
   private var isAwaitingStatus = false
 
+  private var historyWriter = HistoryWriter()
   private var fileDigest: String?
   /// The last report of each other node, by its name.
   private var received: [String: ReceivedReport] = [:]
@@ -130,7 +131,7 @@ package actor ClusterWatch {
   /// Brings the history, the log, and this node's report up to date.
   package func refresh(_ local: LocalState) -> ClusterView {
     let view = view(from: local)
-    recordOutages(of: local, in: view.summary)
+    for entry in historyWriter.newEntries(in: view, at: .now(), wallClock: .wallClock) { history.add(entry) }
     source.publishReport(ReportMessage(local.report, history: history.log, wallClock: .wallClock))
     logAbsences(in: view, among: local.nodeNames)
     updateServiceStatus(view.summary.line(for: local.name))
@@ -197,19 +198,6 @@ package actor ClusterWatch {
         clockError: abs(sent.clockOffset) > Self.clockTolerance ? sent.clockOffset : nil)
     }
     return ClusterView(local, reports: reports, history: history.log.moves, wallClock: .wallClock)
-  }
-
-  /// Writes into the history when this node holds an address while its checks fail, and when that ends.
-  private func recordOutages(of local: LocalState, in summary: ClusterSummary) {
-    let known = history.log.moves
-    let now = Duration.wallClock
-    // Only a sole holder writes. Two holders would contradict each other at each refresh.
-    let held = Set(summary.addresses.filter { $0.holders == [local.name] }.map(\.virtualRouter))
-    let heldRoles = local.report.roles.filter { held.contains($0.name) }
-    let outageChanges = heldRoles.compactMap { role in
-      HistoryEntry(healthChangeOf: role, on: local.name, history: known, at: now)
-    }
-    for entry in outageChanges { history.add(entry) }
   }
 
   /// Logs when another node stops answering, and when it answers again. Without that, a dead Backup would leave no

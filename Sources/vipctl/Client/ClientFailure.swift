@@ -41,7 +41,7 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
       "cannot reach vipd at \(endpoint): \(systemError(code)) (\(Self.remedy(endpoint, code)))"
     case .failed(let endpoint, let reason): "cannot reach vipd at \(endpoint): \(reason)"
     case .timeout(let endpoint, let timeout):
-      "vipd at \(endpoint): no response within \(timeout.inWords) (vipd is frozen, or its host is overloaded)"
+      "vipd at \(endpoint): no response within \(timeout.inWords)"
     case .disconnected(let endpoint): "vipd at \(endpoint) closed the connection (it is stopping or restarting)"
     case .notVipd(let endpoint, let reason): "\(endpoint): not a response from vipd: \(reason)"
     // A cluster file may have several errors, each on its own line.
@@ -53,7 +53,8 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
     switch (endpoint, code) {
     case (_, EACCES), (_, EPERM): "use sudo, or join the group vipd"
     case (.unix, _): "is vipd running? systemctl status vipd"
-    case (.tcp, _): "is vipd running, and is control.listen set to that address?"
+    case (.tcp, ECONNREFUSED): "is vipd running, and is control.listen set to that address?"
+    case (.tcp, _): "ask another node"
     }
   }
 

@@ -20,6 +20,16 @@ extension Cluster {
     try await wait(until: "\(node) logs \(texts)") { try texts.allSatisfy(daemon(node).log.contains) }
   }
 
+  /// Starts keepalived in place of vipd, with the virtual router of the default ``ClusterFile``.
+  @discardableResult
+  func startKeepalived(on node: String, priority: Int) throws -> NodeProcess {
+    var instance = KeepalivedInstance(priorities: [node: priority], addresses: ["\(Self.address)/24"])
+    instance.vrid = 12
+    instance.unicastTTL = 255
+    let text = KeepalivedFile([instance]).text(for: node, among: testbed.layout.nodes)
+    return try start(node, running: .keepalived { _ in text })
+  }
+
   func filter(_ hook: String, _ rule: String, on node: String) throws {
     try self[node].require(
       "nft", ["table inet firewall { chain a { type filter hook \(hook) priority 0; \(rule); }; }"])

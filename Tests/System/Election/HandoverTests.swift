@@ -60,11 +60,7 @@ struct HandoverTests {
     try await Cluster.with(ClusterFile(), on: .lan(nodes: 2)) { cluster in
       try await cluster.holder(is: "n1")
       try await cluster.stop("n2")
-      var instance = KeepalivedInstance(priorities: ["n1": 200, "n2": 150], addresses: ["10.0.10.39/24"])
-      instance.vrid = 12
-      instance.unicastTTL = 255
-      let text = KeepalivedFile([instance]).text(for: "n2", among: cluster.testbed.layout.nodes)
-      try cluster.start("n2", running: .keepalived(executable: "keepalived") { _ in text })
+      try cluster.startKeepalived(on: "n2", priority: 150)
       // n2's last hello must have expired.
       try await Task.sleep(for: .seconds(6))
       try await cluster.expectMove { try cluster.command("drain", on: "n1") }

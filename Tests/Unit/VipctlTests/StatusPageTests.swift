@@ -310,6 +310,12 @@ import TextOutput
     #expect(!ProbeResult(status.summarized).line.contains("\n"))
   }
 
+  @Test("Without any response, the probe names no cause")
+  func silence() {
+    let line = ProbeResult(ClientFailure.timeout(.tcp(host: "10.0.10.31", port: 9112), .seconds(2))).line
+    #expect(line.hasSuffix("no response within 2 s"))
+  }
+
   @Test func tellsADeadDaemonFromAForbiddenOne() {
     let endpoint = ServiceEndpoint.unix(path: "/run/vipd/vipd.sock")
     #expect(ProbeResult(ClientFailure.unreachable(endpoint, code: 2)).level == .critical)

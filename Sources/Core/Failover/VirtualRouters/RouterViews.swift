@@ -116,6 +116,9 @@ extension Router {
     isActive ? Succession(ofHolderIn: election, at: now) : Succession()
   }
 
+  /// Whether this holder is handing over, or is comparing its failed checks with those of a healthier node.
+  package var isMovePending: Bool { election.phase.handover != nil || !comparison.unproven.isEmpty }
+
   /// Whether any member would take over if this node fell silent.
   func hasStandby(at now: Instant) -> Bool {
     members.states.contains { $0.isStandby(at: now) && $0.report.fitness.shouldReplace(.absent) }

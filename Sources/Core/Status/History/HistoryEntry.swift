@@ -111,13 +111,17 @@ extension HistoryEntry {
     guard isHealthy != wasHealthy else { return nil }
     // The successor has already recorded that it takes over.
     if let last, last.isMove, last.from == node, last.to != nil { return nil }
-    // The last entry may be from a node whose clock is ahead.
-    var time = now
-    if let last, let lastTime = Duration(timestamp: last.time) { time = max(now, lastTime + .milliseconds(1)) }
     let cause = isHealthy ? "healthy again" : "unhealthy: \(role.fault?.text ?? "unknown")"
     self.init(
-      time: time.timestamp(), virtualRouter: role.name, kind: .health(isHealthy: isHealthy, holder: node),
+      time: (last?.timeOfNextEntry(at: now) ?? now).timestamp(), virtualRouter: role.name,
+      kind: .health(isHealthy: isHealthy, holder: node),
       cause: NodeReport.short(cause))
+  }
+
+  /// The time for an entry that must come after this one, which may be from a node whose clock is ahead.
+  func timeOfNextEntry(at now: Duration) -> Duration {
+    guard let own = Duration(timestamp: time) else { return now }
+    return max(now, own + .milliseconds(1))
   }
 
   /// The entry for an outage that `node` has measured with `verify`.

@@ -37,6 +37,7 @@ extension StatusSnapshot {
       memberRoles: memberRoles(in: router),
       quorum: router.quorum.map { QuorumStatus($0.voting, at: now) },
       isCutOff: router.role == .initialize && router.blocker?.isCutOff == true,
+      isMovePending: router.isMovePending,
       missing: missingAddress(of: router))
   }
 

@@ -43,6 +43,8 @@ struct ElectionState: Sendable {
   var quorum: QuorumStatus?
   /// Whether this node stays out because its host has no network for the virtual router.
   var isCutOff = false
+  /// Whether this node holds the addresses, and may hand them over in a moment.
+  var isMovePending = false
   /// An address that this host lacks although this node is the holder.
   var missing: (address: InterfaceAddress, cause: String?)?
 }

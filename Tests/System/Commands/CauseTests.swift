@@ -1,0 +1,85 @@
+// Each move has one cause, which the history, the log, and the hooks share, and which vipd has seen.
+
+import Status
+import TestTraits
+import Testbed
+import Testing
+
+@testable import ClusterSupport
+
+@Suite("The cause of a move", .runsClusters, .printsDaemonLogs)
+struct CauseTests {
+  /// The check takes a moment, so a failed holder waits for the other node's result before it hands over.
+  private static let file = ClusterFile(
+    trackers: [
+      "db": "script: 'sleep 0.4; echo s3cret; test ! -e /run/broken', shell: true, timeout: 20s, interval: 500ms"
+    ],
+    more: ["preempt: true", "notify: [/bin/sh, -c, 'echo \"$VIPD_ROLE: $VIPD_REASON\" >>/run/reasons']"])
+
+  @Test("Both nodes' logs and hooks have the history's cause, and the hooks get no output of a check")
+  func oneCause() async throws {
+    try await Cluster.with(Self.file, on: .lan(nodes: 2), daemons: false) { cluster in
+      func expect(_ cause: String, from old: String, to new: String) async throws {
+        let hidden = cause.replacing("s3cret", with: "…")
+        for (node, role) in [(old, "backup"), (new, "active")] {
+          try await cluster.awaitLog(of: node, saying: "; cause: \(cause)")
+          try await cluster.wait(until: "the hook on \(node) gets '\(hidden)'") {
+            try cluster[node].shell("tail -n 1 /run/reasons") == "\(role): \(hidden)\n"
+          }
+        }
+        #expect(try cluster.moves(on: new).last?.cause == cause)
+      }
+      for node in cluster.testbed.nodes { try node.perform("install -m 666 /dev/null /run/reasons") }
+      try cluster.startAll()
+      try await cluster.holder(is: "n1")
+      try await cluster.allNodesAreHealthy()
+
+      try cluster["n1"].perform("touch /run/broken")
+      try await expect("db failed on n1: exit status 1: “s3cret”", from: "n1", to: "n2")
+      try await cluster.awaitLog(of: "n2", saying: "backup → active: n1 (10.0.10.31) advertised priority")
+      #expect(try !cluster.vipctl("history", on: "n1").output.contains("unhealthy:"))
+      try cluster["n1"].perform("rm /run/broken")
+      try await expect("n1 is ready, and has the higher priority", from: "n2", to: "n1")
+      try cluster.command("move", "n2", on: "n1")
+      try await expect("an admin moved it to n2", from: "n1", to: "n2")
+      try cluster.command("drain", on: "n2")
+      try await expect("an admin drained n2", from: "n2", to: "n1")
+    }
+  }
+
+  @Test(
+    "A move to keepalived is in the history, and blames neither an admin nor an equal priority",
+    arguments: [(254, "n2 is ready, and has the higher priority"), (200, "n2 won the election")])
+  func toKeepalived(priority: Int, cause: String) async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 2)) { cluster in
+      try await cluster.holder(is: "n1")
+      try cluster.command("move", "n2", on: "n1")
+      try await cluster.stop("n2")
+      try await cluster.holder(is: "n1")
+      // Among equals, keepalived takes over only if it hears no holder.
+      try cluster["n2"].filterInput("ip protocol 112 drop")
+      try cluster.startKeepalived(on: "n2", priority: priority)
+      try await cluster.wait(until: "the history has the move") { try cluster.moves(on: "n1").last?.to == "n2" }
+      #expect(try cluster.moves(on: "n1").last?.cause == cause)
+      #expect(try !cluster.router(on: "n1").reason.contains("admin"))
+    }
+  }
+
+  @Test("If the holder dies and keepalived takes over, another node records the move without a cause")
+  func afterDeath() async throws {
+    var file = ClusterFile()
+    file.priorities = [250, 240, 10]
+    try await Cluster.with(file, daemons: false) { cluster in
+      for node in ["n1", "n3"] { try cluster.start(node) }
+      try await cluster.wait(until: "n3 knows the holder") { try cluster.moves(on: "n3").last?.to == "n1" }
+      let keepalived = try cluster.startKeepalived(on: "n2", priority: 240)
+      try await cluster.wait(until: "keepalived is a Backup") { keepalived.log.contains("BACKUP STATE") }
+      // Both standbys must count the silence from the same advertisement.
+      let sent = try cluster.router(on: "n1").advertisementsSent
+      try await cluster.wait(until: "n1 has advertised") { try cluster.router(on: "n1").advertisementsSent > sent }
+      try cluster.testbed.killHost(cluster["n1"])
+      try await cluster.wait(until: "the history has the move") { try cluster.moves(on: "n3").last?.to == "n2" }
+      #expect(try cluster.moves(on: "n3").last?.cause == "n3 found it on n2; the cause is unknown")
+    }
+  }
+}
