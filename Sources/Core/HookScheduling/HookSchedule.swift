@@ -2,8 +2,8 @@
 // the simulator both pass it events, and perform its actions.
 //
 // - A script without `retry` runs once for each role, and again if the addresses were reinstalled. No change of role
-//   kills it: it may be between the stop and the start of a service.
-// - Requests and scripts with `retry` are repeated until they succeed. Gaining or losing the addresses kills one that
+//   kills it: it may be between the stop and the start of a service. A request with `retry: false` is treated alike.
+// - Other requests and scripts with `retry` are repeated until they succeed. Gaining or losing the addresses kills one that
 //   runs. They have a lane of their own, so that a script that hangs cannot delay the move of a cloud's address.
 // - In quorum mode, the next holder waits only for a limited time. So all hooks share one lane, and all can be killed.
 //
@@ -183,7 +183,7 @@ package struct HookSchedule: Sendable {
     guard let run = runs.removeValue(forKey: lane) else { return }
     if startedScripts.contains(run.hook) { scriptFailures[run.hook] = failure?.cause }
     deferredRequests = deferredRequests.filter { _, entry in now < entry.until }
-    if let failure, failure.retryAfter > .zero {
+    if let failure, failure.retryAfter > .zero, !run.hook.runsOnce {
       deferredRequests[run.hook] = (now + failure.retryAfter, failure.cause)
     }
     if run.isInQueue { queues[lane]?.finishTurn(with: run.hook.runsOnce ? nil : failure, at: now) }

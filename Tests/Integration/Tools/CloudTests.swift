@@ -14,7 +14,7 @@ struct CloudTests {
   private static let address = "203.0.113.9"
 
   /// It runs on the router, which sends the floating IP's packets to the server that was assigned last. It finishes a request that it has begun,
-  /// also if the client has gone. The first request of each host to each path gets 429, and so does one that comes too early.
+  /// also if the client has gone. The first request of each host to a cloud's API gets 429, and so does one that comes too early.
   private static let api = #"""
     import http.server, json, os, subprocess, time
     allowed = {}
@@ -30,7 +30,7 @@ struct CloudTests {
             body, key = self.rfile.read(int(self.headers["Content-Length"])), (self.client_address[0], self.path)
             if os.path.exists("/run/broken"): return self.answer(503, f"cannot serve {self.path} for {self.headers['Authorization']}")
             if key in allowed and time.monotonic() < allowed[key]: print("too early", flush=True)
-            if time.monotonic() < allowed.setdefault(key, time.monotonic() + 2): return self.answer(429, Retry_After="2")
+            if self.path.startswith("/v") and time.monotonic() < allowed.setdefault(key, time.monotonic() + 2): return self.answer(429, Retry_After="2")
             if self.path == "/my-cluster":
                 print("ntfy", self.headers["Title"], "-", body.decode(), flush=True)
                 return self.answer(200)
@@ -114,6 +114,56 @@ struct CloudTests {
         api.log.contains(/(?s)assigned 1.*assigned 2/)
       }
       try await cluster.wait(until: "the message has arrived") { api.log.contains("slack 203.0.113.9 is on web2: ") }
+    }
+  }
+
+  @Test("A chat message that fails is a warning, and is not sent again in the same role")
+  func failedMessage() async throws {
+    try await withCloud(["ntfy.sh"]) { cluster, api in
+      try await cluster.awaitStatus(on: "web2", saying: "WARNING", "a hook failed in the active role")
+      try cluster["router"].perform("rm /run/broken")
+      try await cluster.restart("web1")
+      try await cluster.awaitStatus(on: "web1", saying: "web2, ready")
+      try cluster.command("drain", on: "web1")
+      try await cluster.wait(until: "the next message arrives") {
+        api.log.contains("is on web2 - an admin drained web1")
+      }
+      #expect(api.log.ranges(of: "ntfy web:").count == 1, "\(api.log)")
+    }
+  }
+
+  /// Accepts any mail, and prints the conversation.
+  private static let relay = #"""
+    import socketserver
+    class Handler(socketserver.StreamRequestHandler):
+        def handle(self):
+            self.wfile.write(b"220 relay\r\n")
+            in_body = False
+            for line in self.rfile:
+                print(line.decode().rstrip(), flush=True)
+                if in_body and line != b".\r\n": continue
+                in_body = line == b"DATA\r\n"
+                self.wfile.write(b"354 go on\r\n" if in_body else b"250 ok\r\n")
+    socketserver.TCPServer(("", 25), Handler).serve_forever()
+    """#
+
+  @Test("The mail example delivers the cause of a move")
+  func mail() async throws {
+    let script = try DocumentationPage.block(of: "Notifications.md", with: "smtp://")
+    let hook = try DocumentationPage.block(of: "Notifications.md", with: "vipd-mail]")
+    let entry = try #require(hook.firstMatch(of: /\{.*\}/)).output.replacing("/usr/local/bin", with: "/run")
+    try await Cluster.with(ClusterFile(more: ["notify: \(entry)"]), on: .lan(nodes: 2), daemons: false) { cluster in
+      let relay = try cluster["n1"].spawn("/usr/bin/python3", ["-c", Self.relay])
+      try await cluster.wait(until: "the relay listens") { try cluster["n1"].listens(on: 25) }
+      for node in cluster.testbed.nodes {
+        try node.install(script.replacing("mail.example.com", with: "10.0.10.31"), as: "vipd-mail")
+      }
+      try cluster.startAll()
+      try await cluster.holder(is: "n1")
+      try cluster.command("drain", on: "n1")
+      try await cluster.wait(until: "the mail has arrived, not \(relay.log)") {
+        relay.log.contains(/Subject: system-test: 10.0.10.39.24 is on n2\n.*\n\nan admin drained n1\n/)
+      }
     }
   }
 

@@ -90,11 +90,11 @@ extension ClusterConfiguration {
     /// The nodes on which the hook runs; empty for all.
     public var nodes: [NodeName] = []
 
-    /// Whether the program runs again until it succeeds: the key `retry`. Nil if the file does not say.
+    /// Whether the hook runs again until it succeeds: the key `retry`. Nil if the file does not say.
     public var retries: Bool?
 
-    /// Whether the hook is not repeated after a failure. HTTP requests are always repeated.
-    public var runsOnce: Bool { request == nil && retries != true }
+    /// Whether the hook is not repeated after a failure. By default, only requests are repeated.
+    public var runsOnce: Bool { request == nil ? retries != true : retries == false }
 
     public init(_ command: [String]) { self.command = command }
 

@@ -16,7 +16,7 @@ extension ClusterConfiguration.Program {
         .optional(
           Format(read: ClusterConfiguration.Request.keys.read, write: ClusterConfiguration.Request.keys.inline)),
         example: "{url: https://ntfy.sh/my-cluster}",
-        "Instead of a program: an HTTP request. It is retried as with `retry`, and honors `Retry-After`."),
+        "Instead of a program: an HTTP request. Its retries honor `Retry-After`."),
       Key(
         "when", example: "[active]",
         "The roles for which it runs: `active`, `backup`, `fault` (the node cannot participate, or vipd hangs), `stop` (vipd exits). Default: all for a "
@@ -29,14 +29,15 @@ extension ClusterConfiguration.Program {
       },
       Key(
         "retry", \.retries, .optional(.boolean), example: "true",
-        "`true`: the program is retried until it exits with 0, and runs again after a partition or a restart of vipd. "
-          + "Default: it runs once for each change of role, and a failure is a warning."),
+        "`true`: the hook is retried until it succeeds, and runs again after a partition or a restart of vipd. "
+          + "`false`: it runs once for each change of role, and a failure is a warning. Default: `false` for a program, and `true` for a request."
+      ),
       Key("nodes", \.nodes, .list(of: .name()), example: "[swarm1]", "The nodes on which it runs. Default: all."),
     ] + Key<Self>.forUser(\.user, of: "the program"),
     finish: { node, program in
       try node.requireOne(of: ["run", "http"], hint: "use a list with an entry for each")
       guard program.request != nil else { return }
-      if let key = node["root"] ?? node["user"] ?? node["retry"] {
+      if let key = node["root"] ?? node["user"] {
         throw key.error("'\(key.key)' is only for 'run'", atKey: true)
       }
       // By default, only the holder sends a request. Otherwise each Backup would ask the cloud for the address too.

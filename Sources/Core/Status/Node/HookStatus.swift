@@ -15,7 +15,7 @@ public struct HookStatus: Codable, Sendable, Hashable {
   @Seconds public var since: Duration
   /// What has failed in the last attempt, with its last line of output.
   public var failure: String?
-  /// What has failed among the scripts that run only once, with its last line of output.
+  /// What has failed among the hooks that run only once, with its last line of output.
   public var warning: String?
 
   enum CodingKeys: String, CodingKey {
@@ -39,7 +39,7 @@ extension HookStatus {
   var scriptProblem: Problem? {
     guard let warning else { return nil }
     return Problem(
-      .failedScript, virtualRouter: virtualRouter, "\(virtualRouter): a script failed in the \(role) role: \(warning)",
+      .failedScript, virtualRouter: virtualRouter, "\(virtualRouter): a hook failed in the \(role) role: \(warning)",
       advice: "it will run again at the next role change")
   }
 

@@ -117,7 +117,7 @@ struct InheritedSetupTests {
   func failingScript() async throws {
     try await withScript("no-such-mail") { cluster in
       try await cluster.awaitStatus(
-        on: "n2", saying: "WARNING", "a script failed in the active role", "exit status 127")
+        on: "n2", saying: "WARNING", "a hook failed in the active role", "exit status 127")
       try await Task.sleep(for: .seconds(3))
       try cluster["n1"].perform("pkill -KILL -x vipd-root")
       try await Task.sleep(for: .seconds(3))
