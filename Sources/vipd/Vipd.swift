@@ -66,7 +66,9 @@ struct Vipd: ParsableCommand {
   @Option(help: "The path of the control socket (default: control.socket in the file).")
   var control: String?
 
-  @Option(help: "The lowest level to log: trace, debug, info, notice, warning, error, or critical.")
+  @Option(
+    help:
+      "The lowest level to log. debug adds each check's result, the other nodes' states, and the steps of a handover.")
   var logLevel = Logger.Level.notice
 
   /// Makes this process a helper instead of the daemon. The launcher or a systemd unit passes this option.
@@ -118,5 +120,8 @@ struct Vipd: ParsableCommand {
   }
 }
 
-extension Logger.Level: @retroactive ExpressibleByArgument {}
+extension Logger.Level: @retroactive ExpressibleByArgument {
+  /// The values in the help. `trace` is accepted, but logs no more than `debug`.
+  public static var allValueStrings: [String] { allCases.filter { $0 != .trace }.map(\.rawValue) }
+}
 extension HelperKind: ExpressibleByArgument {}

@@ -55,6 +55,8 @@ final class NodeDriver {
   private let loop: EpollLoop
   private let worker: AddressWorker
   private let journal: Journal
+  /// Nil unless the log level is debug.
+  private var debugLog: DebugLog?
   /// Nil before the start, and after the end.
   private var delegate: Delegate?
   /// When the node's next timer expires, as of the last ``finishBatch()``.
@@ -71,6 +73,7 @@ final class NodeDriver {
     self.host = host
     self.worker = worker
     self.journal = journal
+    debugLog = journal.logger.logLevel <= .debug ? DebugLog() : nil
     envelopes = EnvelopeSender(host: host, journal: journal)
   }
 
@@ -159,6 +162,7 @@ final class NodeDriver {
     while let events = delegate?.takeEvents(), !events.isEmpty {
       for event in events { handle(event) }
     }
+    for line in debugLog?.changes(in: node, at: .now()) ?? [] { journal.logger.debug("\(line)") }
     for waiter in exchange(&waiters, with: []) { waiter.continuation.resume() }
     if node.hasStopped { delegate?.nodeHasStopped() }
     setTimer()

@@ -8,6 +8,7 @@ import Logging
 import NetworkTypes
 import RouterTypes
 import Status
+import TextOutput
 
 /// A tracker that this node runs.
 struct RunningTracker {
@@ -168,6 +169,7 @@ final class TrackerSupervisor {
     }
     guard let tracker = running[report.name], tracker.jobID == jobID, !context.isStopping else { return }
     running[report.name]?.lastReport = report
+    context.journal.logger.debug("\(report.debugLine)")
     // This host may have joined a Swarm since the last report.
     watchMesh(for: tracker.check)
 
@@ -229,6 +231,13 @@ extension ClusterConfiguration.Tracker {
 }
 
 extension TrackerReport {
+  /// The latest check, without the program's output.
+  fileprivate var debugLine: String {
+    let verdict = failures == 0 && successes > 0 ? "passed" : "failed"
+    let time = lastCheckDuration.map { " in \($0.inWords)" } ?? ""
+    return "tracker \(name): check \(checks) \(verdict)\(time): \(ProgramOutput.hidden(in: detail))"
+  }
+
   fileprivate init?(_ result: Job.Result, of tracker: ClusterConfiguration.Tracker) {
     switch result {
     case .tracker(let report):

@@ -47,6 +47,23 @@ struct CauseTests {
     }
   }
 
+  @Test("The debug log has the checks, the members, and the steps of a handover, but no output of a check")
+  func debugLog() async throws {
+    try await Cluster.with(Self.file, on: .lan(nodes: 2), daemons: false) { cluster in
+      let wrapper = try cluster["n1"].script("exec \(Programs.beside("vipd")) --log-level debug \"$@\"")
+      let daemon = try cluster.start("n1", executable: wrapper)
+      let quiet = try cluster.start("n2")
+      try await cluster.holder(is: "n1")
+      try await cluster.awaitLog(
+        of: "n1", saying: "tracker db: check 2 passed in", "n2 is backup, healthy, priority 150")
+      try cluster["n1"].perform("touch /run/broken")
+      try await cluster.awaitLog(
+        of: "n1", saying: "exit status 1: “…”", "handover step 1", "handover step 2", "n2 is active")
+      #expect(!daemon.log.contains(/(db: check|ingress: (this node|n2) is).*s3cret/))
+      #expect(!quiet.log.contains("db: check") && !quiet.log.contains("n1 is active"))
+    }
+  }
+
   @Test(
     "A move to keepalived is in the history, and blames neither an admin nor an equal priority",
     arguments: [(254, "n2 is ready, and has the higher priority"), (200, "n2 won the election")])
