@@ -47,6 +47,8 @@ package actor ClusterWatch {
   private var outlooks: [String: AddressSummary] = [:]
   /// Since when each virtual router has had no successor.
   private var successorGaps: [String: Instant] = [:]
+  /// The virtual routers that the log calls unreachable.
+  private var outages: Set<String> = []
   /// What `systemctl status` shows.
   private var serviceLine = ""
   /// The nodes that are silent or stopped.
@@ -136,6 +138,7 @@ package actor ClusterWatch {
     logAbsences(in: view, among: local.nodeNames)
     updateServiceStatus(view.summary.line(for: local.name))
     logSuccessorChanges(in: view.summary)
+    logOutages(in: view.summary, on: local.name)
     return view
   }
 
@@ -198,6 +201,22 @@ package actor ClusterWatch {
         clockError: abs(sent.clockOffset) > Self.clockTolerance ? sent.clockOffset : nil)
     }
     return ClusterView(local, reports: reports, history: history.log.moves, wallClock: .wallClock)
+  }
+
+  // MARK: The log
+
+  /// Logs when the standbys stop reaching an address that this node holds, and when they reach it again.
+  private func logOutages(in summary: ClusterSummary, on node: String) {
+    outages.formIntersection(summary.addresses.map(\.virtualRouter))
+    for address in summary.addresses {
+      guard let outside = address.outsideView else { continue }
+      let name = address.virtualRouter
+      if outside.state == .unreachable, address.holders == [node], outages.insert(name).inserted {
+        logger.warning("\(name): \(address.title) is unreachable: \(outside.sentence)")
+      } else if outside.hasResponse, outages.remove(name) != nil {
+        logger.notice("\(name): \(address.title) is reachable again, on \(address.holders.inWords)")
+      }
+    }
   }
 
   /// Logs when another node stops answering, and when it answers again. Without that, a dead Backup would leave no

@@ -24,6 +24,9 @@ package enum Terminal {
     return min(max(columns, minColumns), maxColumns)
   }
 
+  /// The width at which standard output is wrapped. A pipe or a file gets whole lines, unless the environment has COLUMNS.
+  package static var outputWidth: Int { isTerminal || reportedColumns != nil ? columns : .max }
+
   private static var reportedColumns: Int? {
     if let size { return Int(size.ws_col) }
     return variable("COLUMNS").flatMap { Int($0) }

@@ -62,7 +62,7 @@ struct DoctorCommand: AsyncParsableCommand {
       findings = findings.map { $0.inContainer(file: path) }
     }
     let page = DoctorPage(
-      findings: findings, file: path, hasDaemon: status != nil, width: Terminal.columns, style: color.style)
+      findings: findings, file: path, hasDaemon: status != nil, width: Terminal.outputWidth, style: color.style)
     Terminal.write(json ? try JSON.document(findings) : page.text)
     if findings.exitCode != 0 { throw ExitCode(findings.exitCode) }
   }

@@ -63,7 +63,7 @@ struct ExplainCommand: ParsableCommand {
   }
 
   private func page(_ key: ClusterFileReference.Key, _ path: String) -> String {
-    let words = plain(key.meaning).wrapped(to: Terminal.columns - 2).map { "  \($0)\n" }.joined()
+    let words = plain(key.meaning).wrapped(to: Terminal.outputWidth - 2).map { "  \($0)\n" }.joined()
     return color.style(path, .bold) + "\n" + words + "  " + color.style("for example: ", .dim) + key.example + "\n"
   }
 
@@ -71,7 +71,7 @@ struct ExplainCommand: ParsableCommand {
     let title = section.path.isEmpty ? section.title : "\(section.title): \(section.path)"
     var table = TextTable()
     for key in section.keys { table.addRow(.init("  \(key.name)"), .init(plain(key.meaning))) }
-    return color.style(title, .bold) + "\n" + table.rendered(width: Terminal.columns, style: color.style)
+    return color.style(title, .bold) + "\n" + table.rendered(width: Terminal.outputWidth, style: color.style)
   }
 
   /// The text without Markdown's back-quotes.

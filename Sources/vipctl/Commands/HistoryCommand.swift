@@ -41,7 +41,7 @@ struct HistoryCommand: AsyncParsableCommand {
     } else {
       let moves = ((record.moves ?? []) + (record.outages ?? [])).sorted { $0.time < $1.time }
       let page = MovesPage(moves: moves.suffix(limit ?? moves.count), status: status, now: .wallClock)
-      Terminal.write(json ? try page.json : page.text(width: Terminal.columns, color.style))
+      Terminal.write(json ? try page.json : page.text(width: Terminal.outputWidth, color.style))
     }
     for problem in status.clusterSummary.problems where problem.kind == .clockSkew {
       Terminal.report(printable(problem.description))

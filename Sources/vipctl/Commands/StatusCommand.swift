@@ -32,9 +32,10 @@ struct StatusCommand: AsyncParsableCommand {
     } else {
       let status = try await settledStatus()
       let lastMove = await daemon.client.lastMove()
-      Terminal.write(OverviewPage(status: status, lastMove: lastMove, width: Terminal.columns, style: color.style).text)
+      Terminal.write(
+        OverviewPage(status: status, lastMove: lastMove, width: Terminal.outputWidth, style: color.style).text)
       if details {
-        Terminal.write("\n" + DetailsPage(status: status, width: Terminal.columns, style: color.style).text)
+        Terminal.write("\n" + DetailsPage(status: status, width: Terminal.outputWidth, style: color.style).text)
       }
     }
   }

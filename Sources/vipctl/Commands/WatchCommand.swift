@@ -79,7 +79,7 @@ struct WatchCommand: AsyncParsableCommand {
     do {
       let lastMove = await daemon.client.lastMove()
       let status = try await daemon.client.status()
-      text = OverviewPage(status: status, lastMove: lastMove, width: Terminal.columns, style: style).text
+      text = OverviewPage(status: status, lastMove: lastMove, width: Terminal.outputWidth, style: style).text
     } catch {
       text = style("\(error)", .bad) + "\n"
     }

@@ -73,10 +73,10 @@ struct PageReader {
     }
   }
 
-  /// Each command has its own shell, so the aliases are saved in between.
+  /// Each command has its own shell, so the aliases are saved in between. The pages show a terminal of 80 columns.
   private func run(_ line: String, on host: String) throws -> CommandResult {
     let script = """
-      mkdir -p /run/work; cd /run/work; PATH=/run/bin:\(directory):$PATH
+      mkdir -p /run/work; cd /run/work; PATH=/run/bin:\(directory):$PATH; export COLUMNS=80
       shopt -s expand_aliases; trap 'alias >/run/aliases' EXIT; [ ! -e /run/aliases ] || . /run/aliases
       \(line)
       """

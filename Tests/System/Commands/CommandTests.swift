@@ -111,7 +111,7 @@ struct CommandTests {
           && history.contains { $0.contains("  n2: ") && $0.contains("backup → active") }
       }
       let moves = try vipctl("history", on: "n1", of: cluster).output
-      #expect(moves.contains("10.0.10.39  n1 → n2\n  docker failed on"), "\(moves)")
+      #expect(moves.contains(/10\.0\.10\.39  n1 → n2 +docker failed on/), "\(moves)")
       let json = try vipctl("history", "--details", "--json", on: "n1", of: cluster).output
       let events = try json.split(separator: "\n").map { try JSON.decode(ControlEvent.self, from: $0.utf8) }
       let last = try #require(events.last { $0.node == nil })

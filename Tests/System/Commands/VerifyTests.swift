@@ -59,7 +59,9 @@ struct VerifyTests {
         #expect(metrics.contains(#"state="unreachable"} 1"#) && metrics.contains(#"from="n2"} 0"#))
         #expect(metrics.contains(#"kind="unreachable",severity="critical""#))
       }
+      try await cluster.awaitLog(of: "n1", saying: "ingress: 10.0.10.39 is unreachable: port 80 times out")
       try cluster["n1"].openInput()
+      try await cluster.awaitLog(of: "n1", saying: "ingress: 10.0.10.39 is reachable again, on n1")
       try await cluster.wait(until: "the holder's history has the outage") {
         try vipctl("history", on: cluster["n1"]).output.contains(/unreachable for \d.*\s+port 80 times out from n/)
       }
@@ -82,6 +84,9 @@ struct VerifyTests {
       try cluster["n1"].filterInput("ip saddr 10.0.10.33 tcp dport 80 drop")
       try await cluster.awaitStatus(
         on: "n2", saying: "WARNING", "disagree: port 80 times out from n3; reachable from n2")
+      // Into a pipe, the long first line is not wrapped.
+      let firstLine = try vipctl("status", on: cluster["n2"]).output.prefix { $0 != "\n" }
+      #expect(firstLine.count > 80 && firstLine.hasSuffix("(as n2 sees it)"))
     }
   }
 

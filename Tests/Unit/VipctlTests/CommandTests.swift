@@ -22,7 +22,8 @@ import TextOutput
       let table = try await vipctl("status", "--timeout", "30s", "--control", daemon.path)
       #expect(table.code == 0)
       #expect(
-        table.output == OverviewPage(status: .failedOver.summarized, width: 80, style: TextStyle(isColored: false)).text
+        table.output
+          == OverviewPage(status: .failedOver.summarized, width: .max, style: TextStyle(isColored: false)).text
       )
       // The same output without the command's name, over TCP, and with the socket from the environment.
       #expect(try await vipctl("--timeout", "30s", "--control", daemon.path) == table)
