@@ -277,7 +277,8 @@ let firstTier: [Target] = [
     exclude: ["Fixtures"]),
   tests("ConvertTests", ["Convert", "Configuration", "VRRP", "NetworkTypes"]),
   tests(
-    "StatusTests", ["ControlAPI", "Status", "NetworkTypes", "ProblemTypes", "RouterTypes", "VRRP", "TextOutput"]),
+    "StatusTests",
+    ["ControlAPI", "Failover", "Status", "NetworkTypes", "ProblemTypes", "RouterTypes", "VRRP", "TextOutput"]),
   tests(
     "HealthChecksTests",
     ["HealthChecks", "Hooks", "HTTPClient", "Configuration", "Docker", "Watches", "CLinux", "CLibssl"] + support + nio

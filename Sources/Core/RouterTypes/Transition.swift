@@ -95,7 +95,7 @@ extension VirtualRouter.State {
 public enum Blocker: Sendable, Hashable {
   /// vipd is starting or stopping.
   case stopped
-  /// An admin drained this node. Unless the drain is forced, a holder keeps the addresses until another node takes
+  /// This node is drained. Unless the drain is forced, a holder keeps the addresses until another node takes
   /// over.
   case drained(isForced: Bool)
   /// The file changed this node's own address, its interface, or who may hold the addresses, so the virtual router

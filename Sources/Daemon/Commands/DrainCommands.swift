@@ -28,9 +28,7 @@ struct DrainCommands {
     let observer = HandoverObserver(driver: driver)
     let held = driver.node.routers.filter(\.isActive).map(\.configuration)
     let earlierDrain = drains.current
-    let limit = request.duration.map { " for \($0.inWords)" } ?? ""
-    context.journal.logger.notice("draining\(limit)")
-    context.journal.publish(.daemon, "drained by an admin\(limit)")
+    announce(request)
     var receipt = drains.begin(DrainOrder(request, at: observer.begin), at: observer.begin)
 
     if let failure = await waitForHandover(held, observer) {
@@ -75,6 +73,7 @@ struct DrainCommands {
       throw refusal("\(cause). To drain it anyway, run `vipctl drain` without --wait")
     }
     try context.requireRunning()
+    if request.outage != nil, drains.current != nil { throw refusal("an admin has just drained it") }
     if !request.isForced, let obstacle = driver.checks.drainObstacle {
       throw refusal("\(obstacle); `vipctl status` says why, and `vipctl drain --force` gives up the addresses anyway")
     }
@@ -123,6 +122,16 @@ struct DrainCommands {
   }
 
   // MARK: Messages
+
+  private func announce(_ request: DrainRequest) {
+    if let outage = request.outage {
+      context.journal.announce(.daemon, "draining, because \(outage.cause)", level: .warning)
+      return
+    }
+    let limit = request.duration.map { " for \($0.inWords)" } ?? ""
+    context.journal.logger.notice("draining\(limit)")
+    context.journal.publish(.daemon, "drained by an admin\(limit)")
+  }
 
   private func refusal(_ cause: String) -> ControlFailure {
     ControlFailure("\(context.name) was not drained: \(cause)")

@@ -1,4 +1,4 @@
-// Keeps an admin's drain across restarts of vipd, and across steps of the host's clock.
+// Keeps a drain across restarts of vipd, and across steps of the host's clock.
 //
 // A drain with a time limit ends after that time, whatever happens to the host and its clock. A drain without one ends
 // with the host's next boot. `vipctl resume` ends both.
@@ -21,9 +21,12 @@ struct DrainOrder: Codable, Sendable, Hashable {
   var end: Instant?
   /// The time limit that the admin gave. The remaining time is never longer, even if the host's clock is wrong.
   var length: Duration?
+  /// Why the node has drained itself; nil if an admin has drained it.
+  var outage: Drain.Outage?
 
   init(_ request: DrainRequest, at now: Instant) {
     isForced = request.isForced
+    outage = request.outage
     length = request.duration
     until = request.duration.map { (Duration.wallClock + $0) / .seconds(1) }
     end = request.duration.map { now + $0 }
@@ -33,7 +36,7 @@ struct DrainOrder: Codable, Sendable, Hashable {
   func drain(at now: Instant) -> Drain {
     if let end { return Drain(isForced: isForced, end: end) }
     // A drain that ends on neither clock has no time limit.
-    guard let until else { return Drain(isForced: isForced, end: nil) }
+    guard let until else { return Drain(isForced: isForced, end: nil, outage: outage) }
     let rest = max(Duration.seconds(until) - .wallClock, .zero)
     return Drain(isForced: isForced, end: now + min(rest, length ?? rest))
   }
@@ -85,7 +88,7 @@ final class DrainKeeper {
     let order = survivingOrder(at: now)
     context.store.update { $0.drain = order }
     guard let order else { return }
-    context.journal.logger.notice("still drained by an admin, as before the restart")
+    context.journal.logger.notice("still drained\(order.outage == nil ? " by an admin" : ""), as before the restart")
     // Unlike `submit`, `handle` does not finish the driver's batch of events.
     context.driver.handle(.drain(order.drain(at: now)), at: now)
   }

@@ -2,6 +2,7 @@
 
 import Configuration
 import ControlAPI
+import Failover
 
 /// A command of an admin, as the control server passes it to the daemon.
 package enum ControlCommand: Sendable {
@@ -40,6 +41,8 @@ package struct DrainRequest: Sendable, Hashable {
   var isForced = false
   /// Whether the admin wants to wait for the open connections. Then the drain is refused if it would break any.
   var waits = false
+  /// Why the node drains itself; nil for the request of an admin.
+  var outage: Drain.Outage?
 }
 
 // MARK: - Queries

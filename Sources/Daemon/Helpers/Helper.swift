@@ -156,10 +156,10 @@ extension Helper {
     case .recheck(let tracker): recheckSignals[tracker]?.raise()
     case .verify(let digest):
       let verifier = Verifier(try definitions.verification(digest))
-      tasks[id] = Task { await verifier.run { report(.attempt($0)) } }
+      tasks[id] = Task { await verifier.run { report(.attempt($0, crossCheck: $1)) } }
     case .verifyLabel(let label, let address):
       let verifier = Verifier(try definitions.verification(label: label, of: address))
-      tasks[id] = Task { await verifier.run { report(.attempt($0)) } }
+      tasks[id] = Task { await verifier.run { report(.attempt($0, crossCheck: $1)) } }
     case .follow(let order):
       let runner = hooks.runner(for: id)
       let router = try definitions.virtualRouter(for: order, known: runner.router)

@@ -84,7 +84,7 @@ struct JobDefinitions {
     labels = file.labels
     let allTrackers = file.trackers + (labels == nil ? [] : [.swarmOfLabels])
     trackers = Self.index(allTrackers, by: \.digest)
-    verifications = Self.index(file.virtualRouters.compactMap(\.verification), by: \.digest)
+    verifications = Self.index(file.virtualRouters.compactMap(file.verification(of:)), by: \.digest)
     virtualRouters = Self.index(file.virtualRouters, by: \.hookDigest)
   }
 

@@ -1,6 +1,7 @@
 // The helper's part of `verify`: connects to the virtual addresses once a second, unless this host has them.
 //
-// It knows nothing about roles. The kernel's routes show whether a connection would leave this host.
+// It knows nothing about roles. The kernel's routes show whether a connection would leave this host. With
+// `failover: true`, it also connects to the other nodes' own addresses, but only while its attempts fail.
 
 import Configuration
 import HealthChecks
@@ -13,22 +14,34 @@ struct Verifier {
 
   private let port: UInt16
   private let probes: [OutsideProbe]
+  private let candidates: [String: [IPAddress]]
 
   init(_ verification: ClusterConfiguration.Verification) {
     port = verification.check.port
     probes = verification.addresses.map { OutsideProbe(verification.check, of: $0) }
+    candidates = verification.candidates
   }
 
   /// Reports each attempt, until the task is cancelled.
-  func run(report: (ConnectionAttempt) -> Void) async {
+  func run(report: (ConnectionAttempt, CrossCheck?) -> Void) async {
     // Many addresses often lead to one service, which must not get all attempts at the same moment.
     try? await Task.sleep(for: Self.interval * Double.random(in: 0..<1))
+    var hasFailed = false
     while !Task.isCancelled {
       let next = ContinuousClock.now + Self.interval
-      let attempt = await attemptAll()
-      if !Task.isCancelled { report(attempt) }
+      let result = await attemptAll(crossChecks: hasFailed && !candidates.isEmpty)
+      hasFailed = result.attempt.isFailure
+      if !Task.isCancelled { report(result.attempt, result.crossCheck) }
       try? await Task.sleep(until: next)
     }
+  }
+
+  /// The cross-check runs beside the attempt, because both may have to wait for a timeout.
+  private func attemptAll(crossChecks: Bool) async -> (attempt: ConnectionAttempt, crossCheck: CrossCheck?) {
+    guard crossChecks else { return (await attemptAll(), nil) }
+    async let crossCheck = crossCheck()
+    let attempt = await attemptAll()
+    return (attempt, attempt.isFailure ? await crossCheck : nil)
   }
 
   /// Connects to all addresses at the same time, and returns the worst result.
@@ -48,6 +61,27 @@ struct Verifier {
     // This host may have taken over meanwhile, and answered itself.
     if let obstacle = obstacle(to: probe.address) { return .impossible(obstacle) }
     return .answered
+  }
+
+  /// Finds the nodes that accept connections; nil if the virtual addresses accept them. Only TCP counts: a wrong or slow
+  /// HTTP response shows that the holder was reached.
+  private func crossCheck() async -> CrossCheck? {
+    async let isHolderOpen = acceptsConnections(on: probes.map(\.address))
+    let openNodes = await withTaskGroup(of: [String].self) { group in
+      for (node, addresses) in candidates where addresses.allSatisfy({ obstacle(to: $0) == nil }) {
+        group.addTask { await acceptsConnections(on: addresses) ? [node] : [] }
+      }
+      return await group.reduce([], +)
+    }
+    return await isHolderOpen ? nil : CrossCheck(openNodes: openNodes.sorted())
+  }
+
+  private func acceptsConnections(on addresses: [IPAddress]) async -> Bool {
+    for address in addresses {
+      let failure = await OutsideProbe(.tcp(port: port), of: address).failure(within: Self.interval)
+      if failure != nil { return false }
+    }
+    return true
   }
 
   /// Why this host cannot check `address` from outside; nil if it can.

@@ -80,7 +80,7 @@ enum Job: Codable, Sendable {
 
   enum Result: Codable, Sendable {
     case tracker(TrackerReport)
-    case attempt(ConnectionAttempt)
+    case attempt(ConnectionAttempt, crossCheck: CrossCheck?)
     /// The hooks are in the wanted role.
     case followed
     /// The hooks are in the wanted role, but a script that runs only once has failed.

@@ -30,9 +30,10 @@ final class Verifications: Sendable {
   }
 
   /// Starts the `verify` jobs of `routers`, and ends all other such jobs. Unchanged jobs continue.
-  func apply(_ routers: [ClusterConfiguration.VirtualRouter], with helper: HelperLink) {
+  func apply(_ routers: [ClusterConfiguration.VirtualRouter], of cluster: ClusterConfiguration, with helper: HelperLink)
+  {
     var wanted: [String: String] = [:]
-    for router in routers { wanted[router.name.rawValue] = router.verification?.digest }
+    for router in routers { wanted[router.name.rawValue] = cluster.verification(of: router)?.digest }
     let old = running.withLock { $0.mapValues(\.digest) }
 
     for name in old.keys where wanted[name] == nil {
@@ -41,14 +42,16 @@ final class Verifications: Sendable {
     }
     for router in routers {
       let name = router.name.rawValue
-      guard let verification = router.verification, old[name] != verification.digest else { continue }
+      guard let verification = cluster.verification(of: router), old[name] != verification.digest else { continue }
       let digest = verification.digest
       let isInFile = router.service == nil
       let job: Job =
         isInFile ? .verify(digest: digest) : .verifyLabel(verification.check.label, address: verification.addresses[0])
       running.withLock { $0[name] = Entry(digest: digest) }
       helper.start("verify \(name)", job, timeout: AttemptLog.maxAge) { result in
-        if case .attempt(let attempt) = result { self.record(attempt, for: name) }
+        if case .attempt(let attempt, let crossCheck) = result {
+          self.record(attempt, crossCheck: crossCheck, for: name)
+        }
         if case .failed(let cause) = result { self.record(.impossible(cause), for: name) }
       }
     }
@@ -59,11 +62,12 @@ final class Verifications: Sendable {
     running.withLock { $0 }.mapValues { $0.attempts.reachability(at: now) }
   }
 
-  private func record(_ attempt: ConnectionAttempt, for name: String) {
+  private func record(_ attempt: ConnectionAttempt, crossCheck: CrossCheck? = nil, for name: String) {
     let now = Instant.now()
-    guard let change = running.withLock({ $0[name]?.attempts.record(attempt, at: now, wallClock: .wallClock) }) else {
-      return
+    let change = running.withLock {
+      $0[name]?.attempts.record(attempt, crossCheck: crossCheck, at: now, wallClock: .wallClock)
     }
+    guard let change else { return }
     if let outage = change.endedOutage {
       history.add(HistoryEntry(outage, of: name, seenFrom: node, endedAt: .wallClock))
     }

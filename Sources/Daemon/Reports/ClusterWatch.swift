@@ -1,9 +1,10 @@
 // Each node sends the other nodes a report: a summary of its roles, problems, and recent history. This file writes this
 // node's report, combines the received ones into a view of the cluster, and logs what changes in that view.
 //
-// Reports are for people. They never influence an election, so this runs on the control server's thread. It wakes after
-// each event, and once a second while anything is wrong; the VRRP thread only copies its state.
+// The election never reads a report, so this runs on the control server's thread, and so does `SelfDrainRule`. It wakes
+// after each event, and once a second while anything is wrong; the VRRP thread only copies its state.
 
+import ControlAPI
 import Failover
 import HostTools
 import Logging
@@ -39,6 +40,8 @@ package actor ClusterWatch {
   private var isRefreshDue = false
   private var isAwaitingStatus = false
 
+  private var selfDrainRule = SelfDrainRule()
+  private var drainFailures = LogRateLimiter<String>()
   private var historyWriter = HistoryWriter()
   private var fileDigest: String?
   /// The last report of each other node, by its name.
@@ -119,12 +122,13 @@ package actor ClusterWatch {
       isAwaitingStatus = false
       guard isRunning else { return }
       let view = refresh(local)
+      if let outage = selfDrainRule.evaluate(view, at: .now()) { Task { await drain(because: outage) } }
       scheduleRefresh(in: interval(after: view.summary))
     }
   }
 
   private func interval(after summary: ClusterSummary) -> TimeAmount {
-    if isRefreshDue { return Self.minInterval }
+    if isRefreshDue || selfDrainRule.isConfirming { return Self.minInterval }
     let isSettling = summary.addresses.contains(where: \.hasJustMoved)
     let isQuiet = !isSettling && summary.problems.isEmpty
     return isQuiet ? Self.quietInterval : Self.problemInterval
@@ -140,6 +144,15 @@ package actor ClusterWatch {
     logSuccessorChanges(in: view.summary)
     logOutages(in: view.summary, on: local.name)
     return view
+  }
+
+  /// Does what `vipctl drain` does. If that is refused or fails, the rule asks again for as long as its conditions last.
+  private func drain(because outage: Drain.Outage) async {
+    do throws(ControlFailure) {
+      _ = try await source.execute(.drain(DrainRequest(outage: outage)))
+    } catch {
+      if let message = drainFailures.message("verify: \(error)", at: .now()) { logger.warning("\(message)") }
+    }
   }
 
   private func updateServiceStatus(_ line: String) {

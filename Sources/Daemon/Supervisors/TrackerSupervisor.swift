@@ -73,7 +73,7 @@ final class TrackerSupervisor {
 
     let ownNames = Set(context.ownRouters.map(\.name))
     let ownRouters = context.cluster.virtualRouters.filter { ownNames.contains($0.name.rawValue) }
-    verifications.apply(ownRouters, with: context.helper(.checks))
+    verifications.apply(ownRouters, of: context.cluster, with: context.helper(.checks))
   }
 
   func recheck(_ names: [String], at now: Instant) {

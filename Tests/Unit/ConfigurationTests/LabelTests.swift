@@ -192,7 +192,7 @@ struct LabelTests {
   func verify(value: String, port: UInt16?) throws {
     let service = LabeledService(name: "web", labels: ["vipd.address": "10.0.0.80", "vipd.verify": value], created: "")
     let table = LabelTable(try file(), services: [service])
-    #expect(table.cluster.virtualRouters[0].verification?.check.port == port)
+    #expect(table.cluster.verification(of: table.cluster.virtualRouters[0])?.check.port == port)
     #expect(table.problems.isEmpty == (port != nil))
   }
 

@@ -17,7 +17,7 @@ import Testing
         # HELP vipd_uptime_seconds Time since the daemon started.
         # TYPE vipd_uptime_seconds gauge
         vipd_uptime_seconds 12.3
-        # HELP vipd_drained Whether an admin has drained this node.
+        # HELP vipd_drained Whether this node is drained.
         # TYPE vipd_drained gauge
         vipd_drained 0
         # HELP vipd_healthy Whether this node can hold all its addresses.

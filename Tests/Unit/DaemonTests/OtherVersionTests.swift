@@ -46,7 +46,7 @@ struct OtherVersionTests {
   @Test(
     "Results are understood, also with unknown properties",
     arguments: [
-      #"{"followed":{}}"#, #"{"failed":{"_0":"why","new":1}}"#, #"{"mesh":{}}"#,
+      #"{"followed":{}}"#, #"{"failed":{"_0":"why","new":1}}"#, #"{"mesh":{}}"#, #"{"attempt":{"_0":{"answered":{}}}}"#,
       #"{"tracker":{"_0":{"name":"t","kind":"tcp","isUp":true,"detail":"","isStopping":false,"successes":1,"failures":0,"#
         + #""checks":1,"timeouts":0,"new":1}}}"#,
     ])

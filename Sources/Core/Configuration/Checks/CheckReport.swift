@@ -114,13 +114,24 @@ private struct ConfigurationSummary {
       lines.append("  note: a pause of more than \(pause) can move the addresses, and break open connections")
       lines.append("    for a web proxy, add `connections: keep`; otherwise remove `interval`")
     }
-    if router.trackers.isEmpty {
+    let selfDrainLines = selfDrain(in: router)
+    if router.trackers.isEmpty, selfDrainLines.isEmpty {
       lines.append("  no trackers: the addresses move only if the host dies, its link fails, or vipd stops")
     }
     for tracker in router.trackers {
       lines += effects(of: tracker, router.tracksPrimary ? [] : cases)
     }
-    return lines.joined(separator: "\n")
+    return (lines + selfDrainLines).joined(separator: "\n")
+  }
+
+  private func selfDrain(in router: ClusterConfiguration.VirtualRouter) -> [String] {
+    guard let verify = router.verify, verify.failsOver, cluster.obstacleToSelfDrain(in: router) == nil else {
+      return []
+    }
+    return [
+      "  if two standbys cannot connect to port \(verify.check.port), but the successor's port is open:",
+      "    the holder drains itself until `vipctl resume`; its other addresses move too",
+    ]
   }
 
   private func holders(of router: ClusterConfiguration.VirtualRouter, _ cases: [FailoverCase]) -> [String] {

@@ -36,6 +36,7 @@ struct VirtualRouterChecks {
     checks.problems.add(QuorumChecks.problems(of: router, at: yaml, in: cluster, root: root))
     checks.checkMulticastPriorities()
     checks.checkPrimary()
+    checks.checkSelfDrain()
     checks.checkHookRetries()
     checks.checkAddressOwner()
     checks.checkHopLimit()
@@ -106,6 +107,12 @@ struct VirtualRouterChecks {
       problems.error(
         "open connections would stay with the old primary", at: yaml["connections"], hint: "remove 'connections'")
     }
+  }
+
+  /// Warns if `verify` has `failover: true`, but can never drain a holder.
+  private mutating func checkSelfDrain() {
+    guard router.verify?.failsOver == true, let obstacle = cluster.obstacleToSelfDrain(in: router) else { return }
+    problems.warn("'failover' has no effect: \(obstacle)", at: yaml["verify"]?["failover"], hint: "remove 'failover'")
   }
 
   // MARK: Hooks

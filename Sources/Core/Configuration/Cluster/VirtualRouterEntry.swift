@@ -23,8 +23,8 @@ extension ClusterConfiguration {
     public var members: [Participant]
     /// The health checks that count for this virtual router, in the file's order.
     public var trackers: [TrackedBy] = []
-    /// The key `verify`. See ``verification``.
-    public var outsideCheck: OutsideCheck?
+    /// The key `verify`. See ``ClusterConfiguration/verification(of:)``.
+    public var verify: VerifyOptions?
     /// The interface that VRRP uses; nil for the one that has the node's address.
     public var interface: String?
     public var settings = VirtualRouterSettings()

@@ -39,7 +39,7 @@ public struct ClusterFileReference: Sendable {
       Section(ClusterConfiguration.SwarmCheck.keys),
       Section(ClusterConfiguration.VirtualRouter.keys),
       Section(VirtualAddress.keys),
-      Section(ClusterConfiguration.OutsideCheck.keys),
+      Section(ClusterConfiguration.VerifyOptions.keys),
       Section(Route.keys),
       Section(ClusterConfiguration.Program.keys),
       Section(ClusterConfiguration.Request.keys),

@@ -18,6 +18,13 @@ extension ClusterConfiguration {
     }
   }
 
+  /// The value of the key `verify`.
+  public struct VerifyOptions: Sendable, Hashable {
+    public var check: OutsideCheck
+    /// Whether a holder drains itself if the standbys cannot connect to it: the key `failover`.
+    public var failsOver = false
+  }
+
   /// What `verify` means for one virtual router.
   public struct Verification: Sendable, Hashable {
     /// The time from one probe to the next. It is also the time limit of each.
@@ -26,6 +33,8 @@ extension ClusterConfiguration {
     public var check: OutsideCheck
     /// The addresses to probe: at least one. Link-local addresses are left out, because clients do not connect to them.
     public var addresses: [IPAddress]
+    /// The own addresses of each node that could take over, by its name; empty without `failover`.
+    public var candidates: [String: [IPAddress]] = [:]
 
     public init(check: OutsideCheck, addresses: [IPAddress]) {
       self.check = check
@@ -33,22 +42,41 @@ extension ClusterConfiguration {
     }
 
     /// A hash that identifies the verification in another process that reads the same file.
-    public var digest: String { ClusterFile.digest(of: Array("\(addresses) \(OutsideCheck.keys.inline(check))".utf8)) }
+    public var digest: String {
+      let nodes = candidates.map { name, addresses in " \(name) \(addresses)" }.sorted().joined()
+      let text = "\(addresses) \(VerifyOptions.keys.inline(VerifyOptions(check: check)))\(nodes)"
+      return ClusterFile.digest(of: Array(text.utf8))
+    }
+  }
+
+  /// What the standbys of a virtual router probe; nil without `verify`, or if all addresses are link-local.
+  public func verification(of router: VirtualRouter) -> Verification? {
+    let global = router.addresses.map(\.ip).filter { !$0.isLinkLocal }
+    guard let options = router.verify, !global.isEmpty else { return nil }
+    var verification = Verification(check: options.check, addresses: global)
+    guard options.failsOver else { return verification }
+    let families = global.map(\.family)
+    for node in participants(in: router) where !node.isWitness {
+      let own = node.addresses.filter { families.contains($0.family) && !$0.isLinkLocal }
+      if !own.isEmpty { verification.candidates[node.name.rawValue] = own }
+    }
+    return verification
+  }
+
+  /// Why `failover: true` can never drain a holder of this virtual router; nil if it can.
+  func obstacleToSelfDrain(in router: VirtualRouter) -> String? {
+    if participants(in: router).count < 3 { return "it takes three nodes to tell which one is broken" }
+    if router.trackers.contains(where: { tracker(named: $0.tracker)?.isPrimary == true }) {
+      return "only the primary may hold the addresses"
+    }
+    let candidates = verification(of: router)?.candidates ?? [:]
+    return candidates.count < 2 ? "no successor has an address of its own in the family of the virtual addresses" : nil
   }
 }
 
-extension ClusterConfiguration.VirtualRouter {
-  /// What standbys probe; nil without `verify`, or if all addresses are link-local.
-  public var verification: ClusterConfiguration.Verification? {
-    guard let outsideCheck else { return nil }
-    let global = addresses.map(\.ip).filter { !$0.isLinkLocal }
-    return global.isEmpty ? nil : .init(check: outsideCheck, addresses: global)
-  }
-}
+private let httpFormat = Format.mapping(ClusterConfiguration.HTTPCheck.keys)
 
 extension ClusterConfiguration.OutsideCheck {
-  private static let httpFormat = Format.mapping(ClusterConfiguration.HTTPCheck.keys)
-
   /// Reads the label `vipd.verify`. Nil unless it is a TCP port or a URL.
   public init?(label: String) {
     if let port = UInt16(label), port > 0 {
@@ -56,7 +84,7 @@ extension ClusterConfiguration.OutsideCheck {
       return
     }
     let url = YAMLNode(key: "http", keyPosition: .start, position: .start, content: .scalar(label, isPlain: false))
-    guard let check = try? Self.httpFormat.read(url) else { return nil }
+    guard let check = try? httpFormat.read(url) else { return nil }
     self = .http(check)
   }
 
@@ -67,28 +95,34 @@ extension ClusterConfiguration.OutsideCheck {
     case .http(let check): check.url
     }
   }
+}
 
+extension ClusterConfiguration.VerifyOptions {
   static let format = Format<Self>(read: keys.read, write: keys.inline)
 
   static let keys = Mapping(
-    path: "virtual_routers.verify", title: "External checks", defaults: Self.tcp(port: 0),
+    path: "virtual_routers.verify", title: "External checks", defaults: Self(check: .tcp(port: 0)),
     keys: [
-      Key("tcp", example: "443", "A port that must accept connections on each virtual address.") { node, check in
-        check = .tcp(port: UInt16(try Format.integer(1...65_535).read(node)))
-      } write: { check, _ in
-        if case .tcp(let port) = check { "\(port)" } else { nil }
+      Key("tcp", example: "443", "A port that must accept connections on each virtual address.") { node, options in
+        options.check = .tcp(port: UInt16(try Format.integer(1...65_535).read(node)))
+      } write: { options, _ in
+        if case .tcp(let port) = options.check { "\(port)" } else { nil }
       },
       Key(
         "http", example: "https://www.example.com/ping",
         "A URL, or a mapping as for a tracker. The request goes to each virtual address, whatever host the URL names."
-      ) { node, check in
+      ) { node, options in
         if let socket = node["socket"] {
           throw socket.error("'verify' connects to the virtual address", atKey: true, hint: "remove 'socket'")
         }
-        check = .http(try httpFormat.read(node))
-      } write: { check, _ in
-        if case .http(let request) = check { httpFormat.write(request) } else { nil }
+        options.check = .http(try httpFormat.read(node))
+      } write: { options, _ in
+        if case .http(let request) = options.check { httpFormat.write(request) } else { nil }
       },
+      Key(
+        "failover", \.failsOver, .boolean, example: "true",
+        "`true`: a holder drains itself if two standbys cannot connect to it, but its successor accepts connections. "
+          + "That moves all of its addresses, and needs three nodes."),
     ],
     finish: { node, _ in
       try node.requireOne(of: ["tcp", "http"])

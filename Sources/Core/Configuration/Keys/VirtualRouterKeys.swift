@@ -30,9 +30,10 @@ extension ClusterConfiguration.VirtualRouter {
         "track", \.trackers, .list(of: trackerFormat, mayBeEmpty: true), example: "[docker, proxy]",
         "The trackers that apply to this virtual router."),
       Key(
-        "verify", \.outsideCheck, .optional(ClusterConfiguration.OutsideCheck.format), example: "{tcp: 443}",
+        "verify", \.verify, .optional(ClusterConfiguration.VerifyOptions.format), example: "{tcp: 443}",
         "Standbys connect to the virtual addresses once a second, and the status reports whether they respond. This "
-          + "never causes a failover. It is off by default, because MySQL and fail2ban penalize empty connections."),
+          + "moves an address only with `failover`. It is off by default, because MySQL and fail2ban penalize empty connections."
+      ),
       Key(
         "nodes", \.members, .list(of: memberFormat), example: "[swarm2, swarm1]",
         "The nodes that participate, in order of preference. Default: all, in the file's order."),

@@ -192,7 +192,8 @@ public struct LabelTable: Sendable {
       let swarm = ClusterConfiguration.Tracker.swarmOfLabels.name
       router.trackers.append(.init(tracker: swarm, weight: router.automaticWeight, isAutomatic: true))
     }
-    router.outsideCheck = service.verify.flatMap(ClusterConfiguration.OutsideCheck.init(label:))
+    let check = service.verify.flatMap(ClusterConfiguration.OutsideCheck.init(label:))
+    router.verify = check.map { ClusterConfiguration.VerifyOptions(check: $0) }
     router.settings.service = service.name
     router.settings.takesOnlyFreeAddresses = !isNamedAlone(ip)
     router.settings.keepsConnections = service.connections == "keep"

@@ -59,14 +59,30 @@ public enum NodeEvent: Sendable {
   case notJoined([GroupMembership: String])
 }
 
-/// An admin's request to move this node's addresses to other nodes and to keep it out of elections.
+/// A request to move this node's addresses to other nodes and to keep it out of elections.
 public struct Drain: Sendable, Hashable {
   /// Whether the node releases its addresses even if no other node can hold them.
   public var isForced: Bool
   /// Nil if the drain lasts until an admin ends it.
   public var end: Instant?
+  /// Why the node has drained itself; nil if an admin has drained it.
+  public var outage: Outage?
 
-  public init(isForced: Bool, end: Instant? = nil) {
+  /// Virtual addresses to which the standbys could not connect while this node held them.
+  public struct Outage: Codable, Sendable, Hashable {
+    /// The names of their virtual routers.
+    public var virtualRouters: [String]
+    /// `10.0.10.39 was unreachable: port 443 times out from web2 and web3`
+    public var cause: String
+
+    public init(virtualRouters: [String], cause: String) {
+      self.virtualRouters = virtualRouters
+      self.cause = cause
+    }
+  }
+
+  public init(isForced: Bool, end: Instant? = nil, outage: Outage? = nil) {
+    self.outage = outage
     self.isForced = isForced
     self.end = end
   }

@@ -18,7 +18,7 @@ package struct HookState: Sendable {
   private var competingAdvertisements = 0
 
   /// Whether this node is Active, and a hook has not succeeded yet.
-  var areUnfinished: Bool { role == .active && progress?.isDone == false }
+  package var areUnfinished: Bool { role == .active && progress?.isDone == false }
 
   /// Whether no hook works for the Active role any longer. Only quorum mode waits for that.
   func haveStopped(in configuration: VirtualRouterConfiguration) -> Bool {

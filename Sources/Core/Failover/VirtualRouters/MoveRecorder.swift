@@ -135,7 +135,9 @@ extension Router {
     switch conditions.isStarted ? blocker : .stopped {
     case nil: return failures
     case .stopped: return "vipd on \(nodeName) was stopped"
-    case .drained: return "an admin drained \(nodeName)"
+    case .drained:
+      guard let outage = conditions.drain?.outage else { return "an admin drained \(nodeName)" }
+      return "\(nodeName) drained itself, because \(outage.cause)"
     case .removed where configuration.service != nil:
       return "its service was removed or scaled to 0, or its label changed"
     case .removed, .reconfigured: return "the cluster file of \(nodeName) changed"

@@ -640,8 +640,9 @@ package nonisolated struct WireStatusPart: Sendable {
   package init() {}
 }
 
-/// What a node says about itself for people. It never influences an election. The fields mean the same as those of
-/// `GET /v1/status`, and times in texts have the form 2026-03-01T12:00:00.250Z.
+/// What a node says about itself for people. The election never reads it, but a holder with `failover: true` may drain
+/// itself because of it. The fields mean the same as those of `GET /v1/status`, and times in texts have the form
+/// 2026-03-01T12:00:00.250Z.
 package nonisolated struct WireStatus: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -820,6 +821,31 @@ package nonisolated struct WireStatus: Sendable {
 
     /// When it became unreachable, in seconds since 1970.
     package var outageBegan: UInt32 = 0
+
+    /// Present only with `failover: true`, and only while no connection can be opened.
+    package var crossCheck: WireStatus.CrossCheck {
+      get {_crossCheck ?? WireStatus.CrossCheck()}
+      set {_crossCheck = newValue}
+    }
+    /// Returns true if `crossCheck` has been explicitly set.
+    package var hasCrossCheck: Bool {self._crossCheck != nil}
+    /// Clears the value of `crossCheck`. Subsequent reads from it will return its default value.
+    package mutating func clearCrossCheck() {self._crossCheck = nil}
+
+    package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+    package init() {}
+
+    fileprivate var _crossCheck: WireStatus.CrossCheck? = nil
+  }
+
+  package nonisolated struct CrossCheck: Sendable {
+    // SwiftProtobuf.Message conformance is added in an extension below. See the
+    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+    // methods supported on all messages.
+
+    /// The nodes that accept connections to the same port on their own addresses.
+    package var openNodes: [String] = []
 
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1987,7 +2013,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = WireStatus.protoMessageName + ".Reachability"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}result\0\u{1}detail\0\u{3}has_succeeded\0\u{3}outage_began\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}result\0\u{1}detail\0\u{3}has_succeeded\0\u{3}outage_began\0\u{3}cross_check\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1999,12 +2025,17 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
       case 2: try { try decoder.decodeSingularStringField(value: &self.detail) }()
       case 3: try { try decoder.decodeSingularBoolField(value: &self.hasSucceeded_p) }()
       case 4: try { try decoder.decodeSingularUInt32Field(value: &self.outageBegan) }()
+      case 5: try { try decoder.decodeSingularMessageField(value: &self._crossCheck) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.result.isEmpty {
       try visitor.visitSingularStringField(value: self.result, fieldNumber: 1)
     }
@@ -2017,6 +2048,9 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
     if self.outageBegan != 0 {
       try visitor.visitSingularUInt32Field(value: self.outageBegan, fieldNumber: 4)
     }
+    try { if let v = self._crossCheck {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2025,6 +2059,37 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
     if lhs.detail != rhs.detail {return false}
     if lhs.hasSucceeded_p != rhs.hasSucceeded_p {return false}
     if lhs.outageBegan != rhs.outageBegan {return false}
+    if lhs._crossCheck != rhs._crossCheck {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireStatus.CrossCheck: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = WireStatus.protoMessageName + ".CrossCheck"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}open_nodes\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedStringField(value: &self.openNodes) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.openNodes.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.openNodes, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireStatus.CrossCheck, rhs: WireStatus.CrossCheck) -> Bool {
+    if lhs.openNodes != rhs.openNodes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2423,4 +2488,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: eb5dd0fc7813fd1e6d63d02bcece64ae7522d0aec4b2a9cb7e327a9d874add68  peers.proto
+// SHA-256: d1d4978a0a0f2283c5077196c7af57d7f6b8806ebf12f8e27cd550646ea9f84b  peers.proto

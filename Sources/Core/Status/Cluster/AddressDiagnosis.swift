@@ -161,9 +161,10 @@ struct AddressDiagnosis {
     guard let drained, !summary.isReady else {
       return summary.problem(.unhealthyHolder, .critical, "\(text); \(reasonToStay(of: role))")
     }
+    let needsRepair = drained.known.report.health.problems.contains { $0.kind == .selfDrained }
     return summary.problem(
       .unhealthyHolder, .critical, "\(text); \(drained.node) passes its checks, but is drained",
-      advice: "if its maintenance is over, run `vipctl resume` there")
+      advice: "if \(needsRepair ? "it is repaired" : "its maintenance is over"), run `vipctl resume` there")
   }
 
   /// Why an unhealthy holder still has the addresses.

@@ -58,10 +58,11 @@ struct AddressLocator {
   }
 
   /// Whether a node's result of `verify` says something about the holder. It does not if the node lacks its link, now
-  /// or a moment ago, or is behind a closed firewall.
+  /// or a moment ago, is behind a closed firewall, or was unreachable itself.
   private func isReliableObserver(_ member: ReportedRole) -> Bool {
     let isBlocked = member.known.report.health.problems.contains { problem in
-      [.blocked, .firewall].contains(problem.kind) && problem.virtualRouter == router
+      if problem.kind == .selfDrained { return true }
+      return [.blocked, .firewall].contains(problem.kind) && problem.virtualRouter == router
     }
     if isBlocked, member.role.reachability?.isFailure == true { return false }
     return member.since >= OutsideView.settlingTime

@@ -30,7 +30,7 @@ package enum PrometheusMetrics {
       "build_info", "Always 1; the daemon's version, cluster and node are in the labels.", 1,
       ["version": status.version, "cluster": status.cluster, "node": status.node])
     page.add("uptime_seconds", "Time since the daemon started.", status.uptime)
-    page.add("drained", "Whether an admin has drained this node.", status.drain != nil)
+    page.add("drained", "Whether this node is drained.", status.drain != nil)
     page.add("healthy", "Whether this node can hold all its addresses.", status.health.isHealthy)
     if let configuration = status.configuration {
       page.add(

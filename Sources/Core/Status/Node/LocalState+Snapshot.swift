@@ -16,14 +16,16 @@ extension StatusSnapshot {
     let related = [name] + peers.map(\.name)
     // A node that was removed from the file no longer speaks for the cluster.
     let nodeNames = inFile.contains(name) ? inFile.filter(related.contains) : [name]
+    let withFailover = Set(configuration.virtualRouters.filter { $0.verify?.failsOver == true }.map(\.vrid))
+    let elections = routers.map { election(of: $0, failsOver: withFailover.contains($0.vrid)) }
     return LocalState(
       name: name, report: report, uptime: daemon.uptime, file: daemon.file, nodeNames: nodeNames,
-      elections: routers.map(election(of:)), peers: peers)
+      elections: elections, peers: peers)
   }
 
   // MARK: Elections
 
-  private func election(of router: Router) -> ElectionState {
+  private func election(of router: Router, failsOver: Bool) -> ElectionState {
     let configuration = router.configuration
     return ElectionState(
       name: configuration.name,
@@ -31,6 +33,7 @@ extension StatusSnapshot {
       interval: configuration.interval.duration,
       service: configuration.service,
       followsPrimary: configuration.trackers.contains(where: \.isPrimary),
+      failsOver: failsOver,
       since: now - router.statistics.since,
       holders: router.holders(at: now),
       successor: router.nextHolder(at: now),
@@ -38,6 +41,7 @@ extension StatusSnapshot {
       quorum: router.quorum.map { QuorumStatus($0.voting, at: now) },
       isCutOff: router.role == .initialize && router.blocker?.isCutOff == true,
       isMovePending: router.isMovePending,
+      areHooksUnfinished: router.hooks.areUnfinished,
       missing: missingAddress(of: router))
   }
 

@@ -31,6 +31,8 @@ struct ElectionState: Sendable {
   /// The service whose label has made the virtual router; nil for one of the cluster file.
   var service: String?
   var followsPrimary = false
+  /// Whether `verify` has `failover: true`.
+  var failsOver = false
   /// For how long this node has been in its state.
   var since: Duration
   /// The nodes that hold the addresses: usually one.
@@ -45,6 +47,8 @@ struct ElectionState: Sendable {
   var isCutOff = false
   /// Whether this node holds the addresses, and may hand them over in a moment.
   var isMovePending = false
+  /// Whether this node holds the addresses, and a hook is still running or being retried.
+  var areHooksUnfinished = false
   /// An address that this host lacks although this node is the holder.
   var missing: (address: InterfaceAddress, cause: String?)?
 }

@@ -40,6 +40,11 @@ extension StatusSnapshot {
   /// The warning while the node is drained: `drained by an admin for another 29 min, until 2026-03-01 02:16 UTC`.
   private var drainProblem: Problem? {
     guard let drain = node.conditions.drain else { return nil }
+    if let outage = drain.outage {
+      return Problem(
+        .selfDrained, "drained itself, because \(outage.cause)",
+        advice: "check its service and its firewall; after the repair, run `vipctl resume` on \(name)")
+    }
     var text = "drained by an admin"
     if let end = drain.end {
       let remaining = end - now

@@ -24,10 +24,13 @@ public struct Reachability: Codable, Sendable, Hashable {
   public var hasSucceeded = false
   /// When the present outage began, in seconds since 1970; nil if there is none.
   public var outageBegan: Int?
+  /// Set only with `failover: true`, and only while no connection to the addresses can be opened.
+  public var crossCheck: CrossCheck?
 
   enum CodingKeys: String, CodingKey {
     case result, detail
     case hasSucceeded = "has_succeeded"
+    case crossCheck = "cross_check"
     case outageBegan = "outage_began"
   }
 
@@ -44,6 +47,19 @@ public struct Reachability: Codable, Sendable, Hashable {
   }
 }
 
+/// What a standby finds on the other nodes while it cannot connect to a virtual address. That tells a broken holder from
+/// a broken standby.
+public struct CrossCheck: Codable, Sendable, Hashable {
+  /// The nodes that accept connections to the same port on their own addresses.
+  public var openNodes: [String]
+
+  package init(openNodes: [String]) { self.openNodes = openNodes }
+
+  enum CodingKeys: String, CodingKey {
+    case openNodes = "open_nodes"
+  }
+}
+
 /// One try to connect to all addresses of a virtual router. Among several addresses, the worst result counts, which
 /// compares as the greatest.
 package enum ConnectionAttempt: Codable, Sendable, Comparable {
@@ -52,6 +68,10 @@ package enum ConnectionAttempt: Codable, Sendable, Comparable {
   case impossible(String)
   /// An address has not answered, with the cause: `port 443 times out`.
   case failed(String)
+
+  package var isFailure: Bool {
+    if case .failed = self { true } else { false }
+  }
 }
 
 /// The latest attempts of one node for one virtual router.
@@ -95,7 +115,9 @@ package struct AttemptLog: Sendable {
   ///
   /// - Parameter wallClock: the time since 1970, which dates the beginning of an outage.
   /// - Returns: What has changed; nil if the result stays the same.
-  package mutating func record(_ attempt: ConnectionAttempt, at now: Instant, wallClock: Duration) -> Change? {
+  package mutating func record(
+    _ attempt: ConnectionAttempt, crossCheck: CrossCheck? = nil, at now: Instant, wallClock: Duration
+  ) -> Change? {
     let oldResult = reachability(at: now).result
     let oldOutage = outage
     if !hasRecentAttempt(at: now) { forget(because: nil) }
@@ -110,6 +132,7 @@ package struct AttemptLog: Sendable {
       lastFailure = NodeReport.short(cause)
       append(isAnswered: false, wallClock: wallClock)
     }
+    latest.crossCheck = latest.result == .unreachable ? crossCheck : nil
     var endedOutage = outage == nil ? oldOutage : nil
     // A measurement can end without an answer, for example when this node takes over. It cannot know whether clients
     // get answers now.

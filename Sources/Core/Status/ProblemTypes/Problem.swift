@@ -168,6 +168,8 @@ extension Problem.Kind {
 
 extension Problem.Kind {
   public static let drainedNode: Self = "drained_node"
+  /// With `failover: true`: the node has drained itself, because the standbys could not connect to it.
+  public static let selfDrained: Self = "self_drained"
   /// A health check fails.
   public static let tracker: Self = "tracker"
   /// A request or a script with `retry` fails.

@@ -100,7 +100,8 @@ extension Reachability {
     self.init(
       result: Result(rawValue: wire.result) ?? .unknown, detail: wire.detail.nonEmpty,
       hasSucceeded: wire.hasSucceeded_p,
-      outageBegan: wire.outageBegan == 0 ? nil : Int(wire.outageBegan))
+      outageBegan: wire.outageBegan == 0 ? nil : Int(wire.outageBegan),
+      crossCheck: wire.hasCrossCheck ? CrossCheck(openNodes: wire.crossCheck.openNodes) : nil)
   }
 
   fileprivate var wire: WireStatus.Reachability {
@@ -109,6 +110,7 @@ extension Reachability {
     wire.detail = detail ?? ""
     wire.hasSucceeded_p = hasSucceeded
     wire.outageBegan = UInt32(clamping: outageBegan ?? 0)
+    if let crossCheck { wire.crossCheck.openNodes = crossCheck.openNodes }
     return wire
   }
 }

@@ -113,6 +113,9 @@ extension NodeReport {
       guard unseen.remove(role.name) != nil else { return nil }
       var role = role
       if let holder = role.activeNode, !nodes.contains(holder) { role.activeNode = nil }
+      if let open = role.reachability?.crossCheck?.openNodes {
+        role.reachability?.crossCheck = CrossCheck(openNodes: nodes.intersection(open).sorted())
+      }
       return role
     }
     return report

@@ -1,0 +1,86 @@
+// The rule of `verify: {failover: true}`: a holder that the standbys cannot reach drains itself, as an admin would.
+//
+// It sits on top of the election, which sees only an ordinary drain. All of this must be true for two seconds:
+//
+// 1. The holder's checks pass, its hooks have finished, and no node is drained. A hook may be what brings the clients
+//    here. And if the first drain has not helped, a second one will not either.
+// 2. The successor and another standby, which have both reached the address before, cannot connect to it. No standby
+//    reaches it.
+// 3. That other standby can connect to the same port on the successor. Otherwise the standbys may be the broken ones.
+
+import Failover
+import NetworkTypes
+import Peers
+import RouterTypes
+
+package struct SelfDrainRule: Sendable {
+  private static let confirmationTime = Duration.seconds(2)
+  /// A standby's report counts only while none of its hellos is overdue.
+  private static let maxReportAge = PeerTiming.helloInterval * 1.5
+  /// After a longer time between two evaluations, this node was stalled, and that may have been the whole outage.
+  private static let maxEvaluationGap = Duration.seconds(1)
+
+  /// Since when the conditions have been true, by the virtual router's name.
+  private var suspicions: [String: Instant] = [:]
+  private var lastEvaluation: Instant?
+
+  package init() {}
+
+  /// Whether the conditions are true, but not for long enough yet. The caller must then evaluate several times a second.
+  package var isConfirming: Bool { !suspicions.isEmpty }
+
+  /// - Returns: Why this node must drain itself now; nil if it must not.
+  package mutating func evaluate(_ view: ClusterView, at now: Instant) -> Drain.Outage? {
+    var earlier = exchange(&suspicions, with: [:])
+    if let last = exchange(&lastEvaluation, with: now), now - last > Self.maxEvaluationGap { earlier = [:] }
+
+    let cluster = view.cluster
+    let unreachable = view.summary.addresses.filter { address in
+      address.holders == [cluster.local.name] && address.outsideView?.state == .unreachable
+    }
+    for address in unreachable {
+      guard let outside = address.outsideView, Self.mayLeave(address, in: cluster),
+        Self.standbysBlameHolder(of: address, in: cluster)
+      else { continue }
+      let since = earlier[address.virtualRouter] ?? now
+      suspicions[address.virtualRouter] = since
+      guard now - since >= Self.confirmationTime else { continue }
+      suspicions = [:]
+      return Drain.Outage(
+        virtualRouters: unreachable.map(\.virtualRouter), cause: "\(address.title) was unreachable: \(outside.sentence)"
+      )
+    }
+    return nil
+  }
+
+  /// The key, and condition 1.
+  private static func mayLeave(_ address: AddressSummary, in cluster: ClusterReports) -> Bool {
+    let elections = cluster.local.elections
+    let hasKey = elections.contains { $0.name == address.virtualRouter && $0.failsOver }
+    let isAnyNodeDrained = cluster.liveNodes.contains(where: \.known.report.isDrained)
+    return hasKey && address.checks != .failing && !elections.contains(where: \.areHooksUnfinished) && !isAnyNodeDrained
+  }
+
+  /// Conditions 2 and 3.
+  private static func standbysBlameHolder(of address: AddressSummary, in cluster: ClusterReports) -> Bool {
+    let standbys = cluster.members(of: address.virtualRouter).filter { $0.node != cluster.local.name }
+    guard let successor = address.next, !standbys.contains(where: \.mayReachHolder) else { return false }
+
+    var crossChecks: [String: CrossCheck] = [:]
+    for standby in standbys where standby.known.age <= maxReportAge {
+      // The outside view leaves out the results that may be about the previous holder.
+      guard let result = address.outsideView?.nodes[standby.node], result.hasSucceeded else { continue }
+      crossChecks[standby.node] = result.crossCheck
+    }
+    guard crossChecks.removeValue(forKey: successor) != nil else { return false }
+    return crossChecks.values.contains { $0.openNodes.contains(successor) }
+  }
+}
+
+extension ReportedRole {
+  /// Whether this standby gets responses, including wrong ones. An older vipd cannot tell those from no connection.
+  fileprivate var mayReachHolder: Bool {
+    guard let reachability = role.reachability, reachability.result != .unknown else { return false }
+    return reachability.crossCheck == nil
+  }
+}

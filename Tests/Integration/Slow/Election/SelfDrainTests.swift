@@ -1,0 +1,230 @@
+// `verify: {failover: true}`: a holder that clients cannot reach drains itself, and events that look alike move nothing.
+
+import HostTools
+import NetworkTypes
+import Status
+import TestTraits
+import Testbed
+import Testing
+
+@testable import ClusterSupport
+
+private let verify = "verify: {tcp: 80, failover: true}"
+private let closedPort = "tcp dport 80 drop"
+private let spoofingFilter = "ip saddr \(Cluster.address) drop"
+/// Twice the time that the rule needs.
+private let patience = Duration.seconds(10)
+
+private func file(addresses: [String] = ["10.0.10.39/24"], _ more: String...) -> ClusterFile {
+  ClusterFile(addresses: addresses, trackers: ["proxy": "tcp: 80, timeout: 10s"], more: [verify] + more)
+}
+
+struct ClusterEvent: Sendable, CustomTestStringConvertible {
+  let testDescription: String
+  let happen: @Sendable (Cluster) async throws -> Void
+
+  init(_ description: String, happen: @escaping @Sendable (Cluster) async throws -> Void) {
+    testDescription = description
+    self.happen = happen
+  }
+}
+
+@Suite("A holder that clients cannot reach", .runsClusters, .printsDaemonLogs)
+struct SelfDrainTests {
+  private static let outages: [ClusterEvent] = [
+    .init("the switch drops its IP packets") { try await $0.inject(.portDropsIP, on: "n1") },
+    .init("its firewall drops all input") { try $0["n1"].filterInput("drop") },
+    .init("its firewall drops the port") { try $0["n1"].filterInput(closedPort) },
+    .init("its firewall rejects the port") { try $0["n1"].filterInput("tcp dport 80 reject") },
+    .init("a spoofing filter") { cluster in
+      try cluster.testbed.filterAtSwitch(table: "spoofing", ["iifname \(cluster["n1"].ports()[0]) \(spoofingFilter)"])
+    },
+  ]
+
+  @Test("The address moves, open connections are reset, and every node shows the cause", arguments: outages)
+  func outage(_ event: ClusterEvent) async throws {
+    try await Cluster.withReachableAddress(file("connections: keep")) { cluster in
+      try cluster["n1"].startEchoService()
+      let open = try IdleClients(cluster["client"].converse(with: Cluster.address))
+      try await cluster.waitForList(of: 1)
+      try await cluster.expectMove { try await event.happen(cluster) }
+      #expect(open.ends(within: patience).count == 1)
+      for node in ["n1", "n2", "n3"] {
+        try await cluster.awaitStatus(
+          on: node, saying: "WARNING", "n1: drained itself, because 10.0.10.39 was unreachable", "`vipctl resume` on n1"
+        )
+      }
+      #expect(try cluster.moves(on: "n2").last?.cause.hasPrefix("n1 drained itself, because") == true)
+      #expect(try !(cluster.logs() + cluster["n1"].ask("/v1/status").text).contains("admin"))
+    }
+  }
+
+  private static let lookalikes: [ClusterEvent] = [
+    .init("a firewall reload that drops") { try $0.reloadFirewall("drop") },
+    .init("a firewall reload that rejects") { try $0.reloadFirewall("tcp dport 80 reject") },
+    .init("a standby without IP") { try await $0.inject(.portDropsIP, on: "n2") },
+    .init("both standbys are closed") { for node in ["n2", "n3"] { try $0[node].filterInput("drop") } },
+    .init("the port is closed everywhere") { for node in $0.testbed.nodes { try node.filterInput(closedPort) } },
+    .init("only clients may connect") { cluster in
+      for node in cluster.testbed.nodes { try node.filterInput("ip saddr 10.0.10.31-10.0.10.33 \(closedPort)") }
+    },
+    .init("the service fails everywhere") { cluster in
+      for node in ["n3", "n2", "n1"] { try cluster.filter("input", "tcp dport 80 reject with tcp reset", on: node) }
+    },
+    .init("a pause") { try await $0.testbed.pause($0["n1"]) { try await Task.sleep(for: .milliseconds(2500)) } },
+    .init("the switch reboots") { cluster in
+      for node in cluster.testbed.nodes { try cluster.testbed.partition(node) }
+      try await Task.sleep(for: .seconds(6))
+      for node in cluster.testbed.nodes { try cluster.testbed.heal(node) }
+    },
+  ]
+
+  @Test("No node drains itself if that would not help", arguments: lookalikes)
+  func lookalike(_ event: ClusterEvent) async throws {
+    try await Cluster.withReachableAddress(file()) { cluster in
+      try await event.happen(cluster)
+      try await cluster.expectOnlyDrains(of: [])
+    }
+  }
+
+  @Test("With an HTTP check, only a connection that fails counts")
+  func http() async throws {
+    try await Cluster.withReachableAddress(ClusterFile(more: ["verify: {http: 'http://example.com/', failover: true}"]))
+    { cluster in
+      // The handshake passes, and the request gets no response.
+      try cluster["n1"].filterInput("tcp flags & psh == psh \(closedPort)")
+      try await cluster.awaitStatus(on: "n1", saying: "is unreachable")
+      try await cluster.expectOnlyDrains(of: [])
+      try cluster["n1"].filterInput(closedPort)
+      try await cluster.holder(is: "n2")
+    }
+  }
+
+  @Test("A spoofing filter on all ports costs one move")
+  func uselessMove() async throws {
+    try await Cluster.withReachableAddress(file()) { cluster in
+      try cluster.testbed.filterAtSwitch(table: "spoofing", [spoofingFilter])
+      try await cluster.holder(is: "n2")
+      try await cluster.expectOnlyDrains(of: ["n1"])
+    }
+  }
+
+  @Test("The drain outlasts a restart and the next holder's death, and ends with resume")
+  func lifetime() async throws {
+    try await Cluster.withReachableAddress(file("preempt: true")) { cluster in
+      try await cluster.expectMove { try cluster["n1"].filterInput(closedPort) }
+      try await cluster.restart("n1")
+      try await cluster.awaitStatus(on: "n1", saying: "WARNING", "n1: drained itself, because", "n3, ready")
+      try await cluster.expectMove(from: "n2", to: "n3") { try cluster.testbed.killHost(cluster["n2"]) }
+      try cluster["n1"].openInput()
+      try await cluster.expectMove(from: "n3", to: "n1") { try cluster.command("resume", on: "n1") }
+    }
+  }
+
+  @Test("A node that boots with a closed port, or is resumed before its repair, leaves again after its failback")
+  func failback() async throws {
+    try await Cluster.withReachableAddress(file("preempt: true", "connections: keep")) { cluster in
+      func awaitDrain(number: Int) async throws {
+        try await cluster.wait(until: "n1 has drained itself \(number) times") {
+          try cluster.moves(on: "n2").count { $0.cause.hasPrefix("n1 drained itself") } == number
+        }
+        try await cluster.holder(is: "n2")
+      }
+      try await cluster.expectMove { try cluster.testbed.killHost(cluster["n1"]) }
+      try cluster.testbed.bootHost(cluster["n1"])
+      try cluster["n1"].filterInput(closedPort)
+      try await cluster["n1"].startHTTPService()
+      try cluster.start("n1")
+      try await awaitDrain(number: 1)
+      try cluster.command("resume", on: "n1")
+      try await awaitDrain(number: 2)
+    }
+  }
+
+  @Test("The rule waits for a takeover script, and the next holder's script gets the cause")
+  func slowScript() async throws {
+    let script = "echo \"$VIPD_REASON\" >>/run/reasons; while [ -e /run/slow ]; do sleep 0.2; done"
+    try await Cluster.withReachableAddress(
+      file("timeout: 2m", "notify: {run: [/bin/sh, -c, '\(script)'], when: active}")
+    ) { cluster in
+      try cluster["n1"].perform("install -m 666 /dev/null /run/reasons")
+      try cluster.command("move", "n3", on: "n1")
+      try await cluster.awaitStatus(on: "n1", saying: "reachable from n1 and n2")
+      try cluster["n2"].perform("touch /run/slow")
+      try cluster["n2"].filterInput(closedPort)
+      #expect(try cluster.vipctl("move", "n2", on: "n1").output.contains("the new holder does not answer"))
+      try await cluster.expectOnlyDrains(of: [])
+      try cluster["n2"].perform("rm /run/slow")
+      try await cluster.wait(until: "the script on n1 has the cause") {
+        try cluster["n1"].shell("cat /run/reasons").contains("n2 drained itself, because 10.0.10.39 was unreachable")
+      }
+    }
+  }
+
+  @Test("The holder's other address moves too, and keeps its connections. If it has no successor, nothing moves")
+  func twoRouters() async throws {
+    var file = file()
+    file.trackers.append("mail: {script: [/usr/bin/test, '!', -e, /run/broken], weight: 0, timeout: 10s}")
+    file.routers.append(
+      .init(name: "mail", vrid: 13, addresses: ["10.0.10.40/24"], track: ["mail"], more: ["nodes: [n1, n2]"]))
+    try await Cluster.withReachableAddress(file.keepingConnections) { cluster in
+      try await cluster.holder(of: "mail", is: "n1")
+      try cluster["n1"].startEchoService()
+      let open = try cluster["client"].converse(with: "10.0.10.40")
+      try cluster["n2"].perform("touch /run/broken")
+      try await cluster.awaitStatus(on: "n1", saying: "n2: mail fails")
+      try cluster["n1"].filterInput(closedPort)
+      try await cluster.awaitLog(of: "n1", saying: "verify: n1 was not drained: mail: no other node can take over")
+      #expect(cluster["n1"].holds(Cluster.address))
+
+      try cluster["n2"].perform("rm /run/broken")
+      for name in ["ingress", "mail"] { try await cluster.holder(of: name, is: "n2") }
+      try await Task.sleep(for: KeptConnections.forwardingOfUnknownSegments)
+      #expect(open[0].isWhole)
+    }
+  }
+
+  @Test(
+    "A port that is closed only for IPv6 moves the addresses",
+    arguments: [["fd10::39/64"], ["10.0.10.39/24", "fd10::39/64"]])
+  func ipv6(addresses: [String]) async throws {
+    try await Cluster.withReachableAddress(file(addresses: addresses)) { cluster in
+      try await cluster.expectMove(of: "fd10::39") { try cluster["n1"].filterInput("meta nfproto ipv6 \(closedPort)") }
+    }
+  }
+
+  @Test("In quorum mode, no two hosts have the address", arguments: outages.prefix(3))
+  func quorum(_ event: ClusterEvent) async throws {
+    try await Cluster.withReachableAddress(file("when_cut_off: release")) { cluster in
+      let watch = try cluster.watchHolders()
+      let begin = Instant.now()
+      try await cluster.expectMove { try await event.happen(cluster) }
+      #expect(watch.timeWithTwoHolders(of: Cluster.address, from: begin, to: .now()) == .zero)
+      #expect(try cluster.status("n1").drain != nil)
+    }
+  }
+}
+
+extension Cluster {
+  fileprivate static func withReachableAddress(_ file: ClusterFile, _ body: (Cluster) async throws -> Void) async throws
+  {
+    try await with(file) { cluster in
+      try await cluster.holder(is: "n1")
+      try await cluster.awaitStatus(on: "n1", saying: "reachable from n2 and n3")
+      try await body(cluster)
+    }
+  }
+
+  /// Closes the firewall of n1 for 1.5 s. The kernel measures that time, because a busy machine would prolong a sleep.
+  fileprivate func reloadFirewall(_ rule: String) throws {
+    let set = "set closed { type ifname; flags timeout; elements = { eth0 timeout 1500ms }; }"
+    let chain = "chain input { type filter hook input priority 0; iifname @closed \(rule); }"
+    try self["n1"].require("nft", ["table inet reload { \(set); \(chain); }"])
+  }
+
+  /// Gives the rule its time, and then expects that exactly these nodes are drained.
+  fileprivate func expectOnlyDrains(of nodes: [String]) async throws {
+    try await Task.sleep(for: patience)
+    #expect(try ["n1", "n2", "n3"].filter { try status($0).drain != nil } == nodes)
+  }
+}
