@@ -17,11 +17,12 @@ enum Feature: String, CaseIterable, Sendable {
   case keepalivedFirst = "keepalived-first"
   case keepalivedSecond = "keepalived-second"
   case vrrpOnly = "vrrp-only"
+  case selfDrain = "self-drain"
 
   /// The features by dimension. A set-up has at most one feature of each dimension.
   static let dimensions: [[Feature]] = [
     [.threeNodes], [.script, .unit], [.notifyLog, .notifyRestart], [.twoNetworks], [.isolated], [.dualStack],
-    [.nat, .gateway], [.noPreempt], [.webProxy], [.keepalivedFirst, .keepalivedSecond], [.vrrpOnly],
+    [.nat, .gateway], [.noPreempt], [.webProxy], [.keepalivedFirst, .keepalivedSecond], [.vrrpOnly], [.selfDrain],
   ]
 
   var meaning: String {
@@ -41,6 +42,7 @@ enum Feature: String, CaseIterable, Sendable {
     case .keepalivedFirst: "in vipd's cluster, the first node runs keepalived"
     case .keepalivedSecond: "in vipd's cluster, the second node runs keepalived"
     case .vrrpOnly: "between the nodes, the switch passes only VRRP, ARP, and ICMPv6"
+    case .selfDrain: "vipd's `verify` has `failover: true`"
     }
   }
 }
@@ -61,6 +63,9 @@ struct Setup: Hashable, Sendable {
 
   var hasCheck: Bool { has(.script) || has(.unit) }
 
+  /// A gateway has no service on the virtual address, and an isolated standby cannot reach it.
+  var canVerify: Bool { !has(.gateway) && !has(.isolated) }
+
   /// Why no such cluster can be built; nil if it can.
   var contradiction: String? {
     for dimension in Feature.dimensions where dimension.count(where: has) > 1 {
@@ -69,6 +74,9 @@ struct Setup: Hashable, Sendable {
     if has(.gateway), has(.unit) { return "a service beyond a gateway cannot be a unit on the nodes" }
     if has(.notifyRestart), has(.gateway) || has(.unit) { return "notify-restart needs a service on every node" }
     if has(.isolated), !has(.twoNetworks) { return "isolated needs two-networks" }
+    if has(.selfDrain), !has(.threeNodes) || !canVerify {
+      return "self-drain needs three, and neither gateway nor isolated"
+    }
     return nil
   }
 

@@ -34,8 +34,7 @@ extension Setup {
     }
     var keys = ["name: service", "vrid: \(Self.vrid)", "addresses: [\(addresses.joined(separator: ", "))]"]
     if hasCheck { keys.append("track: [service]") }
-    // A gateway has no service on the virtual address, and an isolated standby cannot reach it.
-    if !has(.gateway), !has(.isolated) { keys.append("verify: {tcp: \(Conversation.port)}") }
+    if canVerify { keys.append("verify: {tcp: \(Conversation.port), failover: \(has(.selfDrain))}") }
     if !vipdHooks.isEmpty { keys.append("notify: [\(vipdHooks.joined(separator: ", "))]") }
     if has(.noPreempt) { keys.append("preempt: false") }
     if has(.webProxy) { keys += ["interval: 300ms", "connections: keep"] }
