@@ -122,6 +122,26 @@ struct EngineTrackerTests {
     try await server.close()
   }
 
+  @Test("docker: while dockerd stops, a service that has worked may finish its connections", arguments: [true, false])
+  func shutdown(hasWorked: Bool) async throws {
+    let directory = try TemporaryDirectory()
+    // The server closes the connection after the ping, so a check of a service never passes.
+    let server = try await engine(directory) { _ in .untilTheEnd("OK") }
+    let check = ClusterConfiguration.DockerCheck(
+      socket: "\(directory.path)/\(Self.socket)", service: hasWorked ? nil : "proxy")
+    var probe = DockerProbe(check, timeout: .seconds(60), table: try processes(directory))
+    let first = await probe.check()
+    #expect(first.verdict == (hasWorked ? .success : .failure))
+    for _ in 0..<2 {
+      let result = await probe.check()
+      #expect(result.detail == "dockerd is stopping" && result.isStopping == hasWorked)
+    }
+    unlink("\(directory.path)/9999999/stat")
+    let afterExit = await probe.check()
+    #expect(!afterExit.isStopping)
+    try await server.close()
+  }
+
   @Test("docker: if dockerd ends between the decision to ask it and the request, nothing connects")
   func endsBeforeRequest() async throws {
     let directory = try TemporaryDirectory()

@@ -21,6 +21,8 @@ final class DockerSocketGuard: Sendable {
     var hasEventStream = false
   }
 
+  static let stopping = ConnectionFailure(reason: "dockerd is stopping", code: ECONNREFUSED)
+
   /// If dockerd still runs after this time, it closed the connection for another reason.
   private static let maxStopTime = Duration.seconds(120)
 
@@ -54,9 +56,8 @@ final class DockerSocketGuard: Sendable {
         let closedAt = state.closedAt ?? .now()
         state.closedAt = closedAt
         if .now() - closedAt < Self.maxStopTime {
-          throw ConnectionFailure(
-            reason: Self.isInContainer ? "dockerd has closed the connection" : "dockerd is stopping", code: ECONNREFUSED
-          )
+          guard Self.isInContainer else { throw Self.stopping }
+          throw ConnectionFailure(reason: "dockerd has closed the connection", code: ECONNREFUSED)
         }
       }
       state = State(daemon: daemon)

@@ -167,6 +167,13 @@ package struct Engine: Sendable {
     }
   }
 
+  /// Whether this failure of a dockerd that has just responded means that it is shutting down in order. It closes its API
+  /// first, and then gives its containers time to finish. Without systemd, it also removes its socket.
+  package func showsShutdown(_ failure: ConnectionFailure) -> Bool {
+    if failure == DockerSocketGuard.stopping { return true }
+    return failure.code == ENOENT && (try? table.processes(.name("dockerd")))?.first != nil
+  }
+
   /// Why dockerd may not respond, as far as /proc shows it.
   package func silence(for age: Duration) -> String {
     let words = "dockerd has not responded for \(age.inWords)"

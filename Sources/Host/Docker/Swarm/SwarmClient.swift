@@ -11,6 +11,8 @@ package struct SwarmSnapshot: Sendable, Hashable {
     case healthy
     /// This node is certainly not a working manager.
     case unhealthy
+    /// dockerd may be shutting down, while its containers finish their work.
+    case stopping
     /// No quorum, or an election.
     case doubtful
     /// There was no response.
@@ -49,6 +51,7 @@ package final class SwarmClient: Sendable {
       case .noManager(let reason): return SwarmSnapshot(meaning: .unhealthy, words: reason)
       }
     } catch {
+      if engine.showsShutdown(error) { return SwarmSnapshot(meaning: .stopping, words: error.reason) }
       // Without dockerd, this node is not a manager. Other errors can be its restart, an election, or a lost quorum.
       let hasReachedEngine = error.code == nil || error.code == ETIMEDOUT
       return SwarmSnapshot(meaning: hasReachedEngine ? .doubtful : .unhealthy, words: error.reason)

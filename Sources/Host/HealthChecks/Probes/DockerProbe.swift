@@ -22,10 +22,15 @@ struct DockerProbe: Probe {
   private var placements: PlacementCache?
   /// The first process of the healthy container. When it ends, the next check runs early.
   private var watchedProcess: WatchedProcess?
+  /// Whether the service worked at the last check, or was finishing its connections.
+  private var wasServing = false
 
   /// - Parameter mesh: the check's service, if it is in the routing mesh.
-  init(_ check: ClusterConfiguration.DockerCheck, mesh: MeshService? = nil, timeout: Duration) {
-    engine = Engine(socket: check.socket)
+  init(
+    _ check: ClusterConfiguration.DockerCheck, mesh: MeshService? = nil, timeout: Duration,
+    table: ProcessTable = ProcessTable()
+  ) {
+    engine = Engine(socket: check.socket, table: table)
     isInMesh = mesh != nil
     judge = check.service.map(ServiceJudge.init)
     placements = check.service.map { [engine] in PlacementCache(of: $0, asking: SwarmClient(engine)) }
@@ -39,10 +44,12 @@ struct DockerProbe: Probe {
     let result =
       switch await request.response() {
       case .success(let survey): await result(for: survey)
-      case .failure(let error): CheckResult(.failure, error.reason)
+      case .failure(let error):
+        CheckResult(.failure, error.reason, isStopping: wasServing && engine.showsShutdown(error))
       case nil: CheckResult(.timeout, engine.silence(for: request.age))
       }
     let isHealthy = result.verdict == .success
+    wasServing = isHealthy || result.isStopping
     watchedProcess = isHealthy ? judge?.watchedProcess : nil
     events.renew(isHealthy: isHealthy)
     return result

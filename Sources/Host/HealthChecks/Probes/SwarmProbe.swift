@@ -39,13 +39,16 @@ struct SwarmHealth: Sendable {
   var doubtSince: Instant?
   /// Whether the node was healthy before the quorum became doubtful.
   var wasHealthy = false
+  /// Whether dockerd has been shutting down since the node was last healthy.
+  var isStopping = false
 
   mutating func judge(_ snapshot: SwarmSnapshot, at now: Instant) -> CheckResult {
+    isStopping = snapshot.meaning == .stopping && (wasHealthy || isStopping)
     switch snapshot.meaning {
-    case .healthy, .unhealthy:
+    case .healthy, .unhealthy, .stopping:
       doubtSince = nil
       wasHealthy = snapshot.meaning == .healthy
-      return CheckResult(wasHealthy ? .success : .failure, snapshot.words)
+      return CheckResult(wasHealthy ? .success : .failure, snapshot.words, isStopping: isStopping)
     case .doubtful, .unknown:
       let since = doubtSince ?? now
       doubtSince = since
