@@ -30,7 +30,29 @@ struct SwarmPlacementTests {
       ([task(1, on: "there", "preparing")], .elsewhere),
     ] as [([SwarmTask], ServicePlacement)])
   func placement(tasks: [SwarmTask], expected: ServicePlacement) {
-    #expect(ServicePlacement(of: tasks, on: "here") == expected)
+    let service = SwarmService(id: "web", spec: .init(name: "web"))
+    #expect(ServicePlacement(of: service, tasks: tasks, on: "here", among: []) == expected)
+  }
+
+  @Test(
+    "A global service that has lost its task is missing only on an active node that meets its constraints",
+    arguments: [
+      ("Global", "active", "manager", ServicePlacement.wanted(error: nil)), ("Global", "drain", "manager", .elsewhere),
+      ("Global", "active", "worker", .elsewhere), ("Replicated", "active", "manager", .elsewhere),
+    ])
+  func lostTask(mode: String, availability: String, role: String, expected: ServicePlacement) throws {
+    let serviceText = """
+      {"ID":"web","Spec":{"Name":"web","Mode":{"\(mode)":{}},"TaskTemplate":{"Placement":{"Constraints":["node.role==\(role)"]}}}}
+      """
+    let service = try DockerJSON.decode(SwarmService.self, from: serviceText.utf8)
+    let node = SwarmNode(id: "here", spec: .init(availability: availability), managerStatus: .init())
+    let tasks = [Self.otherReplica, Self.task(1, on: "here", "shutdown", desired: "shutdown", slot: nil)]
+    #expect(ServicePlacement(of: service, tasks: tasks, on: "here", among: [node]) == expected)
+  }
+
+  @Test("A service in another stack, or in none, is suggested", arguments: ["edge_proxy_traefik", "traefik"])
+  func otherStack(name: String) {
+    #expect(ServicePlacement(missing: "web_traefik", among: ["web_whoami", name]) == .noSuchService(similar: name))
   }
 
   private func risk(

@@ -58,7 +58,8 @@ public struct OutsideView: Codable, Sendable, Hashable {
     guard hasSucceeded else {
       return summary.problem(
         .neverReached, .warning, "\(holderClause), but `verify` has never succeeded: \(sentence)",
-        advice: "if clients get answers, correct `verify`, or let the nodes through the firewall")
+        advice:
+          "if clients get answers, give `verify` their port in the cluster file, or let the nodes through the firewall")
     }
     guard state == .unreachable else {
       let doubt = reachers.isEmpty ? sentence : "the other nodes disagree: \(sentence)"

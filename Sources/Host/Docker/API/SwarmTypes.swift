@@ -110,7 +110,10 @@ package struct SwarmService: Decodable, Sendable {
 
   struct Mode: Decodable, Sendable {
     var replicated: Replicated?
+    var global: Global?
   }
+
+  struct Global: Decodable, Sendable {}
 
   struct Replicated: Decodable, Sendable {
     var replicas: Int?

@@ -12,7 +12,7 @@ struct PlacementRisk {
 
   /// The warning; nil if there is always a replica on a host that can hold the address.
   var problem: Problem? {
-    let eligible = swarmNodes.filter(isEligible)
+    let eligible = swarmNodes.filter(service.mayRun(on:))
     let outsiders = eligible.filter { !canHoldAddress($0) }
     guard !outsiders.isEmpty else { return nil }
     let runsOnlyOutside = outsiders.count == eligible.count
@@ -45,9 +45,12 @@ struct PlacementRisk {
     let addresses = (node.address ?? "").split(separator: ",").map(String.init)
     return vipdNodes.contains(node.shortHostName) || addresses.contains(where: vipdNodes.contains)
   }
+}
 
-  private func isEligible(_ node: SwarmNode) -> Bool {
-    let constraints = service.spec.taskTemplate?.placement?.constraints ?? []
+extension SwarmService {
+  /// Whether a node is active, and meets the service's constraints.
+  func mayRun(on node: SwarmNode) -> Bool {
+    let constraints = spec.taskTemplate?.placement?.constraints ?? []
     return node.isActive && constraints.allSatisfy(node.meets)
   }
 }

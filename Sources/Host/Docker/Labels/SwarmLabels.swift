@@ -37,7 +37,8 @@ extension SwarmClient {
       result.services.append(entry)
       guard !entry.isOff else { continue }
 
-      result.placements[service.name] = ServicePlacement(of: tasks[service.id] ?? [], on: ownID)
+      result.placements[service.name] = ServicePlacement(
+        of: service, tasks: tasks[service.id] ?? [], on: ownID, among: nodes)
       let risk = PlacementRisk(service: service, swarmNodes: nodes, vipdNodes: vipdNodes)
       let problem = entry.origin == .routingMesh ? mesh?.outage : risk.problem
       if let problem { result.problems.append(problem) }

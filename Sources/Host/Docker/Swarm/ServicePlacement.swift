@@ -13,15 +13,17 @@ package enum ServicePlacement: Sendable, Hashable {
   case noSuchService(similar: String?)
 
   /// - Parameters:
-  ///   - tasks: all of one service.
+  ///   - tasks: all tasks of the service.
   ///   - node: this host's ID in the Swarm.
-  init(of tasks: [SwarmTask], on node: String) {
+  init(of service: SwarmService, tasks: [SwarmTask], on node: String, among nodes: [SwarmNode]) {
+    // A global service belongs on each eligible node, even if the Swarm has shut its task there down for good.
+    let belongsHere = service.spec.mode?.global != nil && nodes.contains { $0.id == node && service.mayRun(on: $0) }
     let histories = Dictionary(grouping: tasks) { task in task.slot?.description ?? task.nodeID }
     let replicas = histories.values.map(Replica.init).filter(\.isWanted)
     let local = replicas.filter { $0.node == node || $0.node == nil }
     if replicas.isEmpty {
       self = .nowhere
-    } else if !local.isEmpty {
+    } else if belongsHere || !local.isEmpty {
       self = .wanted(error: local.compactMap(\.error).min())
     } else if !replicas.contains(where: \.isRunning), let error = replicas.compactMap(\.error).min() {
       // The host on which it fails may have no vipd to say so.
@@ -29,6 +31,13 @@ package enum ServicePlacement: Sendable, Hashable {
     } else {
       self = .elsewhere
     }
+  }
+
+  /// Looks for the service that the admin means. `docker stack deploy` puts the stack's name before a service's own.
+  init(missing name: String, among names: [String]) {
+    let inStack = names.first { $0.hasSuffix("_\(name)") }
+    let inOtherStack = names.first { $0.split(separator: "_").last == name.split(separator: "_").last }
+    self = .noSuchService(similar: inStack ?? inOtherStack ?? NearestWord.to(name, among: names))
   }
 }
 
@@ -55,14 +64,11 @@ private struct Replica {
 extension SwarmClient {
   /// Where the Swarm wants the service with this name; nil if this host is not a working manager.
   package func placement(of name: String) async throws(ConnectionFailure) -> ServicePlacement? {
-    guard case .manager(let ownID, _) = try await role() else { return nil }
+    guard case .manager(let ownID, let nodes) = try await role() else { return nil }
     let services = try await engine.services()
     if let service = services.first(where: { $0.name == name }) {
-      return ServicePlacement(of: try await engine.tasks(of: [service]), on: ownID)
+      return ServicePlacement(of: service, tasks: try await engine.tasks(of: [service]), on: ownID, among: nodes)
     }
-    let names = services.map(\.name).sorted()
-    // `docker stack deploy` puts the stack's name before a service's own.
-    let inStack = names.first { $0.hasSuffix("_\(name)") }
-    return .noSuchService(similar: inStack ?? NearestWord.to(name, among: names))
+    return ServicePlacement(missing: name, among: services.map(\.name).sorted())
   }
 }
