@@ -25,6 +25,11 @@ jobs:
       - uses: actions/checkout@v5
       # The checkout belongs to another user than the container's root.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # The first tutorial's test needs Traefik, which Debian does not have. The tests install it with micromamba.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: .ci/run
 
   # Package.swift claims this version, and all other jobs use a newer one.

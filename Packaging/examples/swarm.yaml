@@ -1,5 +1,6 @@
 # Three Docker Swarm managers with Traefik on each, and one virtual address in front of them.
 # Put the same file on every manager as /etc/vipd/vipd.yaml. `vipctl check` shows where each failure moves the address.
+# swarm-stack.yaml has the matching stack.
 
 cluster: swarm-prod
 
@@ -11,15 +12,15 @@ nodes:                              # each manager finds its own entry by its ad
 # The health checks. While one fails, its weight is added to that manager's priority. Traefik has the larger weight,
 # because it can keep serving without dockerd. If you leave the weights out, vipd computes them.
 trackers:
-  dockerd: {process: dockerd, weight: -30}
+  docker: {docker: {service: web_traefik}, interval: 5s, weight: -30}   # dockerd responds, and runs Traefik
   traefik: {http: "http://127.0.0.1/ping", weight: -60}   # start Traefik with --ping.entrypoint=web
 
 virtual_routers:
   - name: main
     vrid: 39                        # 1 to 255; no other VRRP router on this network may use it
     addresses: [192.168.20.39/24]   # the address in your DNS records; do not configure it on any host
-    track: [dockerd, traefik]
-    verify: {tcp: 80}               # the standbys connect to this port, and `vipctl status` shows the result
+    track: [docker, traefik]
+    verify: {tcp: 443, failover: true}   # the address leaves a holder that the standbys cannot reach
     connections: keep               # open connections survive a planned move. Use it for a web proxy, never for a database
     interval: 300ms                 # a dead host is replaced within a second. Use it only with `connections: keep`
 

@@ -36,6 +36,12 @@ struct InitCommand: AsyncParsableCommand {
     transform: CheckArgument.init)
   var check: [CheckArgument] = []
 
+  @Option(
+    help: ArgumentHelp(
+      "Write the checks and settings for Traefik on Swarm managers, and open the monitoring port. `docker service ls` shows the service's name.",
+      valueName: "service"))
+  var traefik: String?
+
   @Option(help: ArgumentHelp("The cluster's name.", valueName: "name"))
   var cluster = "vipd"
 
@@ -44,6 +50,12 @@ struct InitCommand: AsyncParsableCommand {
 
   private var filePath: String { "\(directory)/vipd.yaml" }
   private var keyPath: String { "\(directory)/key" }
+
+  func validate() throws {
+    guard traefik == nil || check.isEmpty else {
+      throw ValidationError("--traefik writes its own checks (leave out --check, and add more checks to the file)")
+    }
+  }
 
   func run() async throws {
     let file = try validFile()
@@ -57,7 +69,8 @@ struct InitCommand: AsyncParsableCommand {
     }
     let entries = nodes.joined(separator: ",").split { $0 == "," || $0.isWhitespace }
     let hosts = try entries.map(NodeArgument.init)
-    let file = StarterFile(cluster: cluster, address: virtualAddress, nodes: hosts, checks: check)
+    let file = StarterFile(
+      cluster: cluster, address: virtualAddress, nodes: hosts, checks: check, traefikService: traefik)
     let outcome = ClusterFile.parse(text: file.text, fileName: filePath)
     for diagnostic in outcome.diagnostics {
       let hint = diagnostic.hint.map { " (\($0))" } ?? ""
@@ -115,6 +128,10 @@ struct InitCommand: AsyncParsableCommand {
     let lacking = directory == Self.standardDirectory ? addresses.filter { !ownAddresses.contains($0) } : addresses
 
     var text = firewallStep(await FirewallOpening(for: addresses, among: interfaces))
+    if traefik != nil {
+      let opening = "This file opens TCP port \(StarterFile.monitoringPort) for monitoring, without authentication."
+      text += step("\(opening) Allow only your monitoring host to reach it.", [])
+    }
     if !lacking.isEmpty {
       text += step("Copy both files to the other nodes, after you have installed vipd there:", lacking.map(copyCommand))
     }

@@ -5,10 +5,14 @@ import Configuration
 import NetworkTypes
 
 struct StarterFile {
+  static let monitoringPort = 9112
+
   let cluster: String
   let address: InterfaceAddress
   let nodes: [NodeArgument]
   let checks: [CheckArgument]
+  /// The name of Traefik's service in the Swarm, for the README's cluster; nil for a file with only `checks`.
+  let traefikService: String?
 
   var text: String {
     var lines = [
@@ -18,21 +22,53 @@ struct StarterFile {
       "# In order of preference. Each host finds its own entry by its address.",
       "nodes:",
     ]
-    lines += nodes.map { node in "  - {name: \(node.name.yaml), address: \(node.address.description.yaml)}" }
+    lines += traefikService.map(linesForTraefik) ?? linesForChecks
+    return lines.joined(separator: "\n") + "\n"
+  }
+
+  private var linesForChecks: [String] {
+    var lines = nodes.map { "  - {\($0.keys)}" }
     if !checks.isEmpty {
       lines += ["", "# Health checks. Each node checks its own host.", "trackers:"]
       lines += zip(trackerNames, checks).map { name, check in "  \(name): {\(check.kind): \(check.value)}" }
     }
+    lines += virtualRouter
+    if !checks.isEmpty { lines.append("    track: [\(trackerNames.joined(separator: ", "))]") }
+    return lines + ["    # verify: {tcp: 80}    # The standbys try this port, as a client does."]
+  }
+
+  private func linesForTraefik(service: String) -> [String] {
+    var lines = nodes.enumerated().map { index, node in "  - {\(node.keys), priority: \(250 - 10 * index)}" }
     lines += [
+      "",
+      "# Health checks. A failure lowers the node's priority by the weight.",
+      "trackers:",
+      "  docker: {docker: {service: \(service.yaml)}, interval: 5s, weight: -30}    # dockerd responds, and runs Traefik.",
+      "  traefik: {http: \"http://127.0.0.1/ping\", weight: -60}    # Start Traefik with --ping.entrypoint=web.",
+    ]
+    // With two nodes, vipd cannot tell which one is broken.
+    let verify =
+      nodes.count > 2
+      ? "{tcp: 443, failover: true}    # The address leaves a holder that the standbys cannot reach."
+      : "{tcp: 443}    # The standby tries this port, as a client does."
+    return lines + virtualRouter + [
+      "    track: [docker, traefik]",
+      "    verify: \(verify)",
+      "    connections: keep    # Open connections survive a planned move.",
+      "    interval: 300ms    # A dead host is replaced within a second.",
+      "",
+      "control: {listen: \"0.0.0.0:\(Self.monitoringPort)\"}    # Read-only status for monitoring, without authentication.",
+    ]
+  }
+
+  private var virtualRouter: [String] {
+    [
       "",
       "virtual_routers:",
       "  - name: main",
       "    vrid: \(vrid)    # 1 to 255. No other VRRP router on this network may use the number.",
       "    addresses: [\(address.description.yaml)]",
     ]
-    if !checks.isEmpty { lines.append("    track: [\(trackerNames.joined(separator: ", "))]") }
-    lines.append("    # verify: {tcp: 80}    # The standbys try this port, as a client does.")
-    return lines.joined(separator: "\n") + "\n"
   }
 
   /// The address's last byte, so that two clusters on one network differ. A VRID cannot be 0.
@@ -65,6 +101,9 @@ struct NodeArgument {
     self.address = address
     name = parts.count == 2 ? String(parts[0]) : address.description.replacing(":", with: "-")
   }
+
+  /// Its keys in the cluster file.
+  fileprivate var keys: String { "name: \(name.yaml), address: \(address.description.yaml)" }
 }
 
 /// A URL, or `KIND=VALUE` with a kind of tracker.

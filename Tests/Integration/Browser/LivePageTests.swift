@@ -55,14 +55,14 @@ struct LivePageTests {
   @Test("The holder's host dies and returns: a Backup's page shows each step and its reason")
   func failover() async throws {
     try await Cluster.with(text: DocumentationPage.swarmExample(), on: Self.layout, daemons: false) { cluster in
-      for node in cluster.testbed.nodes { try node.startProcess(named: "dockerd") }
+      for node in cluster.testbed.nodes { try await node.startStubsOfSwarmExample() }
       try cluster.startAll()
       try await cluster.holder(of: "main", is: "swarm1")
       let browser = try await Browser(on: cluster["swarm3"])
       try browser.open("http://127.0.0.1:9112/")
       try await see(
         "as swarm3 sees it", "✓ OK, 192.168.20.39 is reachable from swarm2 and swarm3", " → swarm1\n", in: browser)
-      try await see("192.168.20.39\nholder for", "✓ dockerd", "✓ traefik", on: "swarm1", in: browser)
+      try await see("192.168.20.39\nholder for", "✓ docker", "✓ traefik", on: "swarm1", in: browser)
       try await see("192.168.20.39\nnext, ready", on: "swarm2", in: browser)
 
       try await dwell()
@@ -77,7 +77,7 @@ struct LivePageTests {
       try await dwell()
       try cluster.testbed.bootHost(cluster["swarm1"])
       try await cluster["swarm1"].startHTTPService()
-      try cluster["swarm1"].startProcess(named: "dockerd")
+      try await cluster["swarm1"].startStubsOfSwarmExample()
       try cluster.start("swarm1")
       try await see(
         "✓ OK",

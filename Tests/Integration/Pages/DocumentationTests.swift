@@ -13,7 +13,8 @@ import Testing
 struct DocumentationTests {
   @Test(
     "Each command that a page shows does what the page says", .runsClusters,
-    arguments: try DocumentationPage.all().filter { page in !page.commands.isEmpty })
+    arguments: try DocumentationPage.all().filter { page in !page.commands.isEmpty && page.name != TraefikTests.tutorial
+    })
   func commands(_ page: DocumentationPage) async throws {
     let environment = try #require(page.environment.flatMap(PageReader.Environment.init))
     try await Testbed.with(environment.layout) { testbed in

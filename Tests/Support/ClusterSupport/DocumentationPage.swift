@@ -91,6 +91,8 @@ extension DocumentationPage.Command {
       .replacing(/\d+(\.\d+)? (ms|s|min|h)\b( \d+ (s|min)\b)?/, with: "DURATION")
       // A check that meets a server in the middle of its stop gets another error than the next check.
       .replacing(/:80: .*?(?= CLOCK| ADDRESS|$)/, with: ":80: ERROR")
+      // The hosts of the tests have no systemd, so dockerd removes its socket.
+      .replacing(/dockerd is not running(: \S+ does not exist| \(not connecting.*?\))/, with: "dockerd is not running")
       // A process that has exited may not have been reaped yet.
       .replacing(/\s\((pid \d+ has exited|exited, not yet reaped.*?)\)/, with: "")
       .replacing(/Hostname: \w+/, with: "CONTAINER").replacing(/pid \d+/, with: "PID")
@@ -100,8 +102,10 @@ extension DocumentationPage.Command {
 
 extension DocumentationPage {
   /// The cluster file of the README.
-  static func swarmExample() throws -> String {
-    try String(contentsOfFile: "\(Repository.root)/Packaging/examples/swarm.yaml", encoding: .utf8)
+  static func swarmExample() throws -> String { try example("swarm.yaml") }
+
+  static func example(_ name: String) throws -> String {
+    try String(contentsOfFile: "\(Repository.root)/Packaging/examples/\(name)", encoding: .utf8)
   }
 
   /// The first code block of a page that contains a text.

@@ -14,7 +14,7 @@ struct PageReader {
     case vipd, keepalived, nginx, swarm, compose
     /// vipd, with Packaging/examples/swarm.yaml.
     case example
-    /// A Swarm with Traefik, and neither vipd nor keepalived.
+    /// A Swarm with the images of swarm-stack.yaml, and neither vipd nor keepalived.
     case managers
 
     var layout: TestbedLayout {
@@ -44,6 +44,9 @@ struct PageReader {
     self.environment = environment
     directory = try Programs.beside("vipctl").split(separator: "/").dropLast().map { "/\($0)" }.joined()
   }
+
+  /// The path of the real Traefik, which `Tests/run integration` finds or installs.
+  static func traefik() throws -> String { try #require(ProcessInfo.processInfo.environment["VIPD_TRAEFIK"]) }
 
   private var doctor: DoctorTestbed { DoctorTestbed(testbed: testbed) }
 
@@ -76,7 +79,7 @@ struct PageReader {
   /// Each command has its own shell, so the aliases are saved in between. The pages show a terminal of 80 columns.
   private func run(_ line: String, on host: String) throws -> CommandResult {
     let script = """
-      mkdir -p /run/work; cd /run/work; PATH=/run/bin:\(directory):$PATH; export COLUMNS=80
+      mkdir -p /run/work; cd /run/work; PATH=/run/bin:\(directory):$PATH; \(line.contains(" | ") ? "" : "export COLUMNS=80")
       shopt -s expand_aliases; trap 'alias >/run/aliases' EXIT; [ ! -e /run/aliases ] || . /run/aliases
       \(line)
       """
@@ -84,7 +87,7 @@ struct PageReader {
   }
 
   @discardableResult
-  private func require(_ line: String, on host: String) throws -> String {
+  func require(_ line: String, on host: String) throws -> String {
     let result = try run(line, on: host)
     try #require(result.status.isSuccess, "\(host): \(line): \(result.output)")
     return result.output
@@ -129,9 +132,9 @@ struct PageReader {
     switch environment {
     case .vipd: try await prepareDaemons(file: Self.smallFile, port: 443)
     case .example:
-      for node in testbed.nodes { try node.startProcess(named: "dockerd") }
+      for node in testbed.nodes { try await node.startStubsOfSwarmExample() }
       try await prepareDaemons(file: DocumentationPage.swarmExample(), port: 80)
-    case .managers: try await prepareSwarm()
+    case .managers: try await prepareManagers()
     case .keepalived: try await prepareKeepalived()
     case .nginx: try prepareNginx()
     case .swarm:
@@ -175,6 +178,7 @@ struct PageReader {
         cat /run/$2.log
         exit 1 ;;
       reload) vipctl reload ;;
+      restart) systemctl stop $2 && systemctl start $2 ;;
       stop)
         kill $(cat /run/$2.main)
         while lives $(cat /run/$2.main); do sleep 0.05; done ;;
@@ -260,13 +264,42 @@ struct PageReader {
     }
   }
 
-  /// Three managers with a stand-in for Traefik, which Debian does not have.
+  /// Makes a node a manager whose dockerd the stub for systemctl controls.
+  private func add(_ node: TestbedNode, to swarm: SwarmHosts) async throws {
+    try await swarm.join(node.name, hasImage: environment == .swarm, servesHTTP: false)
+    try node.write(DockerEngine.command(on: node).joined(separator: " "), toRun: "docker.command")
+    try node.perform("cp /run/docker.pid /run/docker.main")
+  }
+
+  /// Three managers with the real Traefik. In place of whoami, busybox responds with the container's name,
+  /// and on /cgi-bin/stream with a line a second.
+  private func prepareManagers() async throws {
+    let traefik = try Self.traefik()
+    let images = #"""
+      set -e; mkdir -p /run/traefik/bin /run/whoami/www/cgi-bin
+      cd /run/traefik; cp '\#(traefik)' bin/traefik
+      ldd bin/traefik | grep -o '/[^ ]*' | xargs -r cp -L --parents -t .
+      tar c . | docker import --change 'ENTRYPOINT ["traefik"]' --change 'ENV PATH=/bin' - traefik:v3.7
+      cd /run/whoami; rm -r /run/traefik; cp "$(command -v busybox)" .
+      script() { printf '#!/busybox sh\n%s\n' "$2" >"$1"; chmod 755 "$1"; }
+      script www/cgi-bin/stream 'echo Content-Type: text/plain; echo; for n in 1 2 3 4; do echo $n; /busybox sleep 1; done; echo end'
+      script whoami 'echo "Hostname: $HOSTNAME" >/www/index.html; trap exit TERM; /busybox httpd -f -h /www & wait'
+      tar c . | docker import --change 'ENTRYPOINT ["/whoami"]' - traefik/whoami
+      """#
+    let swarm = SwarmHosts(testbed)
+    for node in testbed.nodes {
+      try await add(node, to: swarm)
+      try require(images, on: node.name)
+    }
+    // Each old container would keep two copies of Traefik on the disk.
+    try require("docker swarm update --task-history-limit 1", on: "swarm1")
+  }
+
+  /// Three managers with a stand-in for Traefik.
   private func prepareSwarm() async throws {
     let swarm = SwarmHosts(testbed)
     for node in testbed.nodes {
-      try await swarm.join(node.name, hasImage: environment == .swarm, servesHTTP: false)
-      try node.write(DockerEngine.command(on: node).joined(separator: " "), toRun: "docker.command")
-      try node.perform("cp /run/docker.pid /run/docker.main")
+      try await add(node, to: swarm)
       try node.write("OK", toRun: "web/www/ping")
       try swarm.makeWebImage("traefik", on: node.name, page: "Hostname: \(node.name)")
     }

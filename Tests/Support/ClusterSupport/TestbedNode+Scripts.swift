@@ -1,9 +1,15 @@
-// Shell scripts and files that tests put on a node.
+// Scripts, stubs, and files that tests put on a node.
 
 import Repository
 import Testbed
 
 extension TestbedNode {
+  /// Starts what swarm.yaml checks, besides the service on port 80.
+  func startStubsOfSwarmExample() async throws {
+    try await startEngine()
+    try await startHTTPService(port: 443)
+  }
+
   /// Where ``script(_:)`` writes its script.
   var scriptPath: String { "/run/scripts/vipd" }
 

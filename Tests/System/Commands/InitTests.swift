@@ -38,6 +38,26 @@ struct InitTests {
     }
   }
 
+  @Test("The README's command writes the README's cluster, and leaves `failover` out for two nodes", arguments: [3, 2])
+  func traefik(nodeCount: Int) async throws {
+    let readme = "../README.md"
+    var command = try DocumentationPage.block(of: readme, with: "vipctl init")
+    var expected = try DocumentationPage.block(of: readme, with: "virtual_routers:")
+    if nodeCount == 2 {
+      command.replace(",swarm3=192.168.20.33", with: "")
+      expected.replace(/.*swarm3.*\n|, failover: true/, with: "")
+    }
+    let arguments = command.split { $0.isWhitespace || $0 == "\\" }.dropFirst(2).map(String.init)
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      let result = try initialize(arguments, on: testbed["n1"])
+      #expect(result.output.contains("opens TCP port 9112"), "\(result)")
+      let written = try Configuration.ClusterFile.parse(
+        text: testbed["n1"].shell("cat /run/new/vipd.yaml"), fileName: "f")
+      #expect(written.diagnostics.isEmpty)
+      #expect(try written.get() == Configuration.ClusterFile.parse(text: expected, fileName: "f").get())
+    }
+  }
+
   @Test("It replaces no file", arguments: [("vipd.yaml", false), ("key", true)])
   func existing(name: String, succeeds: Bool) async throws {
     try await Testbed.with(.lan(nodes: 1)) { testbed in

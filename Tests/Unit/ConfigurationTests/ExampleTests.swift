@@ -35,7 +35,7 @@ import VRRP
     let text = try String(contentsOfFile: "\(Repository.root)/\(page)", encoding: .utf8)
     let lines = text.split(separator: "\n")
     let start = try #require(lines.lastIndex { $0.hasPrefix("cluster: ") })
-    let example = lines[start...].prefix { $0 != "```" && $0 != "END" }
+    let example = lines[start...].prefix { $0 != "```" }
     let cluster = try ClusterFile.parse(text: example.joined(separator: "\n") + "\n", fileName: page).get()
     #expect(try cluster == load(example: "swarm").get())
   }

@@ -58,8 +58,6 @@ struct RehearseCommandTests {
   func whole() async throws {
     try await Testbed.with(.lan(nodes: 1)) { outer in
       let text = try DocumentationPage.swarmExample()
-        .replacing("process: dockerd", with: "swarm: on").replacing(
-          /traefik: \{http: "[^"]*"/, with: "traefik: {docker: {service: proxy}")
       let file = try outer.client.write(text, toRun: "cluster.yaml")
       let command = try outer.client.spawn(
         "sh",
@@ -79,7 +77,8 @@ struct RehearseCommandTests {
       #expect(
         rows.contains { $0.open_connection == "continued" } && rows.contains { $0.open_connection == "ended" },
         "\(rows)")
-      #expect(rows.first?.what == "traefik killed", "\(rows)")
+      #expect(rows.first?.what == "container killed", "\(rows)")
+      #expect(rows.contains { $0.what == "Docker killed" }, "\(rows)")
       #expect(command.log.contains(" link restored on swarm1"))
       #expect((SmallFile.text("\(outer.client.runDirectory)/out.svg") ?? "").contains("</svg>"))
       try expectNothingLeft(outer.client)
@@ -98,7 +97,7 @@ struct RehearseCommandTests {
       _ = try await waitWhileItProceeds(command)
       let steps = command.log.matches(of: /\n[✓✗] (.+?)\s{2,}(.+?)\s{2}/).map { "\($0.output.1): \($0.output.2)" }
       let expected = [
-        "traefik killed on swarm1: moves to swarm2", "traefik started on swarm1: moves to swarm1",
+        "container killed on swarm1: moves to swarm2", "container started on swarm1: moves to swarm1",
         "power cut on swarm1: moves to swarm2", "power restored on swarm1: moves to swarm1",
       ]
       #expect(steps == expected, "\(command.log)")

@@ -29,7 +29,8 @@ enum RehearsalFault: Sendable, Hashable {
     /// A service is named after the trackers that check it.
     fileprivate func name(checkedBy trackers: [TrackerName]) -> String {
       switch self {
-      case .service, .container: trackers.map(\.rawValue).joined(separator: ", ")
+      case .service: trackers.map(\.rawValue).joined(separator: ", ")
+      case .container: "container"
       case .process(let name): name
       case .engine: "Docker"
       }
@@ -74,7 +75,12 @@ extension ClusterConfiguration {
     let stubs = router.trackers.flatMap { entry in
       (tracker(named: entry.tracker)?.kind.stubs ?? []).map { (stub: $0, tracker: entry.tracker) }
     }
-    let killed = Dictionary(grouping: stubs, by: \.stub).map { stub, uses in
+    // The container serves the standard port, so the checks of that port fail with it.
+    let hasContainer = stubs.contains { $0.stub == .container }
+    let usesByStub = Dictionary(grouping: stubs) { use in
+      hasContainer && use.stub == .service(port: Self.standardPort) ? .container : use.stub
+    }
+    let killed = usesByStub.map { stub, uses in
       RehearsalFault.stubKilled(stub, trackers: uses.map(\.tracker))
     }.sorted { $0.happening < $1.happening }
     let ofNode: [Fault] = [.stop, .hostCrash, .linkDown] + (router.needsQuorum ? [.portSilent] : [])

@@ -12,7 +12,7 @@ actor RehearsalStubs {
 
   init(_ configuration: ClusterConfiguration) { self.configuration = configuration }
 
-  /// Starts what the trackers check, and what the client asks, on a host that has just booted.
+  /// Starts what the trackers check, and what the client and `verify` ask, on a host that has just booted.
   func startAll(on node: TestbedNode) async throws {
     stubs[node.name] = nil
     for tracker in configuration.trackers {
@@ -31,6 +31,7 @@ actor RehearsalStubs {
     }
     for router in configuration.virtualRouters {
       try await start(.service(port: configuration.servicePort(of: router)), on: node)
+      if let port = router.verify?.check.port { try await start(.service(port: port), on: node) }
     }
   }
 

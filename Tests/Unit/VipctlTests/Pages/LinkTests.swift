@@ -26,11 +26,22 @@ import Testing
     try text(of: page).matches(of: /(?:\]\(|src=")([^)"\s]+)/).map(\.output.1).filter { !$0.hasPrefix("https://") }
   }
 
-  @Test("Each link leads to a file", arguments: try pages())
+  @Test("Each link leads to a file, and to the section that it names", arguments: try pages())
   func links(of page: String) throws {
     let directory = page.split(separator: "/").dropLast().joined(separator: "/")
     for target in try targets(of: page) {
-      #expect(FileManager.default.fileExists(atPath: "\(Repository.root)/\(directory)/\(target)"), "\(target)")
+      let parts = target.split(separator: "#", omittingEmptySubsequences: false)
+      let file = parts[0].isEmpty ? page : "\(directory)/\(parts[0])"
+      #expect(FileManager.default.fileExists(atPath: "\(Repository.root)/\(file)"), "\(target)")
+      if parts.count > 1 { #expect(try anchors(of: file).contains(String(parts[1])), "\(target)") }
+    }
+  }
+
+  /// `## 1. Open the firewall` has the anchor `1-open-the-firewall`.
+  private func anchors(of page: String) throws -> [String] {
+    try text(of: page).split(separator: "\n").filter { $0.hasPrefix("#") }.map { heading in
+      let words = heading.lowercased().filter { $0.isLetter || $0.isNumber || " -_".contains($0) }
+      return words.split(separator: " ").joined(separator: "-")
     }
   }
 

@@ -1,0 +1,143 @@
+// The README's cluster with the real Traefik: the first tutorial, and the faults that its cluster file exists for.
+
+import TestTraits
+import Testbed
+import Testing
+
+@testable import ClusterSupport
+
+/// The stack's health checks have real timeouts, and would count the load of other tests as failures. So this suite runs alone.
+@Suite("Three Swarm managers with Traefik", .needsNamespaces, .usesRealTime)
+struct TraefikTests {
+  static let tutorial = "SwarmManagers.md"
+
+  @Test("The tutorial works, and its cluster serves clients through updates and faults")
+  func tutorialAndFaults() async throws {
+    let page = try #require(try DocumentationPage.all().first { $0.name == Self.tutorial })
+    try await withTaskExecutorPreference(OwnThreadExecutor()) {
+      try await Testbed.with(PageReader.Environment.managers.layout) { testbed in
+        let managers = try Managers(testbed: testbed, reader: PageReader(testbed, .managers))
+        do {
+          try await managers.follow(page)
+        } catch {
+          Issue.record(error, "\(managers.logs)")
+        }
+      }
+    }
+  }
+
+  @Test("Traefik accepts the tutorial's traefik.yml, and the tutorial's flags are those of the example")
+  func ownTraefik() async throws {
+    let stack = try DocumentationPage.example("swarm-stack.yaml")
+    for line in try DocumentationPage.block(of: Self.tutorial, with: "stop_grace_period").split(separator: "\n") {
+      #expect(stack.contains(line))
+    }
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      let node = testbed["n1"]
+      try node.write(DocumentationPage.block(of: Self.tutorial, with: "entryPoints:"), toRun: "traefik.yml")
+      let program = try PageReader.traefik()
+      let traefik = try node.spawn("sh", ["-c", "cd /run && exec '\(program)'"])
+      try await eventually("the health check passes: \(traefik.log)") {
+        try node.shell("cd /run && '\(program)' healthcheck --ping.entrypoint=web --entrypoints.web.address=:80")
+          .hasPrefix(
+            "OK")
+      }
+      traefik.terminate()
+      try await eventually("Traefik still responds while it stops") {
+        try node.shell("curl -si 127.0.0.1/ping").contains(" 503 ")
+      }
+    }
+  }
+}
+
+private struct Managers {
+  private static let address = "192.168.20.39"
+
+  let testbed: Testbed
+  let reader: PageReader
+
+  /// Types the page's commands, with a client during the planned events. The faults come before the page's variant.
+  func follow(_ page: DocumentationPage) async throws {
+    try await reader.prepare()
+    var landmarks = 0
+    for command in page.commands {
+      if command.text.hasPrefix("systemctl stop docker") {
+        landmarks += 1
+        try keepApplicationOffHolder()
+        try await expectNoLoss("Docker stops") { try await reader.type(command, of: page) }
+      } else if command.text.hasPrefix("docker service update") {
+        landmarks += 1
+        try await expectNoLoss("Traefik is updated") { try await reader.type(command, of: page) }
+      } else if command.text.hasPrefix("sed ") {
+        landmarks += 1
+        try await injectFaults()
+        try await reader.type(command, of: page)
+      } else {
+        try await reader.type(command, of: page)
+      }
+    }
+    #expect(landmarks == 3, "the page no longer has the commands that this test looks for")
+  }
+
+  /// Then requests cross the overlay network, and a stop of swarm1 ends no backend.
+  private func keepApplicationOffHolder() throws {
+    try reader.require("docker service update --quiet --constraint-add node.hostname!=swarm1 web_whoami", on: "swarm2")
+  }
+
+  private func injectFaults() async throws {
+    try await expectNoLoss("the holder reboots, and takes the address back") {
+      try reader.require("systemctl stop vipd & systemctl stop docker; wait", on: "swarm1")
+      try reader.require("systemctl start docker; systemctl start vipd", on: "swarm1")
+      try await awaitStatus(saying: "OK", "main swarm1")
+    }
+
+    try await expectFailover(because: "swarm1 drained itself") {
+      try testbed["swarm1"].perform("sysctl -qw net.ipv4.ip_forward=0")
+    }
+    try reader.require("sysctl -qw net.ipv4.ip_forward=1; vipctl resume", on: "swarm1")
+    try await awaitStatus(saying: "OK", "main swarm1")
+
+    try await expectFailover(because: "failed on swarm1") { try testbed["swarm1"].perform("pkill -KILL -x traefik") }
+    try await awaitStatus(saying: "OK", "main swarm1")
+
+    // The Traefik beside a hung dockerd still responds to /ping, but keeps the routes to the old containers.
+    try await expectFailover(because: "dockerd has not responded") {
+      try await testbed["swarm1"].freeze("^dockerd$")
+      try await eventually(within: DockerEngine.patience, "the Swarm has a leader") {
+        try testbed["swarm2"].run("timeout", ["5", "docker", "node", "ls"]).status.isSuccess
+      }
+      try reader.require("docker service update --quiet --force web_whoami", on: "swarm2")
+    }
+    try testbed["swarm1"].thaw()
+  }
+
+  private func expectNoLoss(_ event: String, _ happen: () async throws -> Void) async throws {
+    let client = try await ProxyClient(on: testbed.client, to: Self.address)
+    try await happen()
+    try await client.awaitService()
+    let losses = try await client.finish()
+    #expect(losses == ProxyClient.Losses(), "\(event):\n\(client.failures)\n\(logs)")
+  }
+
+  private func expectFailover(because cause: String, _ happen: () async throws -> Void) async throws {
+    let client = try await ProxyClient(on: testbed.client, to: Self.address)
+    try await happen()
+    try await awaitStatus(saying: "WARNING", "main swarm2", cause)
+    try await client.awaitService()
+    print("\(cause): \(try await client.finish())")
+  }
+
+  private func awaitStatus(saying texts: String...) async throws {
+    var status = ""
+    try await eventually(within: .seconds(120), "the status says \(texts), not \(status)") {
+      status = try reader.require("vipctl status", on: "swarm3").split(whereSeparator: \.isWhitespace).joined(
+        separator: " ")
+      return texts.allSatisfy(status.contains)
+    }
+  }
+
+  var logs: String {
+    let script = "tail -n 25 /run/vipd.log; timeout 5 sh -c 'docker logs --tail 5 $(docker ps -lqf name=traefik)'"
+    return testbed.nodes.map { "\($0.name):\n\((try? $0.shell(script)) ?? "")" }.joined()
+  }
+}
