@@ -290,7 +290,16 @@ extension RunningNode: ControlSource {
     }
   }
 
-  nonisolated(nonsending) func status(with watch: ClusterWatch) async -> NodeStatus { await makeStatus(with: watch) }
+  /// Makes the texts on another thread than the control server's, which has other clients.
+  nonisolated(nonsending) func status(with watch: ClusterWatch) async -> NodeStatus {
+    let copy = await makeCopyWithFreshCounters()
+    let (snapshot, local) = await WorkerThread.status.run {
+      let snapshot = copy.snapshot
+      return (snapshot, snapshot.localState)
+    }
+    let view = await watch.view(from: local)
+    return await WorkerThread.status.run { snapshot.status(with: view, statistics: copy.statistics) }
+  }
 
   /// Makes the texts on the caller's thread: waking another one would take longer.
   nonisolated(nonsending) func localState() async -> LocalState { await makeCopy().snapshot.localState }
@@ -303,13 +312,6 @@ extension RunningNode: ControlSource {
         if node.ending == nil { node.driver.submit(.status(encoded)) }
       }
     }
-  }
-
-  /// Makes the texts on another thread than the control server's, which has other clients.
-  @concurrent private nonisolated func makeStatus(with watch: ClusterWatch) async -> NodeStatus {
-    let parts = await makeCopyWithFreshCounters()
-    let snapshot = parts.snapshot
-    return snapshot.status(with: await watch.view(from: snapshot.localState), statistics: parts.statistics)
   }
 
   func makeCopyWithFreshCounters() -> DaemonCopy {

@@ -57,16 +57,18 @@ package final class ClusterSource: Sendable {
   }
 
   /// Reads on another thread, because disks may be slow. See ``LoadedConfiguration/init(_:reusing:)``.
-  @concurrent func load(reusing accepted: LoadedConfiguration? = nil) async throws(ControlFailure)
+  nonisolated(nonsending) func load(reusing accepted: LoadedConfiguration? = nil) async throws(ControlFailure)
     -> LoadedConfiguration
   {
-    try LoadedConfiguration(self, reusing: accepted)
+    try await WorkerThread.reader.run { () throws(ControlFailure) in try LoadedConfiguration(self, reusing: accepted) }
   }
 
   /// A deleted file counts as edited. One that only root may read does not: vipd warns of that when it starts.
-  @concurrent func isEdited(since accepted: LoadedConfiguration) async -> Bool {
-    guard let present = try? contents() else { return access(name, F_OK) != 0 && errno == ENOENT }
-    return present != accepted.contents
+  nonisolated(nonsending) func isEdited(since accepted: LoadedConfiguration) async -> Bool {
+    await WorkerThread.reader.run { [self] in
+      guard let present = try? contents() else { return access(name, F_OK) != 0 && errno == ENOENT }
+      return present != accepted.contents
+    }
   }
 
   /// The file's path; nil if vipd has arguments instead.

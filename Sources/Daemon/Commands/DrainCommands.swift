@@ -4,7 +4,6 @@
 import Configuration
 import Connections
 import ControlAPI
-import Dispatch
 import Failover
 import HostTools
 import LinuxNetwork
@@ -96,12 +95,10 @@ struct DrainCommands {
     if let problem = connections?.status.problem { return "its connections would break: \(problem)" }
     guard let scope = driver.connectionObserver.settings?.scope, !scope.addresses.isEmpty else { return nil }
     // Reading the kernel's tables blocks.
-    let survey = await withCheckedContinuation { continuation in
-      DispatchQueue.global().async { continuation.resume(returning: Result { try UnkeptConnections(in: scope) }) }
-    }
-    switch survey {
-    case .success(let unkept): return unkept.sentence
-    case .failure(let error): return "\(error)"
+    do {
+      return try await WorkerThread.reader.run { try UnkeptConnections(in: scope) }.sentence
+    } catch {
+      return "\(error)"
     }
   }
 
@@ -155,8 +152,8 @@ struct DrainCommands {
   }
 
   /// Waits for the disk, and returns the end of a sentence about a failure; empty if the change is saved.
-  private nonisolated(nonsending) func saveWarning(_ receipt: DrainKeeper.Receipt) async -> String {
-    guard let failure = await receipt.value else { return "" }
+  private nonisolated(nonsending) func saveWarning(_ receipt: SaveReceipt) async -> String {
+    guard let failure = await receipt.failure() else { return "" }
     guard drains.current == nil else { return "; the drain is not saved and ends if vipd restarts: \(failure)" }
     return "; this is not saved, and the node is drained again if vipd restarts: \(failure)"
   }

@@ -43,9 +43,6 @@ struct DrainOrder: Codable, Sendable, Hashable {
 }
 
 final class DrainKeeper {
-  /// A write to the state file that a command can await. The task's value is the write's error; nil on success.
-  typealias Receipt = Task<ControlFailure?, Never>
-
   private let context: NodeContext
 
   init(_ context: NodeContext) {
@@ -55,14 +52,14 @@ final class DrainKeeper {
   /// The drain that is in effect; nil if this node is not drained.
   var current: DrainOrder? { context.store.state.drain }
 
-  func begin(_ order: DrainOrder, at now: Instant) -> Receipt {
+  func begin(_ order: DrainOrder, at now: Instant) -> SaveReceipt {
     let receipt = context.store.updateWithReceipt { $0.drain = order }
     context.driver.submit(.drain(order.drain(at: now)), at: now)
     return receipt
   }
 
   /// Ends the drain, and also the pins that `vipctl move` has set on this node.
-  func resume() -> Receipt {
+  func resume() -> SaveReceipt {
     if current != nil { context.journal.announce(.daemon, "an admin has ended the drain") }
     let receipt = context.store.updateWithReceipt { $0.drain = nil }
     context.driver.submit(.drain(nil))
@@ -70,7 +67,7 @@ final class DrainKeeper {
   }
 
   /// Takes back a drain whose handover has failed.
-  func undo(restoring earlier: DrainOrder?, because failure: String) -> Receipt {
+  func undo(restoring earlier: DrainOrder?, because failure: String) -> SaveReceipt {
     context.journal.announce(.daemon, "the drain has failed: \(failure)")
     let receipt = context.store.updateWithReceipt { $0.drain = earlier }
     context.driver.submit(.drainFailed(restoring: earlier?.drain(at: .now())))

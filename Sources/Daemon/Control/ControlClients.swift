@@ -173,7 +173,11 @@ actor ControlClients {
   func endLookUp() { pendingLookUps -= 1 }
 
   /// Sends a command to the daemon, one of each kind at a time.
-  func perform(_ command: ControlCommand) async -> ControlResponse {
+  func start(_ command: ControlCommand, respondingTo promise: EventLoopPromise<ControlResponse>) {
+    Task { promise.succeed(await perform(command)) }
+  }
+
+  private func perform(_ command: ControlCommand) async -> ControlResponse {
     guard verbsInProgress.insert(command.verb).inserted else {
       return .refusal(.conflict, "another \(command.verb) is in progress (try again when it finishes)")
     }

@@ -211,14 +211,14 @@ final class ControlConnection: ChannelInboundHandler {
       let refusal = clients.permissions.refusal(of: caller, to: verb)
       let name = caller.name
       if !caller.isRoot {
-        Task { await clients.endLookUp() }
+        clients.eventLoop.execute { clients.assumeIsolated { $0.endLookUp() } }
       }
       if let refusal {
         clients.logger.warning("control: \(refusal)")
         return promise.succeed(.refusal(.forbidden, refusal))
       }
       clients.logger.notice("control: \(name) asked to \(verb)")
-      Task { promise.succeed(await clients.perform(command)) }
+      clients.eventLoop.execute { clients.assumeIsolated { $0.start(command, respondingTo: promise) } }
     }
   }
 

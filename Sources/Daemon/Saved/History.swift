@@ -1,7 +1,6 @@
 // Keeps the history across restarts, with a line of JSON for each entry.
 
 import ControlAPI
-import Dispatch
 import Status
 import Synchronization
 import TextOutput
@@ -16,7 +15,6 @@ package final class History: Sendable {
 
   private let state = Mutex(State())
   private let file: LastingFile?
-  private let queue = DispatchQueue(label: "vipd.history", qos: .utility)
   private let report: @Sendable (ControlFailure) -> Void
 
   private struct State {
@@ -64,13 +62,13 @@ package final class History: Sendable {
   }
 
   /// Returns when all entries are written.
-  func flush() { queue.sync {} }
+  func flush() { WorkerThread.writer.flush() }
 
   private func save(_ entries: [HistoryEntry], replacingFile: Bool) {
     guard let file else { return }
-    queue.async { [report] in
+    WorkerThread.writer.submit { [report] in
       var lines: [UInt8] = []
-      // A buffer that grows in steps would leave 128 KiB behind on each of Dispatch's threads. See ``Heap``.
+      // A buffer that grows in steps would leave 128 KiB behind. See ``Heap``.
       lines.reserveCapacity(entries.count * Self.typicalLineLength)
       for entry in entries {
         guard let line = try? JSON.line(entry) else { continue }

@@ -1,7 +1,6 @@
 // The two files that outlive vipd, and whether their disk still takes writes. Failover works without them.
 
 import ControlAPI
-import Dispatch
 import Glibc
 import ProblemTypes
 import Synchronization
@@ -40,7 +39,7 @@ final class StateDisk: Sendable {
       return check
     }
     if !last.hasNextCheckStarted {
-      DispatchQueue.global().async { self.examine() }
+      WorkerThread.writer.submit { self.examine() }
     }
     return last.problem
   }

@@ -5,7 +5,6 @@
 
 import Configuration
 import ControlAPI
-import Dispatch
 import Failover
 import Glibc
 import HostTools
@@ -89,7 +88,6 @@ protocol NodeMemory: Sendable {
 
 final class StateFile: NodeMemory {
   private let file: LastingFile
-  private let queue = DispatchQueue(label: "vipd.state", qos: .utility)
 
   private let stateAtStart: SavedState?
 
@@ -114,7 +112,7 @@ final class StateFile: NodeMemory {
   func load() -> SavedState? { stateAtStart }
 
   func save(_ state: SavedState, completion: @escaping @Sendable (ControlFailure?) -> Void) {
-    queue.async { [file] in
+    WorkerThread.writer.submit { [file] in
       var state = state
       state.boot = BootIdentifier.current
       guard let line = try? JSON.line(state) else { return completion(ControlFailure("\(file.path): cannot encode")) }
@@ -123,7 +121,7 @@ final class StateFile: NodeMemory {
   }
 
   /// Returns when everything is written.
-  func flush() { queue.sync {} }
+  func flush() { WorkerThread.writer.flush() }
 }
 
 /// Identifies the current boot of this host.

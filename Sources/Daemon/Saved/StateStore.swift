@@ -2,6 +2,7 @@
 
 import ControlAPI
 import Logging
+import Synchronization
 
 final class StateStore {
   private(set) var state: SavedState
@@ -31,17 +32,38 @@ final class StateStore {
   }
 
   /// Like ``update(_:)``, for a caller that reports a failure itself.
-  ///
-  /// - Returns: A task whose value is the failure, or nil when the state is written.
-  func updateWithReceipt(_ change: (inout SavedState) -> Void) -> Task<ControlFailure?, Never> {
+  func updateWithReceipt(_ change: (inout SavedState) -> Void) -> SaveReceipt {
     change(&state)
-    guard let memory else { return Task { ControlFailure("the state file could not be opened") } }
-    // The write is queued here, and not in the task, so that writes keep the order of the changes.
-    let (failures, writer) = AsyncStream.makeStream(of: ControlFailure.self)
-    memory.save(state) { failure in
-      if let failure { writer.yield(failure) }
-      writer.finish()
+    let receipt = SaveReceipt()
+    if let memory {
+      memory.save(state, completion: receipt.complete)
+    } else {
+      receipt.complete(with: ControlFailure("the state file could not be opened"))
     }
-    return Task { await failures.first { _ in true } }
+    return receipt
+  }
+}
+
+/// The outcome of one write, for one reader. A `Task` would need the shared thread pool: see ``WorkerThread``.
+final class SaveReceipt: Sendable {
+  private enum Phase {
+    case writing
+    case awaited(by: CheckedContinuation<ControlFailure?, Never>)
+    case complete(ControlFailure?)
+  }
+
+  private let phase = Mutex(Phase.writing)
+
+  /// Waits for the write, and returns why it has failed; nil on success.
+  nonisolated(nonsending) func failure() async -> ControlFailure? {
+    await withCheckedContinuation { reader in
+      let earlier = phase.withLock { exchange(&$0, with: .awaited(by: reader)) }
+      if case .complete(let failure) = earlier { reader.resume(returning: failure) }
+    }
+  }
+
+  fileprivate func complete(with failure: ControlFailure?) {
+    let earlier = phase.withLock { exchange(&$0, with: .complete(failure)) }
+    if case .awaited(let reader) = earlier { reader.resume(returning: failure) }
   }
 }

@@ -138,6 +138,7 @@ package final class Daemon: Sendable {
       loop: loop, host: host)
     // The threads for addresses and connections keep real-time scheduling too. All others get normal scheduling.
     RealTime.keepToThisThread()
+    try WorkerThread.startAll()
     LogOutput.shared.startThread()
     Descriptors.reserve()
     return Parts(

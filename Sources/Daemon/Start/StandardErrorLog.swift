@@ -1,7 +1,6 @@
 // Logs to standard error without ever blocking the VRRP thread: a reader may stall, and so may the disk of a log file.
 // A separate thread writes the lines.
 
-import Dispatch
 import Glibc
 import Logging
 import Status
@@ -35,8 +34,8 @@ final class LogOutput: Sendable {
   private static let readerTimeoutMilliseconds: CInt = 1000
 
   private struct State {
-    /// The queue that writes the messages; nil until ``startThread()``.
-    var queue: DispatchQueue?
+    /// The thread that writes the messages; nil until ``startThread()``.
+    var thread: WorkerThread?
     var waiting = 0
     var lost = 0
   }
@@ -47,18 +46,18 @@ final class LogOutput: Sendable {
 
   /// Moves the writing to a separate thread. Until then, messages are written by the thread that logs them, because no
   /// other thread may exist while privileges are dropped.
-  func startThread() { state.withLock { $0.queue = DispatchQueue(label: "vipd.log", qos: .utility) } }
+  func startThread() { state.withLock { $0.thread = .log } }
 
   func write(_ level: Logger.Level, _ message: String) {
     let text = message.split(whereSeparator: \.isNewline).map { line(level, $0) }.joined()
     state.withLock { state in
-      guard let queue = state.queue else { return writeBlocking(text) }
+      guard let thread = state.thread else { return writeBlocking(text) }
       guard state.waiting < Self.maxWaiting else {
         state.lost += 1
         return
       }
       state.waiting += 1
-      queue.async { [self] in
+      thread.submit { [self] in
         writeBlocking(text)
         messageWritten()
       }
@@ -67,8 +66,8 @@ final class LogOutput: Sendable {
 
   /// Returns when all messages are written.
   func flush() {
-    let queue = state.withLock { $0.queue }
-    queue?.sync {}
+    let thread = state.withLock { $0.thread }
+    thread?.flush()
   }
 
   private func messageWritten() {

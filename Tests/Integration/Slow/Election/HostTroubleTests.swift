@@ -1,4 +1,5 @@
-// What else happens on a host must not cost vipd its addresses: a disk that hangs, files that others empty, too few descriptors.
+// What else happens on a host must not cost vipd its addresses: a disk that hangs, files that others empty, too few
+// descriptors or threads.
 
 import HostTools
 import TestTraits
@@ -40,6 +41,24 @@ struct HostTroubleTests {
       try await cluster.stop("n3")
       try await client.waitForAnswer(from: "n1", for: .seconds(4))
       cluster.expectUndisturbed(client)
+    }
+  }
+
+  @Test("While no host can create a thread, the address stays, commands work, and a failover succeeds")
+  func threadLimit() async throws {
+    try await Cluster.with(ClusterFile(trackers: ["proxy": "tcp: 80, timeout: 10s"])) { cluster in
+      let client = try await cluster.client()
+      for node in cluster.testbed.nodes { try node.exhaustThreads() }
+      // Idle threads of Swift's pool end after 5 s, and vipd looks for edits of its file every 10 s.
+      try await client.waitForAnswer(from: "n1", for: .seconds(20))
+      try cluster.command("reload", on: "n1")
+      try await cluster.awaitStatus(on: "n1", saying: "10.0.10.39")
+      cluster.expectUndisturbed(client)
+
+      try await cluster.expectMove { try cluster.command("drain", on: "n1") }
+      try await cluster.awaitLog(of: "n2", saying: "an admin drained n1")
+      try await cluster.expectMove(from: "n2", to: "n3") { try cluster.testbed.killHost(cluster["n2"]) }
+      try await cluster.expectMove(from: "n3", to: "n1") { try cluster.command("resume", on: "n1") }
     }
   }
 

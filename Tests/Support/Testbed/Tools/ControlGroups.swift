@@ -45,6 +45,15 @@ extension TestbedNode {
     return process
   }
 
+  /// Keeps vipd and its helpers from creating threads and processes, as on a host where a program has leaked them.
+  public func exhaustThreads() throws {
+    guard let hierarchy = ControlGroups.withTaskLimits else { throw TestbedError(name, cause: "needs cgroup's pids") }
+    let group = hierarchy + (try reserveControlGroup("limited"))
+    try Files.makeDirectory(group)
+    try Files.write("0", to: "\(group)/pids.max")
+    try require("sh", ["-c", "for process in $(pgrep vipd); do echo $process >$0/cgroup.procs || exit; done", group])
+  }
+
   /// Reserves a control group, in every hierarchy. The caller creates the group, and the test bed removes it at the end.
   ///
   /// - Returns: its path below the hierarchies' mount points.
@@ -69,6 +78,11 @@ package enum ControlGroups {
 
   /// The hierarchy of version 2. Nil if there is none or it is not writable, as in many containers.
   static let unified = hierarchies.first { $0.fileSystem == "cgroup2" && access($0.path, W_OK) == 0 }?.path
+
+  /// The hierarchy whose groups have `pids.max`.
+  static let withTaskLimits = hierarchies.map(\.path).first { path in
+    path.hasSuffix("/pids") || SmallFile.text("\(path)/cgroup.subtree_control")?.contains("pids") == true
+  }
 
   /// Removes the groups of processes that have ended.
   package static func removeAbandoned(in hierarchy: String) {

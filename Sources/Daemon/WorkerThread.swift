@@ -1,0 +1,72 @@
+// The threads that do slow work for the VRRP thread. They start with vipd, and never end.
+//
+// Swift's shared thread pool cannot do this work. It ends idle threads, and whoever submits the next job must start a
+// new one. On a host that has reached its limit on threads, libdispatch then blocks the caller until that succeeds.
+// So the VRRP thread must not use a `DispatchQueue`, or call or return to `async` code that belongs to no actor.
+
+import ControlAPI
+import Dispatch
+import HostTools
+import Synchronization
+
+/// A thread that runs closures in the order of their submission.
+final class WorkerThread: Sendable {
+  /// Writes to standard error, whose reader may stall.
+  static let log = WorkerThread(named: "vipd-log")
+  /// Writes the state and the history, whose disk may hang.
+  static let writer = WorkerThread(named: "vipd-writer")
+  /// Reads the cluster file and the keys, which may be on another disk, and the kernel's tables.
+  static let reader = WorkerThread(named: "vipd-reader")
+  /// Formats the status, which must be available while the others hang.
+  static let status = WorkerThread(named: "vipd-status")
+
+  private let queue = Queue()
+  private let isRunning: Bool
+
+  private final class Queue: Sendable {
+    let jobs = Mutex<[@Sendable () -> Void]>([])
+    let submissions = DispatchSemaphore(value: 0)
+
+    func runForever() {
+      while true {
+        submissions.wait()
+        let batch = jobs.withLock { exchange(&$0, with: []) }
+        for job in batch { job() }
+      }
+    }
+  }
+
+  private init(named name: String) {
+    isRunning = HostThread(named: name, queue.runForever) != nil
+  }
+
+  /// Starts the threads now, instead of at their first use. They inherit the caller's privileges.
+  static func startAll() throws(ControlFailure) {
+    guard [log, writer, reader, status].allSatisfy(\.isRunning) else {
+      throw ControlFailure("cannot start a thread: the host has reached a limit, such as TasksMax or kernel.pid_max")
+    }
+  }
+
+  /// Returns at once.
+  func submit(_ job: @escaping @Sendable () -> Void) {
+    queue.jobs.withLock { $0.append(job) }
+    queue.submissions.signal()
+  }
+
+  /// Returns the result of `job`, on the caller's actor.
+  nonisolated(nonsending) func run<Value: Sendable, Failure>(
+    _ job: @escaping @Sendable () throws(Failure) -> Value
+  ) async throws(Failure) -> Value {
+    let result: Result<Value, Failure> = await withCheckedContinuation { continuation in
+      submit { continuation.resume(returning: Result(catching: job)) }
+    }
+    return try result.get()
+  }
+
+  /// Blocks until all earlier jobs are done.
+  func flush() {
+    let done = DispatchSemaphore(value: 0)
+    submit { done.signal() }
+    done.wait()
+  }
+}
