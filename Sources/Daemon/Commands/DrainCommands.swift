@@ -21,7 +21,7 @@ struct DrainCommands {
 
   private var driver: NodeDriver { context.driver }
 
-  /// Returns a message for the admin when other nodes have the addresses. A drain that fails is taken back.
+  /// Returns a message for the admin when other nodes have the addresses. An admin's drain that fails is taken back.
   nonisolated(nonsending) func drain(_ request: DrainRequest) async throws(ControlFailure) -> String {
     try await requirePossible(request)
     let observer = HandoverObserver(driver: driver)
@@ -31,6 +31,8 @@ struct DrainCommands {
     var receipt = drains.begin(DrainOrder(request, at: observer.begin), at: observer.begin)
 
     if let failure = await waitForHandover(held, observer) {
+      // The node would only drain itself again, and each attempt would move its other addresses there and back.
+      if request.outage != nil { throw ControlFailure(failure + (await saveWarning(receipt))) }
       // An admin may have resumed the node meanwhile.
       if drains.current != nil { receipt = drains.undo(restoring: earlierDrain, because: failure) }
       throw refusal(failure + (await saveWarning(receipt)))

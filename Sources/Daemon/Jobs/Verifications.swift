@@ -18,8 +18,16 @@ final class Verifications: Sendable {
   private let running = Mutex<[String: Entry]>([:])
 
   private struct Entry {
-    let digest: String
+    let verification: ClusterConfiguration.Verification
     var attempts = AttemptLog()
+
+    /// Earlier attempts still count if only the nodes or `failover` have changed.
+    init(_ verification: ClusterConfiguration.Verification, replacing old: Entry?) {
+      self.verification = verification
+      if let old, old.verification.check == verification.check, old.verification.addresses == verification.addresses {
+        attempts = old.attempts
+      }
+    }
   }
 
   init(on node: String, history: History, events: EventBroadcaster, logger: Logger) {
@@ -34,7 +42,7 @@ final class Verifications: Sendable {
   {
     var wanted: [String: String] = [:]
     for router in routers { wanted[router.name.rawValue] = cluster.verification(of: router)?.digest }
-    let old = running.withLock { $0.mapValues(\.digest) }
+    let old = running.withLock { $0.mapValues(\.verification.digest) }
 
     for name in old.keys where wanted[name] == nil {
       running.withLock { $0[name] = nil }
@@ -47,7 +55,7 @@ final class Verifications: Sendable {
       let isInFile = router.service == nil
       let job: Job =
         isInFile ? .verify(digest: digest) : .verifyLabel(verification.check.label, address: verification.addresses[0])
-      running.withLock { $0[name] = Entry(digest: digest) }
+      running.withLock { $0[name] = Entry(verification, replacing: $0[name]) }
       helper.start("verify \(name)", job, timeout: AttemptLog.maxAge) { result in
         if case .attempt(let attempt, let crossCheck) = result {
           self.record(attempt, crossCheck: crossCheck, for: name)

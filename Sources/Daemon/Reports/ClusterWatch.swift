@@ -146,7 +146,7 @@ package actor ClusterWatch {
     return view
   }
 
-  /// Does what `vipctl drain` does. If that is refused or fails, the rule asks again for as long as its conditions last.
+  /// Does what `vipctl drain` does. If that is refused, the rule asks again for as long as its conditions last.
   private func drain(because outage: Drain.Outage) async {
     do throws(ControlFailure) {
       _ = try await source.execute(.drain(DrainRequest(outage: outage)))

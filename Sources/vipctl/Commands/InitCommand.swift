@@ -131,6 +131,7 @@ struct InitCommand: AsyncParsableCommand {
     if traefik != nil {
       let opening = "This file opens TCP port \(StarterFile.monitoringPort) for monitoring, without authentication."
       text += step("\(opening) Allow only your monitoring host to reach it.", [])
+      text += step("It expects Traefik on port 443. If your clients use another port, change `verify`.", [])
     }
     if !lacking.isEmpty {
       text += step("Copy both files to the other nodes, after you have installed vipd there:", lacking.map(copyCommand))

@@ -20,4 +20,16 @@ struct VerifyKeyTests {
     #expect(text.contains(expected))
     #expect(text.contains("has no effect") != text.contains("drains itself"))
   }
+
+  @Test("Nodes without IPv6 addresses cannot show that a dual-stack address would work on a successor")
+  func dualStack() {
+    let file = """
+      cluster: web
+      nodes: [{name: n1, address: 10.0.0.1}, {name: n2, address: 10.0.0.2}, {name: n3, address: 10.0.0.3}]
+      virtual_routers:
+        - {name: web, vrid: 1, addresses: [10.0.0.9/24, "fd00::9/64"], verify: {tcp: 443, failover: true}}
+      """
+    let text = CheckReport(ClusterFile.parse(text: file, fileName: "f")).text()
+    #expect(text.contains("'failover' has no effect: no successor has an address of its own in each family"))
+  }
 }

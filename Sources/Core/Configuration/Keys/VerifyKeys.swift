@@ -55,10 +55,11 @@ extension ClusterConfiguration {
     guard let options = router.verify, !global.isEmpty else { return nil }
     var verification = Verification(check: options.check, addresses: global)
     guard options.failsOver else { return verification }
-    let families = global.map(\.family)
+    let families = Set(global.map(\.family))
     for node in participants(in: router) where !node.isWitness {
       let own = node.addresses.filter { families.contains($0.family) && !$0.isLinkLocal }
-      if !own.isEmpty { verification.candidates[node.name.rawValue] = own }
+      // An open port in one family says nothing about the other.
+      if Set(own.map(\.family)) == families { verification.candidates[node.name.rawValue] = own }
     }
     return verification
   }
@@ -70,7 +71,7 @@ extension ClusterConfiguration {
       return "only the primary may hold the addresses"
     }
     let candidates = verification(of: router)?.candidates ?? [:]
-    return candidates.count < 2 ? "no successor has an address of its own in the family of the virtual addresses" : nil
+    return candidates.count < 2 ? "no successor has an address of its own in each family of the virtual addresses" : nil
   }
 }
 

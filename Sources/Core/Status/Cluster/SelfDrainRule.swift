@@ -36,7 +36,7 @@ package struct SelfDrainRule: Sendable {
 
     let cluster = view.cluster
     let unreachable = view.summary.addresses.filter { address in
-      address.holders == [cluster.local.name] && address.outsideView?.state == .unreachable
+      address.holders == [cluster.local.name] && address.outsideView?.isUnableToConnect == true
     }
     for address in unreachable {
       guard let outside = address.outsideView, Self.mayLeave(address, in: cluster),
@@ -75,6 +75,11 @@ package struct SelfDrainRule: Sendable {
     guard crossChecks.removeValue(forKey: successor) != nil else { return false }
     return crossChecks.values.contains { $0.openNodes.contains(successor) }
   }
+}
+
+extension OutsideView {
+  /// Whether connections fail, and not only the requests in them.
+  fileprivate var isUnableToConnect: Bool { state == .unreachable && nodes.values.contains { $0.crossCheck != nil } }
 }
 
 extension ReportedRole {

@@ -100,6 +100,17 @@ struct SelfDrainTests {
     }
   }
 
+  @Test("Without the key nothing moves, and a reload that adds it ends the outage")
+  func reload() async throws {
+    try await Cluster.withReachableAddress(ClusterFile(more: ["verify: {tcp: 80}"])) { cluster in
+      try cluster["n1"].filterInput(closedPort)
+      try await cluster.expectOnlyDrains(of: [])
+      try cluster.write(ClusterFile(more: [verify]))
+      for node in ["n1", "n2", "n3"] { try cluster.command("reload", on: node) }
+      try await cluster.holder(is: "n2")
+    }
+  }
+
   @Test("A spoofing filter on all ports costs one move")
   func uselessMove() async throws {
     try await Cluster.withReachableAddress(file()) { cluster in
