@@ -43,8 +43,10 @@ struct HistoryCommand: AsyncParsableCommand {
       let page = MovesPage(moves: moves.suffix(limit ?? moves.count), status: status, now: .wallClock)
       Terminal.write(json ? try page.json : page.text(width: Terminal.outputWidth, color.style))
     }
-    for problem in status.clusterSummary.problems where problem.kind == .clockSkew {
-      Terminal.report(printable(problem.description))
+    // The summary leaves out the clocks of silent nodes, but their entries are still here.
+    for node in status.nodes ?? [] {
+      guard let seconds = node.clockError else { continue }
+      Terminal.report(printable(Problem(clockError: seconds, of: node.node).description))
     }
     if record.transitions.isEmpty, (record.moves ?? []).isEmpty {
       Terminal.report("no address has moved yet")

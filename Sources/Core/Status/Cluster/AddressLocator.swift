@@ -121,7 +121,8 @@ struct AddressLocator {
     }
     let held = cluster.member(holder, in: router)?.role.addresses ?? []
     let lacking = held.first { !next.role.addresses.contains($0) }
-    return lacking.map { "its cluster file lacks \($0)" }
+    let source = election.service == nil ? "cluster file" : "configuration"
+    return lacking.map { "its \(source) lacks \($0)" }
   }
 
   /// Whether a standby receives the advertisements of the holder, or of another node with a live report. That other

@@ -20,12 +20,19 @@ extension [Problem] {
     case .unreadyStandby: contains { $0.isAboutLostAdvertisements && $0.subject == problem.subject }
     case .splitBrain: contains { $0.kind == .severalHolders && $0.virtualRouter == problem.virtualRouter }
     case .addressConflict: contains { $0.kind == .severalHolders && $0.address == problem.address }
+    // A node reports a service without tasks once for each virtual router that tracks it.
+    case .swarm: problem != worstCopy(of: problem)
     case .missingAddress where problem.node != nil:
       contains { other in
         other.kind == .missingAddress && other.node == nil && other.virtualRouter == problem.virtualRouter
       }
     default: false
     }
+  }
+
+  private func worstCopy(of problem: Problem) -> Problem? {
+    let copies = filter { $0.node == problem.node && $0.text == problem.text }
+    return copies.first { $0.severity == .critical } ?? copies.first
   }
 
   /// One problem for all advertisements that are lost. A node that cannot send is left out, because it reports that

@@ -38,15 +38,8 @@ struct NodeDiagnosis {
         Problem(.notReloaded, node: node, "the last reload was rejected: \(line)")
       }
     }
-    if let seconds = known.clockError { problems.append(clockSkew(of: node, seconds: seconds)) }
+    if let seconds = known.clockError { problems.append(Problem(clockError: seconds, of: node)) }
     return problems
-  }
-
-  /// The warning that the times in a node's logs cannot be compared with this host's.
-  private func clockSkew(of node: String, seconds: Int) -> Problem {
-    let difference = "\(Duration.seconds(seconds.magnitude).inWords) \(seconds > 0 ? "ahead of" : "behind")"
-    return Problem(
-      .clockSkew, node: node, "its clock is about \(difference) this host's", advice: "`timedatectl` on both")
   }
 
   /// The problems in a node's report, with the severity and the advice that follow from the cluster's state.
@@ -130,5 +123,13 @@ struct NodeDiagnosis {
       cutOff.fix.advice = "`ip -brief address` shows the links and their addresses"
     }
     return [cutOff] + own.filter { $0.kind != .nodeAddress }
+  }
+}
+
+extension Problem {
+  /// The warning that the times in a node's logs cannot be compared with this host's.
+  package init(clockError seconds: Int, of node: String) {
+    let difference = "\(Duration.seconds(seconds.magnitude).inWords) \(seconds > 0 ? "ahead of" : "behind")"
+    self.init(.clockSkew, node: node, "its clock is about \(difference) this host's", advice: "`timedatectl` on both")
   }
 }

@@ -6,8 +6,14 @@ import Peers
 import TextOutput
 
 package struct HistoryWriter: Sendable {
-  /// The holder of each virtual router whose move the history lacks, and when this node first saw it.
-  private var unrecorded: [String: (holder: String, since: Instant)] = [:]
+  /// The last holder that this node has seen, by the virtual router's name.
+  private var sightings: [String: Sighting] = [:]
+
+  private struct Sighting {
+    var holder: String
+    var since: Instant
+    var predecessor: String?
+  }
 
   package init() {}
 
@@ -15,7 +21,21 @@ package struct HistoryWriter: Sendable {
   ///
   /// - Parameter wallClock: the time since 1970.
   package mutating func newEntries(in view: ClusterView, at now: Instant, wallClock: Duration) -> [HistoryEntry] {
-    healthChanges(in: view, wallClock: wallClock) + movesToPlainPeers(in: view, at: now, wallClock: wallClock)
+    let elections = view.cluster.local.elections
+    recordHolders(of: elections, at: now)
+    let moves = elections.compactMap { moveToPlainPeer(of: $0, in: view, at: now, wallClock: wallClock) }
+    return healthChanges(in: view, wallClock: wallClock) + moves
+  }
+
+  private mutating func recordHolders(of elections: [ElectionState], at now: Instant) {
+    let earlier = exchange(&sightings, with: [:])
+    for election in elections {
+      var sighting = earlier[election.name]
+      if let holder = election.holders.first, holder != sighting?.holder {
+        sighting = Sighting(holder: holder, since: now, predecessor: sighting?.holder)
+      }
+      sightings[election.name] = sighting
+    }
   }
 
   private func healthChanges(in view: ClusterView, wallClock: Duration) -> [HistoryEntry] {
@@ -29,26 +49,23 @@ package struct HistoryWriter: Sendable {
 
   /// The previous holder records such a move with its cause, unless it is dead or cut off. So the first live node waits
   /// for that entry, and otherwise writes one without a cause.
-  private mutating func movesToPlainPeers(in view: ClusterView, at now: Instant, wallClock: Duration) -> [HistoryEntry]
+  private func moveToPlainPeer(of election: ElectionState, in view: ClusterView, at now: Instant, wallClock: Duration)
+    -> HistoryEntry?
   {
-    let known = exchange(&unrecorded, with: [:])
     let local = view.cluster.local
-    guard view.cluster.liveNodes.first?.name == local.name else { return [] }
+    guard let holder = election.holders.first, local.peer(holder) != nil, !view.cluster.sendsHellos(holder),
+      view.cluster.members(of: election.name).first?.node == local.name,
+      let sighting = sightings[election.name], now - sighting.since >= PeerTiming.peerTimeout
+    else { return nil }
 
-    var entries: [HistoryEntry] = []
-    for election in local.elections {
-      guard let holder = election.holders.first, local.peer(holder) != nil, !view.cluster.sendsHellos(holder),
-        let last = view.history.last(where: { $0.virtualRouter == election.name && $0.isMove }), last.to != holder
-      else { continue }
-      var since = now
-      if let seen = known[election.name], seen.holder == holder { since = seen.since }
-      unrecorded[election.name] = (holder, since)
-      guard now - since >= PeerTiming.peerTimeout else { continue }
-      entries.append(
-        HistoryEntry(
-          time: last.timeOfNextEntry(at: wallClock - (now - since)).timestamp(), virtualRouter: election.name,
-          kind: .move(from: last.to, to: holder), cause: "\(local.name) found it on \(holder); the cause is unknown"))
-    }
-    return entries
+    let last = view.history.last { $0.virtualRouter == election.name && $0.isMove }
+    let isFirstHolder = last == nil && sighting.predecessor == nil
+    guard last?.to != holder, !isFirstHolder else { return nil }
+    let seen = wallClock - (now - sighting.since)
+    let time = last?.timeOfNextEntry(at: seen) ?? seen
+    return HistoryEntry(
+      time: time.timestamp(), virtualRouter: election.name,
+      kind: .move(from: last == nil ? sighting.predecessor : last?.to, to: holder),
+      cause: "\(local.name) found it on \(holder); the cause is unknown")
   }
 }
