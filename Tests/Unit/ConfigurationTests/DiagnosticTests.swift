@@ -230,8 +230,7 @@ func withTracker(_ lines: [String]) -> String {
       Case(
         withTracker("process: a", "interval: 999999999999h"),
         "8:15: error: 'interval' must be a duration from 10ms to 1h, not '999999999999h'"),
-      Case(
-        withTracker("process: a", "timeout: 2s"), "8:14: warning: the timeout of 2s is longer than the interval of 1s"),
+      Case(withTracker("process: a", "timeout: 2s")),
       Case(
         clusterFile(trackers: "trackers: [docker]"),
         "5:11: error: 'trackers' must be a mapping of names to trackers, not a list"),

@@ -119,7 +119,7 @@ import TextOutput
   @Test("An error exits with 1, and a warning only in strict mode")
   func exitCodes() {
     let good = report(clusterFile())
-    let warned = report(clusterFile(trackerKey: "timeout: 2s"))
+    let warned = report(clusterFile(trackers: "trackers: {docker: {process: a}, unused: {process: b}}"))
     let bad = report("")
     #expect([good, warned, bad].map { $0.exitCode() } == [0, 0, 1])
     #expect([good, warned, bad].map { $0.exitCode(strict: true) } == [0, 1, 1])

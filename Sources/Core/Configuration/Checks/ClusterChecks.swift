@@ -67,11 +67,6 @@ struct ClusterChecks {
     for (tracker, yaml) in zip(cluster.trackers, root.entries(of: "trackers")) {
       problems.add(
         NameChecks.references(tracker.nodes, in: yaml["nodes"], known: cluster.nodes.map(\.name), noun: "node"))
-      if tracker.timeout > tracker.interval {
-        problems.warn(
-          "the timeout of \(tracker.timeout.written) is longer than the interval of \(tracker.interval.written)",
-          at: yaml["timeout"], hint: "a check that hangs delays the next ones")
-      }
       if case .http(let check) = tracker.kind, !check.isSecure, !check.verifies {
         problems.warn("'verify' has no effect without https", at: yaml["http"]?["verify"]?.keyPosition)
       }
