@@ -5,6 +5,7 @@
 services:
   vipd:
     image: vipd
+    pull_policy: never                               # the image is local, so `docker compose pull` must skip it
     # The hosts' own addresses, and an unused address on their network.
     command: [--nodes, "192.168.20.31,192.168.20.32", --labels, 192.168.20.53/24]
     network_mode: host
