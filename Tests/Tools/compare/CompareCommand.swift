@@ -27,7 +27,7 @@ import TextOutput
   @Argument(help: "Cases to run, for example host-pause/holder/2s/plain.")
   var names: [String] = []
 
-  @Option(help: "Draw cases at random. The same seed gives the same cases.")
+  @Option(help: "Draw the faults' phases, and without names also the cases. The same seed gives the same draw.")
   var seed: UInt64?
 
   @Option(help: "How many cases --seed draws.")
@@ -49,10 +49,8 @@ import TextOutput
   var json = false
 
   func validate() throws {
-    let sources = [!names.isEmpty, seed != nil, results != nil]
-    guard sources.count(where: \.self) <= 1 else {
-      throw ValidationError("Give only one of names, --seed, and --results.")
-    }
+    let selectsCases = !names.isEmpty || seed != nil
+    if results != nil, selectsCases { throw ValidationError("--results takes neither names nor --seed.") }
     guard (1...1000).contains(count) else { throw ValidationError("--count must be from 1 to 1000.") }
     guard (1...32).contains(jobs) else { throw ValidationError("--jobs must be from 1 to 32.") }
   }
@@ -91,14 +89,15 @@ import TextOutput
   }
 
   private func selectedCases() throws -> [Case] {
-    if let seed { return Case.drawn(count: count, seed: seed) }
+    if let seed, names.isEmpty { return Case.drawn(count: count, seed: seed) }
     return names.isEmpty ? try Case.fixedSet() : try names.map(Case.init(name:)).uniqued
   }
 
   private func measure(_ cases: [Case]) async throws -> Results {
     Descriptors.raiseLimit()
     let tuning: Tuning = keepalivedDefaults ? .defaults : .expert
-    let comparison = Comparison(cases: cases, tuning: tuning, jobs: jobs, logDirectory: Self.outputDirectory)
+    let comparison = Comparison(
+      cases: cases, tuning: tuning, seed: seed ?? 0, jobs: jobs, logDirectory: Self.outputDirectory)
     let results = Results(
       vipdVersion: try Programs.version(of: Programs.beside("vipd")),
       keepalivedVersion: try Programs.version(of: Setup.keepalivedPath), tuning: tuning,

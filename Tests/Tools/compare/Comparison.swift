@@ -1,32 +1,44 @@
 // Plays each case three times with each contender. The contenders always run at the same time, so they meet the same load.
 
 import HostTools
+import Simulator
 import Testbed
 import TextOutput
 
 struct Comparison: Sendable {
-  /// One for each run. They are spread evenly over an advertisement interval of 300 ms. At 1 s, they keep away from its
-  /// end, where a fault of 2 s would cause a failover only if its repair is a little late.
-  static let phases: [Duration] = [.milliseconds(250), .milliseconds(450), .milliseconds(650)]
+  private static let runsPerCase = 3
 
   let cases: [Case]
   let tuning: Tuning
+  /// Decides the phases of the faults.
+  let seed: UInt64
   /// How many cases run at the same time.
   let jobs: Int
   /// Gets a file with the daemons' logs for each run.
   let logDirectory: String
 
+  /// The time from an advertisement to the fault, for each run: one at random from each third of a second.
+  ///
+  /// Each daemon runs its check at its own fixed offset from its advertisements, so fixed phases would favor one of them.
+  static func phases(of subject: Case, seed: UInt64) -> [Duration] {
+    // A case has the same phases when it is played alone.
+    var random = SplitMix64(seed: subject.name.utf8.reduce(seed) { $0 &* 31 &+ UInt64($1) })
+    let width = 1000 / runsPerCase
+    return (0..<runsPerCase).map { .milliseconds($0 * width + random.below(width)) }
+  }
+
   /// All cases have their first run before any has its second, so that a busy moment cannot decide a verdict.
   func play() async throws -> [CaseResult] {
-    let progress = Progress(total: cases.count * Self.phases.count)
+    let progress = Progress(total: cases.count * Self.runsPerCase)
     defer { progress.end() }
     progress.say("playing each case three times, with vipd and with keepalived")
     let slots = Slots(count: jobs)
 
     return try await withThrowingTaskGroup(of: (Case, Result<Round, TestbedError>).self) { group in
-      for phase in Self.phases {
+      for run in 0..<Self.runsPerCase {
         // Cases with check scripts need the most CPU time, and are neighbors in the list.
         for subject in cases.shuffled() {
+          let phase = Self.phases(of: subject, seed: seed)[run]
           group.addTask {
             let round = try await slots.withSlot { try await playRound(subject, phase: phase) }
             progress.advance(by: 1)

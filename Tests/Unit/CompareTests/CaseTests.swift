@@ -14,6 +14,14 @@ struct CaseTests {
     #expect(try cases.map { try Case(name: $0.name) } == cases)
   }
 
+  @Test("The seed decides the phases, and they cover a check's whole interval")
+  func phases() throws {
+    let subject = try Case(name: "service-crash/holder/drill/script")
+    #expect(Comparison.phases(of: subject, seed: 1) == Comparison.phases(of: subject, seed: 1))
+    let all = (1...100).flatMap { Comparison.phases(of: subject, seed: $0) }
+    #expect(Set(all.map { Int($0 / .milliseconds(100)) }) == Set(0..<10))
+  }
+
   @Test("The fixed set and the drawn cases have each value of each dimension")
   func coverage() throws {
     for cases in [try Case.fixedSet(), Case.drawn(count: 400, seed: 1)] {

@@ -55,16 +55,18 @@ struct FaultPlayer: Sendable {
 
   private func drill(from begin: Instant) async throws {
     var nextHit = begin
-    for _ in 1...Self.drillHits {
+    for count in 1...Self.drillHits {
       try await Task.sleep(until: nextHit)
       try await eventually("a node holds the address") { stage.holder() != nil }
       if let victim = stage.holder() { try await hit(victim) }
-      nextHit = .now() + Self.drillPause
+      // The hits are spread evenly over a check's interval. Otherwise they would multiply the luck of the first one.
+      nextHit = begin + .seconds(1) * count / Self.drillHits
+      while nextHit < .now() + Self.drillPause { nextHit = nextHit + .seconds(1) }
     }
     try await Task.sleep(for: Self.aftermath)
   }
 
-  /// Keeps the fault up until another node has the address. Whole seconds keep the phase of the first hit.
+  /// Keeps the fault up until another node has the address.
   private func hit(_ victim: String) async throws {
     let limit = Instant.now() + Self.maxDrillFault
     try await injectors[victim]?.cause()
