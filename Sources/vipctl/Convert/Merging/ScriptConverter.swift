@@ -79,7 +79,8 @@ struct ScriptConverter {
     }
     if let line = texts.lazy.compactMap({ ScriptText($0).lineThatStopsKeepalived }).first {
       log.error(
-        "\(line) cannot move the address under vipd (in a copy of the script beside this file, replace it with `exit 1`, and end with `exit 0`)",
+        "\(line) cannot move the address under vipd (replace it with `exit 1`, end the script with `exit 0`, and save the "
+          + "result beside this file; install it on each host when that host switches to vipd, and not before)",
         about: script.name, at: script.place)
     } else {
       for warning in inspection.warnings { log.warning(warning, at: script.place) }
