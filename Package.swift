@@ -303,7 +303,6 @@ let firstTier: [Target] = [
       + nio),
   tests("BenchmarkTests", ["benchmark"]),
   tests("CompareTests", ["compare", "Testbed", "NetworkTypes"]),
-  tests("FuzzTargetsTests", ["FuzzTargets", "Simulator"]),
 
   tests("SimulationTests", in: "Tests/Simulation", simulations, exclude: ["Scenarios"]),
   tests("SystemTests", in: "Tests/System", clusters + ["rehearse"]),
@@ -311,7 +310,7 @@ let firstTier: [Target] = [
 
 /// For `Tests/run integration`.
 let secondTier: [Target] = [
-  integration("Sweeps", simulations),
+  integration("Sweeps", simulations + ["FuzzTargets", "Configuration"]),
   integration("Slow", clusters + ["rehearse", "compare"]),
   integration("Tools", clusters),
   integration("Browser", clusters),

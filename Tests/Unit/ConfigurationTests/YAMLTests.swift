@@ -128,15 +128,4 @@ import Testing
       #expect(!outcome.diagnostics.isEmpty, "\(what)")
     }
   }
-
-  @Test(.timeLimit(.minutes(5))) func theLargestClusterIsAccepted() throws {
-    let nodes = (0..<32).map { "  - {name: n\($0), address: 10.0.0.\($0 + 1), priority: \(254 - $0)}" }
-    let trackers = (0..<32).map { "  t\($0): {process: p\($0), weight: \($0 % 2 == 0 ? -3 : 2)}" }
-    let track = (0..<32).map { "t\($0)" }.joined(separator: ", ")
-    let routers = (1...255).map { "  - {name: v\($0), vrid: \($0), addresses: [10.0.1.\($0)/32], track: [\(track)]}" }
-    let text = clusterFile(
-      nodes: "nodes:\n" + nodes.joined(separator: "\n"), trackers: "trackers:\n" + trackers.joined(separator: "\n"),
-      routers: "virtual_routers:\n" + routers.joined(separator: "\n"))
-    #expect(ClusterFile.parse(text: text, fileName: "f").configuration != nil)
-  }
 }
