@@ -19,7 +19,7 @@ struct JobDefinitions {
   // The keys of these three tables are the digests that jobs carry.
   private var trackers: [String: ClusterConfiguration.Tracker] = [:]
   private var verifications: [String: ClusterConfiguration.Verification] = [:]
-  private var virtualRouters: [String: ClusterConfiguration.VirtualRouter] = [:]
+  private var virtualRouters: [String: ClusterConfiguration.VirtualRouterEntry] = [:]
 
   /// Reads the file, which may be readable only until the helper drops its privileges.
   init(for kind: HelperKind, in source: ClusterSource) {
@@ -55,8 +55,8 @@ struct JobDefinitions {
   ///
   /// - Parameter known: the virtual router of the job's previous order. The file may have changed since.
   mutating func virtualRouter(
-    for order: HookOrder, known: ClusterConfiguration.VirtualRouter?
-  ) throws(ControlFailure) -> ClusterConfiguration.VirtualRouter {
+    for order: HookOrder, known: ClusterConfiguration.VirtualRouterEntry?
+  ) throws(ControlFailure) -> ClusterConfiguration.VirtualRouterEntry {
     if let known, known.hookDigest == order.digest { return known }
     if virtualRouters[order.digest] == nil { try read() }
     // What the Active role has started must stop, even if the file was edited.

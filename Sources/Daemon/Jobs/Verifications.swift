@@ -38,8 +38,9 @@ final class Verifications: Sendable {
   }
 
   /// Starts the `verify` jobs of `routers`, and ends all other such jobs. Unchanged jobs continue.
-  func apply(_ routers: [ClusterConfiguration.VirtualRouter], of cluster: ClusterConfiguration, with helper: HelperLink)
-  {
+  func apply(
+    _ routers: [ClusterConfiguration.VirtualRouterEntry], of cluster: ClusterConfiguration, with helper: HelperLink
+  ) {
     var wanted: [String: String] = [:]
     for router in routers { wanted[router.name.rawValue] = cluster.verification(of: router)?.digest }
     let old = running.withLock { $0.mapValues(\.verification.digest) }

@@ -75,7 +75,7 @@ final class HookSupervisor {
 
   /// Handles what has changed without a transition: the file has other hooks, or a virtual router has not started.
   func applyConfiguration(
-    because reason: String, to isIncluded: (ClusterConfiguration.VirtualRouter) -> Bool = { _ in true }
+    because reason: String, to isIncluded: (ClusterConfiguration.VirtualRouterEntry) -> Bool = { _ in true }
   ) {
     // While vipd stops, finished jobs are removed. They would look new here, and their scripts would run again.
     guard !context.isStopping else { return }
@@ -234,7 +234,7 @@ final class HookSupervisor {
   }
 }
 
-extension ClusterConfiguration.VirtualRouter {
+extension ClusterConfiguration.VirtualRouterEntry {
   fileprivate func helpers(on node: NodeName) -> [HelperKind] {
     notify.filter { $0.runs(on: node) }.map(HelperKind.init(for:)).uniqued
   }

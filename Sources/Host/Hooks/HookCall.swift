@@ -13,7 +13,7 @@ import VRRP
 struct HookCall: Sendable {
   let hook: Hook
   let order: HookOrder
-  let router: ClusterConfiguration.VirtualRouter
+  let router: ClusterConfiguration.VirtualRouterEntry
   /// The cluster's name.
   let cluster: String
 

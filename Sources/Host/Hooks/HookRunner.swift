@@ -17,7 +17,7 @@ package final class HookRunner: Sendable {
   }
 
   private struct Context {
-    let router: ClusterConfiguration.VirtualRouter
+    let router: ClusterConfiguration.VirtualRouterEntry
     let cluster: String
     let report: @Sendable (HookProgress) -> Void
     var lastReport: HookProgress?
@@ -30,13 +30,13 @@ package final class HookRunner: Sendable {
   package var schedule: HookSchedule { state.withLock { $0.schedule } }
 
   /// The virtual router of the latest order.
-  package var router: ClusterConfiguration.VirtualRouter? { state.withLock { $0.context?.router } }
+  package var router: ClusterConfiguration.VirtualRouterEntry? { state.withLock { $0.context?.router } }
 
   /// Starts to bring hooks to an order's role, and returns immediately.
   ///
   /// - Parameter report: gets each change of the progress, until the next order. It must not block.
   package func follow(
-    _ order: HookOrder, with hooks: [Hook], of router: ClusterConfiguration.VirtualRouter, cluster: String,
+    _ order: HookOrder, with hooks: [Hook], of router: ClusterConfiguration.VirtualRouterEntry, cluster: String,
     report: @escaping @Sendable (HookProgress) -> Void
   ) {
     state.withLock { state in

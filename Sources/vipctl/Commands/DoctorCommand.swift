@@ -127,7 +127,7 @@ struct DoctorCommand: AsyncParsableCommand {
         first.map { "\($0)" } ?? "it has errors", why: "vipd cannot run with this configuration",
         fix: "vipctl check \(path.shellWord)")
     }
-    let ownNode: ClusterConfiguration.Node
+    let ownNode: ClusterConfiguration.NodeEntry
     do {
       ownNode = try findOwnNode(configuration, interfaces, status)
     } catch {
@@ -162,7 +162,7 @@ struct DoctorCommand: AsyncParsableCommand {
 
   private func findOwnNode(
     _ configuration: ClusterConfiguration, _ interfaces: [HostInterface], _ status: NodeStatus?
-  ) throws -> ClusterConfiguration.Node {
+  ) throws -> ClusterConfiguration.NodeEntry {
     if let name = node ?? status?.node {
       guard let found = configuration.nodes.first(where: { $0.name.rawValue == name }) else {
         throw CommandFailure(

@@ -26,11 +26,11 @@ struct PageReader {
         case .nginx: ("web", 2, 10)
         }
       let nodes = (1...count).map { number in
-        TestbedLayout.Node("\(prefix)\(number)", [.init(addresses: ["192.168.20.\(base + number)/24"])])
+        TestbedLayout.HostLayout("\(prefix)\(number)", [.init(addresses: ["192.168.20.\(base + number)/24"])])
       }
       let client = [.example, .managers].contains(self) ? "monitor" : "laptop"
       return TestbedLayout(
-        nodes: nodes, client: TestbedLayout.Node(client, [.init(addresses: ["192.168.20.250/24"])]))
+        nodes: nodes, client: TestbedLayout.HostLayout(client, [.init(addresses: ["192.168.20.250/24"])]))
     }
   }
 

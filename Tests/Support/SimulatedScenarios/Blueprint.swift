@@ -6,11 +6,11 @@ import Simulator
 import VRRP
 
 package struct Blueprint: Equatable, Sendable {
-  package var nodes: [Node] = []
-  package var routers: [Router] = []
+  package var nodes: [NodePlan] = []
+  package var routers: [RouterPlan] = []
   package var clients: [String] = []
 
-  package struct Node: Equatable, Sendable {
+  package struct NodePlan: Equatable, Sendable {
     package var name: String
     /// At most one address of each family.
     package var addresses: [IPAddress]
@@ -18,7 +18,7 @@ package struct Blueprint: Equatable, Sendable {
     package var homes: [SimulatedCluster.Home] = []
   }
 
-  package struct Router: Equatable, Sendable, HasVirtualRouterSettings {
+  package struct RouterPlan: Equatable, Sendable, HasVirtualRouterSettings {
     package var name: String
     package var vrid: VRID
     package var addresses: [InterfaceAddress]
@@ -43,7 +43,7 @@ package struct Blueprint: Equatable, Sendable {
   package var cluster: SimulatedCluster {
     SimulatedCluster(
       nodes: nodes.map {
-        SimulatedCluster.Node(name: $0.name, virtualRouters: configurations(for: $0.name), homes: $0.homes)
+        SimulatedCluster.NodeSetup(name: $0.name, virtualRouters: configurations(for: $0.name), homes: $0.homes)
       },
       clients: clients,
       scripts: routers.reduce(into: [:]) { scripts, router in scripts[router.vrid] = router.notify })
@@ -55,7 +55,7 @@ package struct Blueprint: Equatable, Sendable {
     }
   }
 
-  private func configuration(of router: Router, for member: Member) -> VirtualRouterConfiguration {
+  private func configuration(of router: RouterPlan, for member: Member) -> VirtualRouterConfiguration {
     let index = nodes.firstIndex { $0.name == member.node }
     let me = index.map { nodes[$0] }
     let families = IPFamily.allCases.compactMap { family -> FamilyConfiguration? in
@@ -85,11 +85,11 @@ package struct Blueprint: Equatable, Sendable {
   }
 }
 
-extension Blueprint.Node {
+extension Blueprint.NodePlan {
   func address(_ family: IPFamily) -> IPAddress? { addresses.first { $0.family == family } }
 }
 
-extension Blueprint.Router {
+extension Blueprint.RouterPlan {
   /// A member's priority while all its trackers are up.
   fileprivate func healthyPriority(of member: Blueprint.Member) -> Priority {
     guard member.priority != .addressOwner else { return .addressOwner }

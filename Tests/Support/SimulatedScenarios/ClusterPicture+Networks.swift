@@ -6,7 +6,7 @@ import VRRP
 
 extension ClusterPicture {
   /// - Parameter network: the interface of an address. Default: the one that VRRP uses.
-  package func hasLink(_ node: Node, on network: String?) -> Bool {
+  package func hasLink(_ node: NodePicture, on network: String?) -> Bool {
     guard let network, network != networks.names[0] else { return node.hasLink }
     return !node.downLinks.contains(network)
   }
@@ -18,14 +18,14 @@ extension ClusterPicture {
   }
 
   /// Whether two hosts receive each other's frames on any network.
-  func connects(_ one: Node, _ other: Node) -> Bool {
+  func connects(_ one: NodePicture, _ other: NodePicture) -> Bool {
     networks.names.contains {
       hasLink(one, on: $0) && hasLink(other, on: $0) && networks.connects(one.name, other.name, on: $0)
     }
   }
 
   /// Whether clients on the network of the addresses reach this node.
-  func reachesClients(_ node: Node, on network: String) -> Bool {
+  func reachesClients(_ node: NodePicture, on network: String) -> Bool {
     node.hasPower && hasLink(node, on: network)
       && clients.allSatisfy { networks.connects(node.name, $0, on: network) }
   }

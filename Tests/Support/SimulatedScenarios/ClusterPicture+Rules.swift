@@ -7,7 +7,7 @@ import VRRP
 
 extension ClusterPicture {
   /// The priority in the election, calculated from the cluster file; nil if the node does not participate.
-  package func effectivePriority(_ node: Node, _ vrid: VRID) -> Int? {
+  package func effectivePriority(_ node: NodePicture, _ vrid: VRID) -> Int? {
     guard node.isRunning, node.knowsLink || isIsolated(node, vrid), let configuration = node.configuration(of: vrid)
     else { return nil }
     if node.drain == true { return nil }
@@ -44,7 +44,7 @@ extension ClusterPicture {
   }
 
   /// Whether the files of all participating nodes name this one. The others do not follow it.
-  package func isNamedByAll(_ node: Node, _ vrid: VRID) -> Bool {
+  package func isNamedByAll(_ node: NodePicture, _ vrid: VRID) -> Bool {
     nodes.allSatisfy { other in
       guard other.name != node.name, effectivePriority(other, vrid) != nil, let file = other.configuration(of: vrid)
       else {
@@ -69,7 +69,9 @@ extension ClusterPicture {
   }
 
   /// Whether `node` eventually takes over from `holder`, if there are no other nodes.
-  private func mayPreempt(_ node: Node, _ priority: Int, _ holder: Node, _ theirs: Int, _ vrid: VRID) -> Bool {
+  private func mayPreempt(_ node: NodePicture, _ priority: Int, _ holder: NodePicture, _ theirs: Int, _ vrid: VRID)
+    -> Bool
+  {
     guard priority > theirs, let configuration = node.configuration(of: vrid) else { return false }
     if priority == 255 || node.chosen.contains(vrid) { return true }
     switch configuration.preemption {
@@ -82,16 +84,18 @@ extension ClusterPicture {
     }
   }
 
-  private func isDamped(_ node: Node, _ vrid: VRID) -> Bool { node.damped[vrid].map { time < $0 } ?? false }
+  private func isDamped(_ node: NodePicture, _ vrid: VRID) -> Bool { node.damped[vrid].map { time < $0 } ?? false }
 
   /// Whether trackers have taken more from a holder's priority than from another node's.
-  private func isWorseOff(_ holder: Node, _ theirs: Int, than node: Node, _ priority: Int, _ vrid: VRID) -> Bool {
+  private func isWorseOff(_ holder: NodePicture, _ theirs: Int, than node: NodePicture, _ priority: Int, _ vrid: VRID)
+    -> Bool
+  {
     guard let its = holder.configuration(of: vrid), let own = node.configuration(of: vrid) else { return false }
     return healthyPriority(its) - theirs > healthyPriority(own) - priority
   }
 
   /// Whether a node with this priority is healthy, as its hellos say.
-  package func isHealthy(_ node: Node, at priority: Int, _ vrid: VRID) -> Bool {
+  package func isHealthy(_ node: NodePicture, at priority: Int, _ vrid: VRID) -> Bool {
     node.configuration(of: vrid).map { priority >= healthyPriority($0) } ?? true
   }
 
@@ -101,7 +105,7 @@ extension ClusterPicture {
   }
 
   /// Whether a node's file gives it another priority than this file does.
-  func hasAnotherFile(_ node: Node, than file: VirtualRouterConfiguration, _ vrid: VRID) -> Bool {
+  func hasAnotherFile(_ node: NodePicture, than file: VirtualRouterConfiguration, _ vrid: VRID) -> Bool {
     let known = file.families.flatMap(\.peers).first { $0.node == node.name }?.healthyPriority
     guard let known, let its = node.configuration(of: vrid) else { return false }
     return Int(known.rawValue) != healthyPriority(its)

@@ -7,7 +7,7 @@ import Simulator
 import VRRP
 
 package struct ClusterPicture: Sendable {
-  package private(set) var nodes: [Node]
+  package private(set) var nodes: [NodePicture]
   /// All VRIDs that any node has in its file.
   package private(set) var vrids: [VRID] = []
   package let clients: [String]
@@ -41,7 +41,7 @@ package struct ClusterPicture: Sendable {
   private var vridsOfManyLanguages: [VRID] = []
   private var misunderstandings: [VRID: Instant] = [:]
 
-  package struct Node: Sendable {
+  package struct NodePicture: Sendable {
     package var name: String
     /// The virtual routers in the file that vipd uses on this node.
     package var virtualRouters: [VirtualRouterConfiguration]
@@ -111,7 +111,7 @@ package struct ClusterPicture: Sendable {
   }
 
   package init(_ cluster: SimulatedCluster) {
-    nodes = cluster.nodes.map { Node(name: $0.name, virtualRouters: $0.virtualRouters) }
+    nodes = cluster.nodes.map { NodePicture(name: $0.name, virtualRouters: $0.virtualRouters) }
     clients = cluster.clients
     networks = NetworkPicture(cluster)
     longestInterval = .zero
@@ -120,10 +120,10 @@ package struct ClusterPicture: Sendable {
 
   package var worstLatency: Duration { networks.worstLatency }
 
-  package subscript(name: String) -> Node? { nodes.indices.first { nodes[$0].name == name }.map { nodes[$0] } }
+  package subscript(name: String) -> NodePicture? { nodes.indices.first { nodes[$0].name == name }.map { nodes[$0] } }
 
   /// Whether vipd is not running, or has not yet checked its addresses after a pause.
-  package func isAbsent(_ node: Node) -> Bool {
+  package func isAbsent(_ node: NodePicture) -> Bool {
     node.wasKilled || node.isFrozen || node.isHanging || node.lastThaw == time || time <= stalledUntil
   }
 
@@ -132,12 +132,12 @@ package struct ClusterPicture: Sendable {
 
   /// Whether this node cannot use VRRP while the addresses are on another interface that works. A holder then keeps them until
   /// another host claims them.
-  package func isIsolated(_ node: Node, _ vrid: VRID) -> Bool {
+  package func isIsolated(_ node: NodePicture, _ vrid: VRID) -> Bool {
     !node.knowsLink && node.configuration(of: vrid)?.addresses.allSatisfy { $0.interface != nil } == true
   }
 
   /// Whether two nodes have exchanged hellos on VRRP's own network. Otherwise they cannot recognize each other on others.
-  package func haveMet(_ one: Node, _ other: Node) -> Bool {
+  package func haveMet(_ one: NodePicture, _ other: NodePicture) -> Bool {
     one.linkedPeriods.contains { mine in
       other.linkedPeriods.contains { theirs in
         calmPeriods.contains { calm in
@@ -148,7 +148,7 @@ package struct ClusterPicture: Sendable {
   }
 
   /// Whether a node has been on VRRP's own network long enough to know which members run another VRRP implementation.
-  func knowsOthers(_ node: Node) -> Bool {
+  func knowsOthers(_ node: NodePicture) -> Bool {
     node.linkedPeriods.contains { ($0.end ?? time) - $0.begin >= .seconds(3) }
   }
 
@@ -165,7 +165,7 @@ package struct ClusterPicture: Sendable {
 extension ClusterPicture {
   /// Whether two nodes accept each other's advertisements for this virtual router. They do not while a cluster is changed to
   /// another version or transport, one node after the other. Until all nodes have changed, each group elects its own holder.
-  package func speakAlike(_ one: Node, _ other: Node, _ vrid: VRID) -> Bool {
+  package func speakAlike(_ one: NodePicture, _ other: NodePicture, _ vrid: VRID) -> Bool {
     guard let mine = one.configuration(of: vrid), let theirs = other.configuration(of: vrid) else { return false }
     return mine.language == theirs.language
   }
@@ -182,7 +182,7 @@ extension ClusterPicture {
 
   /// The participating nodes, grouped by whose advertisements they accept.
   package func electorates(_ vrid: VRID) -> [[String]] {
-    var electorates: [[Node]] = []
+    var electorates: [[NodePicture]] = []
     for node in nodes where effectivePriority(node, vrid) != nil {
       if let index = electorates.firstIndex(where: { speakAlike($0[0], node, vrid) }) {
         electorates[index].append(node)
@@ -474,7 +474,7 @@ extension ClusterPicture {
     }
   }
 
-  private mutating func change(_ name: String, _ body: (inout Node) -> Void) {
+  private mutating func change(_ name: String, _ body: (inout NodePicture) -> Void) {
     for index in nodes.indices where nodes[index].name == name {
       body(&nodes[index])
       let node = nodes[index]
@@ -483,7 +483,7 @@ extension ClusterPicture {
   }
 }
 
-extension ClusterPicture.Node {
+extension ClusterPicture.NodePicture {
   fileprivate mutating func take(_ notice: TraceEvent.Notice, at now: Instant) {
     lastChange = now
     switch notice {

@@ -81,7 +81,7 @@ extension ScenarioGenerator {
         let number = 31 + (family == .ipv4 ? index : (count - index + shift) % count)
         return given(IPAddress(family == .ipv4 ? "10.0.10.\(number)" : "fd10::\(number)"))
       }
-      return Blueprint.Node(name: "n\(index + 1)", addresses: addresses)
+      return Blueprint.NodePlan(name: "n\(index + 1)", addresses: addresses)
     }
     scenario.blueprint.clients = ["laptop"]
     let trackers = ["docker", "backend", "quorum"].prefix(random.below(4))
@@ -90,7 +90,7 @@ extension ScenarioGenerator {
     }
   }
 
-  private mutating func drawRouter(_ index: Int, _ families: [IPFamily], _ trackers: [String]) -> Blueprint.Router {
+  private mutating func drawRouter(_ index: Int, _ families: [IPFamily], _ trackers: [String]) -> Blueprint.RouterPlan {
     let isElsewhere = chance(200)
     let addresses = families.flatMap { family in
       let network = isElsewhere ? 20 : 10
@@ -103,7 +103,7 @@ extension ScenarioGenerator {
       let number = ties ? 100 : chance(30) ? 254 : 1 + random.below(254)
       return Blueprint.Member(node: node, priority: Priority(clamping: number))
     }
-    var router = Blueprint.Router(
+    var router = Blueprint.RouterPlan(
       name: "r\(index + 1)", vrid: given(VRID(rawValue: UInt8(12 + index))),
       addresses: addresses.map { given(InterfaceAddress($0)) }, members: members, interval: interval)
     router.preemption = drawPreemption()
@@ -337,7 +337,7 @@ extension ScenarioGenerator {
   }
 
   /// Removes one node from the file. All nodes read the new file one after another, in any order and with any pauses.
-  private mutating func drawLeave(of router: Blueprint.Router) {
+  private mutating func drawLeave(of router: Blueprint.RouterPlan) {
     let node = one(of: router.members.map(\.node))
     for reader in shuffled(scenario.blueprint.nodes.map(\.name)) {
       happen(.reload(reader, router: router.name, .without(node)))
@@ -345,7 +345,7 @@ extension ScenarioGenerator {
     }
   }
 
-  private mutating func drawChange(of router: Blueprint.Router) -> Scenario.Change {
+  private mutating func drawChange(of router: Blueprint.RouterPlan) -> Scenario.Change {
     switch random.below(12) {
     case 0, 1: .interval(drawInterval(of: router))
     case 2: .preemption(drawPreemption())
@@ -364,7 +364,7 @@ extension ScenarioGenerator {
 
   /// Version 2 only supports whole seconds, and its routers discard each other's advertisements until all have the new interval
   /// (RX-11).
-  private mutating func drawInterval(of router: Blueprint.Router) -> AdvertisementInterval {
+  private mutating func drawInterval(of router: Blueprint.RouterPlan) -> AdvertisementInterval {
     let unit = interval.centiseconds.isMultiple(of: 100) ? 100 : 1
     let part = 1 + random.below(3)
     let centiseconds = chance(500) ? interval.centiseconds / part : interval.centiseconds * part
@@ -374,7 +374,7 @@ extension ScenarioGenerator {
   }
 
   /// Each virtual router has its own, because a file may not use the same address twice.
-  private func anotherAddress(for router: Blueprint.Router) -> InterfaceAddress {
+  private func anotherAddress(for router: Blueprint.RouterPlan) -> InterfaceAddress {
     let number = 60 + Int(router.vrid.rawValue)
     let network = router.carrier == nil ? 10 : 20
     return given(
@@ -383,7 +383,7 @@ extension ScenarioGenerator {
   }
 
   /// Version 2, if it is possible: it needs IPv4 only and whole seconds.
-  private func versionTwo(for router: Blueprint.Router) -> VRRPVersion? {
+  private func versionTwo(for router: Blueprint.RouterPlan) -> VRRPVersion? {
     router.addresses.allSatisfy { $0.family == .ipv4 } && interval.centiseconds.isMultiple(of: 100) ? .v2 : nil
   }
 

@@ -171,8 +171,8 @@ extension InterfaceAddress: ReadFromText {}
 // MARK: - Statements
 
 extension Words {
-  mutating func node() throws -> Blueprint.Node {
-    var node = Blueprint.Node(name: try next(), addresses: try list())
+  mutating func node() throws -> Blueprint.NodePlan {
+    var node = Blueprint.NodePlan(name: try next(), addresses: try list())
     while !isEmpty {
       let network = try next()
       let addresses: [IPAddress] = try list()
@@ -181,10 +181,10 @@ extension Words {
     return node
   }
 
-  mutating func router() throws -> Blueprint.Router {
+  mutating func router() throws -> Blueprint.RouterPlan {
     let name = try next()
     try expect("vrid")
-    var router = Blueprint.Router(name: name, vrid: try vrid(), addresses: [], members: [])
+    var router = Blueprint.RouterPlan(name: name, vrid: try vrid(), addresses: [], members: [])
     while !isEmpty {
       switch try next() {
       case "addresses": router.addresses = try list()

@@ -24,7 +24,7 @@ extension Scenario {
   }
 }
 
-extension Blueprint.Router {
+extension Blueprint.RouterPlan {
   fileprivate var text: String {
     var words = ["router \(name) vrid \(vrid) addresses \(list(addresses))"]
     words.append("members \(list(members))")

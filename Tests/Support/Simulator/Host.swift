@@ -104,7 +104,7 @@ package struct Host: Sendable {
   /// - Parameters:
   ///   - number: index of this host, from 0.
   ///   - networks: the names of the interfaces.
-  init(_ node: SimulatedCluster.Node, number: Int, networks: [String]) {
+  init(_ node: SimulatedCluster.NodeSetup, number: Int, networks: [String]) {
     name = node.name
     self.number = number
     configurations = node.virtualRouters

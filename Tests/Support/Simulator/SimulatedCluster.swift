@@ -6,7 +6,7 @@ import RouterTypes
 import VRRP
 
 public struct SimulatedCluster: Sendable, Hashable {
-  public var nodes: [Node]
+  public var nodes: [NodeSetup]
   /// Hosts that use the virtual addresses, but not VRRP.
   public var clients: [String]
   /// The virtual routers that have a notify script on each node.
@@ -14,13 +14,13 @@ public struct SimulatedCluster: Sendable, Hashable {
 
   /// - Parameters:
   ///   - nodes: at least one. The names of all nodes and clients are different.
-  public init(nodes: [Node], clients: [String] = [], scripts: [VRID: ScriptTimes] = [:]) {
+  public init(nodes: [NodeSetup], clients: [String] = [], scripts: [VRID: ScriptTimes] = [:]) {
     self.nodes = nodes
     self.clients = clients
     self.scripts = scripts
   }
 
-  public struct Node: Sendable, Hashable {
+  public struct NodeSetup: Sendable, Hashable {
     public var name: String
     /// The part of the cluster file that concerns this node.
     public var virtualRouters: [VirtualRouterConfiguration]

@@ -26,9 +26,9 @@ struct PublishedConfigurationTests {
 
   private static let layout = TestbedLayout(
     nodes: (1...3).map { number in
-      TestbedLayout.Node("swarm\(number)", [TestbedLayout.Interface(addresses: ["10.0.10.3\(number)/24"])])
+      TestbedLayout.HostLayout("swarm\(number)", [TestbedLayout.Interface(addresses: ["10.0.10.3\(number)/24"])])
     },
-    client: TestbedLayout.Node("client", [TestbedLayout.Interface(addresses: ["10.0.10.250/24"])]))
+    client: TestbedLayout.HostLayout("client", [TestbedLayout.Interface(addresses: ["10.0.10.250/24"])]))
 
   /// Runs `body` with dockerd and traefik on every node. `body` gets the processes of swarm1.
   private func withSwarm(

@@ -20,7 +20,7 @@ private func weighted(_ priorities: [Int], nodes: Int? = nil, weights: [Int?]) -
     routers: "virtual_routers:\n  - {name: web, vrid: 1, addresses: [10.0.0.99/24], track: [\(track)]}")
 }
 
-private func router(_ text: String) throws -> ClusterConfiguration.VirtualRouter {
+private func router(_ text: String) throws -> ClusterConfiguration.VirtualRouterEntry {
   try #require(try configuration(text).virtualRouters.first)
 }
 
@@ -83,7 +83,7 @@ private func router(_ text: String) throws -> ClusterConfiguration.VirtualRouter
   }
 
   /// Tries every set of failed automatic trackers on every pair of nodes. The other trackers are up.
-  private func promiseHolds(in router: ClusterConfiguration.VirtualRouter) -> Bool {
+  private func promiseHolds(in router: ClusterConfiguration.VirtualRouterEntry) -> Bool {
     let automatic = router.trackers.filter(\.isAutomatic).map(\.tracker)
     let outcomes = router.members.flatMap { member in
       subsets(of: automatic).map { (member.node, $0.count, router.effectivePriority(of: member.priority, failed: $0)) }

@@ -28,14 +28,16 @@ extension CheckReport {
     ]
   }
 
-  private func object(for node: ClusterConfiguration.Node) -> JSONObject {
+  private func object(for node: ClusterConfiguration.NodeEntry) -> JSONObject {
     [
       "name": node.name.rawValue, "addresses": node.addresses, "priority": node.priority.rawValue,
       "witness": node.isWitness,
     ]
   }
 
-  private func object(for router: ClusterConfiguration.VirtualRouter, in cluster: ClusterConfiguration) -> JSONObject {
+  private func object(for router: ClusterConfiguration.VirtualRouterEntry, in cluster: ClusterConfiguration)
+    -> JSONObject
+  {
     [
       "name": router.name.rawValue, "vrid": router.advertisedVRID.rawValue,
       "interval_ms": router.interval.centiseconds * 10,

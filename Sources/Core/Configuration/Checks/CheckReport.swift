@@ -97,7 +97,7 @@ private struct ConfigurationSummary {
     return style("cluster \(cluster.name)", .bold) + "\n" + rows
   }
 
-  private func virtualRouter(_ router: ClusterConfiguration.VirtualRouter) -> String {
+  private func virtualRouter(_ router: ClusterConfiguration.VirtualRouterEntry) -> String {
     let cases = cluster.failoverCases(of: router)
     var lines = [
       style("virtual router \(router.name)", .bold) + ": \(addresses(of: router))",
@@ -124,7 +124,7 @@ private struct ConfigurationSummary {
     return (lines + selfDrainLines).joined(separator: "\n")
   }
 
-  private func selfDrain(in router: ClusterConfiguration.VirtualRouter) -> [String] {
+  private func selfDrain(in router: ClusterConfiguration.VirtualRouterEntry) -> [String] {
     guard let verify = router.verify, verify.failsOver, cluster.obstacleToSelfDrain(in: router) == nil else {
       return []
     }
@@ -134,7 +134,7 @@ private struct ConfigurationSummary {
     ]
   }
 
-  private func holders(of router: ClusterConfiguration.VirtualRouter, _ cases: [FailoverCase]) -> [String] {
+  private func holders(of router: ClusterConfiguration.VirtualRouterEntry, _ cases: [FailoverCase]) -> [String] {
     if let primary = router.trackers.first(where: \.isPrimary) {
       return ["  held by the primary: the node on which \(primary.tracker) passes"]
     }
@@ -157,7 +157,7 @@ private struct ConfigurationSummary {
     return ["  if \(first.holder.name) dies, \(next.name) takes over within \(time.inWords)"]
   }
 
-  private func addresses(of router: ClusterConfiguration.VirtualRouter) -> String {
+  private func addresses(of router: ClusterConfiguration.VirtualRouterEntry) -> String {
     router.addresses.map { virtual in
       guard let interface = virtual.interface else { return virtual.address.description }
       return "\(virtual.address) on \(interface)"
@@ -165,7 +165,7 @@ private struct ConfigurationSummary {
   }
 
   /// The settings that differ from the defaults, each after a comma.
-  private func nonDefaultSettings(of router: ClusterConfiguration.VirtualRouter) -> String {
+  private func nonDefaultSettings(of router: ClusterConfiguration.VirtualRouterEntry) -> String {
     let preemption: String? =
       switch router.preemption {
       case .standard: nil

@@ -138,7 +138,7 @@ struct ClusterChecks {
     var description: String { address.description }
   }
 
-  private func scope(_ virtual: VirtualAddress, in router: ClusterConfiguration.VirtualRouter) -> ScopedAddress {
+  private func scope(_ virtual: VirtualAddress, in router: ClusterConfiguration.VirtualRouterEntry) -> ScopedAddress {
     let address = virtual.ip
     guard address.isLinkLocal else { return ScopedAddress(address: address) }
     let nodeAddress = cluster.nodes.first.flatMap { node in cluster.address(of: node, in: router, address.family) }
@@ -167,7 +167,7 @@ struct ClusterChecks {
 
   /// The node addresses that two virtual routers lack to have the same VRID; nil unless their networks differ.
   private func hintForSharingVRID(
-    _ one: ClusterConfiguration.VirtualRouter, _ other: ClusterConfiguration.VirtualRouter
+    _ one: ClusterConfiguration.VirtualRouterEntry, _ other: ClusterConfiguration.VirtualRouterEntry
   ) -> String? {
     let networks = one.families.flatMap(one.networks)
     let otherNetworks = other.families.flatMap(other.networks)
@@ -180,7 +180,7 @@ struct ClusterChecks {
   }
 
   /// A phrase for each network and each participant that has no address in it.
-  private func missingNodeAddresses(of router: ClusterConfiguration.VirtualRouter, in networks: [InterfaceAddress])
+  private func missingNodeAddresses(of router: ClusterConfiguration.VirtualRouterEntry, in networks: [InterfaceAddress])
     -> [String]
   {
     networks.flatMap { network in

@@ -10,7 +10,7 @@ public struct FailoverCase: Sendable, Hashable {
   public let holder: RankedNode
   /// The best of the nodes that rank below the holder, with all its trackers up. Nil for the last node.
   public let next: RankedNode?
-  fileprivate let router: ClusterConfiguration.VirtualRouter
+  fileprivate let router: ClusterConfiguration.VirtualRouterEntry
   /// The trackers that only other nodes have.
   var trackersOfOtherNodes: [TrackerName]
 
@@ -104,9 +104,9 @@ extension FailoverCase {
 
 extension ClusterConfiguration {
   /// One case for each node that participates, the best node first.
-  public func failoverCases(of router: VirtualRouter) -> [FailoverCase] {
+  public func failoverCases(of router: VirtualRouterEntry) -> [FailoverCase] {
     let nodeSpecific = router.trackers.filter { !$0.nodes.isEmpty }
-    func routerSeen(by node: NodeName) -> VirtualRouter { nodeSpecific.isEmpty ? router : router.on(node) }
+    func routerSeen(by node: NodeName) -> VirtualRouterEntry { nodeSpecific.isEmpty ? router : router.on(node) }
     let ranking = router.members.compactMap { member in rank(member, in: routerSeen(by: member.node)) }.sorted(by: >)
     return ranking.enumerated().map { index, holder in
       let next = ranking.dropFirst(index + 1).first
@@ -117,7 +117,7 @@ extension ClusterConfiguration {
   }
 
   /// The member's rank while all trackers of `router` are up; nil if it cannot participate.
-  private func rank(_ member: Participant, in router: VirtualRouter) -> FailoverCase.RankedNode? {
+  private func rank(_ member: Participant, in router: VirtualRouterEntry) -> FailoverCase.RankedNode? {
     guard let priority = router.effectivePriority(of: member.priority, failed: []),
       let family = router.families.first, let node = node(named: member.node),
       let address = address(of: node, in: router, family)
@@ -126,7 +126,7 @@ extension ClusterConfiguration {
   }
 }
 
-extension ClusterConfiguration.VirtualRouter {
+extension ClusterConfiguration.VirtualRouterEntry {
   /// The priority of a member while these trackers are down; nil if it does not participate then.
   public func effectivePriority(of priority: Priority, failed: Set<TrackerName>) -> Priority? {
     let failedNames = Set(failed.map(\.rawValue))

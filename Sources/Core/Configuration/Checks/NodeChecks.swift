@@ -31,7 +31,7 @@ struct NodeChecks {
   private var entries: [YAMLNode] { root.entries(of: "nodes") }
 
   /// The nodes for which the file has a priority, with the place of that value. Witnesses do not count.
-  private var explicitPriorities: [(node: ClusterConfiguration.Node, place: YAMLNode)] {
+  private var explicitPriorities: [(node: ClusterConfiguration.NodeEntry, place: YAMLNode)] {
     zip(cluster.nodes, entries).compactMap { node, entry in
       guard !node.isWitness, let place = entry["priority"] else { return nil }
       return (node, place)
@@ -66,7 +66,7 @@ struct NodeChecks {
     }
   }
 
-  private func isUsedByVRRP(_ address: IPAddress, of node: ClusterConfiguration.Node) -> Bool {
+  private func isUsedByVRRP(_ address: IPAddress, of node: ClusterConfiguration.NodeEntry) -> Bool {
     cluster.virtualRouters.contains { router in
       router.families.contains(address.family) && cluster.participants(in: router).contains(node)
         && cluster.address(of: node, in: router, address.family) == address

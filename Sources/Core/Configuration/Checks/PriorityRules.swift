@@ -19,7 +19,7 @@ enum PriorityRules {
   static func implicitPriority(at index: Int) -> Priority { Priority(clamping: 250 - 10 * index) }
 
   /// Whether each node has the default priority of its place in the list.
-  static func areImplicit(in nodes: [ClusterConfiguration.Node]) -> Bool {
+  static func areImplicit(in nodes: [ClusterConfiguration.NodeEntry]) -> Bool {
     nodes.enumerated().allSatisfy { index, node in node.priority == implicitPriority(at: index) }
   }
 
@@ -27,7 +27,7 @@ enum PriorityRules {
   /// order, so the first node is preferred even if the priorities are explicit.
   ///
   /// An address owner keeps priority 255: the addresses are on its interface, wherever it is listed.
-  static func members(_ nodes: [ClusterConfiguration.Node]) -> [ClusterConfiguration.Participant] {
+  static func members(_ nodes: [ClusterConfiguration.NodeEntry]) -> [ClusterConfiguration.Participant] {
     var priorities = nodes.map(\.priority).filter { $0 != .addressOwner }.sorted(by: >)
     return nodes.map { node in
       let priority = node.priority == .addressOwner ? node.priority : priorities.removeFirst()
@@ -36,7 +36,7 @@ enum PriorityRules {
   }
 }
 
-extension ClusterConfiguration.VirtualRouter {
+extension ClusterConfiguration.VirtualRouterEntry {
   /// The priorities that trackers can change: all but that of an address owner.
   var contendingPriorities: [Int] { members.filter { $0.priority != .addressOwner }.map { Int($0.priority.rawValue) } }
 

@@ -14,19 +14,20 @@ struct QuorumChecks {
 
   /// What messages call quorum mode.
   private let mode = "'when_cut_off: release'"
-  private let router: ClusterConfiguration.VirtualRouter
+  private let router: ClusterConfiguration.VirtualRouterEntry
   /// The virtual router's entry in the file.
   private let yaml: YAMLNode
   private var problems = Problems()
 
-  private init(router: ClusterConfiguration.VirtualRouter, yaml: YAMLNode) {
+  private init(router: ClusterConfiguration.VirtualRouterEntry, yaml: YAMLNode) {
     self.router = router
     self.yaml = yaml
   }
 
   /// The errors and warnings about the quorum of `router`; none if it needs no quorum.
   static func problems(
-    of router: ClusterConfiguration.VirtualRouter, at yaml: YAMLNode, in cluster: ClusterConfiguration, root: YAMLNode
+    of router: ClusterConfiguration.VirtualRouterEntry, at yaml: YAMLNode, in cluster: ClusterConfiguration,
+    root: YAMLNode
   ) -> Problems {
     guard let term = router.term else { return Problems() }
     var checks = QuorumChecks(router: router, yaml: yaml)
@@ -38,7 +39,7 @@ struct QuorumChecks {
     return checks.problems
   }
 
-  private mutating func checkVoters(_ nodes: [ClusterConfiguration.Node]) {
+  private mutating func checkVoters(_ nodes: [ClusterConfiguration.NodeEntry]) {
     let place = yaml["when_cut_off"]
     if nodes.count < Self.minNodes {
       problems.error(
@@ -63,7 +64,7 @@ struct QuorumChecks {
     }
   }
 
-  private mutating func checkAddressOwner(among nodes: [ClusterConfiguration.Node], entries: [YAMLNode]) {
+  private mutating func checkAddressOwner(among nodes: [ClusterConfiguration.NodeEntry], entries: [YAMLNode]) {
     for (node, entry) in zip(nodes, entries) where node.priority == .addressOwner {
       guard let place = entry["priority"] else { continue }
       problems.error("\(mode) does not work with an address owner", at: place, hint: "use 254 or less")

@@ -10,12 +10,12 @@ struct VirtualRouterChecks {
   private static let maxAdvertisedAddresses = 255
 
   private let cluster: ClusterConfiguration
-  private let router: ClusterConfiguration.VirtualRouter
+  private let router: ClusterConfiguration.VirtualRouterEntry
   /// The virtual router's entry in the file.
   private let yaml: YAMLNode
   private var problems = Problems()
 
-  private init(cluster: ClusterConfiguration, router: ClusterConfiguration.VirtualRouter, yaml: YAMLNode) {
+  private init(cluster: ClusterConfiguration, router: ClusterConfiguration.VirtualRouterEntry, yaml: YAMLNode) {
     self.cluster = cluster
     self.router = router
     self.yaml = yaml
@@ -23,7 +23,8 @@ struct VirtualRouterChecks {
 
   /// The errors and warnings about `router`, which was read from `yaml`.
   static func problems(
-    of router: ClusterConfiguration.VirtualRouter, at yaml: YAMLNode, in cluster: ClusterConfiguration, root: YAMLNode
+    of router: ClusterConfiguration.VirtualRouterEntry, at yaml: YAMLNode, in cluster: ClusterConfiguration,
+    root: YAMLNode
   ) -> Problems {
     var checks = VirtualRouterChecks(cluster: cluster, router: router, yaml: yaml)
     checks.checkReferences()
@@ -44,9 +45,9 @@ struct VirtualRouterChecks {
   }
 
   /// The nodes that participate or vote, without the witnesses.
-  private var candidates: [ClusterConfiguration.Node] { cluster.participants(in: router).filter { !$0.isWitness } }
+  private var candidates: [ClusterConfiguration.NodeEntry] { cluster.participants(in: router).filter { !$0.isWitness } }
 
-  private var addressOwner: ClusterConfiguration.Node? { candidates.first { $0.priority == .addressOwner } }
+  private var addressOwner: ClusterConfiguration.NodeEntry? { candidates.first { $0.priority == .addressOwner } }
 
   // MARK: Nodes and trackers
 

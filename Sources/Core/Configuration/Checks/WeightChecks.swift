@@ -14,7 +14,7 @@ struct WeightChecks {
   /// For each tracker, the weight that works in every virtual router that tracks it.
   private let suggestions: [TrackerName: Int]
 
-  private typealias VirtualRouter = ClusterConfiguration.VirtualRouter
+  private typealias VirtualRouterEntry = ClusterConfiguration.VirtualRouterEntry
 
   init(of cluster: ClusterConfiguration, _ root: YAMLNode) {
     self.cluster = cluster
@@ -36,7 +36,7 @@ struct WeightChecks {
   }
 
   private func warning(
-    _ router: VirtualRouter, _ message: String, at position: SourcePosition?, details: [String], hint: String
+    _ router: VirtualRouterEntry, _ message: String, at position: SourcePosition?, details: [String], hint: String
   ) -> Diagnostic {
     Diagnostic(
       severity: .warning, position: position ?? .start, message: "virtual router '\(router.name)': \(message)",
@@ -50,13 +50,15 @@ struct WeightChecks {
 
   // MARK: Weights that are too small
 
-  private func weightsTooSmall(_ router: VirtualRouter, _ yaml: YAMLNode, _ cases: [FailoverCase]) -> [Diagnostic] {
+  private func weightsTooSmall(_ router: VirtualRouterEntry, _ yaml: YAMLNode, _ cases: [FailoverCase]) -> [Diagnostic]
+  {
     if let warning = warningIfNothingMoves(router, yaml, cases) { return [warning] }
     return router.trackers.compactMap { warningIfStuck($0.tracker, in: router, yaml, cases) }
   }
 
   /// A warning if no tracker at all can move the address away from the best node.
-  private func warningIfNothingMoves(_ router: VirtualRouter, _ yaml: YAMLNode, _ cases: [FailoverCase]) -> Diagnostic?
+  private func warningIfNothingMoves(_ router: VirtualRouterEntry, _ yaml: YAMLNode, _ cases: [FailoverCase])
+    -> Diagnostic?
   {
     guard let first = cases.first, let next = first.next, first.holder.base != .addressOwner else { return nil }
     let trackers = router.trackers.map(\.tracker).filter(first.tracks)
@@ -80,7 +82,7 @@ struct WeightChecks {
 
   /// A warning if there is a node from which `tracker` cannot move the address.
   private func warningIfStuck(
-    _ tracker: TrackerName, in router: VirtualRouter, _ yaml: YAMLNode, _ cases: [FailoverCase]
+    _ tracker: TrackerName, in router: VirtualRouterEntry, _ yaml: YAMLNode, _ cases: [FailoverCase]
   ) -> Diagnostic? {
     let stuck = cases.filter { $0.isStuck(tracker) }
     guard let first = stuck.first else { return nil }
@@ -97,7 +99,7 @@ struct WeightChecks {
   }
 
   /// Weights that work or, if there are none for these priorities, how to change the priorities.
-  private func hint(for trackers: [TrackerName], in router: VirtualRouter) -> String {
+  private func hint(for trackers: [TrackerName], in router: VirtualRouterEntry) -> String {
     let weights = trackers.map { tracker in (tracker, suggestions[tracker] ?? -1) }
     guard works(weights, in: router) else {
       return "leave 'priority' and 'weight' out everywhere: vipd then finds priorities and weights that work"
@@ -110,7 +112,7 @@ struct WeightChecks {
   }
 
   /// Whether each tracker with one of these weights moves the address by itself, from every node that has a next one.
-  private func works(_ weights: [(tracker: TrackerName, weight: Int)], in router: VirtualRouter) -> Bool {
+  private func works(_ weights: [(tracker: TrackerName, weight: Int)], in router: VirtualRouterEntry) -> Bool {
     guard weights.allSatisfy({ PriorityRules.weights.contains($0.weight) }) else { return false }
     var changed = router
     for index in changed.trackers.indices {
@@ -127,7 +129,8 @@ struct WeightChecks {
   // MARK: The bounds of a priority
 
   /// A warning if positive weights lift different priorities to the same 254.
-  private func warningIfTiedAtMaximum(_ router: VirtualRouter, _ yaml: YAMLNode, _ cases: [FailoverCase]) -> Diagnostic?
+  private func warningIfTiedAtMaximum(_ router: VirtualRouterEntry, _ yaml: YAMLNode, _ cases: [FailoverCase])
+    -> Diagnostic?
   {
     let ranking = cases.map(\.holder)
     for (one, other) in zip(ranking, ranking.dropFirst()) where one.priority == other.priority && one.base != other.base
@@ -147,7 +150,7 @@ struct WeightChecks {
 
   /// A warning if automatic weights cannot rank nodes by their number of failed checks, because 1 is the lowest
   /// priority.
-  private func warningIfRankingBreaks(_ router: VirtualRouter, _ yaml: YAMLNode) -> Diagnostic? {
+  private func warningIfRankingBreaks(_ router: VirtualRouterEntry, _ yaml: YAMLNode) -> Diagnostic? {
     guard let failures = router.failuresUntilRankingBreaks() else { return nil }
     return warning(
       router,

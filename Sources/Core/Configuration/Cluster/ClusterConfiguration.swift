@@ -9,12 +9,12 @@ public struct ClusterConfiguration: Sendable, Hashable {
   /// The cluster's name, to tell clusters apart.
   public var name: String
   /// The hosts, in order of preference. There is at least one, and names and addresses are unique.
-  public var nodes: [Node]
+  public var nodes: [NodeEntry]
   /// The health checks, in the file's order. Names are unique.
   public var trackers: [Tracker]
   /// The virtual routers, in the file's order: at least one, unless there are ``labels``. Names, VRIDs and addresses
   /// are unique.
-  public var virtualRouters: [VirtualRouter]
+  public var virtualRouters: [VirtualRouterEntry]
   /// Whether the virtual routers prefer different nodes. The order of their `members` already reflects that.
   public var spreads = false
   /// The addresses that Docker's services and containers may ask for; nil for none. ``LabelTable`` adds their virtual
@@ -25,7 +25,7 @@ public struct ClusterConfiguration: Sendable, Hashable {
   public var control = Control()
 
   public init(
-    name: String, nodes: [Node], trackers: [Tracker] = [], virtualRouters: [VirtualRouter]
+    name: String, nodes: [NodeEntry], trackers: [Tracker] = [], virtualRouters: [VirtualRouterEntry]
   ) {
     self.name = name
     self.nodes = nodes
@@ -34,7 +34,7 @@ public struct ClusterConfiguration: Sendable, Hashable {
   }
 
   /// One host of the cluster: a VRRP Router.
-  public struct Node: Sendable, Hashable {
+  public struct NodeEntry: Sendable, Hashable {
     public var name: NodeName
     /// The source addresses of its advertisements: one for each network, IPv4 first.
     public var addresses: [IPAddress]
@@ -82,9 +82,9 @@ public struct ClusterConfiguration: Sendable, Hashable {
 }
 
 extension ClusterConfiguration {
-  public func node(named name: NodeName) -> Node? { nodes.first { $0.name == name } }
+  public func node(named name: NodeName) -> NodeEntry? { nodes.first { $0.name == name } }
   public func tracker(named name: TrackerName) -> Tracker? { trackers.first { $0.name == name } }
-  public func virtualRouter(named name: VirtualRouterName) -> VirtualRouter? {
+  public func virtualRouter(named name: VirtualRouterName) -> VirtualRouterEntry? {
     virtualRouters.first { $0.name == name }
   }
 }

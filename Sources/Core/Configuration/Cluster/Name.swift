@@ -21,6 +21,6 @@ public struct Name<Named>: RawRepresentable, Sendable, Hashable, Comparable, Cus
   public static func < (lhs: Self, rhs: Self) -> Bool { lhs.rawValue < rhs.rawValue }
 }
 
-public typealias NodeName = Name<ClusterConfiguration.Node>
+public typealias NodeName = Name<ClusterConfiguration.NodeEntry>
 public typealias TrackerName = Name<ClusterConfiguration.Tracker>
-public typealias VirtualRouterName = Name<ClusterConfiguration.VirtualRouter>
+public typealias VirtualRouterName = Name<ClusterConfiguration.VirtualRouterEntry>

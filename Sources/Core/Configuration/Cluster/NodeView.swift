@@ -13,7 +13,7 @@ extension ClusterConfiguration {
   }
 
   /// One node's part in a virtual router; nil if the node is neither a member nor a voter.
-  private func configuration(of router: VirtualRouter, for ownNode: Node) -> VirtualRouterConfiguration? {
+  private func configuration(of router: VirtualRouterEntry, for ownNode: NodeEntry) -> VirtualRouterConfiguration? {
     var router = router
     let membership = router.members.first { $0.node == ownNode.name }
     let quorumRule = router.term.map { term in
@@ -50,13 +50,13 @@ extension ClusterConfiguration {
   public var standingMembers: [String: [IPAddress]] { labels == nil ? [:] : firstAddresses(of: nodes) }
 
   /// Each node's first address of each family, by the node's name.
-  private func firstAddresses(of nodes: [Node]) -> [String: [IPAddress]] {
+  private func firstAddresses(of nodes: [NodeEntry]) -> [String: [IPAddress]] {
     nodes.reduce(into: [:]) { addresses, node in
       addresses[node.name.rawValue] = node.addresses.filter { address in address == node.address(address.family) }
     }
   }
 
-  private func voters(on router: VirtualRouter) -> [Voter] {
+  private func voters(on router: VirtualRouterEntry) -> [Voter] {
     nodes.compactMap { node in
       address(of: node, in: router, router.families[0]).map { Voter(node: node.name.rawValue, address: $0) }
     }
@@ -64,7 +64,7 @@ extension ClusterConfiguration {
 
   /// A node's addresses and peers in one family; nil if the node has no address of that family.
   private func familyConfiguration(
-    of router: VirtualRouter, family: IPFamily, for ownNode: Node
+    of router: VirtualRouterEntry, family: IPFamily, for ownNode: NodeEntry
   ) -> FamilyConfiguration? {
     guard let localAddress = address(of: ownNode, in: router, family) else { return nil }
     let peers = participants(in: router).compactMap { peer -> Peer? in
@@ -83,7 +83,7 @@ extension ClusterConfiguration {
 
   /// The address of a node that VRRP uses for this virtual router: the one in the network of the virtual addresses, if
   /// every member has one there. Otherwise the node's first one.
-  public func address(of node: Node, in router: VirtualRouter, _ family: IPFamily) -> IPAddress? {
+  public func address(of node: NodeEntry, in router: VirtualRouterEntry, _ family: IPFamily) -> IPAddress? {
     let commonNetwork = router.networks(family).first { network in
       participants(in: router).allSatisfy { $0.address(in: network) != nil }
     }
@@ -91,7 +91,7 @@ extension ClusterConfiguration {
   }
 
   /// The virtual router that an advertisement is for. On different networks, several may have the same VRID.
-  public func virtualRouter(advertisedAs vrid: VRID, from source: IPAddress) -> VirtualRouter? {
+  public func virtualRouter(advertisedAs vrid: VRID, from source: IPAddress) -> VirtualRouterEntry? {
     let candidates = virtualRouters.filter { $0.advertisedVRID == vrid }
     let withSender = candidates.first { router in
       participants(in: router).contains { address(of: $0, in: router, source.family) == source }
@@ -103,23 +103,23 @@ extension ClusterConfiguration {
 
   /// The nodes that participate in `router`, or vote on it. In a configuration that is not resolved yet, a virtual
   /// router without `members` has all nodes but the witnesses.
-  package func participants(in router: VirtualRouter) -> [Node] {
+  package func participants(in router: VirtualRouterEntry) -> [NodeEntry] {
     if router.needsQuorum { return nodes }
     return router.members.isEmpty ? nodes.filter { !$0.isWitness } : router.members.compactMap { node(named: $0.node) }
   }
 
   /// Whether the advertisements of two virtual routers never meet, so that they may have the same VRID.
-  package func areSeparate(_ one: VirtualRouter, _ other: VirtualRouter) -> Bool {
+  package func areSeparate(_ one: VirtualRouterEntry, _ other: VirtualRouterEntry) -> Bool {
     // Each family has its own VRIDs. RFC 9568 §1
     if Set(one.families).isDisjoint(with: other.families) { return true }
     return hasOwnNetworks(one, without: other) && hasOwnNetworks(other, without: one)
   }
 
   /// Whether all nodes of `router` advertise from the networks of its virtual addresses, and no node of `other` does.
-  private func hasOwnNetworks(_ router: VirtualRouter, without other: VirtualRouter) -> Bool {
+  private func hasOwnNetworks(_ router: VirtualRouterEntry, without other: VirtualRouterEntry) -> Bool {
     router.families.allSatisfy { family in
       let networks = router.networks(family)
-      func isInNetworks(_ node: Node, advertising advertised: VirtualRouter) -> Bool {
+      func isInNetworks(_ node: NodeEntry, advertising advertised: VirtualRouterEntry) -> Bool {
         guard let source = address(of: node, in: advertised, family) else { return false }
         return networks.contains { $0.network(contains: source) }
       }
@@ -133,7 +133,7 @@ extension ClusterConfiguration {
   ///
   /// - Parameter held: all addresses on the host's interfaces.
   /// - Throws: `NodeSearchError` if no node matches, or several do.
-  public func node(holding held: Set<IPAddress>) throws(NodeSearchError) -> Node {
+  public func node(holding held: Set<IPAddress>) throws(NodeSearchError) -> NodeEntry {
     let fitting = nodes.filter { !held.isDisjoint(with: $0.addresses) }
     guard let found = fitting.first else { throw .noneFits(nodes: nodes, held: held.sorted()) }
     guard fitting.count == 1 else { throw .severalFit(fitting, held: held.sorted()) }
@@ -141,13 +141,13 @@ extension ClusterConfiguration {
   }
 }
 
-extension ClusterConfiguration.Node {
+extension ClusterConfiguration.NodeEntry {
   func address(in network: InterfaceAddress) -> IPAddress? {
     addresses.first { network.network(contains: $0) }
   }
 }
 
-extension ClusterConfiguration.VirtualRouter {
+extension ClusterConfiguration.VirtualRouterEntry {
   /// The virtual addresses that identify a network: neither single addresses nor link-local ones.
   func networks(_ family: IPFamily) -> [InterfaceAddress] {
     addresses.map(\.address).filter { $0.family == family && $0.showsNetwork }
@@ -175,9 +175,9 @@ extension ClusterConfiguration.VirtualRouter {
 /// Why vipd cannot determine which node of the file this host is.
 public enum NodeSearchError: Error, Sendable, Hashable, CustomStringConvertible {
   /// No node of the file has one of the host's addresses, which are `held`.
-  case noneFits(nodes: [ClusterConfiguration.Node], held: [IPAddress])
+  case noneFits(nodes: [ClusterConfiguration.NodeEntry], held: [IPAddress])
   /// Each of these nodes has one of the host's addresses.
-  case severalFit([ClusterConfiguration.Node], held: [IPAddress])
+  case severalFit([ClusterConfiguration.NodeEntry], held: [IPAddress])
 
   public var description: String {
     switch self {
@@ -200,7 +200,7 @@ public enum NodeSearchError: Error, Sendable, Hashable, CustomStringConvertible 
     return shown.isEmpty ? "no address" : shown.map(\.description).joined(separator: ", ")
   }
 
-  private static func list(_ nodes: [ClusterConfiguration.Node]) -> String {
+  private static func list(_ nodes: [ClusterConfiguration.NodeEntry]) -> String {
     let phrases = nodes.map { node in
       "\(node.name) at \(node.addresses.map(\.description).joined(separator: " and "))"
     }
@@ -228,7 +228,7 @@ extension ClusterConfiguration {
   /// such a script.
   ///
   /// The scripts of all virtual routers that share a check are considered, so that these virtual routers stay together.
-  fileprivate func restartTime(of router: VirtualRouter, on node: NodeName) -> Duration? {
+  fileprivate func restartTime(of router: VirtualRouterEntry, on node: NodeName) -> Duration? {
     // A database that is no longer the primary must lose the addresses at once.
     guard !router.tracksPrimary else { return nil }
     let withScripts = virtualRouters.filter { other in

@@ -56,7 +56,7 @@ extension ClusterConfiguration {
   }
 
   /// The file's VRID or, if an earlier virtual router on another network has it, the highest one that is free.
-  private func uniqueVRID(_ index: Int, among earlier: ArraySlice<VirtualRouter>) -> VRID {
+  private func uniqueVRID(_ index: Int, among earlier: ArraySlice<VirtualRouterEntry>) -> VRID {
     let written = virtualRouters[index].advertisedVRID
     guard earlier.contains(where: { $0.vrid == written }) else { return written }
     let taken = Set((virtualRouters.map(\.advertisedVRID) + earlier.map(\.vrid)).map(\.rawValue))

@@ -5,7 +5,7 @@
 ///
 /// - Parameter turns: one for each address. Turn 0 prefers the first node, turn 1 the second one, and so on in a
 ///   circle.
-func spread<Node>(_ turns: some Collection<Int>, over nodes: [Node]) -> [[Node]] {
+func spread<Element>(_ turns: some Collection<Int>, over nodes: [Element]) -> [[Element]] {
   guard nodes.count > 1 else { return turns.map { _ in nodes } }
   let normalLoads = nodes.indices.map { node in turns.count { $0 % nodes.count == node } }
   // `loadsAfterFailure[failed][node]` is the number of addresses on `node` while the node `failed` is down.

@@ -8,7 +8,7 @@ extension ClusterConfiguration {
     public var name: TrackerName
     public var kind: TrackerKind
     /// The change of the priority, -253…253. Nil for an automatic weight, which ranks a node below every node with
-    /// fewer failed trackers; each virtual router has its own, see `VirtualRouter.trackers`.
+    /// fewer failed trackers; each virtual router has its own, see `VirtualRouterEntry.trackers`.
     public var weight: Int?
     /// Time from the start of one check to the start of the next.
     public var interval: Duration

@@ -7,7 +7,7 @@ import VRRP
 
 extension ClusterConfiguration {
   /// Addresses that move together, and the nodes that may hold them.
-  public struct VirtualRouter: Sendable, Hashable, HasVirtualRouterSettings {
+  public struct VirtualRouterEntry: Sendable, Hashable, HasVirtualRouterSettings {
     public var name: VirtualRouterName
     /// The VRID that identifies the virtual router in the whole cluster. If the file has the same VRID on two networks,
     /// one virtual router gets an unused one here.
@@ -65,7 +65,7 @@ extension ClusterConfiguration {
     var tracksPrimary: Bool { trackers.contains(where: \.isPrimary) }
 
     /// This virtual router with only the trackers that `node` runs.
-    public func on(_ node: NodeName) -> VirtualRouter {
+    public func on(_ node: NodeName) -> VirtualRouterEntry {
       var router = self
       router.trackers.removeAll { !$0.nodes.isEmpty && !$0.nodes.contains(node) }
       return router

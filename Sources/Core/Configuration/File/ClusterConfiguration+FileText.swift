@@ -6,7 +6,7 @@ extension ClusterConfiguration {
   /// weights.
   public var fileText: String {
     var lines = ["cluster: \(name.yaml)", "nodes:"]
-    lines += nodes.map { "  - \(Node.keys.inline($0))" }
+    lines += nodes.map { "  - \(NodeEntry.keys.inline($0))" }
     if !trackers.isEmpty { lines.append("trackers:") }
     for tracker in trackers {
       lines.append("  \(tracker.name.rawValue.yaml):")
@@ -18,7 +18,7 @@ extension ClusterConfiguration {
     for var router in virtualRouters {
       // An empty list leaves out the key `nodes`.
       if router.members == defaultMembers, !spreads { router.members = [] }
-      for (index, line) in VirtualRouter.keys.lines(for: router).enumerated() {
+      for (index, line) in VirtualRouterEntry.keys.lines(for: router).enumerated() {
         let indentation = index == 0 ? "  - " : "    "
         lines.append(indentation + line)
       }
@@ -40,7 +40,7 @@ extension ClusterConfiguration.Tracker {
   }
 }
 
-extension ClusterConfiguration.VirtualRouter {
+extension ClusterConfiguration.VirtualRouterEntry {
   /// A hash that identifies the addresses with their hooks in another process that reads the same file.
   public var hookDigest: String {
     var part = Self(name: name, vrid: advertisedVRID, addresses: addresses, members: [])

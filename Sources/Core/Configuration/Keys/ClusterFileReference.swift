@@ -30,14 +30,14 @@ public struct ClusterFileReference: Sendable {
   public init() {
     sections = [
       Section(ClusterConfiguration.keys),
-      Section(ClusterConfiguration.Node.keys),
+      Section(ClusterConfiguration.NodeEntry.keys),
       Section(ClusterConfiguration.Tracker.keys),
       Section(ClusterConfiguration.ProcessCheck.keys),
       Section(ClusterConfiguration.HTTPCheck.keys),
       Section(ClusterConfiguration.FileCheck.keys),
       Section(ClusterConfiguration.DockerCheck.keys),
       Section(ClusterConfiguration.SwarmCheck.keys),
-      Section(ClusterConfiguration.VirtualRouter.keys),
+      Section(ClusterConfiguration.VirtualRouterEntry.keys),
       Section(VirtualAddress.keys),
       Section(ClusterConfiguration.VerifyOptions.keys),
       Section(Route.keys),

@@ -17,7 +17,7 @@ extension ClusterConfiguration {
         "The list of nodes, in order of preference. Or `swarm`: the managers of the Docker Swarm that this host belongs to, the "
           + "oldest first; the node labels `vipd.order` and `vipd.address` change the order and the address."
       ) { node, cluster in
-        cluster.nodes = try Node.readAll(node)
+        cluster.nodes = try NodeEntry.readAll(node)
       },
       Key(
         "trackers", example: "{docker: {process: dockerd}}", "Health checks: a mapping of names to what they check."
@@ -29,7 +29,7 @@ extension ClusterConfiguration {
         example: "[{name: ingress, vrid: 12, addresses: [10.0.10.39/24], track: [docker]}]",
         "The list of virtual routers: each has a VRID, and addresses that always move together. A file with `labels` may have none."
       ) { node, cluster in
-        cluster.virtualRouters = try node.readElements(VirtualRouter.keys.read)
+        cluster.virtualRouters = try node.readElements(VirtualRouterEntry.keys.read)
         guard !cluster.virtualRouters.isEmpty else { throw node.error("'virtual_routers' is empty") }
       },
       Key(
@@ -54,7 +54,7 @@ extension ClusterConfiguration {
     ])
 }
 
-extension ClusterConfiguration.Node {
+extension ClusterConfiguration.NodeEntry {
   static let keys = Mapping(
     path: "nodes", title: "Node options",
     defaults: Self(name: valid(NodeName("unnamed")), addresses: [], priority: .addressOwner),

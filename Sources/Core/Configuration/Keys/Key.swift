@@ -1,5 +1,5 @@
 // Every key of the cluster file is declared once, as a `Key` in the `Mapping` of its type: `ClusterConfiguration.keys`,
-// `VirtualRouter.keys`, and so on. The parser, the writer, the hints for misspelled keys, `vipctl explain`, and the
+// `VirtualRouterEntry.keys`, and so on. The parser, the writer, the hints for misspelled keys, `vipctl explain`, and the
 // documentation use these declarations.
 
 /// A key whose value becomes a part of a `Target`.

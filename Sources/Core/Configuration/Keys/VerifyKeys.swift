@@ -50,7 +50,7 @@ extension ClusterConfiguration {
   }
 
   /// What the standbys of a virtual router probe; nil without `verify`, or if all addresses are link-local.
-  public func verification(of router: VirtualRouter) -> Verification? {
+  public func verification(of router: VirtualRouterEntry) -> Verification? {
     let global = router.addresses.map(\.ip).filter { !$0.isLinkLocal }
     guard let options = router.verify, !global.isEmpty else { return nil }
     var verification = Verification(check: options.check, addresses: global)
@@ -65,7 +65,7 @@ extension ClusterConfiguration {
   }
 
   /// Why `failover: true` can never drain a holder of this virtual router; nil if it can.
-  func obstacleToSelfDrain(in router: VirtualRouter) -> String? {
+  func obstacleToSelfDrain(in router: VirtualRouterEntry) -> String? {
     if participants(in: router).count < 3 { return "it takes three nodes to tell which one is broken" }
     if router.trackers.contains(where: { tracker(named: $0.tracker)?.isPrimary == true }) {
       return "only the primary may hold the addresses"

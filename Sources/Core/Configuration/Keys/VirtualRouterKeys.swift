@@ -5,7 +5,7 @@ import RouterTypes
 import TextOutput
 import VRRP
 
-extension ClusterConfiguration.VirtualRouter {
+extension ClusterConfiguration.VirtualRouterEntry {
   /// Read without the rest of the file: `nodes` and `track` are names, which `ClusterConfiguration.resolved` looks up.
   static let keys = Mapping(
     path: "virtual_routers", title: "Virtual router options",
@@ -139,7 +139,7 @@ extension ClusterConfiguration.VirtualRouter {
 extension VirtualRouterSettings {
   /// `key: value` for each setting that is not the default, as the cluster file has it.
   public var lines: [String] {
-    let mapping = ClusterConfiguration.VirtualRouter.keys
+    let mapping = ClusterConfiguration.VirtualRouterEntry.keys
     var router = mapping.defaults
     router.settings = self
     let others = mapping.lines(for: mapping.defaults)

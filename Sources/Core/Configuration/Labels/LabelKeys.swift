@@ -27,7 +27,7 @@ extension ClusterConfiguration.Labels {
         "The first and the last address that labels may use, and the prefix length of their network. Or a single address, or a list."
       ),
       Key(
-        "interval", \.interval, .optional(ClusterConfiguration.VirtualRouter.intervalFormat), example: "1s",
+        "interval", \.interval, .optional(ClusterConfiguration.VirtualRouterEntry.intervalFormat), example: "1s",
         "The advertisement interval of these addresses. Default: `1s`."),
     ])
 

@@ -136,7 +136,7 @@ public struct LabelTable: Sendable {
   private static let familyAdvice =
     "give each manager the node label vipd.address=IPV4,IPV6, or list both addresses of each node under `nodes`"
 
-  private func nodes(with family: IPFamily) -> [ClusterConfiguration.Node] {
+  private func nodes(with family: IPFamily) -> [ClusterConfiguration.NodeEntry] {
     file.nodes.filter { !$0.isWitness && $0.address(family) != nil }
   }
 
@@ -176,13 +176,13 @@ public struct LabelTable: Sendable {
       advice: "an address follows one service: remove one label, or make the two replicas of one service")
   }
 
-  private func router(_ slot: Slot, of service: LabeledService) -> ClusterConfiguration.VirtualRouter {
+  private func router(_ slot: Slot, of service: LabeledService) -> ClusterConfiguration.VirtualRouterEntry {
     let ip = slot.address.ip
     let name = name(for: ip)
     let addresses = ClusterConfiguration.withLinkLocalFirst([VirtualAddress(slot.address)], vrid: slot.vrid)
     // The last byte of the address selects the preferred node.
     let order = spread([Int(ip.lastByte)], over: nodes(with: ip.family))[0]
-    var router = ClusterConfiguration.VirtualRouter(
+    var router = ClusterConfiguration.VirtualRouterEntry(
       name: name, vrid: slot.vrid, addresses: addresses, members: PriorityRules.members(order))
     router.configuredInterval = file.labels?.interval
     // Without a running container, a node stays out. An unhealthy container outweighs a Swarm without a quorum.
@@ -218,7 +218,7 @@ public struct LabelTable: Sendable {
   }
 }
 
-extension ClusterConfiguration.VirtualRouter {
+extension ClusterConfiguration.VirtualRouterEntry {
   /// For a label's address: the tracker that is up while a container of the service runs on this host.
   public var containerTracker: TrackerName { valid(TrackerName("\(name).container")) }
   /// For a label's address: the tracker that is up while that container is healthy, or has no health check.

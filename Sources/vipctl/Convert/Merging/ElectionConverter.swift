@@ -13,7 +13,7 @@ struct ElectionConverter {
   let log: FindingLog
 
   /// Sets the version, the interval, and the password or the form of the checksum.
-  func setProtocol(of entry: inout ClusterConfiguration.VirtualRouter) {
+  func setProtocol(of entry: inout ClusterConfiguration.VirtualRouterEntry) {
     let version = router.commonValue(of: "version", log: log, \.version)
     if entry.families.count > 1 { log.cannotShareElection(of: router, because: "vipd advertises IPv4 and IPv6") }
     var centiseconds = Int((router.best.interval * 100).rounded())

@@ -52,7 +52,7 @@ struct Merger {
     return hosts
   }
 
-  private func makeDraft(nodes: [ClusterConfiguration.Node], routers: [MatchedRouter]) -> ClusterDraft {
+  private func makeDraft(nodes: [ClusterConfiguration.NodeEntry], routers: [MatchedRouter]) -> ClusterDraft {
     var cluster = ClusterConfiguration(name: NodeName(cleaning: clusterName).rawValue, nodes: nodes, virtualRouters: [])
     let keepalivedVRIDs = routers.flatMap(\.members).compactMap(\.instance.vrid)
     let scripts = ScriptConverter(inspector: inspector, log: log)

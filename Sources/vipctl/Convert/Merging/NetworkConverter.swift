@@ -8,7 +8,7 @@ import TextOutput
 import VRRP
 
 struct NetworkConverter {
-  typealias Entry = ClusterConfiguration.VirtualRouter
+  typealias Entry = ClusterConfiguration.VirtualRouterEntry
 
   let router: MatchedRouter
   /// The cluster, for the addresses of its nodes.

@@ -10,7 +10,7 @@ struct NodeFinder {
   /// The hosts with a file, followed by the hosts that only `--address` or `unicast_peer` names.
   private(set) var hosts: [SourceHost]
   /// One node for each host. `NodeRanking` sets the priorities.
-  private(set) var nodes: [ClusterConfiguration.Node] = []
+  private(set) var nodes: [ClusterConfiguration.NodeEntry] = []
   /// The arguments for `--address` that the admin must fill in: `swarm1=IPV4_ON_eth0`.
   private(set) var missingAddresses: [String] = []
 

@@ -5,7 +5,7 @@ import Configuration
 import VRRP
 
 struct NodeRanking {
-  typealias Node = ClusterConfiguration.Node
+  typealias NodeEntry = ClusterConfiguration.NodeEntry
 
   let log: FindingLog
 
@@ -13,7 +13,7 @@ struct NodeRanking {
   private static let newPriorityStep = 5
 
   /// The nodes with their priorities, the best node first.
-  func ranked(_ nodes: [Node], by routers: [MatchedRouter]) -> [Node] {
+  func ranked(_ nodes: [NodeEntry], by routers: [MatchedRouter]) -> [NodeEntry] {
     let members = routers.flatMap(\.members)
     warnOfAddressOwners(among: members)
     var nodes = nodes
@@ -22,7 +22,7 @@ struct NodeRanking {
       nodes[index].priority = Priority(clamping: firstInstance?.priority ?? 1)
     }
     let bestFirst = members.sorted { $0.instance.effectivePriority > $1.instance.effectivePriority }
-    func position(of node: Node) -> Int { bestFirst.firstIndex { $0.host.name == node.name } ?? 0 }
+    func position(of node: NodeEntry) -> Int { bestFirst.firstIndex { $0.host.name == node.name } ?? 0 }
     nodes.sort { one, other in
       if one.priority != other.priority { return one.priority > other.priority }
       return position(of: one) < position(of: other)
@@ -31,7 +31,7 @@ struct NodeRanking {
   }
 
   /// The nodes in the same order, with new and distinct priorities.
-  func renumbered(_ nodes: [Node], because reason: String, at place: KeepalivedPlace) -> [Node] {
+  func renumbered(_ nodes: [NodeEntry], because reason: String, at place: KeepalivedPlace) -> [NodeEntry] {
     var nodes = nodes
     for index in nodes.indices {
       nodes[index].priority = Priority(clamping: Self.firstNewPriority - Self.newPriorityStep * index)
@@ -48,7 +48,7 @@ struct NodeRanking {
   }
 
   /// Renumbers nodes with equal priorities if some virtual router gives each node a different one.
-  private func resolvingTies(among nodes: [Node], in routers: [MatchedRouter]) -> [Node] {
+  private func resolvingTies(among nodes: [NodeEntry], in routers: [MatchedRouter]) -> [NodeEntry] {
     let hasTies = Set(nodes.map(\.priority)).count < nodes.count
     guard hasTies else { return nodes }
     let needsStrictOrder = routers.contains { router in

@@ -6,7 +6,7 @@ import NetworkTypes
 import RouterTypes
 
 struct PrefixGuesser {
-  let nodes: [ClusterConfiguration.Node]
+  let nodes: [ClusterConfiguration.NodeEntry]
   let log: FindingLog
 
   func addingPrefixLengths(to host: SourceHost) -> SourceHost {

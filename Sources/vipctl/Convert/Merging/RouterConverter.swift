@@ -8,7 +8,7 @@ import TextOutput
 import VRRP
 
 struct RouterConverter {
-  typealias Entry = ClusterConfiguration.VirtualRouter
+  typealias Entry = ClusterConfiguration.VirtualRouterEntry
 
   let router: MatchedRouter
   /// The nodes, and the virtual routers that are already converted.

@@ -24,13 +24,13 @@ public struct DoctorContext: Sendable {
   public var configuration: ClusterConfiguration
   public var file: File
   /// This host's node.
-  public var node: ClusterConfiguration.Node
+  public var node: ClusterConfiguration.NodeEntry
   public var interfaces: [HostInterface]
   /// The status of vipd on this host. Nil if vipd does not run.
   public var status: NodeStatus?
 
   public init(
-    configuration: ClusterConfiguration, file: File, node: ClusterConfiguration.Node,
+    configuration: ClusterConfiguration, file: File, node: ClusterConfiguration.NodeEntry,
     interfaces: [HostInterface], status: NodeStatus? = nil
   ) {
     self.configuration = configuration
@@ -41,7 +41,7 @@ public struct DoctorContext: Sendable {
   }
 
   /// The virtual routers in which this node is a member or a voter.
-  var routers: [ClusterConfiguration.VirtualRouter] {
+  var routers: [ClusterConfiguration.VirtualRouterEntry] {
     configuration.virtualRouters.filter { router in configuration.participants(in: router).contains(node) }
   }
 
@@ -53,7 +53,7 @@ public struct DoctorContext: Sendable {
   }
 
   /// The other nodes of this node's virtual routers, in the file's order.
-  public var peers: [ClusterConfiguration.Node] {
+  public var peers: [ClusterConfiguration.NodeEntry] {
     configuration.nodes.filter { other in
       other.name != node.name && routers.contains { configuration.participants(in: $0).contains(other) }
     }
@@ -71,7 +71,7 @@ public struct DoctorContext: Sendable {
 
   /// The interface for a virtual address. Unless the file names one for the address, an interface in the address's
   /// network is preferred.
-  func interface(of virtual: VirtualAddress, in router: ClusterConfiguration.VirtualRouter) -> HostInterface? {
+  func interface(of virtual: VirtualAddress, in router: ClusterConfiguration.VirtualRouterEntry) -> HostInterface? {
     let address = virtual.address
     let usual = interface(named: virtual.interface ?? router.interface, in: router, family: address.family)
     guard virtual.interface == nil else { return usual }
@@ -82,7 +82,7 @@ public struct DoctorContext: Sendable {
 
   /// The interface with this name; without a name, the one that has the node's address.
   private func interface(
-    named name: String?, in router: ClusterConfiguration.VirtualRouter, family: IPFamily
+    named name: String?, in router: ClusterConfiguration.VirtualRouterEntry, family: IPFamily
   ) -> HostInterface? {
     if let name { return interfaces.first { $0.name == name } }
     guard let own = configuration.address(of: node, in: router, family) else { return nil }

@@ -21,9 +21,9 @@ struct WireFindings: Sendable {
   /// A router that advertises one of our virtual routers.
   private struct Sender {
     var source: IPAddress
-    var router: ClusterConfiguration.VirtualRouter
+    var router: ClusterConfiguration.VirtualRouterEntry
     /// The sender's node. Nil if the file has no such node.
-    var node: ClusterConfiguration.Node?
+    var node: ClusterConfiguration.NodeEntry?
     /// The sender's latest advertisement.
     var observation: Observation
     var name: String { node.map { "\($0.name) (\(source))" } ?? source.description }
@@ -68,7 +68,7 @@ struct WireFindings: Sendable {
   }
 
   /// The period of each host that has advertised the virtual router more than once, sorted by address.
-  private func activePeriods(in router: ClusterConfiguration.VirtualRouter) -> [ActivePeriod] {
+  private func activePeriods(in router: ClusterConfiguration.VirtualRouterEntry) -> [ActivePeriod] {
     let claims = observations.filter { observation in
       guard let advertisement = observation.advertisement, advertisement.priority != .releasing else { return false }
       let source = observation.packet.source
@@ -83,7 +83,7 @@ struct WireFindings: Sendable {
   }
 
   /// A finding for each pair of hosts that advertise the virtual router at the same time.
-  private func splitBrains(in router: ClusterConfiguration.VirtualRouter) -> [Problem] {
+  private func splitBrains(in router: ClusterConfiguration.VirtualRouterEntry) -> [Problem] {
     // During a handover, both hosts advertise for a moment.
     let maxOverlap = router.interval.duration * 3 / 2
     let periods = activePeriods(in: router)
@@ -244,7 +244,7 @@ struct WireFindings: Sendable {
 
   /// The advertised addresses as items of a YAML list, with the file's prefix lengths, followed by the file's addresses
   /// of the other family.
-  private static func list(_ addresses: [IPAddress], like router: ClusterConfiguration.VirtualRouter) -> String {
+  private static func list(_ addresses: [IPAddress], like router: ClusterConfiguration.VirtualRouterEntry) -> String {
     let others = router.addresses.filter { $0.address.family != addresses.first?.family }.map(\.address.description)
     let theirs = addresses.filter { !$0.isLinkLocal }.map { address in
       let known =
@@ -256,7 +256,8 @@ struct WireFindings: Sendable {
     return quoted.joined(separator: ", ")
   }
 
-  private func adviceToSet(_ key: String, _ value: String, _ router: ClusterConfiguration.VirtualRouter) -> String {
+  private func adviceToSet(_ key: String, _ value: String, _ router: ClusterConfiguration.VirtualRouterEntry) -> String
+  {
     let reload = context.status == nil ? "" : ", and run `vipctl reload`"
     return "if the other node is right, set `\(key): \(value)` for \(router.name) in \(context.file.path)\(reload)"
   }

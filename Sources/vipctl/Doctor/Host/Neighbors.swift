@@ -47,7 +47,7 @@ struct Neighbors: Sendable {
   }
 
   private func unreachablePeerFinding(
-    _ peer: ClusterConfiguration.Node, _ address: IPAddress, _ interface: HostInterface
+    _ peer: ClusterConfiguration.NodeEntry, _ address: IPAddress, _ interface: HostInterface
   ) -> Problem {
     Problem(
       .peerUnreachable, .error, "\(peer.name) (\(address))",

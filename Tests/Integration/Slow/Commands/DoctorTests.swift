@@ -531,7 +531,7 @@ struct DoctorTests {
   }
 }
 
-extension TestbedLayout.Node {
+extension TestbedLayout.HostLayout {
   /// The node's first address, without the prefix length.
   fileprivate var address: String { String(interfaces[0].addresses[0].prefix { $0 != "/" }) }
 }

@@ -113,7 +113,7 @@ struct RivalryChecker: Checker {
 
 extension ClusterPicture {
   /// Whether `one`, if Active, makes `other` yield: by priority, or by primary address if the priorities are equal.
-  fileprivate func beats(_ one: Node, _ other: Node, _ vrid: VRID) -> Bool {
+  fileprivate func beats(_ one: NodePicture, _ other: NodePicture, _ vrid: VRID) -> Bool {
     guard speakAlike(one, other, vrid), let mine = effectivePriority(one, vrid),
       let theirs = effectivePriority(other, vrid)
     else { return false }

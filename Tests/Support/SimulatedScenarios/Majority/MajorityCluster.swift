@@ -26,7 +26,7 @@ public struct MajorityCluster {
     (self.interval, self.witness) = (interval, witness)
     names = (1...count + spares).map { "n\($0)" }
     let nodes = (1...count + spares).map {
-      SimulatedCluster.Node(name: "n\($0)", virtualRouters: Self.file(Array(1...count), on: $0, witness, interval))
+      SimulatedCluster.NodeSetup(name: "n\($0)", virtualRouters: Self.file(Array(1...count), on: $0, witness, interval))
     }
     simulation = Simulation(SimulatedCluster(nodes: nodes), random: SplitMix64(seed: seed))
     play(names.prefix(count).map(ExternalEvent.start), for: .seconds(6))

@@ -3,16 +3,16 @@
 import TextOutput
 
 public struct TestbedLayout: Sendable, Hashable {
-  public var nodes: [Node]
+  public var nodes: [HostLayout]
   /// The host that sends the traffic. It is set up like the nodes.
-  public var client: Node
+  public var client: HostLayout
 
-  public init(nodes: [Node], client: Node) {
+  public init(nodes: [HostLayout], client: HostLayout) {
     self.nodes = nodes
     self.client = client
   }
 
-  public struct Node: Sendable, Hashable {
+  public struct HostLayout: Sendable, Hashable {
     /// Also its host name.
     public var name: String
     public var interfaces: [Interface]

@@ -7,7 +7,7 @@ import Synchronization
 
 public final class TestbedNode: Sendable {
   public let name: String
-  public let layout: TestbedLayout.Node
+  public let layout: TestbedLayout.HostLayout
   /// The path of the node's `/run` outside the node. Sockets in it can be reached from outside.
   public var runDirectory: String { "\(directory.path)/\(index)-\(name)" }
 
@@ -28,7 +28,7 @@ public final class TestbedNode: Sendable {
     var ends: (before: [@Sendable () -> Void], after: [@Sendable () -> Void]) = ([], [])
   }
 
-  init(_ layout: TestbedLayout.Node, index: Int, in directory: TestbedDirectory) {
+  init(_ layout: TestbedLayout.HostLayout, index: Int, in directory: TestbedDirectory) {
     name = layout.name
     self.layout = layout
     self.index = index

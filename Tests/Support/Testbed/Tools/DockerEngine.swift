@@ -143,7 +143,7 @@ package final class DockerEngine: Sendable {
 
   /// Sets a node to `active`, `pause`, or `drain`. Any manager can do this.
   package func setAvailability(_ availability: String, of host: TestbedNode) throws {
-    struct Node: Decodable {
+    struct ListedNode: Decodable {
       var ID: String
       var Version: Index
       var Description: Host
@@ -152,7 +152,8 @@ package final class DockerEngine: Sendable {
     }
     // The Swarm accepts a change only for the current version of the node, and updates nodes itself at any time.
     while true {
-      guard let node = try decode([Node].self, "/nodes").first(where: { $0.Description.Hostname == host.name }) else {
+      guard let node = try decode([ListedNode].self, "/nodes").first(where: { $0.Description.Hostname == host.name })
+      else {
         throw TestbedError(host.name, cause: "not a node of the Swarm")
       }
       do {

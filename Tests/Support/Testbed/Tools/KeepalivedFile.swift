@@ -13,7 +13,7 @@ public struct KeepalivedFile: Sendable {
   public init(_ instances: [KeepalivedInstance]) { self.instances = instances }
 
   /// The text for one of `nodes`. All of them participate.
-  public func text(for node: String, among nodes: [TestbedLayout.Node]) -> String {
+  public func text(for node: String, among nodes: [TestbedLayout.HostLayout]) -> String {
     let names = instances.indices.map { "VI_\($0 + 1)" }
     let scripts = instances.flatMap(\.scripts).uniqued
     let basics = ["vrrp_version \(instances[0].version)", "enable_script_security", "script_user root"]
@@ -84,7 +84,7 @@ public struct KeepalivedInstance: Sendable, Hashable {
     KeepalivedFile([self]).text(for: node.name, among: nodes.map(\.layout))
   }
 
-  fileprivate func lines(for node: String, among nodes: [TestbedLayout.Node]) -> [String] {
+  fileprivate func lines(for node: String, among nodes: [TestbedLayout.HostLayout]) -> [String] {
     var lines = [
       "state BACKUP", "interface \(interface)", "virtual_router_id \(vrid)", "priority \(priorities[node] ?? 100)",
       "advert_int \(interval)",
@@ -102,7 +102,7 @@ public struct KeepalivedInstance: Sendable, Hashable {
   }
 
   /// The address from which a node advertises, without its prefix length.
-  private func ownAddress(of node: TestbedLayout.Node) -> String? {
+  private func ownAddress(of node: TestbedLayout.HostLayout) -> String? {
     let isIPv6 = addresses.contains { $0.contains(":") }
     let candidates = node.interfaces.filter { $0.name == interface }.flatMap(\.addresses)
     guard let address = candidates.first(where: { $0.contains(":") == isIPv6 }) else { return nil }

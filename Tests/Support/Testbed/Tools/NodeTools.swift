@@ -73,7 +73,7 @@ extension TestbedLayout {
     _ name: String, count: Int = 3, client: Interface, interfaces: (_ number: Int) -> [Interface]
   ) {
     self.init(
-      nodes: (1...count).map { Node("\(name)\($0)", interfaces($0)) }, client: Node("client", [client]))
+      nodes: (1...count).map { HostLayout("\(name)\($0)", interfaces($0)) }, client: HostLayout("client", [client]))
   }
 
   /// Nodes `n1`, `n2`, … at 10.0.10.31, .32, … and fd10::31, ::32, … on one network; the client at .250.

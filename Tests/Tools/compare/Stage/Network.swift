@@ -72,11 +72,11 @@ extension Setup {
     return TestbedLayout(nodes: hosts, client: host("client", Subnet.Host.client, on: [.public]))
   }
 
-  private func host(_ name: String, _ host: Int, on subnets: [Subnet]) -> TestbedLayout.Node {
+  private func host(_ name: String, _ host: Int, on subnets: [Subnet]) -> TestbedLayout.HostLayout {
     let interfaces = subnets.map { subnet in
       let addresses = families.map { subnet.addressWithPrefix(of: host, $0) }
       return TestbedLayout.Interface(subnet.interface, network: "\(subnet)", addresses: addresses)
     }
-    return TestbedLayout.Node(name, interfaces)
+    return TestbedLayout.HostLayout(name, interfaces)
   }
 }

@@ -36,7 +36,7 @@ struct PredictedRouter: Sendable {
     case node(Fault)
   }
 
-  private let router: ClusterConfiguration.VirtualRouter
+  private let router: ClusterConfiguration.VirtualRouterEntry
   private let configuration: ClusterConfiguration
   let cases: [FailoverCase]
   /// That of each node which can hold the addresses.
@@ -53,7 +53,7 @@ struct PredictedRouter: Sendable {
   ///   - failed: the trackers that are down from the start.
   ///   - holder: keeps the addresses unless another node preempts it. Default: the best node.
   init(
-    _ router: ClusterConfiguration.VirtualRouter, in configuration: ClusterConfiguration,
+    _ router: ClusterConfiguration.VirtualRouterEntry, in configuration: ClusterConfiguration,
     failed: [NodeName: Set<TrackerName>] = [:],
     holder: NodeName? = nil
   ) {

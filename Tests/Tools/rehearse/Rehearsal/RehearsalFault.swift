@@ -71,7 +71,7 @@ enum RehearsalFault: Sendable, Hashable {
 
 extension ClusterConfiguration {
   /// The faults that concern a virtual router.
-  func faults(of router: VirtualRouter) -> [RehearsalFault] {
+  func faults(of router: VirtualRouterEntry) -> [RehearsalFault] {
     let stubs = router.trackers.flatMap { entry in
       (tracker(named: entry.tracker)?.kind.stubs ?? []).map { (stub: $0, tracker: entry.tracker) }
     }
@@ -89,7 +89,7 @@ extension ClusterConfiguration {
   }
 
   /// The port that clients of a virtual router use: that of the service that its trackers check.
-  func servicePort(of router: VirtualRouter) -> UInt16 {
+  func servicePort(of router: VirtualRouterEntry) -> UInt16 {
     for case .service(let port) in router.trackers.flatMap({ tracker(named: $0.tracker)?.kind.stubs ?? [] }) {
       return port
     }

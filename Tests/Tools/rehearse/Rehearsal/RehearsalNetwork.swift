@@ -10,14 +10,14 @@ extension ClusterConfiguration {
   var testbedLayout: TestbedLayout {
     TestbedLayout(
       nodes: nodes.map { node in
-        TestbedLayout.Node(
+        TestbedLayout.HostLayout(
           node.name.rawValue,
           interfaces.map { interface in
             let own = interface == nodeInterface ? node.addresses.compactMap(withPrefixLength) : []
             return TestbedLayout.Interface(interface, network: interface, addresses: own.map(\.description))
           })
       },
-      client: TestbedLayout.Node(
+      client: TestbedLayout.HostLayout(
         "client",
         interfaces.map {
           TestbedLayout.Interface($0, network: $0, addresses: clientAddresses(on: $0).map(\.description))

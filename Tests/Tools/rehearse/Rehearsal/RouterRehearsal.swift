@@ -9,7 +9,7 @@ import Testbed
 import TextOutput
 
 struct RouterRehearsal {
-  private let router: ClusterConfiguration.VirtualRouter
+  private let router: ClusterConfiguration.VirtualRouterEntry
   private let stage: RehearsalStage
   private let tell: @Sendable (RehearsalRun.News) -> Void
 
@@ -19,7 +19,7 @@ struct RouterRehearsal {
   private var report: RehearsalReport.Router
 
   init(
-    _ router: ClusterConfiguration.VirtualRouter, _ stage: RehearsalStage,
+    _ router: ClusterConfiguration.VirtualRouterEntry, _ stage: RehearsalStage,
     tell: @escaping @Sendable (RehearsalRun.News) -> Void
   ) throws(TestbedError) {
     self.router = router
