@@ -12,7 +12,7 @@ final class NodeContext {
   let name: NodeName
   let startedAt = Instant.now()
   let driver: NodeDriver
-  let journal: Journal
+  let reporter: Reporter
   let store: StateStore
 
   /// The cluster file that is in effect, with the virtual routers of labels.
@@ -25,13 +25,13 @@ final class NodeContext {
   private let connect: HelperLink.Connect
 
   init(
-    name: NodeName, cluster: ClusterConfiguration, driver: NodeDriver, journal: Journal, store: StateStore,
+    name: NodeName, cluster: ClusterConfiguration, driver: NodeDriver, reporter: Reporter, store: StateStore,
     connect: @escaping HelperLink.Connect
   ) {
     self.name = name
     self.cluster = cluster
     self.driver = driver
-    self.journal = journal
+    self.reporter = reporter
     self.store = store
     self.connect = connect
     use(cluster)
@@ -56,7 +56,7 @@ final class NodeContext {
 
   /// The link to a helper. Its process starts with its first job.
   func helper(_ kind: HelperKind) -> HelperLink {
-    let helper = helpers[kind] ?? HelperLink(kind, logger: journal.logger, connect: connect)
+    let helper = helpers[kind] ?? HelperLink(kind, logger: reporter.logger, connect: connect)
     helpers[kind] = helper
     return helper
   }

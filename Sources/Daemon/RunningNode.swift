@@ -29,7 +29,7 @@ actor RunningNode {
     var connect: HelperLink.Connect
     var controlSocket: String
     /// Where the state is saved for a restart; nil if it is not saved.
-    var memory: (any NodeMemory)?
+    var storage: (any StateStorage)?
     var history = History()
     /// The thread that keeps connections alive across a move; nil if addresses move without their connections.
     var connections: ConnectionWorker?
@@ -67,7 +67,7 @@ actor RunningNode {
 
   /// - Parameter host: the VRRP thread and the address thread share it from now on.
   init(_ setup: Setup, loop: EpollLoop, host: any HostNetwork) throws {
-    let store = StateStore(setup.memory, logger: setup.logger)
+    let store = StateStore(setup.storage, logger: setup.logger)
     let interfaces = store.state.labels == nil ? [] : try host.interfaces()
     let table = LabelTable(setup.configuration.cluster, store.state.labels, on: interfaces)
     let node = Node(
@@ -75,9 +75,9 @@ actor RunningNode {
       keys: setup.configuration.key.keys, memory: store.state.members ?? MemberMemory(), seed: .random(in: 0 ... .max))
 
     let events = EventBroadcaster()
-    let journal = Journal(logger: setup.logger, events: events, history: setup.history)
+    let reporter = Reporter(logger: setup.logger, events: events, history: setup.history)
     let worker = try AddressWorker(host: host, connections: setup.connections, logger: setup.logger)
-    let driver = NodeDriver(node, loop: loop, host: host, worker: worker, journal: journal)
+    let driver = NodeDriver(node, loop: loop, host: host, worker: worker, reporter: reporter)
     let verifications = Verifications(
       on: setup.node.rawValue, history: setup.history, events: events, logger: setup.logger)
 
@@ -86,7 +86,8 @@ actor RunningNode {
     self.events = events
     watchdog = setup.watchdog
     context = NodeContext(
-      name: setup.node, cluster: table.cluster, driver: driver, journal: journal, store: store, connect: setup.connect)
+      name: setup.node, cluster: table.cluster, driver: driver, reporter: reporter, store: store, connect: setup.connect
+    )
     trackers = TrackerSupervisor(context, verifications: verifications)
     labels = LabelSupervisor(context, trackers: trackers, refusals: table.problems)
     hooks = HookSupervisor(context, controlSocket: setup.controlSocket)
@@ -98,7 +99,7 @@ actor RunningNode {
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
   var helpers: [HelperLink] { Array(context.helpers.values) }
   private var driver: NodeDriver { context.driver }
-  private var journal: Journal { context.journal }
+  private var reporter: Reporter { context.reporter }
 
   // MARK: Starting and stopping
 
@@ -123,8 +124,8 @@ actor RunningNode {
     labels.updateWatch()
     driver.handle(.start(interfaces))
     hooks.start()
-    journal.logger.notice("vipd \(setup.version) started as \(setup.node)")
-    journal.publish(.daemon, "vipd \(setup.version) started as \(setup.node) of \(context.cluster.name)")
+    reporter.logger.notice("vipd \(setup.version) started as \(setup.node)")
+    reporter.publish(.daemon, "vipd \(setup.version) started as \(setup.node) of \(context.cluster.name)")
     driver.finishBatch()
   }
 
@@ -132,8 +133,8 @@ actor RunningNode {
   func stop(because reason: String) {
     guard !context.isStopping else { return }
     context.beginStopping()
-    journal.logger.notice("stopping: \(reason)")
-    journal.publish(.daemon, "vipd is stopping: \(reason)")
+    reporter.logger.notice("stopping: \(reason)")
+    reporter.publish(.daemon, "vipd is stopping: \(reason)")
     trackers.stopAll()
     driver.handle(.stop)
     hooks.stopFaulted()
@@ -159,7 +160,7 @@ actor RunningNode {
       return
     }
     guard !context.isStopping else { return }
-    journal.logger.notice("exiting for a restart; the addresses stay until their lease expires")
+    reporter.logger.notice("exiting for a restart; the addresses stay until their lease expires")
     driver.handle(.refresh)
     hooks.saveRolesForRestart()
     context.beginStopping()
@@ -229,12 +230,12 @@ actor RunningNode {
       hooks.repeatHooks(of: vrid, includesAllScripts: includesAllScripts, reason: reason)
 
     case .transition(let transition, let router, let cause):
-      journal.record(transition, of: router, reason: reason(for: transition, in: router, at: now), cause: cause)
-    case .moved(let move): journal.record(move)
-    case .membersChanged: journal.statusChanged()
-    case .log(let message): journal.log(message)
+      reporter.record(transition, of: router, reason: reason(for: transition, in: router, at: now), cause: cause)
+    case .moved(let move): reporter.record(move)
+    case .membersChanged: reporter.statusChanged()
+    case .log(let message): reporter.log(message)
     case .publish(let notice):
-      journal.publish(notice.topic == .peer ? .peer : .address, notice.text, virtualRouter: notice.virtualRouter)
+      reporter.publish(notice.topic == .peer ? .peer : .address, notice.text, virtualRouter: notice.virtualRouter)
     }
   }
 
@@ -256,10 +257,10 @@ actor RunningNode {
 
   private func detectSilentChanges(at now: Instant) {
     let hasConnectionProblems = setup.connections?.status.problems.isEmpty == false
-    journal.detectSilentChanges(of: driver.node, hasConnectionProblems: hasConnectionProblems, at: now)
+    reporter.detectSilentChanges(of: driver.node, hasConnectionProblems: hasConnectionProblems, at: now)
     if reloader.takeDueEditCheck(at: now) { Task { await reloader.checkForEdits() } }
     // A member that has never answered becomes a problem after a while.
-    if now - context.configuredAt < PeerTiming.gracePeriod * 2 { journal.statusChanged() }
+    if now - context.configuredAt < PeerTiming.gracePeriod * 2 { reporter.statusChanged() }
   }
 
   private func detectClockStep() {
@@ -268,7 +269,7 @@ actor RunningNode {
     drains.followClock(step: step, at: now)
     guard let step, now.sinceBoot > ClockSteps.settlingTime else { return }
     let change = step < .zero ? "back by \((.zero - step).inWords)" : "forward by \(step.inWords)"
-    journal.announce(.daemon, "this host's clock was set \(change)")
+    reporter.announce(.daemon, "this host's clock was set \(change)")
   }
 }
 

@@ -64,7 +64,7 @@ extension ConnectionSettings {
     for router in node.routers.reversed() {
       let keeping = node.members.isEmpty ? .never : Self.keeping(for: router, node.conditions)
       for address in router.configuration.addresses where !address.ip.isLinkLocal {
-        let carrier = router.binding.placement?.carrying[address]
+        let carrier = router.binding.placement?.addressInterfaces[address]
         addresses[address.ip] = Address(
           interfaceIndex: carrier?.index, keeping: keeping,
           obstacle: carrier.flatMap { Self.obstacle(toKeeping: address.ip, on: $0, node.host) })

@@ -58,7 +58,7 @@ public struct NodeObserver: Sendable {
   private func inheritance(from predecessor: String?, of router: Router) -> [Connections.Event] {
     router.binding.places.map { place in
       let family = place.address.family
-      let isOnOwnNetwork = place.interfaceIndex == router.binding.placement?.speaking[family]?.index
+      let isOnOwnNetwork = place.interfaceIndex == router.binding.placement?.vrrpInterfaces[family]?.index
       let peer = router.configuration.family(family)?.peers.first { $0.node == predecessor }
       return .willInherit(place.ip, from: predecessor, at: isOnOwnNetwork ? peer?.address : nil)
     }

@@ -120,7 +120,7 @@ final class Reloader {
     let isOutdated = isReloading || compared.digest != digest
     guard !isOutdated, isEdited != isEditedOnDisk else { return }
     isEditedOnDisk = isEdited
-    context.journal.statusChanged()
+    context.reporter.statusChanged()
   }
 
   /// Throws if the cluster file or the key on disk differs from the one in effect. A package upgrade asks this before
@@ -162,8 +162,8 @@ final class Reloader {
     // If this fails, the filter only passes more packets than it needs to.
     try? setReceptionFilter(adding: [])
     let message = "\(source.name): rejected, keeping the current configuration:"
-    context.journal.logger.error("\(message)\n\(reason)")
-    context.journal.publish(.configuration, "\(message) \(reason)")
+    context.reporter.logger.error("\(message)\n\(reason)")
+    context.reporter.publish(.configuration, "\(message) \(reason)")
   }
 
   private func apply(_ loaded: LoadedConfiguration) -> String {
@@ -183,8 +183,8 @@ final class Reloader {
       routerChanges(since: oldRouters, in: oldCluster), keyChange, absence?.sentence, pendingRestart?.text,
     ]
     let message = changes.compactMap(\.self).joined(separator: "; ")
-    for warning in loaded.warnings { context.journal.logger.warning("\(warning)") }
-    context.journal.announce(.configuration, "\(source.name) applied: \(message)")
+    for warning in loaded.warnings { context.reporter.logger.warning("\(warning)") }
+    context.reporter.announce(.configuration, "\(source.name) applied: \(message)")
     return message
   }
 

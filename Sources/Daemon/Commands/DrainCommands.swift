@@ -124,12 +124,12 @@ struct DrainCommands {
 
   private func announce(_ request: DrainRequest) {
     if let outage = request.outage {
-      context.journal.announce(.daemon, "draining, because \(outage.cause)", level: .warning)
+      context.reporter.announce(.daemon, "draining, because \(outage.cause)", level: .warning)
       return
     }
     let limit = request.duration.map { " for \($0.inWords)" } ?? ""
-    context.journal.logger.notice("draining\(limit)")
-    context.journal.publish(.daemon, "drained by an admin\(limit)")
+    context.reporter.logger.notice("draining\(limit)")
+    context.reporter.publish(.daemon, "drained by an admin\(limit)")
   }
 
   private func refusal(_ cause: String) -> ControlFailure {
@@ -140,9 +140,9 @@ struct DrainCommands {
     let end = request.duration.map { "for \($0.inWords)" } ?? "until `vipctl resume` or its next boot"
     let handover = handedOver.isEmpty ? "it held no address" : "\(handedOver.names) handed over"
     let isWitness = context.cluster.labels == nil && driver.node.routers.allSatisfy(\.isWitness)
-    let outlook =
+    let effect =
       request.isForced || isWitness ? "it takes no address" : "it takes an address only if no other node can"
-    return "\(context.name) is drained \(end): \(handover), and \(outlook)"
+    return "\(context.name) is drained \(end): \(handover), and \(effect)"
   }
 
   /// The end of a sentence about virtual addresses that vipd cannot remove; empty if there are none.

@@ -60,7 +60,7 @@ final class DrainKeeper {
 
   /// Ends the drain, and also the pins that `vipctl move` has set on this node.
   func resume() -> SaveReceipt {
-    if current != nil { context.journal.announce(.daemon, "an admin has ended the drain") }
+    if current != nil { context.reporter.announce(.daemon, "an admin has ended the drain") }
     let receipt = context.store.updateWithReceipt { $0.drain = nil }
     context.driver.submit(.drain(nil))
     return receipt
@@ -68,7 +68,7 @@ final class DrainKeeper {
 
   /// Takes back a drain whose handover has failed.
   func undo(restoring earlier: DrainOrder?, because failure: String) -> SaveReceipt {
-    context.journal.announce(.daemon, "the drain has failed: \(failure)")
+    context.reporter.announce(.daemon, "the drain has failed: \(failure)")
     let receipt = context.store.updateWithReceipt { $0.drain = earlier }
     context.driver.submit(.drainFailed(restoring: earlier?.drain(at: .now())))
     return receipt
@@ -76,7 +76,7 @@ final class DrainKeeper {
 
   /// Announces and saves that the node has ended the drain at its time limit.
   func recordExpiry() {
-    context.journal.announce(.daemon, "the drain has expired")
+    context.reporter.announce(.daemon, "the drain has expired")
     context.store.update { $0.drain = nil }
   }
 
@@ -85,7 +85,7 @@ final class DrainKeeper {
     let order = survivingOrder(at: now)
     context.store.update { $0.drain = order }
     guard let order else { return }
-    context.journal.logger.notice("still drained\(order.outage == nil ? " by an admin" : ""), as before the restart")
+    context.reporter.logger.notice("still drained\(order.outage == nil ? " by an admin" : ""), as before the restart")
     // Unlike `submit`, `handle` does not finish the driver's batch of events.
     context.driver.handle(.drain(order.drain(at: now)), at: now)
   }

@@ -25,8 +25,8 @@ struct ElectionCommands {
       throw ControlFailure("\(router.name): \(obstacle)")
     }
 
-    context.journal.logger.notice("moving \(moving.names) to \(successor)")
-    context.journal.publish(.daemon, "an admin is moving \(moving.names) to \(successor)")
+    context.reporter.logger.notice("moving \(moving.names) to \(successor)")
+    context.reporter.publish(.daemon, "an admin is moving \(moving.names) to \(successor)")
     driver.submit(.move(Set(moving.map(\.vrid)), to: successor), at: observer.begin)
     if let failure = await observer.waitForTakeover(of: moving, by: successor) { throw ControlFailure(failure) }
     await driver.waitForKernel()
@@ -36,7 +36,7 @@ struct ElectionCommands {
   /// An admin declares that a node is gone, so that this one no longer waits for it to confirm a list of voters.
   func forget(_ voter: String) throws(ControlFailure) -> String {
     if let obstacle = driver.checks.forgetObstacle(voter) { throw ControlFailure("\(voter): \(obstacle)") }
-    context.journal.publish(.daemon, "an admin has declared that \(voter) is gone")
+    context.reporter.publish(.daemon, "an admin has declared that \(voter) is gone")
     driver.submit(.forget(voter))
     return "\(context.name) no longer waits for \(voter) (run this on the other nodes too)"
   }

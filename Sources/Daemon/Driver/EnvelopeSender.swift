@@ -11,16 +11,16 @@ final class EnvelopeSender {
   private(set) var portFailure: HostNetworkFailure?
 
   private let host: any HostNetwork
-  private let journal: Journal
+  private let reporter: Reporter
   /// What the node has last asked the kernel for.
   private var listening: (filter: EnvelopeFilter, ports: [EnvelopePort])?
   /// The members to which this host's firewall has refused the last datagram.
   private var refusedMembers: Set<IPAddress> = []
   private var areAllRefused = false
 
-  init(host: any HostNetwork, journal: Journal) {
+  init(host: any HostNetwork, reporter: Reporter) {
     self.host = host
-    self.journal = journal
+    self.reporter = reporter
   }
 
   /// - Returns: An event if the firewall has begun or ceased to refuse the datagrams to all members.
@@ -59,14 +59,14 @@ final class EnvelopeSender {
         portFailure = error
       }
     }
-    journal.warnOnFailure(at: now) { try host.setEnvelopeFilter(listening.filter) }
+    reporter.warnOnFailure(at: now) { try host.setEnvelopeFilter(listening.filter) }
 
     guard portFailure != earlierFailure else { return }
     if let portFailure {
-      journal.logger.warning("\(portFailure)")
+      reporter.logger.warning("\(portFailure)")
     } else {
-      journal.logger.notice("UDP port \(EnvelopeCarrier.udpPort): no longer blocked")
+      reporter.logger.notice("UDP port \(EnvelopeCarrier.udpPort): no longer blocked")
     }
-    journal.statusChanged()
+    reporter.statusChanged()
   }
 }

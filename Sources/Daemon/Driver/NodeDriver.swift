@@ -54,7 +54,7 @@ final class NodeDriver {
   let host: any HostNetwork
   private let loop: EpollLoop
   private let worker: AddressWorker
-  private let journal: Journal
+  private let reporter: Reporter
   /// Nil unless the log level is debug.
   private var debugLog: DebugLog?
   /// Nil before the start, and after the end.
@@ -67,14 +67,14 @@ final class NodeDriver {
   /// The commands that wait for the next batch of events.
   private var waiters: [(continuation: CheckedContinuation<Void, Never>, deadline: Instant)] = []
 
-  init(_ node: Node, loop: EpollLoop, host: any HostNetwork, worker: AddressWorker, journal: Journal) {
+  init(_ node: Node, loop: EpollLoop, host: any HostNetwork, worker: AddressWorker, reporter: Reporter) {
     self.node = node
     self.loop = loop
     self.host = host
     self.worker = worker
-    self.journal = journal
-    debugLog = journal.logger.logLevel <= .debug ? DebugLog() : nil
-    envelopes = EnvelopeSender(host: host, journal: journal)
+    self.reporter = reporter
+    debugLog = reporter.logger.logLevel <= .debug ? DebugLog() : nil
+    envelopes = EnvelopeSender(host: host, reporter: reporter)
   }
 
   /// What a command can ask about the node, as of now.
@@ -162,7 +162,7 @@ final class NodeDriver {
     while let events = delegate?.takeEvents(), !events.isEmpty {
       for event in events { handle(event) }
     }
-    for line in debugLog?.changes(in: node, at: .now()) ?? [] { journal.logger.debug("\(line)") }
+    for line in debugLog?.changes(in: node, at: .now()) ?? [] { reporter.logger.debug("\(line)") }
     for waiter in exchange(&waiters, with: []) { waiter.continuation.resume() }
     if node.hasStopped { delegate?.nodeHasStopped() }
     setTimer()
@@ -277,7 +277,7 @@ final class NodeDriver {
     timerDelay.record(delay)
     // Standbys wait through shorter delays, which are common without real-time scheduling.
     guard delay > .milliseconds(300), let interval = node.minInterval, delay > interval else { return }
-    journal.warnOfStall(delay, at: now)
+    reporter.warnOfStall(delay, at: now)
   }
 
   // MARK: Directives
@@ -333,9 +333,9 @@ final class NodeDriver {
       // If a probe cannot be sent because the link is down, the next one follows anyway.
       for outgoing in probes { try? host.sendFrame(outgoing.probe.frame, interfaceIndex: outgoing.interfaceIndex) }
     case .filter(let filter):
-      journal.warnOnFailure(at: now) { try host.setReceptionFilter(filter) }
+      reporter.warnOnFailure(at: now) { try host.setReceptionFilter(filter) }
     case .watch(let addresses):
-      journal.warnOnFailure(at: now) { try host.watchNeighbors(for: addresses) }
+      reporter.warnOnFailure(at: now) { try host.watchNeighbors(for: addresses) }
     }
     return nil
   }

@@ -47,7 +47,7 @@ package actor ClusterWatch {
   /// The last report of each other node, by its name.
   private var received: [String: ReceivedReport] = [:]
   /// What the log has last said about each virtual router's successor.
-  private var outlooks: [String: AddressSummary] = [:]
+  private var loggedSuccessors: [String: AddressSummary] = [:]
   /// Since when each virtual router has had no successor.
   private var successorGaps: [String: Instant] = [:]
   /// The virtual routers that the log calls unreachable.
@@ -259,7 +259,7 @@ package actor ClusterWatch {
 
   /// Logs and publishes changes in which node is next, and whether it is ready.
   private func logSuccessorChanges(in new: ClusterSummary) {
-    let known = exchange(&outlooks, with: [:])
+    let known = exchange(&loggedSuccessors, with: [:])
     let knownGaps = exchange(&successorGaps, with: [:])
     for address in new.addresses {
       let old = known[address.virtualRouter]
@@ -268,15 +268,15 @@ package actor ClusterWatch {
       let lackingSince = lacksSuccessor ? knownGaps[address.virtualRouter] ?? .now() : nil
       successorGaps[address.virtualRouter] = lackingSince
       if let lackingSince, .now() - lackingSince < PeerTiming.peerTimeout {
-        outlooks[address.virtualRouter] = old ?? address
+        loggedSuccessors[address.virtualRouter] = old ?? address
         continue
       }
-      outlooks[address.virtualRouter] = address
-      // The text of `outlook` is not compared, because it may change at each check: "exited 12 seconds ago".
+      loggedSuccessors[address.virtualRouter] = address
+      // The text of `successorSentence` is not compared, because it may change at each check: "exited 12 seconds ago".
       guard let old, old.next != address.next || old.isReady != address.isReady else { continue }
-      // The outlook may quote another host's text, so it is made printable.
-      let outlook = address.holders.isEmpty ? "no holder is known at the moment" : address.outlook
-      let text = printable("\(address.virtualRouter): \(outlook)")
+      // The sentence may quote another host's text, so it is made printable.
+      let sentence = address.holders.isEmpty ? "no holder is known at the moment" : address.successorSentence
+      let text = printable("\(address.virtualRouter): \(sentence)")
       logger.log(level: address.isReady ? .notice : .warning, "\(text)")
       events.publish(ControlEvent(kind: .peer, message: text, virtualRouter: address.virtualRouter))
     }

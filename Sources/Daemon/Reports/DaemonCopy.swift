@@ -159,7 +159,7 @@ extension TrackerReport {
   fileprivate var result: TrackerState.Result {
     guard let isUp else { return .pending }
     if isUp { return .up }
-    return switch excuse {
+    return switch benignCause {
     case .elsewhere: .elsewhere
     case .noQuorum: .noQuorum
     case nil: .down

@@ -14,7 +14,7 @@ package final class History: Sendable {
   private static let newline = UInt8(ascii: "\n")
 
   private let state = Mutex(State())
-  private let file: LastingFile?
+  private let file: PersistentFile?
   private let report: @Sendable (ControlFailure) -> Void
 
   private struct State {
@@ -29,7 +29,7 @@ package final class History: Sendable {
   /// - Parameters:
   ///   - file: nil if the history is not saved.
   ///   - report: gets errors, on any thread.
-  init(_ file: LastingFile?, report: @escaping @Sendable (ControlFailure) -> Void = { _ in }) {
+  init(_ file: PersistentFile?, report: @escaping @Sendable (ControlFailure) -> Void = { _ in }) {
     self.file = file
     self.report = report
     do throws(ControlFailure) {

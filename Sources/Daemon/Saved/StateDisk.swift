@@ -6,7 +6,7 @@ import ProblemTypes
 import Synchronization
 
 final class StateDisk: Sendable {
-  private let files: Result<(state: LastingFile, history: LastingFile), ControlFailure>
+  private let files: Result<(state: PersistentFile, history: PersistentFile), ControlFailure>
   private let lastCheck = Mutex(Check())
 
   private struct Check {
@@ -15,11 +15,11 @@ final class StateDisk: Sendable {
     var hasNextCheckStarted = false
   }
 
-  /// Opens both files. The parameters are those of ``LastingFile``. A failure shows up in ``problem``.
+  /// Opens both files. The parameters are those of ``PersistentFile``. A failure shows up in ``problem``.
   init(beside socket: String, owner: (user: uid_t, group: gid_t)?) {
     do throws(ControlFailure) {
-      let state = try LastingFile("state.json", beside: socket, owner: owner)
-      let history = try LastingFile("history.jsonl", beside: socket, owner: owner)
+      let state = try PersistentFile("state.json", beside: socket, owner: owner)
+      let history = try PersistentFile("history.jsonl", beside: socket, owner: owner)
       files = .success((state, history))
     } catch {
       files = .failure(error)
@@ -27,9 +27,9 @@ final class StateDisk: Sendable {
   }
 
   /// The file with the node's saved state; nil unless both files could be opened.
-  var state: LastingFile? { try? files.get().state }
+  var state: PersistentFile? { try? files.get().state }
   /// The file with transitions and moves; nil unless both files could be opened.
-  var history: LastingFile? { try? files.get().history }
+  var history: PersistentFile? { try? files.get().history }
 
   /// The result of the last check of the disk. Reading it starts the next check on another thread, because a disk may
   /// hang.

@@ -77,7 +77,7 @@ extension SavedState {
 }
 
 /// Where the state is saved.
-protocol NodeMemory: Sendable {
+protocol StateStorage: Sendable {
   /// What was saved before this vipd started; nil if there is nothing.
   func load() -> SavedState?
   /// Saves `state` on another thread. Calls are performed in their order.
@@ -86,15 +86,15 @@ protocol NodeMemory: Sendable {
   func save(_ state: SavedState, completion: @escaping @Sendable (ControlFailure?) -> Void)
 }
 
-final class StateFile: NodeMemory {
-  private let file: LastingFile
+final class StateFile: StateStorage {
+  private let file: PersistentFile
 
   private let stateAtStart: SavedState?
 
   /// Reads the file.
   ///
   /// - Parameter report: gets a sentence about each part that cannot be read.
-  init(_ file: LastingFile, report: (String) -> Void) {
+  init(_ file: PersistentFile, report: (String) -> Void) {
     self.file = file
     var bytes: [UInt8] = []
     do {

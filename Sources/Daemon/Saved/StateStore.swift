@@ -7,13 +7,13 @@ import Synchronization
 final class StateStore {
   private(set) var state: SavedState
   /// Where the state is written; nil if the state file could not be opened.
-  private let memory: (any NodeMemory)?
+  private let storage: (any StateStorage)?
   private let logger: Logger
 
-  init(_ memory: (any NodeMemory)?, logger: Logger) {
-    self.memory = memory
+  init(_ storage: (any StateStorage)?, logger: Logger) {
+    self.storage = storage
     self.logger = logger
-    state = memory?.load() ?? SavedState()
+    state = storage?.load() ?? SavedState()
     // A boot has ended all roles.
     if !isFromThisBoot { state.hookRoles = nil }
   }
@@ -26,7 +26,7 @@ final class StateStore {
     let old = state
     change(&state)
     guard state != old else { return }
-    memory?.save(state) { [logger] failure in
+    storage?.save(state) { [logger] failure in
       if let failure { logger.warning("\(failure)") }
     }
   }
@@ -35,8 +35,8 @@ final class StateStore {
   func updateWithReceipt(_ change: (inout SavedState) -> Void) -> SaveReceipt {
     change(&state)
     let receipt = SaveReceipt()
-    if let memory {
-      memory.save(state, completion: receipt.complete)
+    if let storage {
+      storage.save(state, completion: receipt.complete)
     } else {
       receipt.complete(with: ControlFailure("the state file could not be opened"))
     }

@@ -130,7 +130,7 @@ package final class Daemon: Sendable {
     let runningNode = try RunningNode(
       RunningNode.Setup(
         source: source, configuration: loaded, node: node, version: vipdVersion, logger: logger, connect: connect,
-        controlSocket: control.path, memory: stateFile,
+        controlSocket: control.path, storage: stateFile,
         history: history,
         connections: try ConnectionWorker(
           cluster: "\(loaded.cluster.name)", lists: host.connectionLane, logger: logger),

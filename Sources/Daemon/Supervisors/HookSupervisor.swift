@@ -230,7 +230,7 @@ final class HookSupervisor {
   }
 
   private func announce(_ text: String, about name: String, level: Logger.Level) {
-    context.journal.announce(.hook, "\(name): \(text)", level: level, virtualRouter: name)
+    context.reporter.announce(.hook, "\(name): \(text)", level: level, virtualRouter: name)
   }
 }
 

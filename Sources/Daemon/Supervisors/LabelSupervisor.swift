@@ -130,7 +130,7 @@ final class LabelSupervisor {
     for (name, result) in results.sorted(by: { $0.key < $1.key }) where result != oldResults[name] {
       context.driver.handle(.tracker(name, result))
     }
-    context.journal.statusChanged()
+    context.reporter.statusChanged()
   }
 
   private func apply(_ report: LabelReport) {
@@ -153,7 +153,7 @@ final class LabelSupervisor {
     trackers.applyConfiguration()
     context.driver.handle(.file(context.ownRouters, trackers: results))
     let changes = context.driver.node.configurations.changes(since: before)
-    context.journal.announce(.configuration, "the services' labels have changed: \(changes)")
+    context.reporter.announce(.configuration, "the services' labels have changed: \(changes)")
   }
 
   private func remember(_ table: LabelTable) {
@@ -164,7 +164,7 @@ final class LabelSupervisor {
 
   private func log(_ problems: [Problem], except known: [Problem]) {
     for problem in problems where !known.contains(problem) {
-      context.journal.logger.warning("\(printable(problem.sentence))")
+      context.reporter.logger.warning("\(printable(problem.sentence))")
     }
   }
 }

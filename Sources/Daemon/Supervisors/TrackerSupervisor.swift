@@ -169,7 +169,7 @@ final class TrackerSupervisor {
     }
     guard let tracker = running[report.name], tracker.jobID == jobID, !context.isStopping else { return }
     running[report.name]?.lastReport = report
-    context.journal.logger.debug("\(report.debugLine)")
+    context.reporter.logger.debug("\(report.debugLine)")
     // This host may have joined a Swarm since the last report.
     watchMesh(for: tracker.check)
 
@@ -189,8 +189,8 @@ final class TrackerSupervisor {
   private func announce(_ report: TrackerReport) {
     guard let isUp = report.isUp else { return }
     let message = "tracker \(report.name) is \(isUp ? "up" : "down"): \(report.detail)"
-    context.journal.logger.notice("\(message)")
-    context.journal.events.publish(ControlEvent(kind: .tracker, message: message, tracker: report.name, up: isUp))
+    context.reporter.logger.notice("\(message)")
+    context.reporter.events.publish(ControlEvent(kind: .tracker, message: message, tracker: report.name, up: isUp))
   }
 
   // MARK: The routing mesh
@@ -208,7 +208,7 @@ final class TrackerSupervisor {
   }
 
   private func logMeshChange(of check: ClusterConfiguration.Tracker, to service: MeshService?) {
-    let logger = context.journal.logger
+    let logger = context.reporter.logger
     if let service {
       logger.notice(
         "tracker \(check.name): the service \(service.name) is in Swarm's routing mesh, so one failed task moves no address"

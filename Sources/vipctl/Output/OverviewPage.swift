@@ -162,7 +162,7 @@ extension NodeStatus {
   var successorLines: [String] {
     clusterSummary.addresses.filter { $0.holders == [node] }.map { address in
       let name = address.service == nil ? address.virtualRouter : address.title
-      return printable("\(name): \(address.outlook)")
+      return printable("\(name): \(address.successorSentence)")
     }
   }
 }

@@ -82,7 +82,7 @@ struct InterfaceTests {
   }
 
   @Test("A node leaves the election while the interface for VRRP does not exist", arguments: [false, true])
-  func speakingInterface(named: Bool) async throws {
+  func vrrpInterface(named: Bool) async throws {
     let text = """
       cluster: second-interface
       nodes: [{name: n1, address: 10.7.0.1}, {name: n2, address: 10.7.0.2}, {name: n3, address: 10.7.0.3}]
@@ -105,7 +105,7 @@ struct InterfaceTests {
   }
 
   @Test("A node leaves the election while the interface of the virtual address does not exist")
-  func carryingInterface() async throws {
+  func addressInterface() async throws {
     let file = ClusterFile(addresses: ["{address: 203.0.113.9/28, interface: public0}"])
     try await Cluster.with(file, services: false, daemons: false) { cluster in
       for node in cluster.testbed.nodes {

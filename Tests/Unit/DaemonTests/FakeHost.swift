@@ -273,7 +273,7 @@ final class Bench: Sendable {
   }
 
   init(
-    _ text: String = clusterFile(), interfaces: [NetworkInterface] = [eth0], memory: (any NodeMemory)? = EmptyDisk(),
+    _ text: String = clusterFile(), interfaces: [NetworkInterface] = [eth0], storage: (any StateStorage)? = EmptyDisk(),
     watchdog: Watchdog? = nil
   ) throws {
     var template = Array("/tmp/vipd-bench-XXXXXX".utf8CString)
@@ -287,7 +287,7 @@ final class Bench: Sendable {
     let source = ClusterSource(file: file, keyPaths: ["\(Repository.root)/Tests/Unit/DaemonTests/example-key"])
     let setup = RunningNode.Setup(
       source: source, configuration: try LoadedConfiguration(source), node: NodeName("n1")!, version: "test",
-      logger: logger, connect: { Self.startHelper($0, source) }, controlSocket: "/nonexistent", memory: memory,
+      logger: logger, connect: { Self.startHelper($0, source) }, controlSocket: "/nonexistent", storage: storage,
       watchdog: watchdog)
     agent = try RunningNode(setup, loop: loop, host: host)
     let agent = agent
@@ -379,7 +379,7 @@ extension RunningNode {
 }
 
 /// A disk that has no earlier state, and accepts each write.
-struct EmptyDisk: NodeMemory {
+struct EmptyDisk: StateStorage {
   func load() -> SavedState? { nil }
   func save(_ state: SavedState, completion: @escaping @Sendable (ControlFailure?) -> Void) { completion(nil) }
 }

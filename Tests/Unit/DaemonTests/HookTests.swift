@@ -199,7 +199,7 @@ struct HookTests {
       rmdir(directory)
     }
     func open() throws -> History {
-      History(try LastingFile("history.jsonl", beside: "\(directory)/vipd.sock", owner: nil))
+      History(try PersistentFile("history.jsonl", beside: "\(directory)/vipd.sock", owner: nil))
     }
     let history = try open()
     history.add(HistoryEntry(Move(virtualRouter: "ingress", from: nil, to: "n1", cause: "why"), at: .wallClock))
@@ -217,7 +217,7 @@ struct HookTests {
   func interruptedSave() throws {
     var template = Array("/tmp/vipd-state-XXXXXX".utf8CString)
     let directory = String(cString: try #require(mkdtemp(&template)))
-    let file = try LastingFile("state.json", beside: "\(directory)/vipd.sock", owner: nil)
+    let file = try PersistentFile("state.json", beside: "\(directory)/vipd.sock", owner: nil)
     defer {
       unlink(file.path)
       rmdir(directory)

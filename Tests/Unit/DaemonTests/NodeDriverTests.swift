@@ -70,7 +70,7 @@ import VRRP
   @Test("While the disk hangs, a drain continues; then its answer has the error")
   func stuckDisk() async throws {
     let disk = StuckDisk()
-    let bench = try Bench(memory: disk)
+    let bench = try Bench(storage: disk)
     try await bench.becomesActive()
     let answer = Task { [agent = bench.agent] in try await agent.execute(.drain(DrainRequest(isForced: true))) }
     try await eventually("removed") { bench.host.calls.contains(.removed(["10.0.0.9/24"])) }
@@ -85,7 +85,7 @@ import VRRP
 
   @Test("A drain or a resume that cannot be saved fails, and says so")
   func unsavedDrain() async throws {
-    let bench = try Bench(Bench.clusterFile(interval: "40s"), memory: nil)
+    let bench = try Bench(Bench.clusterFile(interval: "40s"), storage: nil)
     for command in [ControlCommand.drain(DrainRequest(isForced: false)), .resume] {
       let failure = await #expect(throws: ControlFailure.self) { try await bench.agent.execute(command) }
       #expect(failure?.error.contains("is not saved") == true)
@@ -405,7 +405,7 @@ import VRRP
 }
 
 /// A disk that does not complete anything until it is told to.
-private final class StuckDisk: NodeMemory {
+private final class StuckDisk: StateStorage {
   private let waiting = Mutex<[(SavedState, @Sendable (ControlFailure?) -> Void)]>([])
 
   func load() -> SavedState? { nil }

@@ -103,7 +103,7 @@ import VRRP
       of: configuration,
       on: [Self.interface(2, "eth0", up: false, "10.0.0.1/24", "fd00::1/64"), Self.interface(3, "eth1")])
     #expect(placement.vrrpFailure == .interfaceDown("eth0"))
-    #expect(placement.carrying.count == 2)
+    #expect(placement.addressInterfaces.count == 2)
   }
 
   @Test("Multicast advertisements never come from a virtual address, even if an admin added it")
@@ -138,7 +138,7 @@ import VRRP
     let outcome = Result { () throws(Blocker) in
       let placement = try Placement(of: row.configuration, on: row.interfaces)
       #expect(placement.vrrpFailure == row.vrrpFailure)
-      return placement.speaking.values.map(\.index) + placement.carrying.values.map(\.index)
+      return placement.vrrpInterfaces.values.map(\.index) + placement.addressInterfaces.values.map(\.index)
     }
     #expect(outcome == row.outcome)
   }

@@ -110,7 +110,7 @@ struct ClusterViewTests {
     reports["swarm2"] = situation.swarm2
     reports["swarm3"] = situation.swarm3
     let view = clusterView(situation.status, reports: reports)
-    #expect(view.summary.addresses.map(\.outlook) == [situation.summary])
+    #expect(view.summary.addresses.map(\.successorSentence) == [situation.summary])
     #expect(view.nodes.map(\.node) == ["swarm1", "swarm2", "swarm3"])
     #expect(view.nodes.map { $0.report != nil } == [true, situation.swarm2 != nil, situation.swarm3 != nil])
   }
@@ -375,7 +375,7 @@ struct ClusterViewTests {
     var status = swarm1()
     status.elections[0].memberRoles["swarm2"] = MemberRole(state: .backup, since: .zero)
     let summary = clusterView(status, reports: ["swarm2": report(priority: 150, state: .active)]).summary
-    #expect(summary.addresses.map(\.outlook) == ["swarm2 is next, and ready"])
+    #expect(summary.addresses.map(\.successorSentence) == ["swarm2 is next, and ready"])
   }
 
   @Test("The first line names the cause, and its effect")
@@ -392,7 +392,10 @@ struct ClusterViewTests {
   @Test("A standby whose host answers may lack only the key, so the successor is unknown")
   func standbyWithoutKey() {
     let status = Self.changed(swarm1()) { $0.peers[0].contact = .hostOnly }
-    #expect(clusterView(status, reports: [:]).summary.addresses.map(\.outlook) == ["it is unknown which node is next"])
+    #expect(
+      clusterView(status, reports: [:]).summary.addresses.map(\.successorSentence) == [
+        "it is unknown which node is next"
+      ])
   }
 
   @Test("An unhealthy holder beside a drained node brings the advice to resume that node")

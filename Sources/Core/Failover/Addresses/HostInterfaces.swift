@@ -57,13 +57,13 @@ package struct HostInterfaces: Sendable {
     configurations.map { configuration in
       let configuration = configuration.locatingAddresses(except: addressesWithInterface, on: interfaces)
       let placement = try? Placement(of: configuration, on: interfaces, virtual: virtual)
-      return configuration.speaking(from: placement?.primaryAddresses ?? [:])
+      return configuration.advertising(from: placement?.primaryAddresses ?? [:])
     }
   }
 
   /// The problem that the host has this address although vipd did not install it; otherwise nil.
   package func unmanaged(_ address: VirtualAddress, in placement: Placement?) -> Problem? {
-    guard let entry = present[address.ip, on: placement?.carrying[address]?.index], !entry.held.isOurs
+    guard let entry = present[address.ip, on: placement?.addressInterfaces[address]?.index], !entry.held.isOurs
     else { return nil }
     return Problem(
       .unmanagedAddress,

@@ -9,7 +9,7 @@ package struct InterfaceBinding: Sendable {
   /// The interfaces in use or, if there are no usable ones now, the last ones that were.
   package private(set) var placement: Placement?
   /// Why there are no usable interfaces now.
-  private(set) var displacement: Blocker?
+  private(set) var placementFailure: Blocker?
   /// The virtual addresses as the kernel gets them; empty without usable interfaces.
   package private(set) var places: [AddressPlacement] = []
   /// Until when a holder waits for the host's own address, from which it sends VRRP. DHCP clients and `nmcli up` remove
@@ -27,17 +27,19 @@ package struct InterfaceBinding: Sendable {
   }
 
   /// Why the interfaces keep this node out of the election; nil also while a holder waits for its own address.
-  var blocker: Blocker? { deadline == nil ? displacement : nil }
+  var blocker: Blocker? { deadline == nil ? placementFailure : nil }
 
   /// Why VRRP can be neither sent nor received, although the addresses have their interfaces.
-  package var vrrpFailure: Blocker? { displacement == nil ? placement?.vrrpFailure : nil }
+  package var vrrpFailure: Blocker? { placementFailure == nil ? placement?.vrrpFailure : nil }
 
   /// Why this host serves only one family; nil also while a holder waits for its own address.
-  package var familyFailure: Blocker? { displacement == nil && deadline == nil ? placement?.familyFailure : nil }
+  package var familyFailure: Blocker? { placementFailure == nil && deadline == nil ? placement?.familyFailure : nil }
 
   /// systemd-networkd and NetworkManager remove a host's address when its link goes down. The link is the cause then.
   func cause(of blocker: Blocker, on host: HostInterfaces) -> Blocker {
-    guard case .addressNotHeld = blocker, let used = placement?.speaking.values.map(\.index) else { return blocker }
+    guard case .addressNotHeld = blocker, let used = placement?.vrrpInterfaces.values.map(\.index) else {
+      return blocker
+    }
     let down = host.interfaces.first { used.contains($0.index) && !$0.isUp }
     return down.map { .interfaceDown($0.name) } ?? blocker
   }
@@ -51,28 +53,28 @@ package struct InterfaceBinding: Sendable {
     to result: Result<Placement, Blocker>, for configuration: VirtualRouterConfiguration, isHolder: Bool,
     at now: Instant
   ) -> Change? {
-    let wasComplete = displacement == nil && placement?.familyFailure == nil
+    let wasComplete = placementFailure == nil && placement?.familyFailure == nil
     let gapEnd = wasComplete ? now + max(configuration.interval.duration, Timing.ownAddressGap) : deadline
     switch result {
     case .failure(let blocker):
       deadline = isHolder && blocker.isAboutOwnAddress ? gapEnd : nil
-      displacement = blocker
+      placementFailure = blocker
       places = []
       return nil
     case .success(let new):
       defer {
         placement = new
-        displacement = nil
+        placementFailure = nil
         deadline = isHolder && new.familyFailure != nil ? gapEnd : nil
       }
-      places = configuration.addresses.compactMap { address in new.carrying[address].map(address.placed) }
+      places = configuration.addresses.compactMap { address in new.addressInterfaces[address].map(address.placed) }
       guard let old = placement else { return nil }
       if let name = new.replacedInterface(since: old) { return .replaced(name) }
       let hasFamilyReturned = old.familyFailure != nil && new.familyFailure == nil
-      let hasGapEnded = displacement != nil && deadline != nil
+      let hasGapEnded = placementFailure != nil && deadline != nil
       if hasFamilyReturned || hasGapEnded { return .ownAddressReturned }
-      let isSameHardware = new.carrying.allSatisfy { address, interface in
-        guard let oldInterface = old.carrying[address] else { return true }
+      let isSameHardware = new.addressInterfaces.allSatisfy { address, interface in
+        guard let oldInterface = old.addressInterfaces[address] else { return true }
         return oldInterface.hardwareAddress == interface.hardwareAddress
       }
       return isSameHardware ? nil : .hardwareAddress
@@ -81,7 +83,7 @@ package struct InterfaceBinding: Sendable {
 
   /// The multicast groups on the interfaces that VRRP uses.
   var memberships: [GroupMembership] {
-    (placement?.speaking ?? [:]).map { family, interface in
+    (placement?.vrrpInterfaces ?? [:]).map { family, interface in
       GroupMembership(group: family.vrrpGroup, interfaceIndex: interface.index)
     }
   }
@@ -101,7 +103,7 @@ package struct InterfaceBinding: Sendable {
     let global = configuration.addresses.filter { !$0.ip.isLinkLocal }
     var interfaces: Set<Int> = []
     return (global.isEmpty ? configuration.addresses : global).compactMap { address in
-      guard let interface = placement?.carrying[address], interfaces.insert(interface.index).inserted else {
+      guard let interface = placement?.addressInterfaces[address], interfaces.insert(interface.index).inserted else {
         return nil
       }
       return WatchedAddress(address.ip, on: interface)

@@ -8,16 +8,16 @@ import VRRP
 /// A virtual router's interfaces on this host.
 package struct Placement: Sendable, Hashable {
   /// The interface that VRRP uses in each family. A family is missing if VRRP cannot use it now.
-  package var speaking: [IPFamily: NetworkInterface]
+  package var vrrpInterfaces: [IPFamily: NetworkInterface]
   /// The source address of advertisements in each family. TX-3
   var primaryAddresses: [IPFamily: IPAddress]
   /// The interface that carries each virtual address. Those that this host cannot serve now are in ``missing``.
-  package var carrying: [VirtualAddress: NetworkInterface]
+  package var addressInterfaces: [VirtualAddress: NetworkInterface]
   /// Why this host cannot serve each of the remaining virtual addresses.
   var missing: [VirtualAddress: Blocker] = [:]
   /// Why VRRP can be neither sent nor received, if the addresses are on other interfaces, which work.
   package var vrrpFailure: Blocker?
-  /// Why this host serves only one of the two families. The other family's addresses are not in ``carrying``.
+  /// Why this host serves only one of the two families. The other family's addresses are not in ``addressInterfaces``.
   package var familyFailure: Blocker?
 
   /// Finds the interfaces of one virtual router.
@@ -28,18 +28,18 @@ package struct Placement: Sendable, Hashable {
     of configuration: VirtualRouterConfiguration, on interfaces: [NetworkInterface], virtual: Set<IPAddress> = []
   ) throws(Blocker) {
     let virtual = virtual.union(configuration.addresses.map(\.ip))
-    speaking = [:]
+    vrrpInterfaces = [:]
     primaryAddresses = [:]
-    carrying = [:]
+    addressInterfaces = [:]
     var firstFailure: Blocker?
     for family in configuration.families {
       do throws(Blocker) {
-        let interface = try Self.speakingInterface(of: family, interfaces)
+        let interface = try Self.vrrpInterface(of: family, interfaces)
         try Self.requireNeighbors(in: family, of: configuration, on: interface)
         let usesLinkLocal = configuration.transport == .multicast && family.family == .ipv6
         primaryAddresses[family.family] =
           usesLinkLocal ? try Self.linkLocalAddress(of: interface, except: virtual) : family.localAddress
-        speaking[family.family] = interface
+        vrrpInterfaces[family.family] = interface
       } catch {
         firstFailure = firstFailure ?? error
       }
@@ -56,27 +56,27 @@ package struct Placement: Sendable, Hashable {
   {
     // Link-local addresses do not count: every IPv6 list has one, and it is not needed on other networks.
     let needed = configuration.addresses.filter { $0.interface != nil || !$0.ip.isLinkLocal }
-    guard !speaking.isEmpty else {
+    guard !vrrpInterfaces.isEmpty else {
       guard !needed.isEmpty, needed.allSatisfy({ $0.interface != nil }) else { throw failure }
       vrrpFailure = failure
       return
     }
     // The kernel refuses IPv6 addresses where IPv6 is turned off. Such an interface has not even a link-local one.
-    for (address, interface) in carrying where address.ip.family == .ipv6 && speaking[.ipv6] == nil {
-      if !interface.addresses.contains(where: { $0.ip.family == .ipv6 }) { carrying[address] = nil }
+    for (address, interface) in addressInterfaces where address.ip.family == .ipv6 && vrrpInterfaces[.ipv6] == nil {
+      if !interface.addresses.contains(where: { $0.ip.family == .ipv6 }) { addressInterfaces[address] = nil }
     }
-    if needed.contains(where: { carrying[$0] == nil && missing[$0] == nil }) { familyFailure = failure }
+    if needed.contains(where: { addressInterfaces[$0] == nil && missing[$0] == nil }) { familyFailure = failure }
   }
 
   /// Assigns each address to the interface that it names, or else to the one that VRRP uses.
   private mutating func placeAddresses(of family: FamilyConfiguration, on interfaces: [NetworkInterface]) {
     for address in family.addresses {
       guard let name = address.interface else {
-        carrying[address] = speaking[family.family]
+        addressInterfaces[address] = vrrpInterfaces[family.family]
         continue
       }
       do throws(Blocker) {
-        carrying[address] = try Self.usable(name, interfaces)
+        addressInterfaces[address] = try Self.usable(name, interfaces)
       } catch {
         missing[address] = error
       }
@@ -86,17 +86,17 @@ package struct Placement: Sendable, Hashable {
   /// - Throws: if this host can serve no address except link-local ones.
   private func requireAny(of configuration: VirtualRouterConfiguration) throws(Blocker) {
     guard let first = configuration.addresses.lazy.compactMap({ missing[$0] }).first else { return }
-    if !carrying.contains(where: { !$0.key.ip.isLinkLocal }) { throw first }
+    if !addressInterfaces.contains(where: { !$0.key.ip.isLinkLocal }) { throw first }
   }
 
   /// Marks an address as missing, because it belongs to a network that this host does not have.
   mutating func remove(_ address: VirtualAddress, of configuration: VirtualRouterConfiguration) throws(Blocker) {
-    carrying[address] = nil
+    addressInterfaces[address] = nil
     missing[address] = .networkMissing(address.address.description)
     try requireAny(of: configuration)
   }
 
-  private static func speakingInterface(
+  private static func vrrpInterface(
     of family: FamilyConfiguration, _ interfaces: [NetworkInterface]
   ) throws(Blocker) -> NetworkInterface {
     let holders = interfaces.filter { $0.holds(family.localAddress) }
@@ -166,15 +166,15 @@ extension Placement {
 
   /// The name of an interface whose index differs from that in `old`; nil if all are the same.
   func replacedInterface(since old: Placement) -> String? {
-    let speaking = speaking.first { family, interface in
-      guard let oldInterface = old.speaking[family] else { return false }
+    let forVRRP = vrrpInterfaces.first { family, interface in
+      guard let oldInterface = old.vrrpInterfaces[family] else { return false }
       return oldInterface.index != interface.index
     }
-    let carrying = carrying.first { address, interface in
-      guard let oldInterface = old.carrying[address] else { return false }
+    let forAddress = addressInterfaces.first { address, interface in
+      guard let oldInterface = old.addressInterfaces[address] else { return false }
       return oldInterface.index != interface.index
     }
-    return speaking?.value.name ?? carrying?.value.name
+    return forVRRP?.value.name ?? forAddress?.value.name
   }
 }
 
@@ -182,7 +182,7 @@ extension Blocker: Error {}
 
 extension VirtualRouterConfiguration {
   /// Sets the source addresses for advertisements, which only the host knows.
-  func speaking(from primaryAddresses: [IPFamily: IPAddress]) -> VirtualRouterConfiguration {
+  func advertising(from primaryAddresses: [IPFamily: IPAddress]) -> VirtualRouterConfiguration {
     var here = self
     for index in families.indices {
       here.families[index].primaryAddress =

@@ -31,7 +31,7 @@ struct NetworkWatch: Sendable {
     reported = []
     for router in routers where !router.isRemoved {
       for address in router.configuration.addresses {
-        guard let interface = router.binding.placement?.carrying[address] else { continue }
+        guard let interface = router.binding.placement?.addressInterfaces[address] else { continue }
         let digest = AddressDigest(address.address.network)
         interfaces.insert(interface.index)
         guard interface.isHome(of: address), !interface.isSecondNetwork(address, for: router.configuration) else {
@@ -42,7 +42,9 @@ struct NetworkWatch: Sendable {
     }
     reported.sort { $0.rawValue < $1.rawValue }
     served = interfaces.sorted()
-    let hasLink = routers.contains { $0.binding.displacement == nil && $0.binding.placement?.speaking.isEmpty == false }
+    let hasLink = routers.contains {
+      $0.binding.placementFailure == nil && $0.binding.placement?.vrrpInterfaces.isEmpty == false
+    }
     if linkedSince == nil { contacts = [] }
     defer { linkedSince = hasLink ? linkedSince ?? now : nil }
     return hasLink && linkedSince == nil
@@ -66,8 +68,8 @@ struct NetworkWatch: Sendable {
 
   /// Whether no other host has been heard on the interfaces that VRRP uses since they have had link.
   func hasHeardNobody(on placement: Placement?) -> Bool {
-    guard let speaking = placement?.speaking.values, !speaking.isEmpty else { return false }
-    return !speaking.contains { contacts.contains($0.index) }
+    guard let vrrpInterfaces = placement?.vrrpInterfaces.values, !vrrpInterfaces.isEmpty else { return false }
+    return !vrrpInterfaces.contains { contacts.contains($0.index) }
   }
 
   /// What this node receives, as its hellos report it.
@@ -97,7 +99,7 @@ extension Placement {
   {
     try self.init(of: configuration, on: host.interfaces, virtual: virtual)
     for address in configuration.addresses
-    where !address.ip.isLinkLocal && carrying[address]?.isHome(of: address) == false {
+    where !address.ip.isLinkLocal && addressInterfaces[address]?.isHome(of: address) == false {
       let digest = AddressDigest(address.address.network)
       if members.contains(where: { $0.networks.contains(digest) }) {
         try remove(address, of: configuration)

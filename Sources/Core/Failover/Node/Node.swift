@@ -54,7 +54,7 @@ public struct Node: Sendable {
     case .start(let interfaces): start(interfaces, at: now)
     case .stop:
       conditions.isStarted = false
-      updateSurroundings(at: now)
+      updateNodeFacts(at: now)
     case .deadline: serveDeadlines(at: now)
     case .refresh:
       for index in routers.indices { pass(.refresh, to: index, at: now) }
@@ -72,17 +72,17 @@ public struct Node: Sendable {
 
     case .tracker(let name, let result):
       conditions.record([name: result])
-      updateSurroundings(at: now)
+      updateNodeFacts(at: now)
     // While vipd stops, a file without the successor would end the handover too early.
     case .file(let configurations, let trackers): if conditions.isStarted { apply(configurations, trackers, at: now) }
     case .drain(let drain):
       conditions.drain = drain
       // A drain keeps a pin until the addresses have left, because it may fail.
       for index in routers.indices where drain == nil { pass(.resume, to: index, at: now) }
-      updateSurroundings(at: now)
+      updateNodeFacts(at: now)
     case .drainFailed(let earlier):
       conditions.drain = earlier
-      updateSurroundings(at: now)
+      updateNodeFacts(at: now)
     case .move(let vrids, let node):
       for index in routers.indices where vrids.contains(routers[index].vrid) {
         pass(.move(to: node), to: index, at: now)
@@ -103,14 +103,14 @@ public struct Node: Sendable {
       updateTakeoverScripts(at: now)
     case .notJoined(let failures):
       let hasChanged = reception.recordJoined(except: failures, at: now)
-      if hasChanged { updateSurroundings(at: now) }
+      if hasChanged { updateNodeFacts(at: now) }
     case .notSent(let vrid, let family, let reason, let isFiltered, let isTotal):
       outbox.logOccasionally(reason, at: now)
       let problem = Problem(isFiltered ? .firewall : .notSent, "cannot send advertisements: \(reason)")
       if let index = routers.index(of: vrid) { pass(.notSent(problem, family, isTotal: isTotal), to: index, at: now) }
     case .udpRefused(let isRefused):
       conditions.isUDPRefused = isRefused
-      updateSurroundings(at: now)
+      updateNodeFacts(at: now)
     }
     followUp(at: now)
     return outbox.takeDirectives()
@@ -230,7 +230,7 @@ public struct Node: Sendable {
     var updated = pairs.map(\.router)
     for (index, setup) in setups.enumerated() {
       let isWaiting = updated[index].role == .initialize && !setup.hasLeasedAddresses
-      updated[index].handle(.setup(setup, surroundings(of: setup, isWaiting: isWaiting)), &outbox, at: now)
+      updated[index].handle(.setup(setup, nodeFacts(of: setup, isWaiting: isWaiting)), &outbox, at: now)
     }
     routers = Routers(updated)
     rememberVoters()
@@ -275,7 +275,7 @@ public struct Node: Sendable {
       guard routers[index].awaitsKernel || report.outcomes[vrid] != nil else { continue }
       pass(.kernel(report.outcomes[vrid], hasAddresses: report.installed.contains(vrid)), to: index, at: now)
     }
-    if leases.areStalled != wereStalled { updateSurroundings(at: now) }
+    if leases.areStalled != wereStalled { updateNodeFacts(at: now) }
   }
 
   // MARK: - The virtual routers
@@ -289,8 +289,8 @@ public struct Node: Sendable {
     }
   }
 
-  private mutating func updateSurroundings(at now: Instant) {
-    for index in routers.indices { pass(.surroundings(surroundings(of: index)), to: index, at: now) }
+  private mutating func updateNodeFacts(at now: Instant) {
+    for index in routers.indices { pass(.nodeFacts(nodeFacts(of: index)), to: index, at: now) }
   }
 
   private mutating func updateTakeoverScripts(at now: Instant) {
@@ -302,18 +302,18 @@ public struct Node: Sendable {
     }
     guard timeouts != conditions.takeoverScripts else { return }
     conditions.takeoverScripts = timeouts
-    updateSurroundings(at: now)
+    updateNodeFacts(at: now)
   }
 
-  private func surroundings(of index: Int) -> Surroundings {
-    surroundings(of: routers[index].setup, isWaiting: routers[index].role == .initialize)
+  private func nodeFacts(of index: Int) -> NodeFacts {
+    nodeFacts(of: routers[index].setup, isWaiting: routers[index].role == .initialize)
   }
 
   /// - Parameter isWaiting: whether the virtual router does not participate yet.
-  private func surroundings(of setup: RouterSetup, isWaiting: Bool) -> Surroundings {
+  private func nodeFacts(of setup: RouterSetup, isWaiting: Bool) -> NodeFacts {
     let withoutVRRP = memory.allSendHellos ? nil : setup.binding.vrrpFailure
     let stall: Blocker? = leases.areStalled ? .leaseNotRenewed : nil
-    return Surroundings(
+    return NodeFacts(
       conditions: conditions,
       obstacle: withoutVRRP ?? reception.obstacle(for: setup, mayWait: isWaiting) ?? stall,
       hasHeardNobody: networks.hasHeardNobody(on: setup.binding.placement) && members.contains(where: host.isNeighbor),
@@ -337,11 +337,11 @@ public struct Node: Sendable {
     if let end = conditions.drain?.end, end <= now {
       conditions.drain = nil
       outbox.add(.daemon(.drainEnded))
-      updateSurroundings(at: now)
+      updateNodeFacts(at: now)
     }
     let wereStalled = leases.areStalled
     if leases.handleDeadline(at: now) { outbox.request(.desiredState) }
-    if leases.areStalled != wereStalled { updateSurroundings(at: now) }
+    if leases.areStalled != wereStalled { updateNodeFacts(at: now) }
     reception.retry(&outbox, at: now)
     if let due = claims.nextDeadline, due <= now { claims.handleDeadline(routers, members, host, &outbox, at: now) }
   }
@@ -364,7 +364,7 @@ public struct Node: Sendable {
   // MARK: - Packets
 
   private mutating func recordTraffic(on interface: Int, at now: Instant) {
-    if networks.recordTraffic(on: interface, at: now) { updateSurroundings(at: now) }
+    if networks.recordTraffic(on: interface, at: now) { updateNodeFacts(at: now) }
   }
 
   private mutating func receive(_ datagram: ReceivedDatagram, at now: Instant) {
@@ -404,7 +404,7 @@ public struct Node: Sendable {
     }
     // A member that has just been heard for the first time runs vipd.
     if members.hasChanges, memory.findPlainPeers(among: members, on: host, linkedSince: networks.linkedSince, at: now) {
-      updateSurroundings(at: now)
+      updateNodeFacts(at: now)
     }
     switch delivery.content {
     case .hello(let hello, let made, let hasOtherNetworks):
@@ -487,7 +487,7 @@ public struct Node: Sendable {
     probe(members.claimDueProbes(at: now))
     let arePeersNew = memory.findPlainPeers(among: members, on: host, linkedSince: networks.linkedSince, at: now)
     if networks.needsCounters(at: now) { outbox.add(.kernel(.countTraffic)) }
-    if arePeersNew { updateSurroundings(at: now) }
+    if arePeersNew { updateNodeFacts(at: now) }
     for index in routers.indices { pass(.tick(members), to: index, at: now) }
   }
 

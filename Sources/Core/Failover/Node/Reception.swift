@@ -75,8 +75,8 @@ package struct Reception: Sendable {
     }
     // RX-6: the VRID must be configured on the interface that received the packet. This applies to unicast too: a node
     // that uses VRRP on a private network must ignore packets from a public one, regardless of their source address.
-    if let speaking = routers[index].binding.placement?.speaking,
-      speaking[received.family]?.index != datagram.interfaceIndex
+    if let vrrpInterfaces = routers[index].binding.placement?.vrrpInterfaces,
+      vrrpInterfaces[received.family]?.index != datagram.interfaceIndex
     {
       throw DiscardedMessage(reason: .vrid, vrid: vrid)
     }
@@ -130,7 +130,7 @@ package struct Reception: Sendable {
   /// Joins the groups of multicast virtual routers on the interfaces that they use, and leaves all others.
   mutating func joinGroups(of routers: [RouterSetup], _ outbox: inout Outbox) {
     func memberships(_ transport: Transport) -> Set<GroupMembership> {
-      let bound = routers.filter { $0.binding.displacement == nil && $0.configuration.transport == transport }
+      let bound = routers.filter { $0.binding.placementFailure == nil && $0.configuration.transport == transport }
       return Set(bound.flatMap(\.binding.memberships))
     }
     let wanted = memberships(.multicast)

@@ -24,7 +24,7 @@ package struct Router: Sendable {
   package private(set) var addressFailures = AddressFailures()
   /// The vote on this virtual router; nil unless the holder needs a quorum.
   package private(set) var quorum: Quorum?
-  private(set) var surroundings: Surroundings
+  private(set) var nodeFacts: NodeFacts
   private(set) var probe: HolderProbe?
   private(set) var kernel = KernelState.idle
   private var refusedSends = RefusedSends()
@@ -85,7 +85,7 @@ package struct Router: Sendable {
     election = Election(VirtualRouter(configuration.parameters, priority: configuration.priority))
     participation = Participation(configuration, since: now)
     statistics = Statistics(since: now)
-    surroundings = Surroundings(conditions: conditions)
+    nodeFacts = NodeFacts(conditions: conditions)
   }
 
   mutating func handle(_ event: RouterEvent, _ outbox: inout Outbox, at now: Instant) {
@@ -118,7 +118,7 @@ package struct Router: Sendable {
   }
 
   /// Sets the wall clock, which signatures need. No decision depends on it.
-  mutating func setBootTime(_ time: Duration) { surroundings.conditions.bootTime = time }
+  mutating func setBootTime(_ time: Duration) { nodeFacts.conditions.bootTime = time }
 }
 
 // MARK: - 1. Storing the input
@@ -127,10 +127,10 @@ extension Router {
   /// - Returns: What the event means for the election.
   private mutating func store(_ event: RouterEvent, _ outbox: inout Outbox, at now: Instant) -> Election.Event {
     switch event {
-    case .setup(let setup, let surroundings):
-      store(surroundings, &outbox, at: now)
+    case .setup(let setup, let nodeFacts):
+      store(nodeFacts, &outbox, at: now)
       return store(setup, &outbox, at: now)
-    case .surroundings(let surroundings): store(surroundings, &outbox, at: now)
+    case .nodeFacts(let nodeFacts): store(nodeFacts, &outbox, at: now)
     case .deadline:
       for timer in Timer.allCases where deadline(of: timer, at: now).isDue(at: now) { expire(timer, &outbox, at: now) }
       return .timer(takeoverPermission(at: now))
@@ -168,11 +168,11 @@ extension Router {
     return .conditions
   }
 
-  private mutating func store(_ new: Surroundings, _ outbox: inout Outbox, at now: Instant) {
+  private mutating func store(_ new: NodeFacts, _ outbox: inout Outbox, at now: Instant) {
     if conditions.isUDPRefused != new.conditions.isUDPRefused {
       refusedSends.recordHellos(areRefused: new.conditions.isUDPRefused, at: now)
     }
-    surroundings = new
+    nodeFacts = new
     outbox.request(.settings)
   }
 
@@ -187,7 +187,8 @@ extension Router {
     let old = configuration
     let new = setup.configuration
     // In any other state, the transition to Initialize is logged with this reason.
-    if let blocker = setup.binding.displacement, blocker != binding.displacement, role == .initialize, !setup.isRemoved
+    if let blocker = setup.binding.placementFailure, blocker != binding.placementFailure, role == .initialize,
+      !setup.isRemoved
     {
       outbox.logOccasionally("\(new.name): cannot hold its addresses: \(blocker.sentence)", at: now)
     }
@@ -370,7 +371,7 @@ extension Router {
       blocker: hostBlocker(at: now), isHolder: isActive || isResuming,
       isEligible: quorum?.isElectable != false && members.allNameThisNode(at: now),
       mayFailBack: memberThatMissesThisNode(at: now) == nil,
-      hasHeardNobody: surroundings.hasHeardNobody, lacksFamily: binding.familyFailure != nil)
+      hasHeardNobody: nodeFacts.hasHeardNobody, lacksFamily: binding.familyFailure != nil)
     participation.assess(configuration, conditions, situation, at: now)
 
     var result = ElectionConditions()
@@ -381,13 +382,13 @@ extension Router {
     result.isPinned = participation.isPinned
     result.isFlapping = participation.damping.failures > 1
     result.members = members.states
-    result.hasSilentPeer = surroundings.hasSilentPeer && quorum == nil
+    result.hasSilentPeer = nodeFacts.hasSilentPeer && quorum == nil
     result.maxAbsence = configuration.maxAbsence
     if let quorum {
       result.hasQuorum = quorum.end != nil && !quorum.end.isDue(at: now)
       result.electable = isActive ? quorum.electable(among: members, at: now) : []
-    } else if !surroundings.plainPeers.isEmpty {
-      let plainPeers = configuration.families[0].peers.filter { surroundings.plainPeers.contains($0.node) }
+    } else if !nodeFacts.plainPeers.isEmpty {
+      let plainPeers = configuration.families[0].peers.filter { nodeFacts.plainPeers.contains($0.node) }
       result.bestPlainPeer = plainPeers.compactMap(\.healthyPriority).max()?.rawValue ?? 0
     }
     if !configuration.trackers.isEmpty {
@@ -431,7 +432,7 @@ extension Router {
   private func hostBlocker(at now: Instant) -> Blocker? {
     if isRemoved { return .removed }
     if isWitness { return .witness }
-    if let blocker = binding.blocker ?? surroundings.obstacle ?? addressFailures.blocker { return blocker }
+    if let blocker = binding.blocker ?? nodeFacts.obstacle ?? addressFailures.blocker { return blocker }
     if isBehindFirewall(at: now) { return .firewall }
     if let failure = binding.familyFailure, hasPeerWithBothFamilies(at: now) { return .networkFailed(failure.sentence) }
     return binding.placement?.missingNetwork(of: configuration).map(Blocker.networkFailed)
@@ -440,7 +441,7 @@ extension Router {
   /// A lost family counts only beside a peer that has both, and whose checks are no worse. Otherwise checks and drains
   /// decide as usual. A plain peer says nothing about itself, so it gets its chance.
   private func hasPeerWithBothFamilies(at now: Instant) -> Bool {
-    if surroundings.plainPeers.contains(where: isPeer) { return true }
+    if nodeFacts.plainPeers.contains(where: isPeer) { return true }
     let checked = conditions.effectivePriority(in: configuration, isHolder: isActive)
     let own = Fitness(checked.priority, of: configuration.healthyPriority)
     return members.states.contains { member in
@@ -547,7 +548,7 @@ extension Router {
   ) {
     let clock = conditions.bootTime + now.sinceBoot
     for family in configuration.families where peer == nil || peer?.family == family.family {
-      guard let interface = binding.placement?.speaking[family.family]?.index else { continue }
+      guard let interface = binding.placement?.vrrpInterfaces[family.family]?.index else { continue }
       let transmission = advertiser.transmission(
         of: priority, in: family, configuration, only: peer, on: interface, clock: clock)
       if let transmission { outbox.add(.sockets(.send(transmission))) }

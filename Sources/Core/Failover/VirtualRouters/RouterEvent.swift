@@ -12,8 +12,8 @@ enum RouterEvent {
   // MARK: The node
 
   /// vipd has started, or the file or the host's interfaces have changed.
-  indirect case setup(RouterSetup, Surroundings)
-  indirect case surroundings(Surroundings)
+  indirect case setup(RouterSetup, NodeFacts)
+  indirect case nodeFacts(NodeFacts)
   /// ``Router/deadline`` is due, and all packets that have arrived were handled.
   case deadline
   /// This node may have stalled, and must not act on a right that it has lost.
@@ -56,7 +56,7 @@ enum RouterEvent {
 }
 
 /// What the rest of the node knows.
-struct Surroundings: Sendable {
+struct NodeFacts: Sendable {
   var conditions: NodeConditions
   /// Why this node can neither receive advertisements nor do without them, or cannot keep addresses.
   var obstacle: Blocker?

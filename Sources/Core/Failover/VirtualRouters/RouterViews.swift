@@ -17,9 +17,9 @@ extension Router {
   /// Whether the virtual router was removed from the file and has released its addresses. It may still serve
   /// connections.
   package var hasLeft: Bool { isRemoved && role == .initialize }
-  var conditions: NodeConditions { surroundings.conditions }
+  var conditions: NodeConditions { nodeFacts.conditions }
   var lacksFamily: Bool { binding.placement?.familyFailure != nil }
-  var nodeName: String { surroundings.conditions.name }
+  var nodeName: String { nodeFacts.conditions.name }
   package var primaryAddress: IPAddress { election.router.parameters.primaryAddress }
   var setup: RouterSetup { RouterSetup(configuration: configuration, isRemoved: isRemoved, binding: binding) }
 

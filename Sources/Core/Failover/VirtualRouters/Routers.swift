@@ -92,7 +92,7 @@ package struct Routers: Sendable, RandomAccessCollection {
     func isCandidate(_ index: Int) -> Bool { all[index].configuration.advertisedVRID == vrid }
     func usesArrivalInterface(_ index: Int) -> Bool {
       isCandidate(index)
-        && all[index].binding.placement?.speaking[datagram.source.family]?.index == datagram.interfaceIndex
+        && all[index].binding.placement?.vrrpInterfaces[datagram.source.family]?.index == datagram.interfaceIndex
     }
     func isFromPeer(_ index: Int) -> Bool { all[index].configuration.peer(at: datagram.source) != nil }
     // Nearly always, a VRID is used once.

@@ -191,7 +191,7 @@ public struct AddressSummary: Codable, Sendable, Hashable {
   private var followsPrimary: Bool { next == nil && isReady }
 
   /// A sentence about the successor: `web2 is next, and ready`.
-  public var outlook: String {
+  public var successorSentence: String {
     if isNextUnknown == true { return "it is unknown which node is next" }
     if followsPrimary { return "it follows the primary" }
     guard let next else { return "no other node can take over: \(reason ?? "none participates")" }

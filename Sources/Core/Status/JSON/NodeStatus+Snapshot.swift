@@ -174,7 +174,7 @@ extension StatusSnapshot {
   /// The interface that VRRP uses, or the one in the file while the router does not participate.
   private func interface(of router: Router, _ family: FamilyConfiguration) -> String? {
     if let blocker = router.blocker, !blocker.isLastResort { return family.interface }
-    return router.binding.placement?.speaking[family.family]?.name ?? family.interface
+    return router.binding.placement?.vrrpInterfaces[family.family]?.name ?? family.interface
   }
 
   /// The number of discarded packets for each reason, even where it is still zero.
@@ -204,7 +204,7 @@ extension StatusSnapshot {
     let condition = diagnosis.condition(of: address, router)
     return VirtualAddressStatus(
       address: address.address.description, installed: condition.isInstalled,
-      interface: router.binding.placement?.carrying[address]?.name ?? address.interface,
+      interface: router.binding.placement?.addressInterfaces[address]?.name ?? address.interface,
       problem: router.isWitness ? nil : condition.problem?.sentence)
   }
 

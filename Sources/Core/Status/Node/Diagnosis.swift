@@ -88,15 +88,15 @@ package struct Diagnosis {
 
   /// Whether this host has the address, and the problem with it, if any.
   package func condition(of address: VirtualAddress, _ router: Router) -> (isInstalled: Bool, problem: Problem?) {
-    let carrying = router.binding.placement?.carrying[address]
-    let isInstalled = node.hasInstalled(address.ip, on: carrying?.index)
+    let interface = router.binding.placement?.addressInterfaces[address]
+    let isInstalled = node.hasInstalled(address.ip, on: interface?.index)
     var problem = node.host.unmanaged(address, in: router.binding.placement)
     if let reason = router.addressFailures.refusals[address.ip] {
       problem = Problem(.missingAddress, reason)
     } else if router.isActive, !isInstalled {
-      problem = Problem(.missingAddress, "\(address.address) is not on \(carrying?.name ?? "any interface")")
-    } else if problem == nil, let carrying {
-      problem = missingNetworkProblem(address, on: carrying) ?? duplicateProblem(address, of: router, on: carrying)
+      problem = Problem(.missingAddress, "\(address.address) is not on \(interface?.name ?? "any interface")")
+    } else if problem == nil, let interface {
+      problem = missingNetworkProblem(address, on: interface) ?? duplicateProblem(address, of: router, on: interface)
     }
     problem?.address = address.ip.description
     return (isInstalled, problem)

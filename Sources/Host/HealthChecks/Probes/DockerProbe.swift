@@ -119,6 +119,6 @@ private struct PlacementCache: Sendable {
 extension CheckResult {
   fileprivate init(_ health: ServiceHealth) {
     self.init(health.state == .working ? .success : .failure, health.detail, isStopping: health.state == .stopping)
-    if health.state == .elsewhere { excuse = .elsewhere }
+    if health.state == .elsewhere { benignCause = .elsewhere }
   }
 }

@@ -56,7 +56,7 @@ struct SwarmHealth: Sendable {
       guard wasHealthy, since.duration(to: now) < gracePeriod else {
         wasHealthy = false
         var result = CheckResult(verdict, snapshot.words)
-        result.excuse = .noQuorum
+        result.benignCause = .noQuorum
         return result
       }
       return CheckResult(.success, "unknown for \(since.duration(to: now).inWords): \(snapshot.words)")

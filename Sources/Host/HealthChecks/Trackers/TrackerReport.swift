@@ -20,7 +20,7 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   /// Whether the service is being stopped on purpose, and may still finish its open connections.
   public var isStopping = false
   /// Why a failed check is less bad than it looks; nil for an ordinary failure, and while all is well.
-  public var excuse: Excuse?
+  public var benignCause: BenignCause?
   /// The number in a file, which is added to the priority while the tracker is up; nil for other trackers.
   public var dynamicWeight: Int?
   /// The end of a script's output, without control characters and cut like the detail, but longer; nil if there was
@@ -40,8 +40,15 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   /// The verdict of the last check that was counted.
   private var verdict: CheckResult.Verdict?
 
+  private enum CodingKeys: String, CodingKey {
+    case name, kind, isUp, detail, isStopping, dynamicWeight, output, lastCheckDuration, lastCheckBegin
+    case successes, failures, checks, timeouts, verdict
+    // The daemon and its helpers may be different versions.
+    case benignCause = "excuse"
+  }
+
   /// A harmless reason for a failed check. It changes what an admin reads, and never the election.
-  public enum Excuse: String, Codable, Sendable, Hashable {
+  public enum BenignCause: String, Codable, Sendable, Hashable {
     /// The Swarm runs the service on other nodes.
     case elsewhere
     /// The Swarm's managers do not answer. Containers continue to serve then.
@@ -72,8 +79,8 @@ struct CheckResult: Sendable, Hashable {
   let output: String?
   /// See ``TrackerReport/isStopping``.
   let isStopping: Bool
-  /// See ``TrackerReport/excuse``.
-  var excuse: TrackerReport.Excuse?
+  /// See ``TrackerReport/benignCause``.
+  var benignCause: TrackerReport.BenignCause?
 
   init(_ verdict: Verdict, _ detail: String, dynamicWeight: Int? = nil, output: String? = nil, isStopping: Bool = false)
   {
@@ -101,7 +108,7 @@ extension TrackerReport {
     output = result.output
     isStopping = result.isStopping
     // Until `rise` checks have passed, the last failure is why the tracker is down.
-    if result.verdict != .success || isUp == true { excuse = result.excuse }
+    if result.verdict != .success || isUp == true { benignCause = result.benignCause }
     // A failed check has no weight. The last weight applies as long as the tracker is up.
     if result.verdict == .success { dynamicWeight = result.dynamicWeight }
     return self != last

@@ -37,7 +37,7 @@ struct CheckFindings {
         .notChecked, .note, name, seen: "the check was not run: \(obstacle)", why: "it may fail in vipd", fix: [])
     }
     let report = await TrackerHost().checkOnce(check)
-    let mayFailHere = tracker.isPrimary || report.excuse == .elsewhere
+    let mayFailHere = tracker.isPrimary || report.benignCause == .elsewhere
     guard report.isUp != true, !mayFailHere else { return nil }
     return Problem(
       .tracker, .warning, name, seen: "the check fails now: \(report.detail)",

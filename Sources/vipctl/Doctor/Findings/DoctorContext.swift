@@ -93,7 +93,7 @@ public struct DoctorContext: Sendable {
   var virtualAddresses: [InterfaceAddress] { routers.flatMap(\.addresses).map(\.address) }
 
   /// The interfaces for virtual addresses, sorted by index.
-  var carryingInterfaces: [HostInterface] {
+  var addressInterfaces: [HostInterface] {
     let carriers = Set(
       routers.flatMap { router in router.addresses.compactMap { interface(of: $0, in: router) } })
     return interfaces.filter(carriers.contains)

@@ -12,7 +12,7 @@ struct KernelSettings {
 
   var findings: [Problem] {
     guard !context.node.isWitness else { return [] }
-    let interfaces = context.carryingInterfaces.map(reversePathFilter)
+    let interfaces = context.addressInterfaces.map(reversePathFilter)
     return ([nonlocalBind] + interfaces).compactMap(\.self)
   }
 

@@ -7,7 +7,7 @@ import TextOutput
 
 enum NetworkManagers {
   static func findings(for context: DoctorContext) -> [Problem] {
-    let interfaces = Set(context.vrrpInterfaces + context.carryingInterfaces)
+    let interfaces = Set(context.vrrpInterfaces + context.addressInterfaces)
     return interfaces.sorted { $0.index < $1.index }
       .flatMap { [networkd($0), networkManager($0)].compactMap(\.self) }
   }

@@ -9,10 +9,10 @@ import Testing
 
 @Suite("Reports between nodes", .runsClusters, .printsDaemonLogs)
 struct ReportTests {
-  private func waitForStandby(_ outlook: String, in cluster: Cluster) async throws {
+  private func waitForStandby(_ successorSentence: String, in cluster: Cluster) async throws {
     for node in cluster.testbed.nodes where node.isAlive {
-      try await cluster.wait(until: "\(node.name) reports: \(outlook)") {
-        try cluster.status(node.name).summary?.addresses.first?.outlook == outlook
+      try await cluster.wait(until: "\(node.name) reports: \(successorSentence)") {
+        try cluster.status(node.name).summary?.addresses.first?.successorSentence == successorSentence
       }
     }
   }

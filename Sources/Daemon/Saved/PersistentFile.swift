@@ -8,7 +8,7 @@ import HostTools
 import Synchronization
 import SystemPackage
 
-final class LastingFile: Sendable {
+final class PersistentFile: Sendable {
   let path: String
   private let file: FileDescriptor
   /// The error of the last write; nil if that has succeeded.

@@ -10,7 +10,7 @@ import Status
 import TextOutput
 import VRRP
 
-final class Journal {
+final class Reporter {
   let logger: Logger
   let events: EventBroadcaster
   private let history: History
