@@ -8,7 +8,7 @@ import HostTools
 import TextOutput
 
 /// Runs vipctl with this process's arguments, and exits.
-package func runVipctl() -> Never {
+public func runVipctl() -> Never {
   // Without root, libdispatch cannot raise the priority of its threads, and would write that to the system's log at
   // each call.
   setenv("LIBDISPATCH_LOG", "NO", 0)

@@ -43,7 +43,7 @@ public struct ConnectionSettings: Sendable, Hashable {
   }
 
   /// The connections that this host can keep.
-  package var scope: ConnectionScope {
+  public var scope: ConnectionScope {
     let tracked = Set(addresses.filter(\.value.isTracked).keys)
     guard !tracked.isEmpty else { return ConnectionScope() }
     let shared = Set(addresses.values.compactMap(\.interfaceIndex) + partners.map(\.interfaceIndex))

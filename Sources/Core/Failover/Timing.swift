@@ -5,7 +5,7 @@ import Peers
 import RouterTypes
 import VRRP
 
-package enum Timing {
+public enum Timing {
   // MARK: Hellos
 
   /// The minimum time between hellos that are not urgent. Hundreds of virtual routers may change together, each in an
@@ -56,7 +56,7 @@ package enum Timing {
   static let maxReleaseTime = Duration.seconds(8)
   /// With `connections: keep`, an old holder serves for at least this time: an intercontinental handshake and a
   /// request.
-  package static let connectionOverlap = Duration.seconds(1)
+  public static let connectionOverlap = Duration.seconds(1)
 
   /// How long any VRRP router may need to take over, with 20 ms for its advertisement to arrive. RFC 9568 §6.4.2
   static func plainTakeoverTimeout(_ parameters: VirtualRouter.Parameters, afterPriority priority: UInt8) -> Duration {
@@ -85,7 +85,7 @@ package enum Timing {
 
   /// The shortest lease. It ends when a peer takes over at the default interval. Leases.md has the measurements of 2,
   /// 3, and 4 s.
-  package static let minLease = Duration.seconds(3)
+  public static let minLease = Duration.seconds(3)
   /// The time that the kernel gets to install the addresses. On a busy host, that may wait for more than half a second.
   static let maxInstallationTime = Duration.seconds(2)
   /// The least time between two renewals. Each one makes the kernel check all addresses that have a lease.
@@ -110,14 +110,14 @@ package enum Timing {
 
   /// The lease of an address. If possible, it has ended before the peer with the highest priority takes over. At
   /// intervals up to a second that is not possible, and the peers wait: see `HolderProbe`.
-  package static func lease(_ version: VRRPVersion, at interval: AdvertisementInterval) -> Duration {
+  public static func lease(_ version: VRRPVersion, at interval: AdvertisementInterval) -> Duration {
     let rest = version.activeDownInterval(of: .addressOwner, at: interval) - kernelTardiness
     return max(minLease, .seconds(rest.components.seconds))
   }
 
   /// When the kernel of a holder whose vipd no longer runs removes the addresses, counted from its last advertisement.
   /// The last renewal may have been somewhat before that advertisement, or up to an interval after it.
-  package static func leaseEnd(_ version: VRRPVersion, at interval: AdvertisementInterval) -> ClosedRange<Duration> {
+  public static func leaseEnd(_ version: VRRPVersion, at interval: AdvertisementInterval) -> ClosedRange<Duration> {
     let lease = lease(version, at: interval)
     return lease - renewal...lease + kernelTardiness + interval.duration
   }
@@ -149,7 +149,7 @@ extension VirtualRouterConfiguration {
   }
 
   /// The time within which a handover to one successor has succeeded or failed.
-  package var maxHandoverTime: Duration {
+  public var maxHandoverTime: Duration {
     let steps = Timing.handoverStepTimeout * 2 + Timing.plainTakeoverTimeout(parameters, afterPriority: 1)
     return steps + (quorumRule?.term ?? .zero)
   }

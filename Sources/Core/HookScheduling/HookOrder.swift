@@ -7,33 +7,33 @@ import RouterTypes
 import VRRP
 
 /// The role to which the hooks of one virtual router must be brought.
-package struct HookOrder: Codable, Sendable {
-  package var virtualRouter: String
+public struct HookOrder: Codable, Sendable {
+  public var virtualRouter: String
   /// The digest by which the helper finds the virtual router's definition.
-  package var digest: String
-  package var node: String
-  package var role: ClusterConfiguration.Role
+  public var digest: String
+  public var node: String
+  public var role: ClusterConfiguration.Role
   /// The state before the transition.
-  package var from: StateName
-  package var priority: Int
+  public var from: StateName
+  public var priority: Int
   /// The cause of the transition, as text for people.
-  package var reason: String
+  public var reason: String
   /// The other node that was involved: its name, or its address.
-  package var peer: String?
+  public var peer: String?
   /// Whether an earlier helper has completed this order.
-  package var isDone = false
+  public var isDone = false
   /// True if the scripts that run once have run for this role, in an earlier helper. Nil counts as false.
-  package var haveScriptsRun: Bool?
+  public var haveScriptsRun: Bool?
   /// How often the addresses were installed again in this role. Each time, all scripts run again. Nil counts as 0.
-  package var reinstallations: Int?
+  public var reinstallations: Int?
   /// The time after which the addresses are gone if vipd ends or hangs; nil if they stay.
-  package var lease: Duration?
+  public var lease: Duration?
   /// The path of vipd's control socket. When the lease is over, it shows whether another vipd has been started.
-  package var controlSocket: String
+  public var controlSocket: String
   /// Unused, but a helper of version 0.3 refuses an order without it.
   private var isLeaving: Bool? = false
 
-  package init(
+  public init(
     virtualRouter: String, digest: String, node: String, role: ClusterConfiguration.Role, from: StateName,
     priority: Int,
     reason: String, peer: String?, lease: Duration?, controlSocket: String
@@ -50,13 +50,13 @@ package struct HookOrder: Codable, Sendable {
     self.controlSocket = controlSocket
   }
 
-  package var isHolding: Bool { role == .active }
+  public var isHolding: Bool { role == .active }
 
   /// False for a repetition, and after a restart of vipd.
   var isTakeover: Bool { isHolding && from != .active && haveScriptsRun != true }
 
   /// The order that runs the Active role's hooks again.
-  package func repeated(includingAllScripts: Bool, reason: String) -> HookOrder {
+  public func repeated(includingAllScripts: Bool, reason: String) -> HookOrder {
     var order = self
     order.from = .active
     order.peer = nil
@@ -70,7 +70,7 @@ package struct HookOrder: Codable, Sendable {
 }
 
 extension ClusterConfiguration.Role {
-  package init(_ state: StateName, isStopping: Bool) {
+  public init(_ state: StateName, isStopping: Bool) {
     switch state {
     case .active: self = .active
     case .backup: self = .backup

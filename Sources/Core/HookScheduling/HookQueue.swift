@@ -3,7 +3,7 @@
 import Configuration
 import NetworkTypes
 
-package typealias Hook = ClusterConfiguration.Program
+public typealias Hook = ClusterConfiguration.Program
 
 /// Why a script or a request has failed.
 public struct HookFailure: Error, Sendable, Hashable {

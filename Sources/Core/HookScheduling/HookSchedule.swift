@@ -13,13 +13,13 @@ import Configuration
 import NetworkTypes
 import RouterTypes
 
-package struct HookSchedule: Sendable {
-  package enum Lane: Sendable, CaseIterable {
+public struct HookSchedule: Sendable {
+  public enum Lane: Sendable, CaseIterable {
     case uninterruptible
     case interruptible
   }
 
-  package enum Event: Sendable {
+  public enum Event: Sendable {
     /// `hooks` are those of the virtual router that this helper runs on this node, for any role.
     case order(HookOrder, hooks: [Hook], needsQuorum: Bool)
     /// vipd has given an order that the helper cannot find in the cluster file.
@@ -39,7 +39,7 @@ package struct HookSchedule: Sendable {
     case cancel
   }
 
-  package enum Action: Sendable {
+  public enum Action: Sendable {
     case start(Hook, for: HookOrder, in: Lane)
     case kill(Lane)
   }
@@ -64,10 +64,10 @@ package struct HookSchedule: Sendable {
   /// The failed requests, and when their `Retry-After` ends. That delay outlasts a change of the role.
   private var deferredRequests: [Hook: (until: Instant, cause: String)] = [:]
 
-  package init() {}
+  public init() {}
 
   /// Handles an event that happened at `now`. Returns what the caller must do, in order.
-  package mutating func handle(_ event: Event, at now: Instant) -> [Action] {
+  public mutating func handle(_ event: Event, at now: Instant) -> [Action] {
     let oldOrder = lease.effectiveOrder
     var isOrderNew = false
     switch event {
@@ -106,10 +106,10 @@ package struct HookSchedule: Sendable {
   // MARK: - What others read
 
   /// When ``Event/timer`` is due.
-  package var deadline: Instant? { earliest(lease.deadline, queues[.interruptible]?.nextRound) }
+  public var deadline: Instant? { earliest(lease.deadline, queues[.interruptible]?.nextRound) }
 
   /// How far the hooks are with vipd's order; nil while they do not follow one.
-  package var progress: HookProgress? {
+  public var progress: HookProgress? {
     guard let order = lease.effectiveOrder, lease.substitute == nil else { return nil }
     var progress = HookProgress(
       isRunning: queues.values.contains(where: \.isInFirstRound) || runs.values.contains { !$0.isInQueue },
@@ -121,15 +121,15 @@ package struct HookSchedule: Sendable {
     return progress
   }
 
-  package var isRunningHook: Bool { !runs.isEmpty }
+  public var isRunningHook: Bool { !runs.isEmpty }
 
   /// Whether a hook runs, or will have to when the lease ends.
-  package var hasWork: Bool { isRunningHook || lease.deadline != nil }
+  public var hasWork: Bool { isRunningHook || lease.deadline != nil }
 
-  package var needsQuorum: Bool { lease.needsQuorum }
+  public var needsQuorum: Bool { lease.needsQuorum }
 
   /// Whether the next holder is waiting for a hook that runs here.
-  package var isStoppingForQuorum: Bool { needsQuorum && isRunningHook && lease.effectiveOrder?.isHolding == false }
+  public var isStoppingForQuorum: Bool { needsQuorum && isRunningHook && lease.effectiveOrder?.isHolding == false }
 
   // MARK: - Orders
 

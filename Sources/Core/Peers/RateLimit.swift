@@ -3,18 +3,18 @@
 import NetworkTypes
 
 /// A counter that admits a fixed number of packets in each window of one second.
-package struct RateLimit: Sendable {
+public struct RateLimit: Sendable {
   private let perSecond: Int
   private var windowStart = Instant(sinceBoot: .zero)
   private var count = 0
 
-  package init(perSecond: Int) { self.perSecond = perSecond }
+  public init(perSecond: Int) { self.perSecond = perSecond }
 
   /// Whether the present window is still open. Afterward, the limit can be dropped without any effect.
   func isCounting(at now: Instant) -> Bool { now < windowStart + .seconds(1) }
 
   /// Counts one packet, and returns whether it may be handled.
-  package mutating func tryAcquire(at now: Instant) -> Bool {
+  public mutating func tryAcquire(at now: Instant) -> Bool {
     if !isCounting(at: now) {
       windowStart = now
       count = 0

@@ -24,7 +24,7 @@ public struct QuorumRule: Sendable, Hashable {
   /// The maximum time from the oldest request that a quorum has granted until the kernel's lease ends.
   public static let lease = Duration.milliseconds(2300)
   /// How long a vipd that finds the addresses at its start keeps them without a quorum. It does not renew them.
-  package static let resumption = Duration.seconds(1)
+  public static let resumption = Duration.seconds(1)
 
   /// How long a promise must last to outlive the holder's addresses. The base of 4.25 s adds up as follows:
   /// - The lease is 2.3 s, and the kernel may remove the addresses a second late: 3.3 s.

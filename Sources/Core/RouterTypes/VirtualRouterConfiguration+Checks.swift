@@ -7,7 +7,7 @@ import VRRP
 
 extension VirtualRouterConfiguration {
   /// Why this virtual router must discard an advertisement; nil if the advertisement is accepted.
-  package func discards(_ received: ReceivedAdvertisement) -> DiscardReason? {
+  public func discards(_ received: ReceivedAdvertisement) -> DiscardReason? {
     if received.hopLimit < settings.minimumHopLimit { return .ttl }  // RX-1
     if received.advertisement.version != settings.version { return .version }  // RX-2
     guard let family = family(received.family) else { return .vrid }  // RX-6: not configured for this family
@@ -29,7 +29,7 @@ extension VirtualRouterConfiguration {
 
 extension FamilyConfiguration {
   /// The addresses for an advertisement. Each is listed once, although a link-local one may be on several interfaces.
-  package var advertisedAddresses: [IPAddress] {
+  public var advertisedAddresses: [IPAddress] {
     var linkLocals: Set<IPAddress> = []
     return addresses.map(\.ip).filter { address in
       !address.isLinkLocal || linkLocals.insert(address).inserted

@@ -10,7 +10,7 @@ import HostTools
 import NetworkTypes
 import Synchronization
 
-package final class ClusterSource: Sendable {
+public final class ClusterSource: Sendable {
   /// The file's path, or for messages a description of the arguments.
   let name: String
   let keyFile: KeyFile
@@ -19,13 +19,13 @@ package final class ClusterSource: Sendable {
   /// The managers that the Swarm had last. Until they are known, the file is read with made-up ones.
   private let managers = Mutex<[SwarmManager]?>(nil)
 
-  package init(file: String, keyPaths: [String] = KeyLocation.paths) {
+  public init(file: String, keyPaths: [String] = KeyLocation.paths) {
     name = file
     keyFile = KeyFile(paths: keyPaths)
     textOfArguments = nil
   }
 
-  package init(name: String, text: String) {
+  public init(name: String, text: String) {
     self.name = name
     keyFile = KeyFile()
     textOfArguments = text

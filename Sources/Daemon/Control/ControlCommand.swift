@@ -5,7 +5,7 @@ import ControlAPI
 import Failover
 
 /// A command of an admin, as the control server passes it to the daemon.
-package enum ControlCommand: Sendable {
+public enum ControlCommand: Sendable {
   /// Reads the cluster file again and applies it. A rejected file does not change anything.
   case reload
   /// Fails if a reload would fail, or would change anything.
@@ -34,7 +34,7 @@ package enum ControlCommand: Sendable {
 }
 
 /// The options of `vipctl drain`.
-package struct DrainRequest: Sendable, Hashable {
+public struct DrainRequest: Sendable, Hashable {
   /// How long the drain lasts; nil for a drain that lasts until `vipctl resume`.
   var duration: Duration?
   /// Whether the node releases its addresses even if no other node takes over.

@@ -12,7 +12,7 @@ import NIOPosix
 import Synchronization
 
 /// The HTTP server that reports this node's status and accepts admins' commands.
-package final class ControlServer: Sendable {
+public final class ControlServer: Sendable {
   private let group: MultiThreadedEventLoopGroup
   private let socket: ControlSocket
   private let unixListener: ControlListener
@@ -42,7 +42,7 @@ package final class ControlServer: Sendable {
   }
 
   /// A server only on the Unix socket.
-  package convenience init(socket: ControlSocket, source: any ControlSource, logger: Logger) throws {
+  public convenience init(socket: ControlSocket, source: any ControlSource, logger: Logger) throws {
     try self.init(socket: socket, listen: nil, source: source, logger: logger)
   }
 

@@ -10,7 +10,7 @@ import SystemPackage
 /// A listening Unix socket.
 ///
 /// The descriptor stays open until ``ControlServer`` closes it.
-package struct ControlSocket: Sendable, Hashable {
+public struct ControlSocket: Sendable, Hashable {
   /// How many connections may wait to be accepted. listen(2)
   static let backlog: CInt = 64
   private static let fileMode: mode_t = 0o660
@@ -30,7 +30,7 @@ package struct ControlSocket: Sendable, Hashable {
   /// - Parameters:
   ///   - path: At most 107 bytes, which is the kernel's limit.
   ///   - owner: Owner and group of the file; nil for those of the process.
-  package static func bind(path: String, owner: (user: uid_t, group: gid_t)? = nil) throws(ControlFailure)
+  public static func bind(path: String, owner: (user: uid_t, group: gid_t)? = nil) throws(ControlFailure)
     -> ControlSocket
   {
     guard !path.isEmpty, !path.contains("\0"), let address = RawSocketAddress(path: path) else {

@@ -4,7 +4,7 @@ import ControlAPI
 import Status
 
 /// What the control server needs of the daemon: its status, its events, and the execution of commands.
-package protocol ControlSource: Sendable {
+public protocol ControlSource: Sendable {
   /// The node's current status. Called at most every 20 ms, and never twice at the same time.
   ///
   /// - Parameter watch: has the other nodes' reports.

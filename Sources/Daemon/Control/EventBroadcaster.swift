@@ -6,7 +6,7 @@ import Status
 import Synchronization
 
 /// The latest events of this daemon.
-package final class EventBroadcaster: Sendable {
+public final class EventBroadcaster: Sendable {
   /// An event with its number for `Last-Event-ID`.
   typealias Numbered = (number: UInt64, event: ControlEvent)
 
@@ -29,7 +29,7 @@ package final class EventBroadcaster: Sendable {
   ///   - capacity: Number of events that are kept for slow clients.
   ///   - firstNumber: The first event's number. Default: based on the wall clock, so that numbers also increase after a
   ///     restart, and a client that reconnects then gets all new events.
-  package init(capacity: Int = 256, firstNumber: UInt64? = nil) {
+  public init(capacity: Int = 256, firstNumber: UInt64? = nil) {
     self.capacity = max(1, capacity)
     let clockBasedNumber = UInt64(max(1, time(nil))) * 1000
     state = Mutex(State(nextNumber: firstNumber ?? clockBasedNumber))

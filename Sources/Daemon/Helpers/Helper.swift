@@ -16,7 +16,7 @@ import HostTools
 import NetworkTypes
 
 /// The main loop of a helper process: it receives jobs from vipd, runs them, and sends their results back.
-package struct Helper {
+public struct Helper {
   /// The exit status of a helper or a launcher that cannot start: EX_OSERR of sysexits.h.
   static let startFailureStatus: Int32 = 71
 
@@ -41,7 +41,7 @@ package struct Helper {
   /// Drops this process's privileges, and runs jobs until vipd closes the connection on standard input.
   ///
   /// - Returns: The process's exit status.
-  package static func main(_ kind: HelperKind, source: ClusterSource) -> Int32 {
+  public static func main(_ kind: HelperKind, source: ClusterSource) -> Int32 {
     _ = kind.name.withCString { prctl_int(PR_SET_NAME, UInt(bitPattern: $0)) }
     var helper = Helper(kind, source: source, socket: STDIN_FILENO)
     do throws(ControlFailure) {

@@ -17,7 +17,7 @@ import Status
 import VRRP
 
 /// The processes beside vipd. Each has other rights, and runs only while it has a job.
-package enum HelperKind: String, Sendable, Codable, CaseIterable {
+public enum HelperKind: String, Sendable, Codable, CaseIterable {
   /// Trackers and programs, without any privileges.
   case checks
   /// Requests to Docker. This helper starts no programs.

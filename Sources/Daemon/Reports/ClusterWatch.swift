@@ -16,7 +16,7 @@ import Status
 import TextOutput
 
 /// This node's view of the whole cluster, made of its own status and the other nodes' reports.
-package actor ClusterWatch {
+public actor ClusterWatch {
   /// Time between two refreshes: after an event, while there is a problem, and otherwise.
   private static let minInterval = TimeAmount.milliseconds(100)
   private static let problemInterval = TimeAmount.seconds(1)
@@ -66,9 +66,9 @@ package actor ClusterWatch {
     var lastChange: Instant
   }
 
-  package nonisolated var unownedExecutor: UnownedSerialExecutor { eventLoop.executor.asUnownedSerialExecutor() }
+  public nonisolated var unownedExecutor: UnownedSerialExecutor { eventLoop.executor.asUnownedSerialExecutor() }
 
-  package init(_ source: any ControlSource, eventLoop: any EventLoop, logger: Logger) {
+  public init(_ source: any ControlSource, eventLoop: any EventLoop, logger: Logger) {
     self.source = source
     events = source.events
     history = source.history
@@ -135,7 +135,7 @@ package actor ClusterWatch {
   }
 
   /// Brings the history, the log, and this node's report up to date.
-  package func refresh(_ local: LocalState) -> ClusterView {
+  public func refresh(_ local: LocalState) -> ClusterView {
     let view = view(from: local)
     for entry in historyWriter.newEntries(in: view, at: .now(), wallClock: .wallClock) { history.add(entry) }
     source.publishReport(ReportMessage(local.report, history: history.log, wallClock: .wallClock))

@@ -9,7 +9,7 @@ import VRRP
 
 extension ControlEvent {
   /// An event that happens now, by the host's wall clock.
-  package init(
+  public init(
     kind: Kind, message: String, virtualRouter: String? = nil, family: IPFamily? = nil, from: StateName? = nil,
     to: StateName? = nil, tracker: String? = nil, up: Bool? = nil, node: String? = nil
   ) {

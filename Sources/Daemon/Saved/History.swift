@@ -6,7 +6,7 @@ import Synchronization
 import TextOutput
 
 /// The ``HistoryLog`` in memory and in a file. Any thread may use it. Another thread writes, because disks may be slow.
-package final class History: Sendable {
+public final class History: Sendable {
   /// A file with more lines is replaced by the entries that are still kept.
   private static let maxLines = 3000
   /// In bytes.
@@ -24,7 +24,7 @@ package final class History: Sendable {
   }
 
   /// Creates an empty history that is kept only in memory.
-  package convenience init() { self.init(nil) }
+  public convenience init() { self.init(nil) }
 
   /// - Parameters:
   ///   - file: nil if the history is not saved.
@@ -45,7 +45,7 @@ package final class History: Sendable {
     }
   }
 
-  package var log: HistoryLog { state.withLock { $0.log } }
+  public var log: HistoryLog { state.withLock { $0.log } }
 
   /// Adds and saves an entry, unless it is known.
   ///

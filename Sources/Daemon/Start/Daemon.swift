@@ -25,7 +25,7 @@ private struct ConfigurationFailure: Error {
   init(_ message: String) { self.message = message }
 }
 
-package final class Daemon: Sendable {
+public final class Daemon: Sendable {
   /// The exit statuses EX_CONFIG and EX_OSERR. sysexits(3)
   private static let configurationError: Int32 = 78
   private static let systemError: Int32 = 71
@@ -40,7 +40,7 @@ package final class Daemon: Sendable {
   /// - Parameters:
   ///   - node: this host's node; nil for the one whose address this host has.
   ///   - control: the path of the control socket; nil for the one in the file.
-  package init(_ source: ClusterSource, node: String?, control: String?, logLevel: Logger.Level) {
+  public init(_ source: ClusterSource, node: String?, control: String?, logLevel: Logger.Level) {
     self.source = source
     nodeOption = node
     controlOption = control
@@ -50,7 +50,7 @@ package final class Daemon: Sendable {
   /// Runs until a signal ends it.
   ///
   /// - Returns: The process's exit status. Errors have those of sysexits(3), for the service manager.
-  package func run() -> Int32 {
+  public func run() -> Int32 {
     reportingFailure { try operate(try assemble()) }
   }
 

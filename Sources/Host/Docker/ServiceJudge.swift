@@ -40,7 +40,7 @@ public struct ServiceHealth: Codable, Sendable, Hashable {
     case elsewhere
   }
 
-  package init(_ state: State, _ detail: String, check: Check? = nil) {
+  public init(_ state: State, _ detail: String, check: Check? = nil) {
     self.check = check
     self.state = state
     self.detail = oneLine(detail)
@@ -48,12 +48,12 @@ public struct ServiceHealth: Codable, Sendable, Hashable {
 }
 
 /// Judges one service, again and again.
-package struct ServiceJudge: Sendable {
-  package let service: String
+public struct ServiceJudge: Sendable {
+  public let service: String
   /// The last verdict.
-  package private(set) var state: ServiceHealth.State?
+  public private(set) var state: ServiceHealth.State?
   /// The first process of the best container that runs. It shows an end also while dockerd does not run.
-  package private(set) var watchedProcess: WatchedProcess?
+  public private(set) var watchedProcess: WatchedProcess?
 
   private var containers: [Container] = []
   private var startErrors: [Container.ID: String] = [:]
@@ -62,14 +62,14 @@ package struct ServiceJudge: Sendable {
   private var lifecycles: [Container.ID: (stage: ContainerSurvey.Lifecycle, since: Instant)] = [:]
   private var processes: [Container.ID: ContainerProcess] = [:]
 
-  package init(of service: String) {
+  public init(of service: String) {
     self.service = service
   }
 
-  package var hasRunningContainer: Bool { containers.contains(where: \.isRunning) }
+  public var hasRunningContainer: Bool { containers.contains(where: \.isRunning) }
 
   /// Replaces what is known about the service's containers.
-  package mutating func update(with survey: ContainerSurvey, at now: Instant) {
+  public mutating func update(with survey: ContainerSurvey, at now: Instant) {
     containers = survey.containers[service] ?? []
     startErrors = survey.startErrors
     let running = containers.filter(\.isRunning).map(\.id)
@@ -86,7 +86,7 @@ package struct ServiceJudge: Sendable {
   /// - Parameters:
   ///   - isInMesh: whether all ports of the service are in the routing mesh.
   ///   - placement: nil if the Swarm has not said, or if there is none.
-  package mutating func health(isInMesh: Bool, placement: ServicePlacement?) -> ServiceHealth {
+  public mutating func health(isInMesh: Bool, placement: ServicePlacement?) -> ServiceHealth {
     watchedProcess = nil
     let health =
       if isInMesh {

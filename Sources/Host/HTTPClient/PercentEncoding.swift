@@ -3,7 +3,7 @@
 extension String {
   /// The text with each UTF-8 byte as `%XX`, except for the unreserved characters of RFC 3986 §2.3 and those in
   /// `allowed`.
-  package func percentEncoded(except allowed: String = "") -> String {
+  public func percentEncoded(except allowed: String = "") -> String {
     let plainSymbols = "-._~" + allowed
     var encoded = ""
     for byte in utf8 {

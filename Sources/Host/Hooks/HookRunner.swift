@@ -8,7 +8,7 @@ import RouterTypes
 import Synchronization
 
 /// Any thread may call its methods.
-package final class HookRunner: Sendable {
+public final class HookRunner: Sendable {
   private struct State {
     var schedule = HookSchedule()
     /// What came with the latest order.
@@ -25,17 +25,17 @@ package final class HookRunner: Sendable {
 
   private let state = Mutex(State())
 
-  package init() {}
+  public init() {}
 
-  package var schedule: HookSchedule { state.withLock { $0.schedule } }
+  public var schedule: HookSchedule { state.withLock { $0.schedule } }
 
   /// The virtual router of the latest order.
-  package var router: ClusterConfiguration.VirtualRouterEntry? { state.withLock { $0.context?.router } }
+  public var router: ClusterConfiguration.VirtualRouterEntry? { state.withLock { $0.context?.router } }
 
   /// Starts to bring hooks to an order's role, and returns immediately.
   ///
   /// - Parameter report: gets each change of the progress, until the next order. It must not block.
-  package func follow(
+  public func follow(
     _ order: HookOrder, with hooks: [Hook], of router: ClusterConfiguration.VirtualRouterEntry, cluster: String,
     report: @escaping @Sendable (HookProgress) -> Void
   ) {
@@ -45,7 +45,7 @@ package final class HookRunner: Sendable {
     }
   }
 
-  package func handle(_ event: HookSchedule.Event) { state.withLock { handle(event, &$0) } }
+  public func handle(_ event: HookSchedule.Event) { state.withLock { handle(event, &$0) } }
 
   private func handle(_ event: HookSchedule.Event, _ state: inout State) {
     let actions = state.schedule.handle(event, at: .now())

@@ -11,31 +11,31 @@ import SystemPackage
 ///
 /// The functions that create a watch return nil if the host is out of descriptors or inotify watches, or if there is
 /// nothing to watch.
-package final class ChangeWatch: Sendable {
+public final class ChangeWatch: Sendable {
   /// The shortest time between two looks at changes: some files and links change thousands of times a second.
-  package static let minInterval = Duration.milliseconds(20)
+  public static let minInterval = Duration.milliseconds(20)
   private static let bufferSize = 8192
 
   /// The descriptor that is readable while notifications wait. It is closed with the watch.
-  package var descriptor: CInt { source.rawValue }
+  public var descriptor: CInt { source.rawValue }
   private let source: FileDescriptor
   /// The only file that matters in a directory. Nil if every notification matters.
   private let name: [UInt8]?
   private let isAtEnd = Atomic(false)
 
   /// For a watch from ``response(to:at:)``: whether the other end of the Unix socket has closed the connection.
-  package var hasEnded: Bool { isAtEnd.load(ordering: .relaxed) }
+  public var hasEnded: Bool { isAtEnd.load(ordering: .relaxed) }
 
   /// Watches the links of this host (rtnetlink).
-  package static func links() -> ChangeWatch? { ChangeWatch(clinux_watch_links(), name: nil) }
+  public static func links() -> ChangeWatch? { ChangeWatch(clinux_watch_links(), name: nil) }
 
   /// Watches for a process on this host that stops listening on a TCP port, or ends.
-  package static func listeners(on port: UInt16) -> ChangeWatch? {
+  public static func listeners(on port: UInt16) -> ChangeWatch? {
     ChangeWatch(clinux_watch_listeners(port), name: nil)
   }
 
   /// Sends `request` to a Unix socket, and watches for each part of the response, and for its end.
-  package static func response(to request: String, at path: String) -> ChangeWatch? {
+  public static func response(to request: String, at path: String) -> ChangeWatch? {
     let kind = CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue)
     guard let watch = ChangeWatch(socket(AF_UNIX, kind, 0), name: nil) else { return nil }
     guard let address = RawSocketAddress(path: path) else { return nil }
@@ -46,7 +46,7 @@ package final class ChangeWatch: Sendable {
   }
 
   /// Watches for writes to a file that is never replaced (inotify).
-  package static func writes(to path: String) -> ChangeWatch? {
+  public static func writes(to path: String) -> ChangeWatch? {
     let watch = ChangeWatch(inotify_init1(CInt(IN_NONBLOCK | IN_CLOEXEC)), name: nil)
     guard let watch, watch.add(path, IN_MODIFY) else { return nil }
     return watch
@@ -54,7 +54,7 @@ package final class ChangeWatch: Sendable {
 
   /// Watches for a file to be created, removed, replaced, or written. The watch misses a replacement of the file's
   /// directory, which the next regular check finds.
-  package static func file(_ path: String) -> ChangeWatch? {
+  public static func file(_ path: String) -> ChangeWatch? {
     var link = stat()
     let isLink = lstat(path, &link) == 0 && link.st_mode & S_IFMT == S_IFLNK
     // The way to the target of a symbolic link may lead through any file in the directory.
@@ -81,7 +81,7 @@ package final class ChangeWatch: Sendable {
   }
 
   /// Returns at a change, or at `deadline`.
-  package func untilChange(or deadline: Instant, _ descriptors: any DescriptorWaiting) async {
+  public func untilChange(or deadline: Instant, _ descriptors: any DescriptorWaiting) async {
     while await descriptors.untilReadable([descriptor], or: deadline) {
       if readNotifications() { return }
       // Other files in the directory may change all the time.
@@ -90,7 +90,7 @@ package final class ChangeWatch: Sendable {
   }
 
   /// Reads all notifications, and returns whether one of them matters.
-  package func readNotifications() -> Bool {
+  public func readNotifications() -> Bool {
     var hasChanged = false
     var bytes = [UInt8](repeating: 0, count: Self.bufferSize)
     // The descriptor does not block, so reading fails when no notification is left.

@@ -18,7 +18,7 @@ extension DescriptorWaiting {
   /// Returns once one of the descriptors is readable, at `deadline`, or as soon as the task is cancelled.
   ///
   /// - Returns: whether one is readable.
-  package func untilReadable(_ descriptors: [CInt], or deadline: Instant) async -> Bool {
+  public func untilReadable(_ descriptors: [CInt], or deadline: Instant) async -> Bool {
     await withTaskGroup(of: Bool.self) { group in
       for descriptor in descriptors {
         group.addTask {
@@ -43,17 +43,17 @@ extension DescriptorWaiting {
 }
 
 /// Waits for descriptors with libdispatch.
-package struct DispatchWaiting: DescriptorWaiting {
+public struct DispatchWaiting: DescriptorWaiting {
   private static let queue = DispatchQueue(label: "vipd.descriptors")
 
-  package init() {}
+  public init() {}
 
   /// Dispatch sources are thread-safe, but not marked as such.
   private struct Source: @unchecked Sendable {
     let source: any DispatchSourceRead
   }
 
-  package func untilReadable(_ descriptor: CInt) async throws {
+  public func untilReadable(_ descriptor: CInt) async throws {
     let reader = Source(source: DispatchSource.makeReadSource(fileDescriptor: descriptor, queue: Self.queue))
     await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in

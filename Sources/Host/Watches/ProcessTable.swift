@@ -8,11 +8,11 @@ import NetworkTypes
 import TextOutput
 
 /// How a tracker recognizes its processes: by name, or by a part of the command line.
-package typealias ProcessMatch = ClusterConfiguration.ProcessCheck.Match
+public typealias ProcessMatch = ClusterConfiguration.ProcessCheck.Match
 
 extension ProcessMatch {
   /// The words that follow "no process" in a message: `named nginx`.
-  package var description: String {
+  public var description: String {
     switch self {
     case .name(let name): "named \(name)"
     case .commandLine(let text): "with \"\(text)\" in its command line"
@@ -21,8 +21,8 @@ extension ProcessMatch {
 }
 
 /// The part of /proc/PID/stat that trackers use.
-package struct ProcessStatus: Sendable, Hashable {
-  package enum State: Sendable, Hashable {
+public struct ProcessStatus: Sendable, Hashable {
+  public enum State: Sendable, Hashable {
     case running
     /// Stopped by SIGSTOP, or by Ctrl-Z in a terminal.
     case stopped
@@ -30,12 +30,12 @@ package struct ProcessStatus: Sendable, Hashable {
     case zombie
   }
 
-  package let pid: pid_t
+  public let pid: pid_t
   /// The name that the kernel has for the process, as `stat` writes it.
-  package let kernelName: [UInt8]
-  package let state: State
+  public let kernelName: [UInt8]
+  public let state: State
   /// When the process started, in clock ticks since boot. Distinguishes the process from a later one with the same pid.
-  package let startTime: UInt64
+  public let startTime: UInt64
 
   /// Positions in `stat`, counted from 0 after the name. In proc_pid_stat(5), they have the numbers 3, 20, and 22.
   private enum Field {
@@ -45,7 +45,7 @@ package struct ProcessStatus: Sendable, Hashable {
   }
 
   /// Parses the text of `stat`: `812 (dockerd) S 1 812 …`. proc_pid_stat(5)
-  package init?(pid: pid_t, stat: some Collection<UInt8>) {
+  public init?(pid: pid_t, stat: some Collection<UInt8>) {
     // The name may contain spaces and parentheses, so it ends at the last parenthesis.
     let text = Array(stat)
     guard let open = text.firstIndex(of: UInt8(ascii: "(")), let close = text.lastIndex(of: UInt8(ascii: ")")),
@@ -71,7 +71,7 @@ package struct ProcessStatus: Sendable, Hashable {
   }
 
   /// The time since the process started, in whole seconds. Nil if the start time is in the future.
-  package var age: Duration? {
+  public var age: Duration? {
     let ticksPerSecond = UInt64(max(1, sysconf(CInt(_SC_CLK_TCK))))
     let now = UInt64(Instant.now().sinceBoot.components.seconds)
     let start = startTime / ticksPerSecond
@@ -83,26 +83,26 @@ package struct ProcessStatus: Sendable, Hashable {
   }
 
   /// Whether both describe one process under one name, and not two processes that had the same pid.
-  package func isSameProcess(as other: ProcessStatus) -> Bool {
+  public func isSameProcess(as other: ProcessStatus) -> Bool {
     pid == other.pid && startTime == other.startTime && kernelName == other.kernelName
   }
 }
 
 /// Why /proc could not be searched.
-package struct ProcessTableError: Error, Hashable {
-  package let reason: String
+public struct ProcessTableError: Error, Hashable {
+  public let reason: String
 }
 
 /// The processes in a mounted proc file system.
-package struct ProcessTable: Sendable {
+public struct ProcessTable: Sendable {
   /// The kernel keeps only this part of a process's name, and `pgrep -x` and `ps -C` compare only that. TASK_COMM_LEN
   /// of the kernel's sched.h, less the terminating zero.
   private static let maxKernelNameLength = 15
 
   /// The mount point.
-  package let path: String
+  public let path: String
 
-  package init(path: String = "/proc") { self.path = path }
+  public init(path: String = "/proc") { self.path = path }
 
   private func allPIDs() -> [pid_t] { SmallFile.names(in: path).compactMap { pid_t($0) } }
 
@@ -110,7 +110,7 @@ package struct ProcessTable: Sendable {
   /// each.
   ///
   /// - Throws: If the file system cannot be read, or if nothing matches and other users' processes are hidden.
-  package func processes(_ match: ProcessMatch) throws(ProcessTableError) -> [ProcessStatus] {
+  public func processes(_ match: ProcessMatch) throws(ProcessTableError) -> [ProcessStatus] {
     let pids = allPIDs()
     guard !pids.isEmpty else {
       guard access(path, R_OK) == 0 else { throw .init(reason: "cannot read \(path): \(systemError(errno))") }
@@ -136,7 +136,7 @@ package struct ProcessTable: Sendable {
 
   /// The oldest living process whose control group has this text in its path. Reads a small file for every process of
   /// the host.
-  package func oldestProcess(inControlGroup name: String) -> ProcessStatus? {
+  public func oldestProcess(inControlGroup name: String) -> ProcessStatus? {
     let members = allPIDs().filter { pid in
       SmallFile.text("\(path)/\(pid)/cgroup")?.contains(name) == true
     }
@@ -145,13 +145,13 @@ package struct ProcessTable: Sendable {
   }
 
   /// The current status of a process; nil if there is no such process.
-  package func status(of pid: pid_t) -> ProcessStatus? {
+  public func status(of pid: pid_t) -> ProcessStatus? {
     SmallFile.kernelHead("\(path)/\(pid)/stat").flatMap { ProcessStatus(pid: pid, stat: $0) }
   }
 
   /// Whether this process can use the pids in system calls. It cannot if the proc file system belongs to another PID
   /// namespace.
-  package var isInOwnPIDNamespace: Bool { target(ofLink: "self") == Array(String(getpid()).utf8) }
+  public var isInOwnPIDNamespace: Bool { target(ofLink: "self") == Array(String(getpid()).utf8) }
 
   /// Whether a process matches. Nil, with `errno`, if the process cannot be read.
   private func matches(_ match: ProcessMatch, _ pid: pid_t) -> Bool? {

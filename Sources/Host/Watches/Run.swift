@@ -5,7 +5,7 @@ import NetworkTypes
 import Synchronization
 
 /// An operation that runs independently of its caller, and its outcome once it has ended.
-package final class Run<Outcome: Sendable>: Sendable {
+public final class Run<Outcome: Sendable>: Sendable {
   private struct State {
     var outcome: Outcome?
     /// The task that runs the operation; nil if the operation has its own thread.
@@ -16,32 +16,32 @@ package final class Run<Outcome: Sendable>: Sendable {
   private let started = Instant.now()
 
   /// Creates a run whose operation is given later, with ``start(_:)``.
-  package init() {}
+  public init() {}
 
   /// Starts `body` in a new task.
-  package convenience init(_ body: @escaping @Sendable () async -> Outcome) {
+  public convenience init(_ body: @escaping @Sendable () async -> Outcome) {
     self.init()
     start(body)
   }
 
   /// Starts `body` on a ``HostThread``, where it may block. It cannot be cancelled.
-  package convenience init(blocking body: @escaping @Sendable () -> Outcome) {
+  public convenience init(blocking body: @escaping @Sendable () -> Outcome) {
     self.init()
     HostThread.run { self.end(body()) }
   }
 
   /// Starts the operation of a run that was created without one.
-  package func start(_ body: @escaping @Sendable () async -> Outcome) {
+  public func start(_ body: @escaping @Sendable () async -> Outcome) {
     // Not a child task: its parent would have to wait for it, even if it cannot be cancelled.
     let task = Task { end(await body()) }
     state.withLock { $0.task = task }
   }
 
   /// The time since the run was created.
-  package var age: Duration { started.duration(to: .now()) }
+  public var age: Duration { started.duration(to: .now()) }
 
   /// Cancels the operation's task, without waiting for its end.
-  package func cancel() { state.withLock { $0.task }?.cancel() }
+  public func cancel() { state.withLock { $0.task }?.cancel() }
 
   private func end(_ outcome: Outcome) {
     state.withLock { state in
@@ -56,7 +56,7 @@ package final class Run<Outcome: Sendable>: Sendable {
   /// Time during which the host is suspended does not count, because the checked service is suspended too.
   ///
   /// - Returns: Nil if the operation continues.
-  package func outcome(within timeout: Duration) async -> Outcome? {
+  public func outcome(within timeout: Duration) async -> Outcome? {
     let (end, waiter) = AsyncStream.makeStream(of: Never.self)
     state.withLock { state in
       state.waiter = waiter
@@ -77,7 +77,7 @@ package final class Run<Outcome: Sendable>: Sendable {
 /// A request that is sent again and again, but never while an earlier one is unanswered. After a timeout, the next
 /// check continues to wait for the same response. Otherwise requests would pile up at a stalled service, such as
 /// dockerd, which later has to process all of them.
-package struct OpenRequest<Response: Sendable>: Sendable {
+public struct OpenRequest<Response: Sendable>: Sendable {
   private let timeout: Duration
   private let send: @Sendable () -> Run<Response>
   private var pending: Run<Response>?
@@ -85,19 +85,19 @@ package struct OpenRequest<Response: Sendable>: Sendable {
   /// - Parameters:
   ///   - timeout: how long each call of ``response()`` waits.
   ///   - send: starts a new request.
-  package init(timeout: Duration, _ send: @escaping @Sendable () -> Run<Response>) {
+  public init(timeout: Duration, _ send: @escaping @Sendable () -> Run<Response>) {
     self.timeout = timeout
     self.send = send
   }
 
   /// Whether the last call of ``response()`` has timed out.
-  package var isOpen: Bool { pending != nil }
+  public var isOpen: Bool { pending != nil }
 
   /// How long the open request has been without a response; zero if none is open.
-  package var age: Duration { pending?.age ?? .zero }
+  public var age: Duration { pending?.age ?? .zero }
 
   /// Sends a request unless one is open, and waits for the response. Returns nil if there is none at the timeout.
-  package mutating func response() async -> Response? {
+  public mutating func response() async -> Response? {
     let run = pending ?? send()
     pending = run
     guard let response = await run.outcome(within: timeout) else { return nil }
@@ -106,8 +106,8 @@ package struct OpenRequest<Response: Sendable>: Sendable {
   }
 
   /// Cancels the open request. The next call of ``response()`` still waits for its outcome.
-  package func cancel() { pending?.cancel() }
+  public func cancel() { pending?.cancel() }
 
   /// Cancels and forgets the open request, so that the next call of ``response()`` sends a new one.
-  package mutating func abandon() { pending.take()?.cancel() }
+  public mutating func abandon() { pending.take()?.cancel() }
 }

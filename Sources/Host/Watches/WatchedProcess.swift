@@ -7,16 +7,16 @@ import Glibc
 import TextOutput
 
 /// A process and its pidfd, which reports the end of the process.
-package final class WatchedProcess: Sendable {
+public final class WatchedProcess: Sendable {
   /// The status of the process when the watch began.
-  package let status: ProcessStatus
+  public let status: ProcessStatus
   /// The pidfd, which is readable when the process has ended. Negative if `blocker` is set.
-  package let descriptor: CInt
+  public let descriptor: CInt
   /// Why the end of the process cannot be watched; nil if it is watched.
-  package let blocker: String?
+  public let blocker: String?
 
   /// - Parameter watchable: whether the pid belongs to this process's PID namespace.
-  package init(_ status: ProcessStatus, watchable: Bool) {
+  public init(_ status: ProcessStatus, watchable: Bool) {
     self.status = status
     descriptor = watchable ? clinux_open_process(status.pid) : -1
     let reason = watchable ? systemError(errno) : "/proc belongs to another PID namespace"
@@ -26,7 +26,7 @@ package final class WatchedProcess: Sendable {
   deinit { close(descriptor) }
 
   /// Whether the process has ended. Always false if `blocker` is set.
-  package var hasEnded: Bool {
+  public var hasEnded: Bool {
     var state = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
     return poll(&state, 1, 0) > 0
   }

@@ -14,7 +14,7 @@ extension Instant {
 }
 
 /// Returns at `deadline`, or as soon as the task is cancelled.
-package func sleep(until deadline: Instant) async {
+public func sleep(until deadline: Instant) async {
   let remaining = Instant.now().duration(to: deadline)
   guard remaining > .zero else { return }
   try? await Task.sleep(for: remaining, clock: .continuous)

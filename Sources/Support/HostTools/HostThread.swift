@@ -6,7 +6,7 @@ import Glibc
 import Synchronization
 
 /// A named POSIX thread.
-package final class HostThread: Sendable {
+public final class HostThread: Sendable {
   private let handle: pthread_t
   /// Whether the thread was joined or detached.
   private let isReleased = Atomic<Bool>(false)
@@ -26,7 +26,7 @@ package final class HostThread: Sendable {
   ///
   /// - Parameter name: at most 15 bytes, as `ps -L` shows it.
   /// - Returns: Nil, with `errno`, if the host cannot create another thread.
-  package init?(named name: String, _ run: @escaping @Sendable () -> Void) {
+  public init?(named name: String, _ run: @escaping @Sendable () -> Void) {
     let body = Unmanaged.passRetained(Body(name, run))
     var handle = pthread_t()
     let code = pthread_create(
@@ -47,7 +47,7 @@ package final class HostThread: Sendable {
   }
 
   /// Waits until the thread ends. May be called again.
-  package func join() {
+  public func join() {
     let wasReleased = isReleased.exchange(true, ordering: .acquiringAndReleasing)
     if !wasReleased { pthread_join(handle, nil) }
   }
@@ -58,14 +58,14 @@ package final class HostThread: Sendable {
 
   /// Gives the calling thread real-time scheduling, but not the threads and processes that it starts. Without the
   /// privilege for it, nothing changes, and the times that the thread measures are less precise.
-  package static func becomeRealTime(priority: CInt = 1) {
+  public static func becomeRealTime(priority: CInt = 1) {
     if become_real_time(priority) == 0 { keep_real_time_to_this_thread() }
   }
 
   /// Runs a system call that can block for minutes, such as reading from a mount whose server is down, or looking up a
   /// name. Each gets its own thread, because tasks share only a few. If no thread can be created, `body` runs on the
   /// caller's.
-  package static func run(blocking body: @escaping @Sendable () -> Void) {
+  public static func run(blocking body: @escaping @Sendable () -> Void) {
     if HostThread(named: "vipd-blocking", body) == nil { body() }
   }
 }

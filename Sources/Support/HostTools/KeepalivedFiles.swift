@@ -5,15 +5,15 @@ import Glibc
 import NetworkTypes
 
 /// The configuration files of keepalived on this host.
-package enum KeepalivedFiles {
+public enum KeepalivedFiles {
   /// The file that keepalived reads unless its command line names another one.
-  package static let standard = "/etc/keepalived/keepalived.conf"
+  public static let standard = "/etc/keepalived/keepalived.conf"
   /// The limit on the number of files that are read, because a file may include itself.
   private static let maxFiles = 64
 
   /// The addresses in the `virtual_ipaddress` blocks of these files and of those that they include, each with the path
   /// of its file. Files that cannot be read are skipped.
-  package static func virtualAddresses(in paths: [String]) -> [IPAddress: String] {
+  public static func virtualAddresses(in paths: [String]) -> [IPAddress: String] {
     var addresses: [IPAddress: String] = [:]
     var pending = paths
     for _ in 0..<maxFiles {
@@ -29,7 +29,7 @@ package enum KeepalivedFiles {
   }
 
   /// The paths of the files that running keepalived processes were started with; empty if keepalived does not run.
-  package static var ofRunningProcesses: [String] {
+  public static var ofRunningProcesses: [String] {
     var files = Set(SmallFile.names(in: "/proc").compactMap(file(ofProcess:)))
     // vipd's unit hides the processes of other users.
     if files.isEmpty, access("/sys/fs/cgroup/system.slice/keepalived.service", F_OK) == 0 { files = [standard] }

@@ -1,25 +1,25 @@
 // Where the cluster key is on a host, and how an admin gets one there. vipd and vipctl must agree on that.
 
-package enum KeyLocation {
-  package static let standardPath = "/etc/vipd/key"
+public enum KeyLocation {
+  public static let standardPath = "/etc/vipd/key"
 
   /// The paths at which the key may be: the credential or Docker secret `vipd-key`, and then the standard path. The
   /// first one that exists counts.
-  package static var paths: [String] {
+  public static var paths: [String] {
     guard let directory = Terminal.variable("CREDENTIALS_DIRECTORY") else { return [standardPath] }
     return ["\(directory)/vipd-key", standardPath]
   }
 
   /// Whether this program runs in vipd's image, which sets CREDENTIALS_DIRECTORY to the directory of Docker's secrets.
-  package static var isInImage: Bool { Terminal.variable("CREDENTIALS_DIRECTORY") == "/run/secrets" }
+  public static var isInImage: Bool { Terminal.variable("CREDENTIALS_DIRECTORY") == "/run/secrets" }
 
   /// What to do if there is no key.
-  package static var advice: String {
+  public static var advice: String {
     isInImage
       ? "run `openssl rand -hex 32 | docker secret create vipd-key -`, and give vipd's service that secret"
       : "run `vipctl keygen` on one node, and copy \(standardPath) to the others"
   }
 
   /// The command that lets vipd read a key file, and no other user.
-  package static func repair(_ path: String) -> String { "`chown vipd \(path) && chmod 600 \(path)`" }
+  public static func repair(_ path: String) -> String { "`chown vipd \(path) && chmod 600 \(path)`" }
 }

@@ -4,16 +4,16 @@
 import CLinux
 import Glibc
 
-package struct RawSocketAddress: Sendable {
+public struct RawSocketAddress: Sendable {
   /// AF_INET, AF_INET6, or AF_UNIX.
-  package let family: Int32
+  public let family: Int32
   private var storage = sockaddr_storage()
   private let length: socklen_t
   /// The address as in a URL, with IPv6 in brackets, or the path.
-  package let host: String
+  public let host: String
 
   /// The address of a TCP or UDP socket; nil unless `address` is an IPv4 or IPv6 address in text.
-  package init?(_ address: String, port: UInt16) {
+  public init?(_ address: String, port: UInt16) {
     var v4 = sockaddr_in()
     var v6 = sockaddr_in6()
     if inet_pton(AF_INET, address, &v4.sin_addr) == 1 {
@@ -36,7 +36,7 @@ package struct RawSocketAddress: Sendable {
   }
 
   /// The address of a Unix socket; nil if `path` is too long for a socket's name.
-  package init?(path: String) {
+  public init?(path: String) {
     var unix = sockaddr_un()
     guard path.utf8.count < MemoryLayout.size(ofValue: unix.sun_path) else { return nil }
     unix.sun_family = sa_family_t(AF_UNIX)
@@ -51,7 +51,7 @@ package struct RawSocketAddress: Sendable {
   }
 
   /// Calls `body` with the address and its length, as bind(2) and connect(2) take them.
-  package func withPointer<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
+  public func withPointer<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
     withUnsafePointer(to: storage) { pointer in
       pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { body($0, length) }
     }
@@ -64,7 +64,7 @@ extension RawSocketAddress {
   /// Sends an HTTP GET request to a vipd at this address. Blocks, and starts no thread.
   ///
   /// - Returns: The body of the response; nil if there is none within a second.
-  package func get(_ path: String) -> ArraySlice<UInt8>? {
+  public func get(_ path: String) -> ArraySlice<UInt8>? {
     let client = socket(family, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     defer { close(client) }
     var timeout = timeval(tv_sec: 1, tv_usec: 0)

@@ -2,10 +2,10 @@
 
 import Glibc
 
-package enum RunningProgram {
+public enum RunningProgram {
   /// The path from which this program was started; nil if /proc cannot be read. After a package upgrade, the new
   /// version is there.
-  package static var path: String? {
+  public static var path: String? {
     // The command line is preferred, because /proc/self/exe follows a file that was renamed.
     let name = SmallFile.text("/proc/self/cmdline")?.prefix { $0 != "\0" } ?? ""
     if name.hasPrefix("/") { return String(name) }

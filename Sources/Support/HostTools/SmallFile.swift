@@ -5,14 +5,14 @@ import Glibc
 import SystemPackage
 
 /// Blocking reads of files. A function that returns nil leaves the cause in `errno`.
-package enum SmallFile {
+public enum SmallFile {
   /// The limit for another program's configuration or script, in bytes.
-  package static let maxTextSize = 1 << 20
+  public static let maxTextSize = 1 << 20
   private static let chunkSize = 65_536
 
   /// The whole text of a file. Only for paths that vipd or its admin has chosen: it opens devices and pipes too, and
   /// has no limit. Nil, with `errno`, if it cannot be read.
-  package static func text(_ path: String) -> String? {
+  public static func text(_ path: String) -> String? {
     guard let file = openForReading(path, options: .closeOnExec) else { return nil }
     defer { try? file.close() }
     var bytes: [UInt8] = []
@@ -30,21 +30,21 @@ package enum SmallFile {
 
   /// The first bytes of a regular file. Safe for paths that another user has chosen. Nil, with `errno`, if it cannot be
   /// read.
-  package static func head(_ path: String, limit: Int = 4096) -> [UInt8]? {
+  public static func head(_ path: String, limit: Int = 4096) -> [UInt8]? {
     guard let file = openRegular(path) else { return nil }
     defer { try? FileDescriptor(rawValue: file).close() }
     return head(of: file, limit: limit)
   }
 
   /// The first bytes of a file in /proc, whose type needs no check. Nil, with `errno`, if it cannot be read.
-  package static func kernelHead(_ path: String) -> [UInt8]? {
+  public static func kernelHead(_ path: String) -> [UInt8]? {
     guard let file = openForReading(path, options: [.closeOnExec, .nonBlocking]) else { return nil }
     defer { try? file.close() }
     return head(of: file.rawValue)
   }
 
   /// The first bytes of an open file. Nil, with `errno`, if it cannot be read.
-  package static func head(of descriptor: CInt, limit: Int = 4096) -> [UInt8]? {
+  public static func head(of descriptor: CInt, limit: Int = 4096) -> [UInt8]? {
     var bytes = [UInt8](repeating: 0, count: limit)
     let file = FileDescriptor(rawValue: descriptor)
     let count = bytes.withUnsafeMutableBytes { buffer in
@@ -58,7 +58,7 @@ package enum SmallFile {
   /// watchdog, or wakes a writer.
   ///
   /// - Returns: Nil, with `errno`, if it cannot be opened. That is EISDIR for a directory, and EINVAL for other types.
-  package static func openRegular(_ path: String) -> CInt? {
+  public static func openRegular(_ path: String) -> CInt? {
     let handle = clinux_open_path(path)
     guard handle >= 0 else { return nil }
     defer { try? FileDescriptor(rawValue: handle).close() }
@@ -76,7 +76,7 @@ package enum SmallFile {
   }
 
   /// The sorted names in a directory; empty if it cannot be read.
-  package static func names(in directory: String) -> [String] {
+  public static func names(in directory: String) -> [String] {
     guard let stream = opendir(directory) else { return [] }
     defer { closedir(stream) }
     var names: [String] = []

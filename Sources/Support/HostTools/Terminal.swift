@@ -4,7 +4,7 @@ import Glibc
 import SystemPackage
 import TextOutput
 
-package enum Terminal {
+public enum Terminal {
   private static let defaultColumns = 80
   private static let minColumns = 60
   private static let maxColumns = 1000
@@ -12,20 +12,20 @@ package enum Terminal {
   private static let minRows = 5
 
   /// Whether standard output is a terminal.
-  package static var isTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
+  public static var isTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
 
   /// Whether output should have colors: on a terminal, unless the environment has NO_COLOR or TERM=dumb.
-  package static var wantsColors: Bool { isTerminal && variable("NO_COLOR") == nil && variable("TERM") != "dumb" }
+  public static var wantsColors: Bool { isTerminal && variable("NO_COLOR") == nil && variable("TERM") != "dumb" }
 
   /// The terminal's columns. Without a terminal, the environment's COLUMNS, or 80. At least 60, because narrower tables
   /// are unreadable.
-  package static var columns: Int {
+  public static var columns: Int {
     guard let columns = reportedColumns, columns > 0 else { return defaultColumns }
     return min(max(columns, minColumns), maxColumns)
   }
 
   /// The width at which standard output is wrapped. A pipe or a file gets whole lines, unless the environment has COLUMNS.
-  package static var outputWidth: Int { isTerminal || reportedColumns != nil ? columns : .max }
+  public static var outputWidth: Int { isTerminal || reportedColumns != nil ? columns : .max }
 
   private static var reportedColumns: Int? {
     if let size { return Int(size.ws_col) }
@@ -33,13 +33,13 @@ package enum Terminal {
   }
 
   /// The terminal's rows.
-  package static var rows: Int {
+  public static var rows: Int {
     guard let size else { return defaultRows }
     return max(minRows, Int(size.ws_row))
   }
 
   /// The value of an environment variable; nil if it is missing or empty.
-  package static func variable(_ name: String) -> String? {
+  public static func variable(_ name: String) -> String? {
     guard let value = getenv(name), value.pointee != 0 else { return nil }
     return String(cString: value)
   }
@@ -52,7 +52,7 @@ package enum Terminal {
 
   /// Writes to standard output without a buffer, so that a redrawn table does not flicker. If the reader has closed the
   /// pipe, this ends the program, as SIGPIPE would.
-  package static func write(_ text: String) {
+  public static func write(_ text: String) {
     do {
       try FileDescriptor.standardOutput.writeAll(text.utf8)
     } catch Errno.brokenPipe {
@@ -63,12 +63,12 @@ package enum Terminal {
   }
 
   /// Writes an error message to standard error.
-  package static func report(_ text: String) { writeToStandardError("\(programName): \(text.hidingPasswords)") }
+  public static func report(_ text: String) { writeToStandardError("\(programName): \(text.hidingPasswords)") }
 
   private static var programName: Substring { CommandLine.arguments.first?.split(separator: "/").last ?? "" }
 
   /// Writes to standard error.
-  package static func writeToStandardError(_ text: String, terminator: String = "\n") {
+  public static func writeToStandardError(_ text: String, terminator: String = "\n") {
     let bytes = Array((text + terminator).utf8)
     _ = try? bytes.withUnsafeBytes { buffer in
       try FileDescriptor.standardError.write(buffer, retryOnInterrupt: false)
@@ -76,5 +76,5 @@ package enum Terminal {
   }
 
   /// Replaces the current line on standard error, which must be a terminal.
-  package static func showProgress(_ text: String) { writeToStandardError("\r\u{1b}[K" + text, terminator: "") }
+  public static func showProgress(_ text: String) { writeToStandardError("\r\u{1b}[K" + text, terminator: "") }
 }

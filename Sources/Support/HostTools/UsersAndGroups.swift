@@ -8,7 +8,7 @@ private let maxGroupsOfUser = 1024
 
 /// A user's name for messages: `alice`, or `user 1000` if this host has no name for the user. May block: on some hosts,
 /// a server has the names.
-package func userName(_ id: uid_t) -> String {
+public func userName(_ id: uid_t) -> String {
   var entry = passwd()
   var found: UnsafeMutablePointer<passwd>?
   // The strings of `entry` point into this buffer, so the buffer must stay valid until the name is copied.
@@ -21,17 +21,17 @@ package func userName(_ id: uid_t) -> String {
 }
 
 /// A user of this host.
-package struct Account: Sendable {
-  package let name: String
-  package let id: uid_t
+public struct Account: Sendable {
+  public let name: String
+  public let id: uid_t
   /// The primary group.
-  package let group: gid_t
+  public let group: gid_t
   /// All groups of the user, including the primary one.
-  package let groups: [gid_t]
-  package let home: String
+  public let groups: [gid_t]
+  public let home: String
 
   /// Looks up a user; nil if there is no such user. May block.
-  package init?(named name: String) {
+  public init?(named name: String) {
     var entry = passwd()
     var found: UnsafeMutablePointer<passwd>?
     let buffer = UnsafeMutablePointer<CChar>.allocate(capacity: userEntryBytes)
@@ -49,7 +49,7 @@ package struct Account: Sendable {
 }
 
 /// The ID of a group; nil if there is no group with this name. May block.
-package func groupNumber(_ name: String) -> gid_t? {
+public func groupNumber(_ name: String) -> gid_t? {
   var entry = group()
   var found: UnsafeMutablePointer<group>?
   var buffer = [CChar](repeating: 0, count: groupEntryBytes)
@@ -58,7 +58,7 @@ package func groupNumber(_ name: String) -> gid_t? {
 }
 
 /// The groups in /etc/group. Never asks a server, which may not be reachable while the host starts.
-package struct LocalGroups {
+public struct LocalGroups {
   private struct Entry {
     let name: Substring
     let id: gid_t?
@@ -77,16 +77,16 @@ package struct LocalGroups {
   private let entries: [Entry]
 
   /// Reads /etc/group. There are no groups if it cannot be read.
-  package init() {
+  public init() {
     let text = SmallFile.text("/etc/group") ?? ""
     entries = text.split(separator: "\n").compactMap(Entry.init)
   }
 
   /// The ID of a group; nil if there is no group with this name.
-  package subscript(name: String) -> gid_t? { entries.first { $0.name == name }?.id }
+  public subscript(name: String) -> gid_t? { entries.first { $0.name == name }?.id }
 
   /// The supplementary groups of a user, such as docker.
-  package func groups(of user: String) -> [gid_t] {
+  public func groups(of user: String) -> [gid_t] {
     entries.filter { $0.members.contains(user[...]) }.compactMap(\.id)
   }
 }

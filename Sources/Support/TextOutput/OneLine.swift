@@ -1,14 +1,14 @@
 // Turns text from a script or from the system into one line for a status table or a log.
 
 /// `text` as printable words without terminal escapes, cut to `limit` characters.
-package func oneLine(_ text: String, limit: Int = 200) -> String {
+public func oneLine(_ text: String, limit: Int = 200) -> String {
   let text = text.unicodeScalars.contains("\u{1B}") ? text.replacing(escapeSequence, with: "") : text
   let line = printable(text).hidingPasswords.split(separator: " ").joined(separator: " ")
   return line.count <= limit ? line : String(line.prefix(limit - 1)) + "…"
 }
 
 /// The last line of `bytes` that has something to show, or nil.
-package func lastLine(of bytes: some Collection<UInt8>) -> String? {
+public func lastLine(of bytes: some Collection<UInt8>) -> String? {
   let lines = bytes.split { byte in byte == UInt8(ascii: "\n") || byte == UInt8(ascii: "\r") }
   for line in lines.reversed() {
     let text = oneLine(String(decoding: line, as: UTF8.self))

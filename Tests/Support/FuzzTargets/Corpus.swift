@@ -4,7 +4,7 @@
 import Glibc
 
 extension FuzzTarget {
-  package static var corpus: [[UInt8]] { seeds + keptInputs }
+  public static var corpus: [[UInt8]] { seeds + keptInputs }
 
   private static var keptInputs: [[UInt8]] {
     let folder = #filePath.split(separator: "/").dropLast().map { "/\($0)" }.joined()

@@ -18,9 +18,9 @@ import Status
 import TextOutput
 import VRRP
 
-package enum EnvelopeTarget: FuzzTarget {
-  package static let name = "envelope"
-  package static let words = kinds + ["active", "backup", "initialize", "10.0.0.39", time]
+public enum EnvelopeTarget: FuzzTarget {
+  public static let name = "envelope"
+  public static let words = kinds + ["active", "backup", "initialize", "10.0.0.39", time]
 
   private static let time = "2026-01-01T00:00:00.000Z"
   /// Those that the summary treats in their own way.
@@ -29,9 +29,9 @@ package enum EnvelopeTarget: FuzzTarget {
     "failed_hook", "plain_vrrp", "cut_off", "tracker",
   ]
 
-  package static var seeds: [[UInt8]] { messages + kinds.map(status) + [list] }
+  public static var seeds: [[UInt8]] { messages + kinds.map(status) + [list] }
 
-  package static func check(_ input: [UInt8]) throws(Violation) {
+  public static func check(_ input: [UInt8]) throws(Violation) {
     // A socket passes no more.
     let body = Array(input.prefix(2048))
     try checkRoundTrips(body)

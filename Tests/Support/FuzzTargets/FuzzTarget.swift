@@ -1,7 +1,7 @@
 // A parser of untrusted input, and what must hold for any input. libFuzzer generates inputs (Tests/Tools/fuzz). The tests replay the
 // seeds and the kept inputs (`ReplayTests`).
 
-package protocol FuzzTarget: SendableMetatype {
+public protocol FuzzTarget: SendableMetatype {
   /// The name on the command line.
   static var name: String { get }
   /// Inputs that reach deep into the parser, for libFuzzer to start with.
@@ -11,13 +11,13 @@ package protocol FuzzTarget: SendableMetatype {
   static func check(_ input: [UInt8]) throws(Violation)
 }
 
-package let allFuzzTargets: [any FuzzTarget.Type] = [
+public let allFuzzTargets: [any FuzzTarget.Type] = [
   AdvertisementTarget.self, NeighborTarget.self, EnvelopeTarget.self, ClusterFileTarget.self, ControlTarget.self,
 ]
 
 /// A requirement that this input violates.
-package struct Violation: Error, CustomStringConvertible {
-  package let description: String
+public struct Violation: Error, CustomStringConvertible {
+  public let description: String
 }
 
 func require(_ holds: Bool, _ message: @autoclosure () -> String) throws(Violation) {

@@ -6,44 +6,44 @@ import RouterTypes
 import VRRP
 
 /// The node whose virtual router is tested.
-package let we = "we"
+public let we = "we"
 
 /// Primary addresses. In IPv6, `low` and `high` have the opposite order. If the code compares the wrong family, a tie has the
 /// wrong winner.
-package let primaryAddresses: [String: [IPFamily: IPAddress]] = [
+public let primaryAddresses: [String: [IPFamily: IPAddress]] = [
   "low": [.ipv4: ip("10.0.0.1"), .ipv6: ip("fd00::3")],
   we: [.ipv4: ip("10.0.0.2"), .ipv6: ip("fd00::2")],
   "high": [.ipv4: ip("10.0.0.3"), .ipv6: ip("fd00::1")],
 ]
 
-package func primaryAddress(of node: String, _ family: IPFamily) -> IPAddress {
+public func primaryAddress(of node: String, _ family: IPFamily) -> IPAddress {
   guard let address = primaryAddresses[node]?[family] else { fatalError("fixture: \(node) has no \(family) address") }
   return address
 }
 
-package func ip(_ text: String) -> IPAddress {
+public func ip(_ text: String) -> IPAddress {
   guard let address = IPAddress(text) else { fatalError("fixture: \(text) is not an IP address") }
   return address
 }
 
-package func virtual(_ text: String, on interface: String? = nil) -> VirtualAddress {
+public func virtual(_ text: String, on interface: String? = nil) -> VirtualAddress {
   guard let address = InterfaceAddress(text) else {
     fatalError("fixture: \(text) is not an address with a prefix length")
   }
   return VirtualAddress(address, interface: interface)
 }
 
-package func vrid(_ value: UInt8) -> VRID {
+public func vrid(_ value: UInt8) -> VRID {
   guard let vrid = VRID(rawValue: value) else { fatalError("fixture: \(value) is not a VRID") }
   return vrid
 }
 
-package func priority(_ value: UInt8) -> Priority {
+public func priority(_ value: UInt8) -> Priority {
   guard let priority = Priority(rawValue: value) else { fatalError("fixture: \(value) is not a priority") }
   return priority
 }
 
-package func every(_ centiseconds: Int) -> AdvertisementInterval {
+public func every(_ centiseconds: Int) -> AdvertisementInterval {
   guard let interval = AdvertisementInterval(centiseconds: centiseconds) else {
     fatalError("fixture: \(centiseconds) is not an interval")
   }
@@ -51,7 +51,7 @@ package func every(_ centiseconds: Int) -> AdvertisementInterval {
 }
 
 /// The virtual router of `we`. Defaults: priority 100, interval 1 s, 10.0.0.39.
-package func configuration(
+public func configuration(
   name: String = "ingress", vrid: VRID = vrid(12), priority own: UInt8 = 100, every interval: Int = 100,
   preempt: Preemption = .immediate, families: [IPFamily] = [.ipv4], addresses: [String]? = nil,
   healthy: [String: UInt8] = [:], trackers: [TrackerWeight] = [], transport: Transport = .unicast,
@@ -77,7 +77,7 @@ package func configuration(
 }
 
 /// An advertisement that a peer sends to `we`.
-package func advertisement(
+public func advertisement(
   _ fieldValue: UInt8, from node: String = "high", over family: IPFamily = .ipv4, every interval: Int = 100,
   vrid: VRID = vrid(12)
 ) -> ReceivedAdvertisement {
@@ -89,4 +89,4 @@ package func advertisement(
 }
 
 /// A point in time, from the time since the host booted.
-package func at(_ time: Duration) -> Instant { Instant(sinceBoot: time) }
+public func at(_ time: Duration) -> Instant { Instant(sinceBoot: time) }

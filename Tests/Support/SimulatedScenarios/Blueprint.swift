@@ -5,42 +5,42 @@ import RouterTypes
 import Simulator
 import VRRP
 
-package struct Blueprint: Equatable, Sendable {
-  package var nodes: [NodePlan] = []
-  package var routers: [RouterPlan] = []
-  package var clients: [String] = []
+public struct Blueprint: Equatable, Sendable {
+  public var nodes: [NodePlan] = []
+  public var routers: [RouterPlan] = []
+  public var clients: [String] = []
 
-  package struct NodePlan: Equatable, Sendable {
-    package var name: String
+  public struct NodePlan: Equatable, Sendable {
+    public var name: String
     /// At most one address of each family.
-    package var addresses: [IPAddress]
+    public var addresses: [IPAddress]
     /// Its addresses on other networks than VRRP's.
-    package var homes: [SimulatedCluster.Home] = []
+    public var homes: [SimulatedCluster.Home] = []
   }
 
-  package struct RouterPlan: Equatable, Sendable, HasVirtualRouterSettings {
-    package var name: String
-    package var vrid: VRID
-    package var addresses: [InterfaceAddress]
+  public struct RouterPlan: Equatable, Sendable, HasVirtualRouterSettings {
+    public var name: String
+    public var vrid: VRID
+    public var addresses: [InterfaceAddress]
     /// The nodes that participate, with their priorities.
     var members: [Member]
     var interval: AdvertisementInterval = .oneSecond
-    package var settings = VirtualRouterSettings.simulated()
+    public var settings = VirtualRouterSettings.simulated()
     var trackers: [TrackerWeight] = []
     /// The interface that has the addresses. Default: the one that VRRP uses.
     var carrier: String?
     /// Only for version 2.
     var password: SimplePassword?
     /// Nil without a notify script.
-    package var notify: ScriptTimes?
+    public var notify: ScriptTimes?
   }
 
-  package struct Member: Equatable, Sendable {
+  public struct Member: Equatable, Sendable {
     var node: String
     var priority: Priority
   }
 
-  package var cluster: SimulatedCluster {
+  public var cluster: SimulatedCluster {
     SimulatedCluster(
       nodes: nodes.map {
         SimulatedCluster.NodeSetup(name: $0.name, virtualRouters: configurations(for: $0.name), homes: $0.homes)
@@ -49,7 +49,7 @@ package struct Blueprint: Equatable, Sendable {
       scripts: routers.reduce(into: [:]) { scripts, router in scripts[router.vrid] = router.notify })
   }
 
-  package func configurations(for node: String) -> [VirtualRouterConfiguration] {
+  public func configurations(for node: String) -> [VirtualRouterConfiguration] {
     routers.compactMap { router in
       router.members.first { $0.node == node }.map { configuration(of: router, for: $0) }
     }
@@ -98,7 +98,7 @@ extension Blueprint.RouterPlan {
 }
 
 /// Unwraps a fixture. Traps if it is invalid.
-package func given<Value>(_ value: Value?) -> Value {
+public func given<Value>(_ value: Value?) -> Value {
   guard let value else { preconditionFailure("invalid fixture") }
   return value
 }

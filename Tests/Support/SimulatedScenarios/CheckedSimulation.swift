@@ -6,7 +6,7 @@ import VRRP
 
 /// An invariant that every run must keep. Checkers see only the trace and the `ClusterPicture` that is made from it, not the
 /// simulator.
-package protocol Checker: Sendable {
+public protocol Checker: Sendable {
   /// Checks one step.
   /// - Parameter picture: the cluster after the step.
   /// - Returns: a message for each violation.
@@ -20,28 +20,28 @@ struct Place: Hashable, Sendable {
 }
 
 /// A violated invariant.
-package struct Violation: Sendable, Hashable, CustomStringConvertible {
-  package var time: Instant
+public struct Violation: Sendable, Hashable, CustomStringConvertible {
+  public var time: Instant
   /// The name of the checker.
-  package var rule: String
-  package var words: String
+  public var rule: String
+  public var words: String
 
   public var description: String { "\(time.transcriptText) \(rule): \(words)" }
 }
 
-package struct CheckedSimulation: Sendable {
-  package private(set) var picture: ClusterPicture
-  package private(set) var violations: [Violation] = []
-  package private(set) var transcript: Transcript
+public struct CheckedSimulation: Sendable {
+  public private(set) var picture: ClusterPicture
+  public private(set) var violations: [Violation] = []
+  public private(set) var transcript: Transcript
   /// Which nodes held each virtual router's addresses, and when.
-  package private(set) var history: HoldingHistory
+  public private(set) var history: HoldingHistory
   private var simulation: Simulation
   private var checkers: [any Checker]
 
   /// - Parameters:
   ///   - random: decides what happens to packets in the network.
   ///   - checkers: the invariants. Default: ``standardCheckers``.
-  package init(
+  public init(
     _ cluster: SimulatedCluster, random: SplitMix64, checkers: [any Checker] = CheckedSimulation.standardCheckers,
     detail: Transcript.Detail = .notable
   ) {
@@ -54,7 +54,7 @@ package struct CheckedSimulation: Sendable {
   }
 
   /// All invariants.
-  package static var standardCheckers: [any Checker] {
+  public static var standardCheckers: [any Checker] {
     [
       AgreementChecker(), AddressChecker(), StabilityChecker(), AdvertisementChecker(), HandOverChecker(),
       NeighborChecker(), RivalryChecker(), OneHolderChecker(), BlockedVRRPChecker(),
@@ -62,12 +62,12 @@ package struct CheckedSimulation: Sendable {
     ]
   }
 
-  package mutating func schedule(_ incident: ExternalEvent, at time: Instant) {
+  public mutating func schedule(_ incident: ExternalEvent, at time: Instant) {
     simulation.schedule(incident, at: time)
   }
 
   /// Runs up to and including `end`.
-  package mutating func run(until end: Instant) {
+  public mutating func run(until end: Instant) {
     while let step = simulation.next(until: end) { observe(step) }
     observe(Step(time: end, trace: []))
   }

@@ -6,7 +6,7 @@ import VRRP
 
 extension ClusterPicture {
   /// - Parameter network: the interface of an address. Default: the one that VRRP uses.
-  package func hasLink(_ node: NodePicture, on network: String?) -> Bool {
+  public func hasLink(_ node: NodePicture, on network: String?) -> Bool {
     guard let network, network != networks.names[0] else { return node.hasLink }
     return !node.downLinks.contains(network)
   }

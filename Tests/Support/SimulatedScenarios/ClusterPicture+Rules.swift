@@ -7,7 +7,7 @@ import VRRP
 
 extension ClusterPicture {
   /// The priority in the election, calculated from the cluster file; nil if the node does not participate.
-  package func effectivePriority(_ node: NodePicture, _ vrid: VRID) -> Int? {
+  public func effectivePriority(_ node: NodePicture, _ vrid: VRID) -> Int? {
     guard node.isRunning, node.knowsLink || isIsolated(node, vrid), let configuration = node.configuration(of: vrid)
     else { return nil }
     if node.drain == true { return nil }
@@ -25,7 +25,7 @@ extension ClusterPicture {
 
   /// The nodes that no other node may preempt once they are Active. Empty if no node can hold the addresses. Several if the
   /// result depends on which one was Active first, because of Preempt_Mode or a tie.
-  package func validHolders(_ vrid: VRID) -> [String] {
+  public func validHolders(_ vrid: VRID) -> [String] {
     let contenders = nodes.compactMap { node in
       effectivePriority(node, vrid).flatMap { isNamedByAll(node, vrid) ? (node: node, priority: $0) : nil }
     }
@@ -44,7 +44,7 @@ extension ClusterPicture {
   }
 
   /// Whether the files of all participating nodes name this one. The others do not follow it.
-  package func isNamedByAll(_ node: NodePicture, _ vrid: VRID) -> Bool {
+  public func isNamedByAll(_ node: NodePicture, _ vrid: VRID) -> Bool {
     nodes.allSatisfy { other in
       guard other.name != node.name, effectivePriority(other, vrid) != nil, let file = other.configuration(of: vrid)
       else {
@@ -95,7 +95,7 @@ extension ClusterPicture {
   }
 
   /// Whether a node with this priority is healthy, as its hellos say.
-  package func isHealthy(_ node: NodePicture, at priority: Int, _ vrid: VRID) -> Bool {
+  public func isHealthy(_ node: NodePicture, at priority: Int, _ vrid: VRID) -> Bool {
     node.configuration(of: vrid).map { priority >= healthyPriority($0) } ?? true
   }
 

@@ -6,18 +6,18 @@ import RouterTypes
 import Simulator
 import VRRP
 
-package struct ClusterPicture: Sendable {
-  package private(set) var nodes: [NodePicture]
+public struct ClusterPicture: Sendable {
+  public private(set) var nodes: [NodePicture]
   /// All VRIDs that any node has in its file.
-  package private(set) var vrids: [VRID] = []
-  package let clients: [String]
+  public private(set) var vrids: [VRID] = []
+  public let clients: [String]
   /// The node that each client's neighbor table has for each address.
-  package private(set) var neighbors: [String: [IPAddress: String]] = [:]
-  package private(set) var time = Instant(sinceBoot: .zero)
+  public private(set) var neighbors: [String: [IPAddress: String]] = [:]
+  public private(set) var time = Instant(sinceBoot: .zero)
   /// When something last happened to the cluster, or a node last learned of it.
-  package private(set) var lastDisturbance = Instant(sinceBoot: .zero)
+  public private(set) var lastDisturbance = Instant(sinceBoot: .zero)
   /// When the network last changed, or a process or host last stopped or continued.
-  package private(set) var lastInterruption = Instant(sinceBoot: .zero)
+  public private(set) var lastInterruption = Instant(sinceBoot: .zero)
   /// Each with its links.
   private(set) var networks: NetworkPicture { didSet { calmPeriods.note(networks.carriesFrames, at: time) } }
   /// When no frames were lost.
@@ -35,82 +35,82 @@ package struct ClusterPicture: Sendable {
   private var leaseEnd = Instant(sinceBoot: .zero)
   /// Until then, a holder may wait for the answer of a successor that has just died.
   private var readinessEnd = Instant(sinceBoot: .zero)
-  package private(set) var longestInterval: Duration
+  public private(set) var longestInterval: Duration
   private var longestDelay: Duration = .zero
   private var languages: [VRID: Set<Language>] = [:]
   private var vridsOfManyLanguages: [VRID] = []
   private var misunderstandings: [VRID: Instant] = [:]
 
-  package struct NodePicture: Sendable {
-    package var name: String
+  public struct NodePicture: Sendable {
+    public var name: String
     /// The virtual routers in the file that vipd uses on this node.
-    package var virtualRouters: [VirtualRouterConfiguration]
+    public var virtualRouters: [VirtualRouterConfiguration]
     /// Virtual routers that only earlier files had. A holder keeps them until it has a successor.
-    package var removed: [VirtualRouterConfiguration] = []
-    package var hasPower = false { didSet { hasBooted = hasBooted || hasPower } }
+    public var removed: [VirtualRouterConfiguration] = []
+    public var hasPower = false { didSet { hasBooted = hasBooted || hasPower } }
     private(set) var hasBooted = false
-    package var isRunning = false
+    public var isRunning = false
     /// vipd was told to stop, and may still serve until a successor takes over.
-    package var isStopping = false
+    public var isStopping = false
     /// Set while the node is drained. True if the drain is forced.
-    package var drain: Bool?
+    public var drain: Bool?
     /// The virtual routers that an admin has moved to this node.
-    package var chosen: Set<VRID> = []
+    public var chosen: Set<VRID> = []
     /// vipd was killed, or has stopped without a successor, and has not been started again.
-    package var wasKilled = false
+    public var wasKilled = false
     /// vipd has stopped in order, and left its addresses to their lease.
-    package var hasLeftAddresses = false
-    package var isFrozen = false
+    public var hasLeftAddresses = false
+    public var isFrozen = false
     /// Whether the thread that changes addresses hangs.
-    package var isHanging = false
-    package var lastThaw: Instant?
-    package var hasLink = true
+    public var isHanging = false
+    public var lastThaw: Instant?
+    public var hasLink = true
     /// The other networks on which it has no link.
-    package var downLinks: Set<String> = []
+    public var downLinks: Set<String> = []
     /// When vipd ran, and the link was up.
     fileprivate var linkedPeriods: [Period] = []
     /// The state of the link that vipd knows of.
-    package var knowsLink = true
+    public var knowsLink = true
     /// The tracker results that vipd knows of.
-    package var trackers: [String: Bool] = [:]
+    public var trackers: [String: Bool] = [:]
     /// Until when it leaves the addresses to a healthy holder, because it has failed repeatedly.
     fileprivate(set) var damped: [VRID: Instant] = [:]
     /// The roles for which the notify script has started, in order.
-    package var scriptRuns: [VRID: [String]] = [:]
+    public var scriptRuns: [VRID: [String]] = [:]
     /// Since when the node is Active, for each virtual router.
-    package var active: [VRID: Instant] = [:]
+    public var active: [VRID: Instant] = [:]
     /// The virtual routers whose handover is in step 1, in which it advertises its earlier priority.
-    package var preparing: Set<VRID> = []
+    public var preparing: Set<VRID> = []
     /// See ``TraceEvent/Notice/ownTrouble(_:)``.
-    package var hasOwnTrouble = false
-    package var hasFirewall = false
+    public var hasOwnTrouble = false
+    public var hasFirewall = false
     /// When vipd last received anything other than an advertisement.
-    package var lastChange = Instant(sinceBoot: .zero)
-    package var installed: [VRID: Set<VirtualAddress>] = [:]
+    public var lastChange = Instant(sinceBoot: .zero)
+    public var installed: [VRID: Set<VirtualAddress>] = [:]
     /// Virtual routers whose addresses a killed vipd left behind. Those that the new file does not have stay until their lease ends.
-    package var abandoned: Set<VRID> = []
+    public var abandoned: Set<VRID> = []
     /// Whether an admin has added the virtual addresses by hand.
-    package var hasManualAddresses = false
+    public var hasManualAddresses = false
 
     /// Whether vipd was killed and the kernel still has its addresses.
-    package var hasOrphanedAddresses: Bool {
+    public var hasOrphanedAddresses: Bool {
       hasPower && !isRunning && !isStopping && installed.contains { !$0.value.isEmpty }
     }
 
     /// Whether the kernel still has addresses that a killed vipd left behind, and that the new file does not have.
-    package var hasAbandonedAddresses: Bool {
+    public var hasAbandonedAddresses: Bool {
       abandoned.contains { vrid in
         let known = configuration(of: vrid)?.addresses ?? []
         return installed[vrid]?.contains { !known.contains($0) } ?? false
       }
     }
 
-    package func configuration(of vrid: VRID) -> VirtualRouterConfiguration? {
+    public func configuration(of vrid: VRID) -> VirtualRouterConfiguration? {
       virtualRouters.first { $0.vrid == vrid }
     }
   }
 
-  package init(_ cluster: SimulatedCluster) {
+  public init(_ cluster: SimulatedCluster) {
     nodes = cluster.nodes.map { NodePicture(name: $0.name, virtualRouters: $0.virtualRouters) }
     clients = cluster.clients
     networks = NetworkPicture(cluster)
@@ -118,26 +118,26 @@ package struct ClusterPicture: Sendable {
     for node in nodes { note(node.virtualRouters) }
   }
 
-  package var worstLatency: Duration { networks.worstLatency }
+  public var worstLatency: Duration { networks.worstLatency }
 
-  package subscript(name: String) -> NodePicture? { nodes.indices.first { nodes[$0].name == name }.map { nodes[$0] } }
+  public subscript(name: String) -> NodePicture? { nodes.indices.first { nodes[$0].name == name }.map { nodes[$0] } }
 
   /// Whether vipd is not running, or has not yet checked its addresses after a pause.
-  package func isAbsent(_ node: NodePicture) -> Bool {
+  public func isAbsent(_ node: NodePicture) -> Bool {
     node.wasKilled || node.isFrozen || node.isHanging || node.lastThaw == time || time <= stalledUntil
   }
 
   /// The Active nodes, including frozen ones, which may still have the addresses.
-  package func active(_ vrid: VRID) -> [String] { nodes.filter { $0.active[vrid] != nil }.map(\.name) }
+  public func active(_ vrid: VRID) -> [String] { nodes.filter { $0.active[vrid] != nil }.map(\.name) }
 
   /// Whether this node cannot use VRRP while the addresses are on another interface that works. A holder then keeps them until
   /// another host claims them.
-  package func isIsolated(_ node: NodePicture, _ vrid: VRID) -> Bool {
+  public func isIsolated(_ node: NodePicture, _ vrid: VRID) -> Bool {
     !node.knowsLink && node.configuration(of: vrid)?.addresses.allSatisfy { $0.interface != nil } == true
   }
 
   /// Whether two nodes have exchanged hellos on VRRP's own network. Otherwise they cannot recognize each other on others.
-  package func haveMet(_ one: NodePicture, _ other: NodePicture) -> Bool {
+  public func haveMet(_ one: NodePicture, _ other: NodePicture) -> Bool {
     one.linkedPeriods.contains { mine in
       other.linkedPeriods.contains { theirs in
         calmPeriods.contains { calm in
@@ -153,7 +153,7 @@ package struct ClusterPicture: Sendable {
   }
 
   /// The nodes at which a client could reach an address of this virtual router.
-  package func holders(_ vrid: VRID) -> [String] {
+  public func holders(_ vrid: VRID) -> [String] {
     nodes.filter { node in
       node.hasPower && node.installed[vrid]?.contains { hasLink(node, on: $0.interface) } == true
     }.map(\.name)
@@ -165,13 +165,13 @@ package struct ClusterPicture: Sendable {
 extension ClusterPicture {
   /// Whether two nodes accept each other's advertisements for this virtual router. They do not while a cluster is changed to
   /// another version or transport, one node after the other. Until all nodes have changed, each group elects its own holder.
-  package func speakAlike(_ one: NodePicture, _ other: NodePicture, _ vrid: VRID) -> Bool {
+  public func speakAlike(_ one: NodePicture, _ other: NodePicture, _ vrid: VRID) -> Bool {
     guard let mine = one.configuration(of: vrid), let theirs = other.configuration(of: vrid) else { return false }
     return mine.language == theirs.language
   }
 
   /// Whether two nodes of different groups still have one holder together: hellos do not depend on the version and the transport.
-  package func understandDirectly(_ one: String, _ other: String, _ vrid: VRID) -> Bool {
+  public func understandDirectly(_ one: String, _ other: String, _ vrid: VRID) -> Bool {
     guard let mine = self[one]?.configuration(of: vrid), let theirs = self[other]?.configuration(of: vrid) else {
       return false
     }
@@ -181,7 +181,7 @@ extension ClusterPicture {
   }
 
   /// The participating nodes, grouped by whose advertisements they accept.
-  package func electorates(_ vrid: VRID) -> [[String]] {
+  public func electorates(_ vrid: VRID) -> [[String]] {
     var electorates: [[NodePicture]] = []
     for node in nodes where effectivePriority(node, vrid) != nil {
       if let index = electorates.firstIndex(where: { speakAlike($0[0], node, vrid) }) {
@@ -195,10 +195,10 @@ extension ClusterPicture {
 
   /// Whether an advertisement may be arriving now that its receiver discards because of its file, or because of the files at the
   /// time when it was sent.
-  package func mayMisunderstand(_ vrid: VRID) -> Bool { misunderstandings[vrid].map { time <= $0 } ?? false }
+  public func mayMisunderstand(_ vrid: VRID) -> Bool { misunderstandings[vrid].map { time <= $0 } ?? false }
 
   /// When two running nodes last discarded each other's advertisements; nil if they never did.
-  package func lastMisunderstanding(_ vrid: VRID) -> Instant? { misunderstandings[vrid] }
+  public func lastMisunderstanding(_ vrid: VRID) -> Instant? { misunderstandings[vrid] }
 
   /// Notes the state before this step. Advertisements from that time may still be on their way, or wait for a frozen node.
   private mutating func noteMisunderstandings(until now: Instant) {
@@ -252,7 +252,7 @@ extension VirtualRouterConfiguration {
 
 extension ClusterPicture {
   /// Whether all nodes reach each other, at least on the direct path.
-  package var carriesFrames: Bool {
+  public var carriesFrames: Bool {
     networks.carriesFrames && time > attackEnd
       && !nodes.contains {
         !$0.hasLink || !$0.downLinks.isEmpty || $0.hasManualAddresses
@@ -260,13 +260,13 @@ extension ClusterPicture {
   }
 
   /// Whether a node is short of CPU time.
-  package var isStalled: Bool { time < stalledUntil }
+  public var isStalled: Bool { time < stalledUntil }
 
   /// Whether VRRP is not blocked on any link. If it is, a holder may still renew its lease after the others last received it.
-  package var carriesVRRP: Bool { networks.isWhole }
+  public var carriesVRRP: Bool { networks.isWhole }
 
   /// Whether the direct path has had enough time to find one holder, although VRRP may be blocked.
-  package func isSettledDirectly(_ vrid: VRID) -> Bool {
+  public func isSettledDirectly(_ vrid: VRID) -> Bool {
     networks.carriesFrames
       && time >= max(lastDisturbance, stalledUntil, attackEnd) + settlingTime + longestLease
       && nodes.allSatisfy { node in
@@ -278,7 +278,7 @@ extension ClusterPicture {
 
   /// When the last disturbance ended; nil while the network is impaired, a process is frozen, or a host without vipd still has the
   /// addresses: the others wait until their lease ends.
-  package var quietSince: Instant? {
+  public var quietSince: Instant? {
     guard networks.isWhole, time >= max(stalledUntil, attackEnd), !mayLackNetwork,
       !nodes.contains(where: {
         $0.isFrozen || $0.isHanging || !$0.downLinks.isEmpty || $0.hasOrphanedAddresses
@@ -300,12 +300,12 @@ extension ClusterPicture {
 
   /// Whether advertisements have been delivered long enough that every node has received one from every Active Router since
   /// `begin`.
-  package func hasHeard(since begin: Instant) -> Bool {
+  public func hasHeard(since begin: Instant) -> Bool {
     quietSince != nil && time > max(begin, lastInterruption, stalledUntil) + longestInterval + worstLatency
   }
 
   /// Whether all packets have arrived that were sent before the last disturbance ended.
-  package var hasDelivered: Bool { quietSince.map { time > $0 + worstLatency } ?? false }
+  public var hasDelivered: Bool { quietSince.map { time > $0 + worstLatency } ?? false }
 
   /// How long an election can take after the last disturbance.
   ///
@@ -313,7 +313,7 @@ extension ClusterPicture {
   /// intervals). The next Active Router is not the right one either. The right one receives its advertisement (one interval), may
   /// have to wait (`preempt: {after: …}`), receives another one (one interval), and waits for its Skew_Time (less than one
   /// interval).
-  package var settlingTime: Duration {
+  public var settlingTime: Duration {
     let mayWait = nodes.indices.contains {
       nodes[$0].hasManualAddresses || !nodes[$0].abandoned.isEmpty && nodes[$0].hasAbandonedAddresses
         || hasSeenUnknownHost && nodes[$0].hasPower && !nodes[$0].isRunning
@@ -330,10 +330,10 @@ extension ClusterPicture {
   static let helloDistance: Duration = .milliseconds(10)
 
   /// How long a Backup may wait for the end of another host's lease, if that is longer than Active_Down_Interval.
-  package var longestLease: Duration { max(longestInterval + .seconds(4), longestInterval * 4) }
+  public var longestLease: Duration { max(longestInterval + .seconds(4), longestInterval * 4) }
 
   /// Whether the settling time has passed.
-  package var isSettled: Bool { quietSince.map { time >= $0 + settlingTime } ?? false }
+  public var isSettled: Bool { quietSince.map { time >= $0 + settlingTime } ?? false }
 
   private mutating func note(_ configurations: [VirtualRouterConfiguration]) {
     vrids = Set(nodes.flatMap { $0.virtualRouters.map(\.vrid) }).sorted()
@@ -361,7 +361,7 @@ extension ClusterPicture {
 
 extension ClusterPicture {
   /// Updates the state with the events of one step.
-  package mutating func take(_ step: Step) {
+  public mutating func take(_ step: Step) {
     noteMisunderstandings(until: step.time)
     time = step.time
     for event in step.trace { take(event) }

@@ -7,7 +7,7 @@ import VRRP
 
 extension Blueprint {
   /// The same nodes, addresses, and trackers, with the default for each priority, weight, timer, and other key.
-  package var withDefaults: Blueprint {
+  public var withDefaults: Blueprint {
     let outcome = ClusterFile.parse(text: defaultFile, fileName: "default.yaml")
     guard let cluster = outcome.configuration else { preconditionFailure("\(outcome.diagnostics)\n\(defaultFile)") }
     var blueprint = self

@@ -5,15 +5,15 @@ import NetworkTypes
 import Simulator
 import VRRP
 
-package struct HoldingHistory: Sendable {
+public struct HoldingHistory: Sendable {
   private var spells: [VRID: [Spell]]
   /// What the nodes themselves have recorded.
   private(set) var moves: [(time: Instant, move: Move)] = []
 
   /// The nodes that held the addresses from `begin` until the next spell.
-  package struct Spell: Sendable, Hashable {
-    package var begin: Instant
-    package var holders: [String]
+  public struct Spell: Sendable, Hashable {
+    public var begin: Instant
+    public var holders: [String]
   }
 
   init(_ vrids: [VRID]) {
@@ -22,15 +22,15 @@ package struct HoldingHistory: Sendable {
   }
 
   /// Ordered by time. The first spell starts with the run.
-  package func spells(of vrid: VRID) -> [Spell] { spells[vrid] ?? [] }
+  public func spells(of vrid: VRID) -> [Spell] { spells[vrid] ?? [] }
 
   /// How long no node held the addresses between the two times.
-  package func unheld(_ vrid: VRID, from begin: Instant, to end: Instant) -> Duration {
+  public func unheld(_ vrid: VRID, from begin: Instant, to end: Instant) -> Duration {
     time(vrid, from: begin, to: end) { $0.isEmpty }
   }
 
   /// How long more than one node held them.
-  package func contested(_ vrid: VRID, from begin: Instant, to end: Instant) -> Duration {
+  public func contested(_ vrid: VRID, from begin: Instant, to end: Instant) -> Duration {
     time(vrid, from: begin, to: end) { $0.count > 1 }
   }
 

@@ -5,14 +5,14 @@ import RouterTypes
 import Simulator
 import VRRP
 
-package struct Scenario: Equatable, Sendable {
-  package var seed: UInt64 = 1
-  package var blueprint = Blueprint()
+public struct Scenario: Equatable, Sendable {
+  public var seed: UInt64 = 1
+  public var blueprint = Blueprint()
   /// Ordered by time.
-  package var script: [Entry] = []
+  public var script: [Entry] = []
   var end: Duration = .zero
 
-  package struct Entry: Equatable, Sendable {
+  public struct Entry: Equatable, Sendable {
     var time: Duration
     var happening: Happening
     /// Their times count from `time`.
@@ -61,16 +61,16 @@ package struct Scenario: Equatable, Sendable {
 }
 
 /// The result of a scenario.
-package struct Outcome: Sendable {
-  package var examination: CheckedSimulation
+public struct Outcome: Sendable {
+  public var examination: CheckedSimulation
   /// Messages for expectations that were not met.
   var unmetExpectations: [String] = []
 
-  package var complaints: [String] { examination.violations.map(\.description) + unmetExpectations }
+  public var complaints: [String] { examination.violations.map(\.description) + unmetExpectations }
 }
 
 extension Scenario {
-  package func run(
+  public func run(
     detail: Transcript.Detail = .notable, checkers: [any Checker] = CheckedSimulation.standardCheckers
   ) -> Outcome {
     var examination = CheckedSimulation(
@@ -215,7 +215,7 @@ extension Blueprint {
 
 extension Scenario {
   /// A shorter scenario that violates the same invariant. Leaves out each event that the failure does not need.
-  package func reduced() -> Scenario {
+  public func reduced() -> Scenario {
     func fails(_ scenario: Scenario) -> String? { scenario.run(detail: .nothing).examination.violations.first?.rule }
     let rule = fails(self)
     var least = self

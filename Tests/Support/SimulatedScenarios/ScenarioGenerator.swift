@@ -6,8 +6,8 @@ import Simulator
 import VRRP
 
 /// Generates scenarios. The same seed gives the same scenario.
-package struct ScenarioGenerator {
-  package enum FileKind {
+public struct ScenarioGenerator {
+  public enum FileKind {
     /// No key is set, and no reload changes that. Most users have this.
     case defaults
     /// Timers, priorities, weights, and other keys are drawn too.
@@ -30,7 +30,7 @@ package struct ScenarioGenerator {
   /// Even seeds have a default file. A third of all scenarios have notify scripts.
   ///
   /// - Parameter seed: for generating the scenario, and for running it.
-  package static func scenario(seed: UInt64) -> Scenario {
+  public static func scenario(seed: UInt64) -> Scenario {
     let fileKind: FileKind = seed.isMultiple(of: 2) ? .defaults : .tuned
     var scenario = baseScenario(seed: seed, fileKind)
     var random = SplitMix64(seed: seed.byteSwapped)
@@ -42,7 +42,7 @@ package struct ScenarioGenerator {
   }
 
   /// A scenario without scripts. Tests repeat some by their seeds, so those with a tuned file must stay as they are.
-  package static func baseScenario(seed: UInt64, _ fileKind: FileKind) -> Scenario {
+  public static func baseScenario(seed: UInt64, _ fileKind: FileKind) -> Scenario {
     var generator = ScenarioGenerator(seed: seed, fileKind)
     generator.drawSchedule()
     return NetworkFaults.add(to: generator.scenario, calm: generator.settling + generator.backoff)

@@ -25,7 +25,7 @@ struct ScenarioError: Error, CustomStringConvertible {
 }
 
 extension Scenario {
-  package init(text: String) throws {
+  public init(text: String) throws {
     for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
       let statement = line.prefix { $0 != "#" }
       var words = Words(statement, line: index + 1)

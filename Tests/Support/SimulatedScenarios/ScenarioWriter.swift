@@ -7,7 +7,7 @@ import VRRP
 
 extension Scenario {
   /// Text that `Scenario(text:)` can read.
-  package var text: String {
+  public var text: String {
     var lines = seed == 1 ? [] : ["seed \(seed)"]
     lines += blueprint.nodes.map { node in
       "node \(node.name) \(list(node.addresses))" + node.homes.map { " \($0.network) \($0.address)" }.joined()

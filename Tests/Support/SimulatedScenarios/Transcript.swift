@@ -5,8 +5,8 @@ import RouterTypes
 import Simulator
 import VRRP
 
-package struct Transcript: Sendable {
-  package enum Detail: Sendable {
+public struct Transcript: Sendable {
+  public enum Detail: Sendable {
     case nothing
     /// Everything except regular advertisements. A long series of equal lines is shortened.
     case notable
@@ -23,7 +23,7 @@ package struct Transcript: Sendable {
   /// The most lines that a series takes. The last of them has the time of the last event, and the number of events.
   private static let maxLinesPerSeries = 6
 
-  package private(set) var lines: [String] = []
+  public private(set) var lines: [String] = []
   /// The series that the last line belongs to.
   private var series = Series(text: "")
   private let detail: Detail
@@ -45,10 +45,10 @@ package struct Transcript: Sendable {
     nodes = Dictionary(addresses, uniquingKeysWith: { first, _ in first })
   }
 
-  package var text: String { lines.map { $0 + "\n" }.joined() }
+  public var text: String { lines.map { $0 + "\n" }.joined() }
 
   /// A hash of the text, to compare runs: FNV-1a, 64 bits.
-  package var digest: UInt64 {
+  public var digest: UInt64 {
     text.utf8.reduce(0xcbf2_9ce4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
   }
 

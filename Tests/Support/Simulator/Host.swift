@@ -6,17 +6,17 @@ import Peers
 import RouterTypes
 import VRRP
 
-package struct Host: Sendable {
+public struct Host: Sendable {
   let name: String
   /// The content of the cluster file on its disk.
-  package var configurations: [VirtualRouterConfiguration] { didSet { learnAddresses() } }
+  public var configurations: [VirtualRouterConfiguration] { didSet { learnAddresses() } }
   /// Whether the check of each tracker succeeds. Default: true.
   var trackers: [String: Bool] = [:]
   var hasPower = false
   /// The interfaces without link.
   var downLinks: Set<Int> = []
   /// Nil if vipd does not run.
-  package var vipd: Node? { didSet { due = vipd?.nextDeadline } }
+  public var vipd: Node? { didSet { due = vipd?.nextDeadline } }
   private(set) var due: Instant?
   /// vipd's thread for addresses, and what it has still to do.
   var reconciler = Reconciler()
@@ -60,7 +60,7 @@ package struct Host: Sendable {
   /// The virtual addresses that an admin added by hand, without those that vipd held at the time.
   private(set) var manual: [InterfaceAddress] = []
   /// The addresses for which vipd receives other hosts' claims.
-  package var watched: Set<IPAddress> = []
+  public var watched: Set<IPAddress> = []
   /// The envelopes that vipd receives; nil for none.
   var envelopeFilter: EnvelopeFilter?
   /// The number of frames that each interface has received.

@@ -4,14 +4,14 @@ import NetworkTypes
 import RouterTypes
 import VRRP
 
-package struct Networks: Sendable {
+public struct Networks: Sendable {
   /// The names of the interfaces. VRRP uses the first one.
-  package private(set) var names: [String]
+  public private(set) var names: [String]
   /// One for each network.
-  package internal(set) var segments: [Segment]
+  public internal(set) var segments: [Segment]
   private let endpoints: [String]
 
-  package init(_ cluster: SimulatedCluster) {
+  public init(_ cluster: SimulatedCluster) {
     endpoints = cluster.nodes.map(\.name) + cluster.clients
     let own = cluster.nodes.lazy.flatMap { $0.virtualRouters.flatMap(\.families) }.compactMap(\.interface).first
     names = [own ?? "eth0"]
@@ -23,7 +23,7 @@ package struct Networks: Sendable {
   }
 
   /// Adds the interfaces that a cluster file names.
-  package mutating func add(_ configurations: [VirtualRouterConfiguration]) {
+  public mutating func add(_ configurations: [VirtualRouterConfiguration]) {
     for family in configurations.flatMap(\.families) {
       for name in [family.interface] + family.addresses.map(\.interface) { name.map { add($0) } }
     }
@@ -36,16 +36,16 @@ package struct Networks: Sendable {
   }
 
   /// The number of a host or a client.
-  package func number(of endpoint: String) -> Int { segments[0].number(of: endpoint) }
+  public func number(of endpoint: String) -> Int { segments[0].number(of: endpoint) }
 
   /// The index of the interface in this network, on every host.
-  package func interface(_ name: String) -> Int {
+  public func interface(_ name: String) -> Int {
     guard let position = names.firstIndex(of: name) else { preconditionFailure("no network is called \(name)") }
     return position + 1
   }
 
   /// Applies an event that concerns the links between hosts. Others change nothing.
-  package mutating func apply(_ incident: ExternalEvent) {
+  public mutating func apply(_ incident: ExternalEvent) {
     if case .on(let name, let incident) = incident {
       segments[interface(name) - 1].apply(incident)
     } else {
@@ -59,7 +59,7 @@ package struct Networks: Sendable {
   }
 
   /// Whether a host reaches no other endpoint of a network: its switch port may lack the VLAN.
-  package func isAlone(_ host: Int, on interface: Int) -> Bool {
+  public func isAlone(_ host: Int, on interface: Int) -> Bool {
     endpoints.indices.allSatisfy { $0 == host || !segments[interface - 1].reaches(host, from: $0) }
   }
 }

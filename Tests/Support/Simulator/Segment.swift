@@ -27,19 +27,19 @@ public enum Passage: Sendable, Hashable {
 }
 
 /// One broadcast domain. Its endpoints are numbered: nodes first, then clients.
-package struct Segment: Sendable {
+public struct Segment: Sendable {
   private let endpoints: [String]
   /// One for each direction of each link. The index is the sender's number times the number of endpoints, plus the receiver's
   /// number.
-  package private(set) var links: [Link]
+  public private(set) var links: [Link]
   /// Each endpoint's side of the partition; nil if it can reach all sides.
-  package private(set) var groups: [Int?]
+  public private(set) var groups: [Int?]
 
-  package struct Link: Sendable {
-    package var quality = LinkQuality()
-    package var cutFamilies: Set<IPFamily> = []
+  public struct Link: Sendable {
+    public var quality = LinkQuality()
+    public var cutFamilies: Set<IPFamily> = []
     /// Whether VRRP is dropped.
-    package var isBlocked = false
+    public var isBlocked = false
     /// When the latest frame that was not reordered arrives.
     var lastArrival = Instant(sinceBoot: .zero)
   }
@@ -88,7 +88,7 @@ package struct Segment: Sendable {
   private func link(_ from: String, _ to: String) -> Int { number(of: from) * endpoints.count + number(of: to) }
 
   /// Whether frames of any family arrive, apart from random losses.
-  package func reaches(_ receiver: Int, from sender: Int) -> Bool {
+  public func reaches(_ receiver: Int, from sender: Int) -> Bool {
     if let mine = groups[sender], let other = groups[receiver], mine != other { return false }
     return links[sender * endpoints.count + receiver].cutFamilies.isEmpty
   }

@@ -10,7 +10,7 @@ import VRRP
 
 extension Simulation {
   /// The hosts that have a virtual address, whoever has added it, and whether clients can reach it or not.
-  package func kernels(with address: IPAddress) -> [String] { hosts.filter { $0.holds(address) }.map(\.name) }
+  public func kernels(with address: IPAddress) -> [String] { hosts.filter { $0.holds(address) }.map(\.name) }
 
   /// The thread for addresses reads the kernel's links and addresses.
   mutating func look(on node: Int) {
@@ -264,20 +264,20 @@ extension Simulation {
   }
 
   /// A host that is not a member sends a frame to a node.
-  package mutating func reply(_ frame: [UInt8], to node: Int, on interface: Int) {
+  public mutating func reply(_ frame: [UInt8], to node: Int, on interface: Int) {
     guard hasLink(node, on: interface), !networks.isAlone(node, on: interface) else { return }
     queue.add(
       .claim(ReceivedFrame(bytes: frame, interfaceIndex: interface), node: node), at: now + .microseconds(300))
   }
 
   /// A host that is not a member sends an envelope to a node.
-  package mutating func reply(_ envelope: ReceivedEnvelope, to node: Int) {
+  public mutating func reply(_ envelope: ReceivedEnvelope, to node: Int) {
     guard !networks.isAlone(node, on: envelope.interfaceIndex) else { return }
     queue.add(.envelope(envelope, node: node), at: now + .microseconds(300))
   }
 
   /// A host that is not a member sends a datagram to a node.
-  package mutating func reply(_ datagram: ReceivedDatagram, to node: Int) {
+  public mutating func reply(_ datagram: ReceivedDatagram, to node: Int) {
     queue.add(.datagram(datagram, node: node), at: now + .microseconds(300))
   }
 
@@ -291,7 +291,7 @@ extension Simulation {
     return counts
   }
 
-  package func claim(of address: IPAddress, at hardware: MACAddress) -> [UInt8] {
+  public func claim(of address: IPAddress, at hardware: MACAddress) -> [UInt8] {
     switch address {
     case .v4(let address): GratuitousARP(address: address, hardwareAddress: hardware).frame
     case .v6(let address):
@@ -302,7 +302,7 @@ extension Simulation {
 
 extension IPAddress {
   /// fe80::a:1 for the first host, and so on.
-  package static func linkLocal(ofHost number: Int) -> IPAddress {
+  public static func linkLocal(ofHost number: Int) -> IPAddress {
     .v6(IPv6Address(rawValue: 0xfe80 << 112 | 0xa_0000 | UInt128(number + 1)))
   }
 }
@@ -319,5 +319,5 @@ extension MACAddress {
   var next: MACAddress { .simulated(Int(bytes[5]), interface: Int(bytes[4]) + 1, generation: bytes[3] &+ 1) }
 
   /// Belongs to hosts that are not members.
-  package static let unknownHost = MACAddress.simulated(255, interface: 256)
+  public static let unknownHost = MACAddress.simulated(255, interface: 256)
 }

@@ -9,7 +9,7 @@ import RouterTypes
 import VRRP
 
 /// Sends packets for ``ExternalEvent/attack(packets:within:)``. Only tests have one.
-package protocol Attacker: Sendable {
+public protocol Attacker: Sendable {
   /// - Returns: the time from now until each packet.
   mutating func begin(_ packets: Int, within duration: Duration, on interface: Int, seed: SplitMix64) -> [Duration]
   /// Called with each broadcast envelope.
@@ -21,14 +21,14 @@ package protocol Attacker: Sendable {
 /// Advances from event to event. ``next(until:)`` returns everything that an event caused.
 public struct Simulation: Sendable {
   public private(set) var now = Instant(sinceBoot: .zero)
-  package internal(set) var hosts: [Host]
+  public internal(set) var hosts: [Host]
   var clients: [Client]
   var networks: Networks
   /// The networks on which an unknown host answers for the virtual addresses, by interface.
   var unknownHosts: Set<Int> = []
-  package var attacker: (any Attacker)?
+  public var attacker: (any Attacker)?
   /// Those that the networks pass.
-  package var carriers = Set(EnvelopeCarrier.allCases)
+  public var carriers = Set(EnvelopeCarrier.allCases)
   var queue = EventQueue()
   var random: SplitMix64
   var trace: [TraceEvent] = []

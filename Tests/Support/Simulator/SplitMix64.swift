@@ -42,7 +42,7 @@ public struct SplitMix64: RandomNumberGenerator, Sendable, Hashable {
 
 extension Duration {
   /// Truncated, not rounded.
-  package var wholeMicroseconds: Int {
+  public var wholeMicroseconds: Int {
     Int(components.seconds) * 1_000_000 + Int(components.attoseconds / 1_000_000_000_000)
   }
 }

@@ -6,10 +6,10 @@ import Testing
 
 extension Trait where Self == ConditionTrait {
   /// The test acts as another user.
-  package static var needsRoot: Self { .enabled(if: geteuid() == 0, "not root (run it with sudo)") }
+  public static var needsRoot: Self { .enabled(if: geteuid() == 0, "not root (run it with sudo)") }
 
   /// The test makes namespaces or mounts. Root is not enough for that in an ordinary container.
-  package static var needsNamespaces: Self {
+  public static var needsNamespaces: Self {
     .enabled(if: namespaceObstacle == nil, "needs namespaces: \(namespaceObstacle ?? "")")
   }
 }

@@ -11,18 +11,18 @@ import Testing
 
 extension Trait where Self == UsesRealTime {
   /// For a suite with timers, sockets, or processes that needs the machine to itself. One such suite runs at a time.
-  package static var usesRealTime: Self { UsesRealTime() }
+  public static var usesRealTime: Self { UsesRealTime() }
 }
 
 extension Trait where Self == RunsClusters {
   /// The test makes hosts in network namespaces. It gets a thread of its own, and waits for a free slot.
-  package static var runsClusters: Self { RunsClusters() }
+  public static var runsClusters: Self { RunsClusters() }
 }
 
-package struct UsesRealTime: SuiteTrait, TestScoping {
+public struct UsesRealTime: SuiteTrait, TestScoping {
   fileprivate static let slots = Slots(count: 1)
 
-  package func provideScope(
+  public func provideScope(
     for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void
   ) async throws {
     try await Self.slots.withSlot {
@@ -32,15 +32,15 @@ package struct UsesRealTime: SuiteTrait, TestScoping {
   }
 }
 
-package struct RunsClusters: TestTrait, SuiteTrait, TestScoping {
+public struct RunsClusters: TestTrait, SuiteTrait, TestScoping {
   /// Two cores are enough for the default.
   private static let slots = Slots(count: max(1, Terminal.variable("VIPD_MAX_CLUSTERS").flatMap { Int($0) } ?? 11))
 
-  package var isRecursive: Bool { true }
+  public var isRecursive: Bool { true }
 
-  package func prepare(for test: Test) async throws { try await ConditionTrait.needsNamespaces.prepare(for: test) }
+  public func prepare(for test: Test) async throws { try await ConditionTrait.needsNamespaces.prepare(for: test) }
 
-  package func provideScope(
+  public func provideScope(
     for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void
   ) async throws {
     try await endOfComputations.value

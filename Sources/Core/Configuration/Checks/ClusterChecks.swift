@@ -203,5 +203,5 @@ struct ClusterChecks {
 
 extension IPFamily {
   /// The family's name in messages: `IPv4` or `IPv6`.
-  package var label: String { self == .ipv4 ? "IPv4" : "IPv6" }
+  public var label: String { self == .ipv4 ? "IPv4" : "IPv6" }
 }

@@ -38,7 +38,7 @@ public struct FailoverCase: Sendable, Hashable {
   public func tracks(_ tracker: TrackerName) -> Bool { !trackersOfOtherNodes.contains(tracker) }
 
   /// Whether the tracker's weight is too small to ever move the addresses to the next node.
-  package func isStuck(_ tracker: TrackerName) -> Bool {
+  public func isStuck(_ tracker: TrackerName) -> Bool {
     next != nil && holder.base != .addressOwner && tracks(tracker) && !canMove(tracker)
   }
 
@@ -91,7 +91,7 @@ extension FailoverCase {
   /// A sentence about the tracker's failure: `docker fails on swarm1: 200 → 80, swarm2 (150) takes over`.
   ///
   /// - Parameter away: the better nodes, which must be away for this case.
-  package func message(for tracker: TrackerName, away: [NodeName] = []) -> String {
+  public func message(for tracker: TrackerName, away: [NodeName] = []) -> String {
     let aside = away.isEmpty ? "" : " (\(away.map(\.rawValue).joined(separator: ", ")) away)"
     let remaining = priority(failed: [tracker])
     let change = remaining.map { "\(holder.priority) → \($0)" } ?? "it does not participate"

@@ -103,13 +103,13 @@ extension ClusterConfiguration {
 
   /// The nodes that participate in `router`, or vote on it. In a configuration that is not resolved yet, a virtual
   /// router without `members` has all nodes but the witnesses.
-  package func participants(in router: VirtualRouterEntry) -> [NodeEntry] {
+  public func participants(in router: VirtualRouterEntry) -> [NodeEntry] {
     if router.needsQuorum { return nodes }
     return router.members.isEmpty ? nodes.filter { !$0.isWitness } : router.members.compactMap { node(named: $0.node) }
   }
 
   /// Whether the advertisements of two virtual routers never meet, so that they may have the same VRID.
-  package func areSeparate(_ one: VirtualRouterEntry, _ other: VirtualRouterEntry) -> Bool {
+  public func areSeparate(_ one: VirtualRouterEntry, _ other: VirtualRouterEntry) -> Bool {
     // Each family has its own VRIDs. RFC 9568 §1
     if Set(one.families).isDisjoint(with: other.families) { return true }
     return hasOwnNetworks(one, without: other) && hasOwnNetworks(other, without: one)
@@ -210,7 +210,7 @@ public enum NodeSearchError: Error, Sendable, Hashable, CustomStringConvertible 
 
 extension IPAddress {
   /// Whether the address is in 127.0.0.0/8, or is ::1.
-  package var isLoopback: Bool {
+  public var isLoopback: Bool {
     switch self {
     case .v4(let address): address.rawValue >> 24 == 127
     case .v6(let address): address.rawValue == 1

@@ -270,7 +270,7 @@ extension String {
   }
 
   /// The text as a YAML scalar: unchanged if that is safe, otherwise in double quotes.
-  package var yaml: String {
+  public var yaml: String {
     let isPlain = unicodeScalars.allSatisfy { scalar in
       switch scalar {
       case "a"..."z", "A"..."Z", "0"..."9", "/", ".", "_", "-": true
@@ -307,7 +307,7 @@ extension Duration {
   private static let maxDigits = 9
 
   /// Reads `500ms`, `1.5s`, `2m`, `1h`, and `0`; nil for anything else, and for parts of a millisecond.
-  package init?(written text: String) {
+  public init?(written text: String) {
     if text == "0" {
       self = .zero
       return

@@ -1,9 +1,9 @@
 // Finds the word that was probably meant, for "did you mean …?".
 
 /// Spelling suggestions by edit distance.
-package enum NearestWord {
+public enum NearestWord {
   /// The candidate that differs least from `word`; nil if none is close enough to be a typing error.
-  package static func to(_ word: String, among candidates: some Sequence<String>) -> String? {
+  public static func to(_ word: String, among candidates: some Sequence<String>) -> String? {
     let maxLength = 64
     guard word.utf8.count <= maxLength else { return nil }
     let typed = normalized(word)

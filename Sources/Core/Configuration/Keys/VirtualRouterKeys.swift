@@ -194,7 +194,7 @@ extension VirtualAddress {
 extension InterfaceAddress {
   /// Whether it is the first or the last address of an IPv4 network: the network's own, or the broadcast address.
   /// Networks of one or two addresses have neither. RFC 3021
-  package var isReserved: Bool {
+  public var isReserved: Bool {
     guard case .v4(let address) = ip, prefixLength < 31 else { return false }
     let hostMask = UInt32.max >> prefixLength
     return [0, hostMask].contains(address.rawValue & hostMask)

@@ -90,7 +90,7 @@ public struct LabeledService: Codable, Sendable, Hashable {
 
 extension Problem {
   /// Something is wrong with the labels of a service.
-  package static func label(of service: String, _ text: String, advice: String? = nil) -> Problem {
+  public static func label(of service: String, _ text: String, advice: String? = nil) -> Problem {
     Problem(.label, subject: service, "service \(service): \(text)", advice: advice)
   }
 }

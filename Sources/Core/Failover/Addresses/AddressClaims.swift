@@ -12,20 +12,20 @@ import TextOutput
 import VRRP
 
 /// Another host that claims an address of this node.
-package struct AddressClaim: Sendable, Hashable {
-  package var address: IPAddress
-  package var hardwareAddress: MACAddress
+public struct AddressClaim: Sendable, Hashable {
+  public var address: IPAddress
+  public var hardwareAddress: MACAddress
   /// The name of the interface that the claim was received on.
-  package var interface: String
+  public var interface: String
   /// The virtual router that has the address; nil for this node's own address.
   var virtualRouter: String?
   /// The member whose host has that hardware address; nil for an unknown host.
-  package var node: String?
+  public var node: String?
 
   /// The message for the log and for events.
-  package var text: String { problem.sentence }
+  public var text: String { problem.sentence }
 
-  package var problem: Problem {
+  public var problem: Problem {
     let text: String
     let advice: String
     if let virtualRouter, let node {
@@ -46,13 +46,13 @@ package struct AddressClaim: Sendable, Hashable {
 }
 
 /// The latest claims, and the addresses that are watched.
-package struct AddressClaims: Sendable {
+public struct AddressClaims: Sendable {
   /// When and how often one claim was received.
-  package struct Sightings: Sendable, Hashable {
-    package var first: Instant
-    package var last: Instant
+  public struct Sightings: Sendable, Hashable {
+    public var first: Instant
+    public var last: Instant
     /// Number of frames that were read. During a flood only a sample is read.
-    package var count: Int
+    public var count: Int
 
     /// When the claim is forgotten: 10 s after the host should have answered the next probe. The first probe follows a
     /// new claim soon. A host that lost an election no longer answers it.
@@ -84,12 +84,12 @@ package struct AddressClaims: Sendable {
   /// requests are not found.
   private var nextProbe: Instant?
   /// The number of frames that could not be decoded, for each flaw.
-  package private(set) var malformed: [FrameFlaw: Int] = [:]
+  public private(set) var malformed: [FrameFlaw: Int] = [:]
 
   /// Maximum number of claims. Limited because hardware addresses can be forged.
   static let capacity = 16
   /// Maximum number of claims per second. If there are more, reception pauses for a second.
-  package static let maxPerSecond = 64
+  public static let maxPerSecond = 64
   /// When this node probes after a new claim.
   static let confirmationDelay = Duration.seconds(1)
   static let probeInterval = Duration.seconds(60)
@@ -110,13 +110,13 @@ package struct AddressClaims: Sendable {
   var isPaused: Bool { pauseEnd != nil }
 
   /// When the next claim expires or must be logged, reception resumes, or a probe is due.
-  package var nextDeadline: Instant? {
+  public var nextDeadline: Instant? {
     guard !known.isEmpty else { return earliest(pauseEnd, nextProbe) }
     return earliest(known.values.map(\.end).min(), unreported.values.min(), pauseEnd, nextProbe)
   }
 
   /// The known claims, oldest first.
-  package func sorted(_ members: Members) -> [(claim: AddressClaim, sightings: Sightings)] {
+  public func sorted(_ members: Members) -> [(claim: AddressClaim, sightings: Sightings)] {
     known.map { (claim: $0.key.named(members), sightings: $0.value) }
       .sorted { ($0.sightings.first, $0.claim.text) < ($1.sightings.first, $1.claim.text) }
   }
@@ -124,7 +124,7 @@ package struct AddressClaims: Sendable {
   /// Counts a sighting of a claim. A new claim is dropped if ``capacity`` is reached.
   ///
   /// - Returns: Whether the claim is new.
-  package mutating func record(_ claim: AddressClaim, at now: Instant) -> Bool {
+  public mutating func record(_ claim: AddressClaim, at now: Instant) -> Bool {
     if let sightings = known[claim] {
       known[claim] = Sightings(first: sightings.first, last: now, count: sightings.count + 1)
       return false
@@ -137,7 +137,7 @@ package struct AddressClaims: Sendable {
   /// Removes claims that were not repeated in time.
   ///
   /// - Returns: The removed claims.
-  package mutating func forget(at now: Instant) -> [AddressClaim] {
+  public mutating func forget(at now: Instant) -> [AddressClaim] {
     guard !known.isEmpty else { return [] }
     let gone = known.filter { $0.value.end <= now }.map(\.key)
     for claim in gone { known[claim] = nil }

@@ -6,12 +6,12 @@ import RouterTypes
 import VRRP
 
 /// The kernel's errors for one virtual router's addresses and routes, and the backoff after a refusal.
-package struct AddressFailures: Sendable {
+public struct AddressFailures: Sendable {
   /// The error message for each address that the kernel has rejected. Empty during the next try.
-  package private(set) var refusals: [IPAddress: String] = [:]
-  package private(set) var routeFailures: [String] = []
+  public private(set) var refusals: [IPAddress: String] = [:]
+  public private(set) var routeFailures: [String] = []
   /// How often other programs have removed the addresses since vipd started.
-  package private(set) var losses = 0
+  public private(set) var losses = 0
 
   /// The wait before the next try. It doubles with each refusal in a row, because each try takes the addresses from a
   /// healthy node.

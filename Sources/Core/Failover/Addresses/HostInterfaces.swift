@@ -9,9 +9,9 @@ import TextOutput
 import VRRP
 
 /// The node's view of the host's interfaces.
-package struct HostInterfaces: Sendable {
+public struct HostInterfaces: Sendable {
   /// The interfaces, without the addresses that vipd has installed.
-  package private(set) var interfaces: [NetworkInterface] = []
+  public private(set) var interfaces: [NetworkInterface] = []
   /// All addresses of the host, including those that vipd has installed.
   private(set) var present = AddressTable([])
   /// The virtual addresses whose interface is in the file. For the others, vipd finds the interface by its network.
@@ -33,7 +33,7 @@ package struct HostInterfaces: Sendable {
   }
 
   /// The name of another interface on which an admin has put this address.
-  package func foreignCopy(of address: IPAddress, besides index: Int) -> String? {
+  public func foreignCopy(of address: IPAddress, besides index: Int) -> String? {
     present.foreignCopy(of: address, besides: index)
   }
 
@@ -62,7 +62,7 @@ package struct HostInterfaces: Sendable {
   }
 
   /// The problem that the host has this address although vipd did not install it; otherwise nil.
-  package func unmanaged(_ address: VirtualAddress, in placement: Placement?) -> Problem? {
+  public func unmanaged(_ address: VirtualAddress, in placement: Placement?) -> Problem? {
     guard let entry = present[address.ip, on: placement?.addressInterfaces[address]?.index], !entry.held.isOurs
     else { return nil }
     return Problem(
@@ -85,7 +85,7 @@ package struct HostInterfaces: Sendable {
   }
 
   /// Whether a member's kernel would answer this node's probes.
-  package func isNeighbor(_ member: Member) -> Bool {
+  public func isNeighbor(_ member: Member) -> Bool {
     interfaces.contains { $0.hardwareAddress != nil && $0.hostAddress(covering: member.address) != nil }
   }
 }

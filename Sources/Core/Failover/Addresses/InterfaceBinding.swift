@@ -5,13 +5,13 @@ import RouterTypes
 import VRRP
 
 /// The interfaces that one virtual router uses now, or the reason why it has none.
-package struct InterfaceBinding: Sendable {
+public struct InterfaceBinding: Sendable {
   /// The interfaces in use or, if there are no usable ones now, the last ones that were.
-  package private(set) var placement: Placement?
+  public private(set) var placement: Placement?
   /// Why there are no usable interfaces now.
   private(set) var placementFailure: Blocker?
   /// The virtual addresses as the kernel gets them; empty without usable interfaces.
-  package private(set) var places: [AddressPlacement] = []
+  public private(set) var places: [AddressPlacement] = []
   /// Until when a holder waits for the host's own address, from which it sends VRRP. DHCP clients and `nmcli up` remove
   /// that address and add it again. Without it, the holder has no virtual addresses, because the host would use them as
   /// source addresses.
@@ -30,10 +30,10 @@ package struct InterfaceBinding: Sendable {
   var blocker: Blocker? { deadline == nil ? placementFailure : nil }
 
   /// Why VRRP can be neither sent nor received, although the addresses have their interfaces.
-  package var vrrpFailure: Blocker? { placementFailure == nil ? placement?.vrrpFailure : nil }
+  public var vrrpFailure: Blocker? { placementFailure == nil ? placement?.vrrpFailure : nil }
 
   /// Why this host serves only one family; nil also while a holder waits for its own address.
-  package var familyFailure: Blocker? { placementFailure == nil && deadline == nil ? placement?.familyFailure : nil }
+  public var familyFailure: Blocker? { placementFailure == nil && deadline == nil ? placement?.familyFailure : nil }
 
   /// systemd-networkd and NetworkManager remove a host's address when its link goes down. The link is the cause then.
   func cause(of blocker: Blocker, on host: HostInterfaces) -> Blocker {
@@ -90,7 +90,7 @@ package struct InterfaceBinding: Sendable {
 
   /// Whether an address that is on an interface is one of this virtual router's. A link-local one is only on its own
   /// interface.
-  package func has(_ address: IPAddress, on interfaceIndex: Int) -> Bool {
+  public func has(_ address: IPAddress, on interfaceIndex: Int) -> Bool {
     places.contains { place in
       guard place.ip == address else { return false }
       return !address.isLinkLocal || place.interfaceIndex == interfaceIndex

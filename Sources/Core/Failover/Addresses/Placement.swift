@@ -6,25 +6,25 @@ import RouterTypes
 import VRRP
 
 /// A virtual router's interfaces on this host.
-package struct Placement: Sendable, Hashable {
+public struct Placement: Sendable, Hashable {
   /// The interface that VRRP uses in each family. A family is missing if VRRP cannot use it now.
-  package var vrrpInterfaces: [IPFamily: NetworkInterface]
+  public var vrrpInterfaces: [IPFamily: NetworkInterface]
   /// The source address of advertisements in each family. TX-3
   var primaryAddresses: [IPFamily: IPAddress]
   /// The interface that carries each virtual address. Those that this host cannot serve now are in ``missing``.
-  package var addressInterfaces: [VirtualAddress: NetworkInterface]
+  public var addressInterfaces: [VirtualAddress: NetworkInterface]
   /// Why this host cannot serve each of the remaining virtual addresses.
   var missing: [VirtualAddress: Blocker] = [:]
   /// Why VRRP can be neither sent nor received, if the addresses are on other interfaces, which work.
-  package var vrrpFailure: Blocker?
+  public var vrrpFailure: Blocker?
   /// Why this host serves only one of the two families. The other family's addresses are not in ``addressInterfaces``.
-  package var familyFailure: Blocker?
+  public var familyFailure: Blocker?
 
   /// Finds the interfaces of one virtual router.
   ///
   /// - Parameter virtual: the link-local virtual addresses of all virtual routers.
   /// - Throws: The first problem that keeps the node from holding any of the addresses, in the file's order.
-  package init(
+  public init(
     of configuration: VirtualRouterConfiguration, on interfaces: [NetworkInterface], virtual: Set<IPAddress> = []
   ) throws(Blocker) {
     let virtual = virtual.union(configuration.addresses.map(\.ip))
@@ -229,7 +229,7 @@ extension VirtualAddress {
 
 extension NetworkInterface {
   /// The host's own address whose network contains `address`. If there are several, the one with the smallest network.
-  package func hostAddress(covering address: IPAddress) -> InterfaceAddress? {
+  public func hostAddress(covering address: IPAddress) -> InterfaceAddress? {
     let covering = addresses.filter { held in
       !held.isOurs && held.ip != address && held.address.network(contains: address)
     }

@@ -21,8 +21,8 @@ import Peers
 import RouterTypes
 import VRRP
 
-package struct Election: Sendable {
-  package enum Event: Sendable {
+public struct Election: Sendable {
+  public enum Event: Sendable {
     /// Only the conditions may have changed.
     case conditions
     /// ``Election/deadline(_:)`` may be due. All packets that have arrived were handled before.
@@ -39,7 +39,7 @@ package struct Election: Sendable {
     case interrupt(Blocker)
   }
 
-  package enum Action: Sendable, Hashable {
+  public enum Action: Sendable, Hashable {
     case advertise(AdvertisedPriority)
     /// After this node has yielded: one more advertisement, to the winner, which then announces the addresses again.
     case farewell(Priority, to: IPAddress)
@@ -57,33 +57,33 @@ package struct Election: Sendable {
   }
 
   /// Another Active Router, as its advertisement or its hello shows it.
-  package struct Sighting: Sendable {
-    package var router: ActiveRouter
-    package var interval: AdvertisementInterval
+  public struct Sighting: Sendable {
+    public var router: ActiveRouter
+    public var interval: AdvertisementInterval
     /// Its priority while all its trackers are up.
-    package var healthyPriority: Priority
+    public var healthyPriority: Priority
 
-    package init(_ router: ActiveRouter, interval: AdvertisementInterval, healthyPriority: Priority) {
+    public init(_ router: ActiveRouter, interval: AdvertisementInterval, healthyPriority: Priority) {
       self.router = router
       self.interval = interval
       self.healthyPriority = healthyPriority
     }
   }
 
-  package private(set) var phase = Phase.inactive(.stopped, successor: nil)
+  public private(set) var phase = Phase.inactive(.stopped, successor: nil)
   /// The RFC's state machine.
-  package private(set) var router: VirtualRouter
+  public private(set) var router: VirtualRouter
   /// The conditions of the latest event.
-  package private(set) var conditions = ElectionConditions()
+  public private(set) var conditions = ElectionConditions()
 
   /// What the present event has caused: the actions, and the reason if it ends in another role.
   private var actions: [Action] = []
   private var reason = Transition.Reason.startup
 
-  package init(_ router: VirtualRouter) { self.router = router }
+  public init(_ router: VirtualRouter) { self.router = router }
 
   /// Handles an event that happened at `now`. Returns what the caller must do, in order.
-  package mutating func handle(_ event: Event, under conditions: ElectionConditions, at now: Instant) -> [Action] {
+  public mutating func handle(_ event: Event, under conditions: ElectionConditions, at now: Instant) -> [Action] {
     let oldRole = phase.role
     self.conditions = conditions
     giveUpIfOverdue(at: now)
@@ -107,7 +107,7 @@ package struct Election: Sendable {
   }
 
   /// When ``Event/timer(_:)`` is due.
-  package func deadline(_ permission: HolderProbe.Permission) -> Instant? {
+  public func deadline(_ permission: HolderProbe.Permission) -> Instant? {
     switch phase {
     case .inactive: nil
     case .standby: permission == .wait ? nil : router.deadline
@@ -622,20 +622,20 @@ extension Election {
 
 extension Election {
   /// The other holder that this node follows, preempts, or has handed over to.
-  package var holder: ActiveRouter? {
+  public var holder: ActiveRouter? {
     if case .inactive(_, let successor) = phase { return successor }
     return phase.knownHolder?.router
   }
 
   /// What this node advertises, and tells the members.
-  package var advertisedFitness: Fitness {
+  public var advertisedFitness: Fitness {
     guard var fitness = phase.tenure?.publishedFitness else { return conditions.fitness }
     fitness.priority = min(fitness.priority, conditions.maxAdvertisedPriority)
     return fitness
   }
 
   /// What this holder asks of a member.
-  package func request(to member: IPAddress) -> Hello.Request {
+  public func request(to member: IPAddress) -> Hello.Request {
     guard let handover = phase.handover, handover.successor == .member(member) else { return .none }
     return handover.isTransferring ? .takeOver : .prepare
   }

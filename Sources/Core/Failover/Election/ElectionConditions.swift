@@ -5,35 +5,35 @@ import NetworkTypes
 import RouterTypes
 import VRRP
 
-package struct ElectionConditions: Sendable {
-  package var fitness = Fitness.absent
+public struct ElectionConditions: Sendable {
+  public var fitness = Fitness.absent
   /// Why the priority is 0, or why this node is the last resort.
-  package var blocker: Blocker?
+  public var blocker: Blocker?
   /// The most that this node advertises. See ``PortProbation``.
-  package var maxAdvertisedPriority = UInt8.max
+  public var maxAdvertisedPriority = UInt8.max
   /// Whether `vipctl move` has pinned the addresses here. Only for the reason of a transition.
-  package var isPinned = false
+  public var isPinned = false
   /// Whether this node has failed more than once lately.
-  package var isFlapping = false
+  public var isFlapping = false
 
   /// The other nodes that run vipd, and have said something on the channel.
-  package var members: [MemberState] = []
+  public var members: [MemberState] = []
   /// The members to which this holder does not hand over for now. See ``CheckComparison``.
-  package var withheld: [IPAddress] = []
+  public var withheld: [IPAddress] = []
   /// The highest priority that the file gives to a peer that sends no hellos (keepalived, or a vipd without the key); 0
   /// if there is no such peer.
-  package var bestPlainPeer: UInt8 = 0
+  public var bestPlainPeer: UInt8 = 0
   /// Whether a host that once ran vipd may run another VRRP implementation now. A Backup sends nothing that shows it.
-  package var hasSilentPeer = false
+  public var hasSilentPeer = false
 
   /// False if the file requires a quorum, and this node has none.
-  package var hasQuorum = true
+  public var hasQuorum = true
   /// The members that can get a quorum as soon as this node has released its own.
-  package var electable: [IPAddress] = []
+  public var electable: [IPAddress] = []
   /// After this time without an advertisement, the lease has ended, and another node may have taken over.
-  package var maxAbsence = Duration.seconds(3)
+  public var maxAbsence = Duration.seconds(3)
 
-  package init() {}
+  public init() {}
 
   /// Whether the addresses are of any use here until a successor has them.
   var canServe: Bool { fitness.priority > 0 || blocker?.allowsHandover != false }

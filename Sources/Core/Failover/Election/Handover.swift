@@ -4,16 +4,16 @@ import NetworkTypes
 import RouterTypes
 import VRRP
 
-package struct Handover: Sendable {
-  package enum Step: Sendable, Equatable {
+public struct Handover: Sendable {
+  public enum Step: Sendable, Equatable {
     /// Step 1: the successor must answer that it is ready.
     case asking(since: Instant, until: Instant)
     /// Step 2: the successor's kernel must confirm the addresses.
     case transferring(since: Instant, until: Instant)
   }
 
-  package var successor: Successor
-  package var step: Step
+  public var successor: Successor
+  public var step: Step
   /// The candidates that have failed in this handover.
   var passedOver: Set<Successor> = []
   /// Whether any candidate was told to take over, which may have disturbed clients.
@@ -28,12 +28,12 @@ package struct Handover: Sendable {
     }
   }
 
-  package var isTransferring: Bool {
+  public var isTransferring: Bool {
     if case .transferring = step { true } else { false }
   }
 }
 
-package enum Successor: Sendable, Hashable {
+public enum Successor: Sendable, Hashable {
   /// A vipd that answers on the channel, by its primary address.
   case member(IPAddress)
   /// Whichever router takes over when the holder advertises a lower priority.

@@ -15,9 +15,9 @@ import NetworkTypes
 import Peers
 import VRRP
 
-package struct HolderProbe: Sendable {
+public struct HolderProbe: Sendable {
   /// Whether a standby may take over from a silent holder.
-  package enum Permission: Sendable {
+  public enum Permission: Sendable {
     /// The holder's kernel still answers for the addresses, or has not been asked yet.
     case wait
     /// Nothing answers, so Active_Down_Timer decides.

@@ -5,28 +5,28 @@ import Peers
 import RouterTypes
 import VRRP
 
-package struct MemberState: Sendable {
-  package var node: String
+public struct MemberState: Sendable {
+  public var node: String
   /// The member's primary address in this virtual router.
-  package var address: IPAddress
-  package var report: Hello.RouterReport
+  public var address: IPAddress
+  public var report: Hello.RouterReport
   /// When the member made the report, or somewhat earlier.
-  package var time: Instant
+  public var time: Instant
   /// Since when this node has heard the member without a gap, and so could have answered it.
-  package var since: Instant
+  public var since: Instant
   /// Since when this node has heard the member in its present role, without a gap.
-  package var roleSince: Instant
+  public var roleSince: Instant
   /// When this node sent the latest hello that the member had received by then; nil if there was none.
-  package var confirmed: Instant?
+  public var confirmed: Instant?
   /// When the member last said that it lacks an address family.
-  package var lackedFamily: Instant?
-  package var hearing = Hello.Hearing.members
+  public var lackedFamily: Instant?
+  public var hearing = Hello.Hearing.members
   /// Whether this node's file has it in the virtual router. Otherwise it was removed lately, and may not know that yet.
-  package var isConfigured = true
+  public var isConfigured = true
   /// Whether this node's file and the member's own file give the member the same priority.
-  package var hasSameFile = true
+  public var hasSameFile = true
 
-  package init(
+  public init(
     node: String, address: IPAddress, report: Hello.RouterReport, time: Instant, since: Instant, confirmed: Instant?
   ) {
     self.node = node
@@ -38,7 +38,7 @@ package struct MemberState: Sendable {
     self.confirmed = confirmed
   }
 
-  package func isAlive(at now: Instant) -> Bool { now - time < PeerTiming.peerTimeout }
+  public func isAlive(at now: Instant) -> Bool { now - time < PeerTiming.peerTimeout }
 
   /// Whether the member is alive, and not the holder. One that has last said that it is the holder may have died since.
   func isStandby(at now: Instant) -> Bool { isAlive(at: now) && !report.isHolder }
@@ -46,13 +46,13 @@ package struct MemberState: Sendable {
   /// Whether the member is the holder, and does not leave.
   var isActive: Bool { report.isHolder && report.fitness.priority > 0 }
 
-  package var role: StateName {
+  public var role: StateName {
     guard report.fitness.priority > 0 else { return .initialize }
     return report.isHolder ? .active : .backup
   }
 
   /// When the member entered its role. vipd 0.3 does not say, so it is at least as long ago as ``roleSince``.
-  package var roleBegin: Instant { report.roleAge.map { time - $0 } ?? roleSince }
+  public var roleBegin: Instant { report.roleAge.map { time - $0 } ?? roleSince }
 
   /// The advertisement that a holder's hello stands for.
   func sighting(at now: Instant) -> Election.Sighting {
@@ -93,7 +93,7 @@ package struct MemberState: Sendable {
 
 extension [MemberState] {
   /// The member with this primary address, if what it has said still counts.
-  package func current(_ address: IPAddress, at now: Instant) -> MemberState? {
+  public func current(_ address: IPAddress, at now: Instant) -> MemberState? {
     first { member in member.address == address && member.isAlive(at: now) }
   }
 }

@@ -7,7 +7,7 @@ import RouterTypes
 import VRRP
 
 /// Each event reads the phase many times, and each read copies it. So the rare, large cases are `indirect`.
-package enum Phase: Sendable {
+public enum Phase: Sendable {
   /// The node does not participate. `successor` is the router to which it has left the addresses.
   case inactive(Blocker, successor: ActiveRouter?)
   case standby(KnownHolder)
@@ -17,7 +17,7 @@ package enum Phase: Sendable {
   indirect case handingOver(Tenure, Handover)
 
   /// The state as the kernel, the hooks, and people see it. It is Active exactly while the node wants the addresses.
-  package var role: StateName {
+  public var role: StateName {
     switch self {
     case .inactive: .initialize
     case .standby, .awaitingQuorum: .backup
@@ -42,15 +42,15 @@ package enum Phase: Sendable {
     }
   }
 
-  package var handover: Handover? {
+  public var handover: Handover? {
     guard case .handingOver(_, let handover) = self else { return nil }
     return handover
   }
 
   /// Whether a handover was aborted, and is not tried again yet.
-  package var isBackingOff: Bool { tenure?.backoff?.end != nil }
+  public var isBackingOff: Bool { tenure?.backoff?.end != nil }
 
-  package var awaitsQuorum: Bool {
+  public var awaitsQuorum: Bool {
     if case .awaitingQuorum = self { true } else { false }
   }
 
@@ -83,7 +83,7 @@ package enum Phase: Sendable {
 }
 
 /// What a standby knows about the holder, and so why its Active_Down_Timer runs.
-package enum KnownHolder: Sendable {
+public enum KnownHolder: Sendable {
   /// No advertisement has arrived.
   case nobody
   /// Each advertisement of this router restarts the timer.
@@ -105,7 +105,7 @@ package enum KnownHolder: Sendable {
 }
 
 /// One period as the holder.
-package struct Tenure: Sendable {
+public struct Tenure: Sendable {
   let since: Instant
   /// What the other nodes are told. A handover holds back a lower priority until the successor is ready, because any
   /// VRRP router could take over when it sees that.

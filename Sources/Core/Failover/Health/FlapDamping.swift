@@ -8,9 +8,9 @@ import NetworkTypes
 ///
 /// After its start and after a failure, nothing may change on the node for the delay of `preempt`. Each further failure
 /// doubles that time. Until it is over, the node replaces only an unhealthy or missing holder.
-package struct FlapDamping: Sendable {
+public struct FlapDamping: Sendable {
   /// The number of failures since the last hour without a change.
-  package private(set) var failures = 0
+  public private(set) var failures = 0
   /// What is down; nil until each tracker was checked. What is down at the start has not failed.
   private var down: Set<String>?
   /// When `down` last changed.

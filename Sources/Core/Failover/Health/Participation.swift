@@ -6,22 +6,22 @@ import RouterTypes
 import VRRP
 
 /// Whether, and with which priority, this node takes part in the election of one virtual router.
-package struct Participation: Sendable {
-  package private(set) var fitness = Fitness.absent
+public struct Participation: Sendable {
+  public private(set) var fitness = Fitness.absent
   /// The priority that results from the trackers' present states alone, with their adjustments and their blocker.
-  package private(set) var health: EffectivePriority
+  public private(set) var health: EffectivePriority
   /// Why the node does not participate, or only as a last resort; nil if it participates normally.
-  package private(set) var blocker: Blocker?
+  public private(set) var blocker: Blocker?
   /// The priority that the node has, or would have if it participated.
-  package private(set) var priority: Priority
+  public private(set) var priority: Priority
   /// When the node may take over from a healthy holder; nil if it always may.
-  package private(set) var dampingEnd: Instant?
-  package private(set) var damping: FlapDamping
-  package private(set) var probation = PortProbation()
+  public private(set) var dampingEnd: Instant?
+  public private(set) var damping: FlapDamping
+  public private(set) var probation = PortProbation()
   /// When ``assess(_:_:_:at:)`` would give another result.
   private(set) var deadline: Instant?
   /// The trackers that have failed during the ``TakeoverGrace``, and do not count yet.
-  package private(set) var ignoredTrackers: [String] = []
+  public private(set) var ignoredTrackers: [String] = []
   /// The failed trackers that ``health`` includes.
   private var countedFailures: [String] = []
   private var pin: Pin?
@@ -56,7 +56,7 @@ package struct Participation: Sendable {
     damping = FlapDamping(since: now)
   }
 
-  package var isPinned: Bool { pin != nil }
+  public var isPinned: Bool { pin != nil }
 
   mutating func assess(
     _ configuration: VirtualRouterConfiguration, _ node: NodeConditions, _ situation: Situation, at now: Instant

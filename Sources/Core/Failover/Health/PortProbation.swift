@@ -10,9 +10,9 @@ import NetworkTypes
 import RouterTypes
 import VRRP
 
-package struct PortProbation: Sendable {
+public struct PortProbation: Sendable {
   /// When the probation ends; nil if the node advertises its real priority.
-  package private(set) var end: Instant?
+  public private(set) var end: Instant?
 
   /// Spanning tree blocks a port for up to 50 s: Max Age, and twice Forward Delay. IEEE 802.1D §8.10.2
   private static let maxBlockedTime = Duration.seconds(60)

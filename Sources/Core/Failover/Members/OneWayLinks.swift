@@ -8,14 +8,14 @@ import TextOutput
 import VRRP
 
 /// Two nodes between which advertisements are lost.
-package struct OneWayLink: Sendable, Hashable {
+public struct OneWayLink: Sendable, Hashable {
   /// The node whose advertisements are lost.
-  package var from: String
+  public var from: String
   /// The node that does not receive them.
-  package var to: String
-  package var cause: Cause
+  public var to: String
+  public var cause: Cause
 
-  package enum Cause: Sendable, Hashable {
+  public enum Cause: Sendable, Hashable {
     /// A firewall or the network drops the advertisements.
     case unknown
     /// The cluster file of this node does not name the other one.
@@ -27,7 +27,7 @@ package struct OneWayLink: Sendable, Hashable {
 
 extension Router {
   /// All one-way links that this node knows of.
-  package func oneWayLinks(among all: Members, at now: Instant) -> [OneWayLink] {
+  public func oneWayLinks(among all: Members, at now: Instant) -> [OneWayLink] {
     guard role != .initialize, !isRemoved else { return [] }
     var links: [OneWayLink] = []
     for index in all.indices where !all[index].isConfigured && !all[index].hasLeft && all[index].isAlive(at: now) {
@@ -67,7 +67,7 @@ extension Router {
   }
 
   /// A member that would take over from this node after each failback, because it receives others, but not this one.
-  @inline(__always) package func memberThatMissesThisNode(at now: Instant) -> String? {
+  @inline(__always) public func memberThatMissesThisNode(at now: Instant) -> String? {
     for member in members.states where member.isAlive(at: now) && member.report.fitness.priority > 0 {
       if member.hearing == .members, isUnheard(by: member) { return member.node }
     }
@@ -75,7 +75,7 @@ extension Router {
   }
 
   /// Whether a member does not receive this node's hellos.
-  @inline(__always) package func isUnheard(by member: MemberState) -> Bool {
+  @inline(__always) public func isUnheard(by member: MemberState) -> Bool {
     !member.receivesThisNode || hasYielded(to: member)
   }
 

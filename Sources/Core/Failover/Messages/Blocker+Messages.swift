@@ -7,9 +7,9 @@ import VRRP
 
 extension Blocker {
   /// The blocker in words, with advice if there is any.
-  package var sentence: String { problem.sentence }
+  public var sentence: String { problem.sentence }
 
-  package var problem: Problem {
+  public var problem: Problem {
     switch self {
     case .addressNotHeld(let address), .addressNotOn(_, let address):
       Problem(.nodeAddress, address: "\(address)", situation)
@@ -69,7 +69,7 @@ extension Blocker {
 extension Router {
   /// Whether this node does not participate only because the service of a label has no running container here. That is
   /// normal.
-  package var lacksContainer: Bool {
+  public var lacksContainer: Bool {
     guard let blocker else { return false }
     return configuration.lacksContainer(blocker)
   }
@@ -83,7 +83,7 @@ extension VirtualRouterConfiguration {
     }
   }
 
-  package func sentence(for blocker: Blocker) -> String {
+  public func sentence(for blocker: Blocker) -> String {
     lacksContainer(blocker) ? "no running container of \(settings.service ?? name) is known here" : blocker.sentence
   }
 }

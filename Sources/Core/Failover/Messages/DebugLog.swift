@@ -8,13 +8,13 @@ import Peers
 import RouterTypes
 import VRRP
 
-package struct DebugLog: Sendable {
+public struct DebugLog: Sendable {
   private var lastLines: Set<String> = []
 
-  package init() {}
+  public init() {}
 
   /// A line for each fact that has changed since the last call.
-  package mutating func changes(in node: Node, at now: Instant) -> [String] {
+  public mutating func changes(in node: Node, at now: Instant) -> [String] {
     let lines = node.routers.flatMap { router in
       let facts = [Self.ownState(in: router)] + router.members.states.map { Self.state(of: $0, at: now) }
       return facts.map { "\(router.configuration.name): \($0)" }

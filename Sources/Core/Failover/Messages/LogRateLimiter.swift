@@ -4,18 +4,18 @@ import NetworkTypes
 
 /// Decides whether to log a message: the first time, and then at most once a minute, with the number of suppressed
 /// ones.
-package struct LogRateLimiter<Key: Hashable & Sendable>: Sendable {
+public struct LogRateLimiter<Key: Hashable & Sendable>: Sendable {
   private var quiet: [Key: (until: Instant, suppressed: Int)] = [:]
   /// The maximum number of keys, because packets may cause any number. Messages with further keys are suppressed.
   private let capacity: Int
 
   private static var quietTime: Duration { .seconds(60) }
 
-  package init(capacity: Int = 256) { self.capacity = capacity }
+  public init(capacity: Int = 256) { self.capacity = capacity }
 
   /// - Returns: The number of messages with this key that were suppressed since the last one; nil if this one must
   ///   be suppressed too.
-  package mutating func suppressed(_ key: Key, at now: Instant) -> Int? {
+  public mutating func suppressed(_ key: Key, at now: Instant) -> Int? {
     if let entry = quiet[key], now < entry.until {
       quiet[key]?.suppressed += 1
       return nil
@@ -31,7 +31,7 @@ package struct LogRateLimiter<Key: Hashable & Sendable>: Sendable {
 
 extension LogRateLimiter<String> {
   /// The message with the number of suppressed ones; nil if it must be suppressed too.
-  package mutating func message(_ text: String, at now: Instant) -> String? {
+  public mutating func message(_ text: String, at now: Instant) -> String? {
     guard let count = suppressed(text, at: now) else { return nil }
     return count > 0 ? "\(text) (\(count) more times since last logged)" : text
   }

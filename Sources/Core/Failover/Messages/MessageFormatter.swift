@@ -8,10 +8,10 @@ import VRRP
 
 /// Writes messages about one virtual router.
 public struct MessageFormatter {
-  package static let graceExplanation = "ignored for now, because a notify script may be restarting the service"
+  public static let graceExplanation = "ignored for now, because a notify script may be restarting the service"
 
-  package let configuration: VirtualRouterConfiguration
-  package let now: Instant
+  public let configuration: VirtualRouterConfiguration
+  public let now: Instant
 
   public init(configuration: VirtualRouterConfiguration, now: Instant) {
     self.configuration = configuration
@@ -58,7 +58,7 @@ public struct MessageFormatter {
   }
 
   /// A priority with its calculation, as in `80 (200 − 120 docker)`, or only the number if no tracker changes it.
-  package func arithmetic(of health: EffectivePriority) -> String {
+  public func arithmetic(of health: EffectivePriority) -> String {
     guard !health.adjustments.isEmpty else { return health.priority.description }
     let terms = health.adjustments.map { "\($0.weight < 0 ? "−" : "+") \(abs($0.weight)) \($0.tracker)" }
     return "\(health.priority) (\(configuration.priority) \(terms.joined(separator: " ")))"
@@ -73,7 +73,7 @@ extension MessageFormatter {
   private static let intervalOffset = 5
 
   /// How another router's advertisements differ from this node's file, and the fix.
-  package func text(for mismatch: ConfigMismatch, by address: IPAddress) -> String {
+  public func text(for mismatch: ConfigMismatch, by address: IPAddress) -> String {
     let sender = name(of: address)
     switch mismatch {
     case .interval(let theirs):
@@ -101,7 +101,7 @@ extension MessageFormatter {
   }
 
   /// Why a packet was discarded, with both sides' values if the packet shows them.
-  package func text(for reason: DiscardReason, of datagram: ReceivedDatagram) -> String {
+  public func text(for reason: DiscardReason, of datagram: ReceivedDatagram) -> String {
     let payload = datagram.payload
     switch reason {
     case .ttl:
@@ -143,7 +143,7 @@ extension MessageFormatter {
   }
 
   /// A message about the present split brain; nil if there is none.
-  package func text(for splitBrain: SplitBrain) -> String? {
+  public func text(for splitBrain: SplitBrain) -> String? {
     splitBrain.present.map { present in
       "\(configuration.name): \(name(of: present.other)) is Active too, with priority \(present.priority): two nodes answer for "
         + configuration.addresses.map(\.ip).list
@@ -156,7 +156,7 @@ extension MessageFormatter {
     return "\(configuration.name): \(change)"
   }
 
-  package func problem(_ link: OneWayLink) -> Problem {
+  public func problem(_ link: OneWayLink) -> Problem {
     var text = "\(configuration.name): \(link.to) does not receive the advertisements of \(link.from)"
     let advice: String
     switch link.cause {

@@ -7,7 +7,7 @@ import VRRP
 
 extension Voting {
   /// Why no node on this side of the network has a quorum.
-  package func obstacle(at now: Instant) -> String {
+  public func obstacle(at now: Instant) -> String {
     let votes = votes(at: now)
     if !lists.isConfirmed, let problem = listProblem(at: now) { return problem.sentence }
     for list in lists.lists.reversed() {
@@ -26,7 +26,7 @@ extension Voting {
   }
 
   /// The problem that other nodes have yet to confirm this node's list of voters; nil if it waits for none.
-  package func listProblem(at now: Instant) -> Problem? {
+  public func listProblem(at now: Instant) -> Problem? {
     let awaited = votes(at: now).filter(\.isAwaited)
     guard !awaited.isEmpty else { return nil }
     let removed = awaited.first { $0.state == .silent && !lists.isInFile($0.voter.address) }

@@ -6,11 +6,11 @@ import RouterTypes
 import VRRP
 
 /// The checks for `vipctl` commands, on one node at one moment.
-package struct CommandChecks {
+public struct CommandChecks {
   private let node: Node
   private let now: Instant
 
-  package init(of node: Node, at now: Instant) {
+  public init(of node: Node, at now: Instant) {
     self.node = node
     self.now = now
   }
@@ -19,7 +19,7 @@ package struct CommandChecks {
 
   /// Why the file would take addresses from a healthy node; nil if it would not. A misspelled interface, for example,
   /// would take them from every node that reads the file.
-  package func rejection(of configurations: [VirtualRouterConfiguration]) -> String? {
+  public func rejection(of configurations: [VirtualRouterConfiguration]) -> String? {
     for configuration in configurations {
       if let (address, old) = addressOfAnotherRouter(in: configuration, file: configurations) {
         if let service = configuration.service,
@@ -65,7 +65,7 @@ package struct CommandChecks {
 
   /// Why this node should not hand over its addresses; nil if each virtual router has a successor that is healthy, or
   /// that runs another VRRP implementation and so does not report its health.
-  package var drainObstacle: String? {
+  public var drainObstacle: String? {
     let obstacles = node.routers.filter(\.isActive).compactMap { router in
       drainObstacle(in: router).map { "\(router.configuration.name): \($0)" }
     }
@@ -87,17 +87,17 @@ package struct CommandChecks {
     }
   }
 
-  package func isHandingOver(_ vrid: VRID) -> Bool { node.routers[vrid]?.election.phase.handover != nil }
+  public func isHandingOver(_ vrid: VRID) -> Bool { node.routers[vrid]?.election.phase.handover != nil }
 
   /// Why a handover has been aborted since `begin`; nil if none has.
-  package func handoverFailure(in vrid: VRID, since begin: Instant) -> String? {
+  public func handoverFailure(in vrid: VRID, since begin: Instant) -> String? {
     guard let router = node.routers[vrid] else { return nil }
     guard let abort = router.statistics.lastAbort, abort.time >= begin else { return nil }
     return router.sentence(for: abort.obstacle, of: abort.successor)
   }
 
   /// Whether another node has become the holder.
-  package func hasSuccessor(in vrid: VRID, since begin: Instant) -> Bool {
+  public func hasSuccessor(in vrid: VRID, since begin: Instant) -> Bool {
     guard let router = node.routers[vrid] else { return false }
     return router.configuration.families.flatMap(\.peers).contains { peer in
       if router.members[peer.node]?.isAlive(at: now) == true { return isHolder(peer.node, of: vrid) }
@@ -109,7 +109,7 @@ package struct CommandChecks {
   // MARK: move and resume
 
   /// Why a node cannot take over; nil if it can, as far as this node knows.
-  package func moveObstacle(_ vrid: VRID, to successor: String) -> String? {
+  public func moveObstacle(_ vrid: VRID, to successor: String) -> String? {
     guard let router = node.routers[vrid] else { return "there is no such virtual router" }
     let name = router.nodeName
     if router.isWitness { return "\(name) only votes (run this on a node that can hold the addresses)" }
@@ -133,7 +133,7 @@ package struct CommandChecks {
   }
 
   /// Whether a label has made this virtual router, and a node says that it does not participate.
-  package func lacksContainer(_ name: String, in vrid: VRID) -> Bool {
+  public func lacksContainer(_ name: String, in vrid: VRID) -> Bool {
     guard let router = node.routers[vrid], router.configuration.service != nil else { return false }
     if name == router.nodeName { return router.lacksContainer }
     if let state = router.members[name], state.isAlive(at: now) { return state.report.fitness.priority == 0 }
@@ -142,7 +142,7 @@ package struct CommandChecks {
   }
 
   /// Whether a node holds the addresses, as far as this node knows.
-  package func isHolder(_ name: String, of vrid: VRID) -> Bool {
+  public func isHolder(_ name: String, of vrid: VRID) -> Bool {
     guard let router = node.routers[vrid] else { return false }
     if name == router.nodeName { return router.kernel == .installed }
     guard !router.isActive, let member = router.members[name], member.isAlive(at: now) else { return false }
@@ -150,7 +150,7 @@ package struct CommandChecks {
   }
 
   /// The name of another node to which `vipctl move` has pinned a virtual router; nil if there is none.
-  package var pinnedNode: String? {
+  public var pinnedNode: String? {
     node.routers.lazy.compactMap { router -> String? in
       guard let holder = router.election.holder, router.isPinned(to: holder) else { return nil }
       return router.node(at: holder.address)
@@ -160,7 +160,7 @@ package struct CommandChecks {
   // MARK: forget
 
   /// Why an admin cannot declare that a node is gone; nil if that is possible.
-  package func forgetObstacle(_ name: String) -> String? {
+  public func forgetObstacle(_ name: String) -> String? {
     let quorums = node.routers.compactMap(\.quorum)
     let awaited = quorums.flatMap { $0.voting.votes(at: now) }.filter { $0.voter.node == name && $0.isAwaited }
     if awaited.isEmpty {

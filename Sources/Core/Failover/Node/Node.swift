@@ -14,12 +14,12 @@ import VRRP
 
 /// One node of the cluster, with all its virtual routers.
 public struct Node: Sendable {
-  package private(set) var conditions: NodeConditions
-  package private(set) var routers: Routers
-  package private(set) var host = HostInterfaces()
-  package private(set) var members: Members
-  package private(set) var reception = Reception()
-  package private(set) var claims = AddressClaims()
+  public private(set) var conditions: NodeConditions
+  public private(set) var routers: Routers
+  public private(set) var host = HostInterfaces()
+  public private(set) var members: Members
+  public private(set) var reception = Reception()
+  public private(set) var claims = AddressClaims()
   private(set) var leases = Leases()
   private var networks = NetworkWatch()
   private var hellos = HelloSchedule()
@@ -27,7 +27,7 @@ public struct Node: Sendable {
   private var outbox = Outbox()
   /// Nodes that exchange hellos even if they share no virtual router, each with its first address of each family.
   /// A change takes effect with the next ``NodeEvent/start(_:)`` or ``NodeEvent/file(_:trackers:)``.
-  package var standingMembers: [String: [IPAddress]] = [:]
+  public var standingMembers: [String: [IPAddress]] = [:]
 
   /// A node that does nothing before ``NodeEvent/start(_:)``.
   ///
@@ -145,17 +145,17 @@ public struct Node: Sendable {
   }
 
   /// Whether no member answers, and nothing else arrives.
-  package func receivesNothing(at now: Instant) -> Bool {
+  public func receivesNothing(at now: Instant) -> Bool {
     networks.hearing(unansweredSince: members.unansweredSince, at: now) == .nothing
   }
 
   /// Whether the kernel has an address. While it confirms nothing, its last report is too old.
-  package func hasInstalled(_ address: IPAddress, on interface: Int?) -> Bool {
+  public func hasInstalled(_ address: IPAddress, on interface: Int?) -> Bool {
     !leases.areStalled && host.present[address, on: interface] != nil
   }
 
   /// A copy for another thread.
-  package mutating func snapshot() -> Node {
+  public mutating func snapshot() -> Node {
     let copy = self
     routers.detach()
     return copy

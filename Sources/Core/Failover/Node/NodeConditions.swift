@@ -5,9 +5,9 @@ import RouterTypes
 import VRRP
 
 /// The state of a node that concerns all its virtual routers.
-package struct NodeConditions: Sendable {
+public struct NodeConditions: Sendable {
   /// This node's name in the cluster file.
-  package let name: String
+  public let name: String
   /// A random number, new at each start of vipd.
   let seed: UInt64
   /// When the host booted, as time since 1970 by its present clock. Only signatures and the status depend on it.
@@ -15,9 +15,9 @@ package struct NodeConditions: Sendable {
   var isStarted = false
   /// Whether this host's firewall refuses the UDP datagrams to the members.
   var isUDPRefused = false
-  package internal(set) var drain: Drain?
+  public internal(set) var drain: Drain?
   /// The latest result of each tracker, by name. Trackers that were not checked yet are missing.
-  package private(set) var trackers: [String: TrackerResult] = [:]
+  public private(set) var trackers: [String: TrackerResult] = [:]
   /// The trackers whose service a takeover's script may be restarting now, each with that script's timeout. Virtual
   /// routers that share a tracker share its grace, so that they stay together.
   var takeoverScripts: [String: Duration] = [:]
@@ -33,7 +33,7 @@ package struct NodeConditions: Sendable {
   mutating func keepTrackers(_ names: Set<String>) { trackers = trackers.filter { name, _ in names.contains(name) } }
 
   /// Whether a virtual router's trackers are expected to fail: the node is drained, or its service is being stopped.
-  package func isInMaintenance(for configuration: VirtualRouterConfiguration) -> Bool {
+  public func isInMaintenance(for configuration: VirtualRouterConfiguration) -> Bool {
     drain != nil || configuration.trackers.contains { trackers[$0.tracker]?.isStopping == true }
   }
 
@@ -55,7 +55,7 @@ package struct NodeConditions: Sendable {
   }
 
   /// The names of a virtual router's trackers that are down.
-  package func failedTrackers(of configuration: VirtualRouterConfiguration) -> [String] {
+  public func failedTrackers(of configuration: VirtualRouterConfiguration) -> [String] {
     configuration.trackers.map(\.tracker).filter { trackers[$0]?.isUp == false }
   }
 }

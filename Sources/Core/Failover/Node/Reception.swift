@@ -6,9 +6,9 @@ import RouterTypes
 import VRRP
 
 /// Decides which VRRP packets reach the virtual routers.
-package struct Reception: Sendable {
+public struct Reception: Sendable {
   /// Discarded packets that belong to no virtual router of this node.
-  package private(set) var strays: [DiscardReason: Int] = [:]
+  public private(set) var strays: [DiscardReason: Int] = [:]
   private var filter: ReceptionFilter?
   private var groups: Set<GroupMembership> = []
   /// Unicast virtual routers only sample the group, to detect peers that use multicast.
@@ -51,7 +51,7 @@ package struct Reception: Sendable {
   }
 
   /// Why a packet would be discarded, without looking at its signature; nil if it would not.
-  package static func discards(_ datagram: ReceivedDatagram, for routers: Routers) -> DiscardedMessage? {
+  public static func discards(_ datagram: ReceivedDatagram, for routers: Routers) -> DiscardedMessage? {
     do throws(DiscardedMessage) {
       _ = try read(datagram, for: routers)
       return nil

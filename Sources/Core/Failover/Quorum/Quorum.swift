@@ -6,12 +6,12 @@ import RouterTypes
 import VRRP
 
 /// One virtual router's vote, with the mapping between members and voters.
-package struct Quorum: Sendable {
-  package private(set) var voting: Voting
+public struct Quorum: Sendable {
+  public private(set) var voting: Voting
   /// The voters of the last file that had the virtual router.
   private var voters: [Voter]
   /// Whether this node could get a quorum, as of the last ``startRoundIfDue(at:)``.
-  package private(set) var isElectable = false
+  public private(set) var isElectable = false
 
   /// How long a node that was removed from the file waits for another request. The others must learn that it has left.
   static let lingerAfterRemoval = Duration.seconds(3)
@@ -34,7 +34,7 @@ package struct Quorum: Sendable {
 
   /// When the hooks must stop if vipd no longer runs; nil unless this node is the holder. A vipd that is started again
   /// continues as long as the kernel has the addresses.
-  package var hookEnd: Instant? {
+  public var hookEnd: Instant? {
     guard let end else { return nil }
     guard let leaseEnd = voting.leaseEnd else { return end }
     return leaseEnd + Timing.kernelTardiness
@@ -50,7 +50,7 @@ package struct Quorum: Sendable {
 
   /// The address by which the lists know a member. One that was removed from the file votes as long as an older list
   /// has it.
-  package func voter(_ member: Member) -> IPAddress? {
+  public func voter(_ member: Member) -> IPAddress? {
     guard member.isConfigured || member.removed != nil else { return nil }
     let known = member.isConfigured ? voters : voting.voters.filter { !voting.lists.isInFile($0.address) }
     return known.first { $0.node == member.node }?.address

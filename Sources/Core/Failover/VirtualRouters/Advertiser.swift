@@ -11,25 +11,25 @@ import TextOutput
 import VRRP
 
 /// One address that advertisements for a virtual router come from.
-package struct Sender: Sendable {
-  package var address: IPAddress
+public struct Sender: Sendable {
+  public var address: IPAddress
   /// The sender's accepted advertisements; nil if none has passed the receive checks yet.
-  package var heard: Heard?
+  public var heard: Heard?
   /// How the sender's advertisement differed from this node's file, as last reported.
   fileprivate var mismatches: [ConfigMismatch] = []
   /// The sender's last packet, if that was discarded.
-  package var discarded: (reason: DiscardReason, datagram: ReceivedDatagram, at: Instant)?
+  public var discarded: (reason: DiscardReason, datagram: ReceivedDatagram, at: Instant)?
 
   /// The last accepted advertisement of a sender, and how many there were.
-  package struct Heard: Sendable {
-    package var last: Instant
-    package var count = 0
-    package var hopLimit: UInt8
-    package var advertisement: Advertisement
+  public struct Heard: Sendable {
+    public var last: Instant
+    public var count = 0
+    public var hopLimit: UInt8
+    public var advertisement: Advertisement
     /// The form of the checksum, for version 3 over IPv4. Nil for other packets, which have only one form.
-    package var checksumForm: ChecksumForm?
+    public var checksumForm: ChecksumForm?
     /// The ID of the key that signed the last advertisement.
-    package var key: UInt8?
+    public var key: UInt8?
     /// The sequence of the last advertisement that was signed.
     var sequence: SignatureSequence?
     /// Whether `advertisement` was compared with the current file.
@@ -39,26 +39,26 @@ package struct Sender: Sendable {
   /// Limits the number of unknown senders: any host on the network can send to a group.
   static let maxUnknown = 32
   /// How long a discarded packet is reported in status.
-  package static let memory = Duration.seconds(60)
+  public static let memory = Duration.seconds(60)
 
   fileprivate var lastHeard: Instant { heard?.last ?? discarded?.at ?? Instant(sinceBoot: .zero) }
 }
 
 /// The counters of one virtual router in one family.
-package struct Traffic: Sendable {
+public struct Traffic: Sendable {
   /// Advertisements of which at least one copy left the host.
-  package var sent = 0
+  public var sent = 0
   /// Advertisements that passed all receive checks.
-  package var received = 0
-  package var announcements = 0
+  public var received = 0
+  public var announcements = 0
   /// Why the last advertisement could not be sent; nil if it was sent.
-  package var sendFailure: Problem?
-  package var discarded: [DiscardReason: Int] = [:]
+  public var sendFailure: Problem?
+  public var discarded: [DiscardReason: Int] = [:]
 }
 
 /// Encodes one virtual router's advertisements, and keeps the records of sent and received ones.
-package struct Advertiser: Sendable {
-  package private(set) var senders: [Sender] = []
+public struct Advertiser: Sendable {
+  public private(set) var senders: [Sender] = []
   private var ipv4 = Traffic()
   private var ipv6 = Traffic()
   /// The checksum form to use for the group: the last one received there.
@@ -66,7 +66,7 @@ package struct Advertiser: Sendable {
   /// The sequence of the last advertisement that this node has signed.
   private var lastSequence: SignatureSequence?
 
-  package private(set) subscript(family: IPFamily) -> Traffic {
+  public private(set) subscript(family: IPFamily) -> Traffic {
     get { family == .ipv4 ? ipv4 : ipv6 }
     _modify {
       if family == .ipv4 {
@@ -77,7 +77,7 @@ package struct Advertiser: Sendable {
     }
   }
 
-  package func sender(at address: IPAddress) -> Sender? { senders.first { $0.address == address } }
+  public func sender(at address: IPAddress) -> Sender? { senders.first { $0.address == address } }
 
   // MARK: Sending
 

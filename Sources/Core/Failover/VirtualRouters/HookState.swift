@@ -7,9 +7,9 @@ import RouterTypes
 import VRRP
 
 /// What the hooks of one virtual router were told to do, and how far they are.
-package struct HookState: Sendable {
+public struct HookState: Sendable {
   /// The role that the hooks were last given. It becomes Active only when the kernel has the addresses.
-  package private(set) var role = StateName.initialize
+  public private(set) var role = StateName.initialize
   /// Nil until the first report on ``role``, and on a node without hooks.
   var progress: HookProgress?
   /// When the programs of the Active role run again after a split brain, earliest first.
@@ -18,7 +18,7 @@ package struct HookState: Sendable {
   private var competingAdvertisements = 0
 
   /// Whether this node is Active, and a hook has not succeeded yet.
-  package var areUnfinished: Bool { role == .active && progress?.isDone == false }
+  public var areUnfinished: Bool { role == .active && progress?.isDone == false }
 
   /// Whether no hook works for the Active role any longer. Only quorum mode waits for that.
   func haveStopped(in configuration: VirtualRouterConfiguration) -> Bool {
@@ -78,5 +78,5 @@ package struct HookState: Sendable {
 
 extension VirtualRouterConfiguration {
   /// An Active Router that sends no advertisement for this time is considered gone.
-  package var memory: Duration { interval.duration * 3 }
+  public var memory: Duration { interval.duration * 3 }
 }

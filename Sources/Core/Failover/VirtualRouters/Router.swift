@@ -13,17 +13,17 @@ import TextOutput
 import VRRP
 
 /// All state of one virtual router on this node.
-package struct Router: Sendable {
+public struct Router: Sendable {
   // MARK: Inputs
 
-  package private(set) var configuration: VirtualRouterConfiguration
+  public private(set) var configuration: VirtualRouterConfiguration
   /// Set when the file no longer has this virtual router, or this node in it. It is deleted after its handover.
-  package private(set) var isRemoved = false
-  package private(set) var binding = InterfaceBinding()
-  package private(set) var members = RouterMembers()
-  package private(set) var addressFailures = AddressFailures()
+  public private(set) var isRemoved = false
+  public private(set) var binding = InterfaceBinding()
+  public private(set) var members = RouterMembers()
+  public private(set) var addressFailures = AddressFailures()
   /// The vote on this virtual router; nil unless the holder needs a quorum.
-  package private(set) var quorum: Quorum?
+  public private(set) var quorum: Quorum?
   private(set) var nodeFacts: NodeFacts
   private(set) var probe: HolderProbe?
   private(set) var kernel = KernelState.idle
@@ -33,16 +33,16 @@ package struct Router: Sendable {
 
   // MARK: Decisions
 
-  package private(set) var participation: Participation
+  public private(set) var participation: Participation
   private(set) var comparison = CheckComparison()
-  package private(set) var election: Election
+  public private(set) var election: Election
 
   // MARK: Outputs
 
-  package private(set) var advertiser = Advertiser()
-  package private(set) var hooks = HookState()
-  package private(set) var splitBrain = SplitBrain()
-  package private(set) var statistics: Statistics
+  public private(set) var advertiser = Advertiser()
+  public private(set) var hooks = HookState()
+  public private(set) var splitBrain = SplitBrain()
+  public private(set) var statistics: Statistics
   /// The earliest of all timers.
   private(set) var deadline: Instant?
   private var announcements: AnnouncementSchedule?
@@ -50,7 +50,7 @@ package struct Router: Sendable {
   private var linkReports = LinkReports()
   private var lastNews: News?
   /// Whether a check fails here, and another holder is no healthier. Kept connections then stay.
-  package private(set) var isFailureShared = false
+  public private(set) var isFailureShared = false
   /// vipd does not end before this time: handshakes finish, and voters learn that this node has left.
   private(set) var lingerEnd: Instant?
 
@@ -67,15 +67,15 @@ package struct Router: Sendable {
     case leftToLease(end: Instant)
   }
 
-  package struct Statistics: Sendable {
+  public struct Statistics: Sendable {
     /// When the virtual router entered its state.
-    package var since: Instant
-    package var transitions = 0
-    package var lastTransition: Transition?
+    public var since: Instant
+    public var transitions = 0
+    public var lastTransition: Transition?
     /// Why this node last became Active.
-    package var takeover: Transition.Reason?
+    public var takeover: Transition.Reason?
     /// When this node left the addresses to another router; nil while it is Active.
-    package var lastYield: Instant?
+    public var lastYield: Instant?
     /// The last handover that was aborted, by this node or by another holder.
     var lastAbort: (successor: Successor, obstacle: Obstacle, time: Instant)?
   }

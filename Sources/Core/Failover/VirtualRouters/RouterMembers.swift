@@ -6,8 +6,8 @@ import RouterTypes
 import VRRP
 
 /// The latest state of each member in one virtual router.
-package struct RouterMembers: Sendable {
-  package private(set) var states: [MemberState] = []
+public struct RouterMembers: Sendable {
+  public private(set) var states: [MemberState] = []
   /// The source of each member's advertisements over IPv6 multicast, which the cluster file does not have.
   private var linkLocals: [String: IPAddress] = [:]
 
@@ -19,7 +19,7 @@ package struct RouterMembers: Sendable {
     var hearing: Hello.Hearing
   }
 
-  package subscript(node: String) -> MemberState? { states.first { $0.node == node } }
+  public subscript(node: String) -> MemberState? { states.first { $0.node == node } }
 
   /// Whether the files of all members that participate name this node. Otherwise some would not follow it.
   func allNameThisNode(at now: Instant) -> Bool {

@@ -9,18 +9,18 @@ import RouterTypes
 import VRRP
 
 extension Router {
-  package var vrid: VRID { configuration.vrid }
-  @inline(__always) package var role: StateName { election.phase.role }
-  @inline(__always) package var isActive: Bool { role == .active }
-  package var blocker: Blocker? { participation.blocker }
-  package var isWitness: Bool { configuration.quorumRule?.isWitness == true }
+  public var vrid: VRID { configuration.vrid }
+  @inline(__always) public var role: StateName { election.phase.role }
+  @inline(__always) public var isActive: Bool { role == .active }
+  public var blocker: Blocker? { participation.blocker }
+  public var isWitness: Bool { configuration.quorumRule?.isWitness == true }
   /// Whether the virtual router was removed from the file and has released its addresses. It may still serve
   /// connections.
-  package var hasLeft: Bool { isRemoved && role == .initialize }
+  public var hasLeft: Bool { isRemoved && role == .initialize }
   var conditions: NodeConditions { nodeFacts.conditions }
   var lacksFamily: Bool { binding.placement?.familyFailure != nil }
   var nodeName: String { nodeFacts.conditions.name }
-  package var primaryAddress: IPAddress { election.router.parameters.primaryAddress }
+  public var primaryAddress: IPAddress { election.router.parameters.primaryAddress }
   var setup: RouterSetup { RouterSetup(configuration: configuration, isRemoved: isRemoved, binding: binding) }
 
   /// Whether the virtual router neither participates nor has a move to finish.
@@ -30,7 +30,7 @@ extension Router {
   }
 
   /// The name of the node that sends from this address; nil if it is not known.
-  package func node(at address: IPAddress) -> String? { members.node(at: address, in: configuration) }
+  public func node(at address: IPAddress) -> String? { members.node(at: address, in: configuration) }
 
   func name(of address: IPAddress) -> String {
     if address == primaryAddress { return nodeName }
@@ -40,7 +40,7 @@ extension Router {
   func isPeer(_ node: String) -> Bool { configuration.families[0].peers.contains { $0.node == node } }
 
   /// How an advertisement differs from this node's file.
-  package func mismatches(of source: IPAddress, _ advertisement: Advertisement) -> [ConfigMismatch] {
+  public func mismatches(of source: IPAddress, _ advertisement: Advertisement) -> [ConfigMismatch] {
     guard !members.isPeer(source, advertisement, in: configuration) else {
       return configuration.mismatches(with: advertisement)
     }
@@ -51,7 +51,7 @@ extension Router {
 
   /// Whether `vipctl move` has pinned the addresses to another holder. Only its hellos show that: any VRRP router may
   /// advertise the same priority.
-  package func isPinned(to holder: ActiveRouter) -> Bool {
+  public func isPinned(to holder: ActiveRouter) -> Bool {
     holder.priority == .contending(.pinned) && members[name(of: holder.address)]?.report.isPinned == true
   }
 }
@@ -61,7 +61,7 @@ extension Router {
 extension Router {
   /// The names of the holders, as hellos and advertisements show them: the node that took over last, and each one that
   /// has still been Active well after that. An older hello proves no split brain, because its sender may have died.
-  package func holders(at now: Instant) -> [String] {
+  public func holders(at now: Instant) -> [String] {
     let active = members.states.filter { $0.isActive && $0.isAlive(at: now) }
     var claims = active.map { member in (node: member.node, begin: member.roleBegin, lastSign: member.time) }
     if isActive { claims.append((nodeName, statistics.since, now)) }
@@ -73,7 +73,7 @@ extension Router {
   }
 
   /// The router that this node follows. A node that stays out follows none, but still receives a plain peer.
-  package func advertisingHolder(at now: Instant) -> ActiveRouter? {
+  public func advertisingHolder(at now: Instant) -> ActiveRouter? {
     guard role == .initialize else { return election.holder?.priority == .releasing ? nil : election.holder }
     for peer in configuration.families[0].peers where members[peer.node]?.isAlive(at: now) != true {
       guard let heard = advertiser.sender(at: peer.address)?.heard, now - heard.last < configuration.memory else {
@@ -93,7 +93,7 @@ extension Router {
 
   /// Who is next, as the holder publishes it. A plain peer publishes nothing, so this node then computes it in that
   /// peer's place.
-  package func succession(at now: Instant) -> Succession {
+  public func succession(at now: Instant) -> Succession {
     if isActive { return publishedSuccession(at: now) }
     let holders = members.states.filter { $0.isActive && $0.isAlive(at: now) }
     if let holder = holders.max(by: { $0.time < $1.time }) { return holder.report.succession }
@@ -106,7 +106,7 @@ extension Router {
   }
 
   /// The name of the node that takes over next; nil if there is none, or if it does not run vipd.
-  package func nextHolder(at now: Instant) -> String? {
+  public func nextHolder(at now: Instant) -> String? {
     let next = succession(at: now).next
     let addresses = members.states.map(\.address) + [primaryAddress]
     return addresses.first { AddressDigest($0) == next }.map(name)
@@ -117,7 +117,7 @@ extension Router {
   }
 
   /// Whether this holder is handing over, or is comparing its failed checks with those of a healthier node.
-  package var isMovePending: Bool { election.phase.handover != nil || !comparison.unproven.isEmpty }
+  public var isMovePending: Bool { election.phase.handover != nil || !comparison.unproven.isEmpty }
 
   /// Whether any member would take over if this node fell silent.
   func hasStandby(at now: Instant) -> Bool {
@@ -132,7 +132,7 @@ extension Router {
   }
 
   /// Why a handover has failed, for an admin.
-  package func sentence(for obstacle: Obstacle, of successor: Successor) -> String {
+  public func sentence(for obstacle: Obstacle, of successor: Successor) -> String {
     guard case .member(let address) = successor else { return "no other node took over" }
     let failure = obstacle == .notReady ? "did not confirm that it is ready" : "did not install the addresses"
     return "\(name(of: address)) \(failure)"
@@ -194,7 +194,7 @@ extension Hello.RouterReport {
 
 extension Router {
   /// Whether this node would take over if another host did not have the addresses.
-  package var isOccupied: Bool { probe?.isOccupied == true }
+  public var isOccupied: Bool { probe?.isOccupied == true }
 
   /// Whether a probe is due.
   @inline(__always) func isProbeDue(at now: Instant) -> Bool {

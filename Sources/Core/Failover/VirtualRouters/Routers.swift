@@ -7,7 +7,7 @@ import RouterTypes
 import VRRP
 
 /// The virtual routers of a node, with an index by VRID and the addresses of all of them.
-package struct Routers: Sendable, RandomAccessCollection {
+public struct Routers: Sendable, RandomAccessCollection {
   /// The virtual routers in the file's order. Removed ones come last, until they have released their addresses.
   private var all: [Router] = []
   /// The deadline of each virtual router, in one array because they are read after each event.
@@ -19,7 +19,7 @@ package struct Routers: Sendable, RandomAccessCollection {
   private(set) var virtualAddresses: Set<IPAddress> = []
   private(set) var virtualLinkLocals: Set<IPAddress> = []
   /// This node's addresses in the file.
-  package private(set) var ownAddresses: Set<IPAddress> = []
+  public private(set) var ownAddresses: Set<IPAddress> = []
   private(set) var routes: [Route] = []
   /// The source of advertisements over IPv6 multicast.
   private(set) var linkLocalSource: IPAddress?
@@ -39,10 +39,10 @@ package struct Routers: Sendable, RandomAccessCollection {
     linkLocalSource = configurations.flatMap(\.families).map(\.primaryAddress).first(where: \.isLinkLocal)
   }
 
-  package var startIndex: Int { 0 }
-  package var endIndex: Int { all.count }
+  public var startIndex: Int { 0 }
+  public var endIndex: Int { all.count }
 
-  package internal(set) subscript(index: Int) -> Router {
+  public internal(set) subscript(index: Int) -> Router {
     _read { yield all[index] }
     _modify {
       defer { deadlines[index] = all[index].deadline ?? Self.never }
@@ -50,15 +50,15 @@ package struct Routers: Sendable, RandomAccessCollection {
     }
   }
 
-  package subscript(vrid: VRID) -> Router? { index(of: vrid).map { all[$0] } }
+  public subscript(vrid: VRID) -> Router? { index(of: vrid).map { all[$0] } }
 
-  package func isActive(_ vrid: VRID) -> Bool {
+  public func isActive(_ vrid: VRID) -> Bool {
     guard let index = index(of: vrid) else { return false }
     return all[index].isActive
   }
 
   /// The configurations of the virtual routers in the present file.
-  package var configurations: [VirtualRouterConfiguration] {
+  public var configurations: [VirtualRouterConfiguration] {
     indices.filter { !all[$0].isRemoved }.map { all[$0].configuration }
   }
 

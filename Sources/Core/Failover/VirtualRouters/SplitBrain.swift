@@ -5,9 +5,9 @@ import NetworkTypes
 import VRRP
 
 /// Another Active Router beside this node.
-package struct SplitBrain: Sendable {
+public struct SplitBrain: Sendable {
   /// Number of split brains since vipd started.
-  package private(set) var count = 0
+  public private(set) var count = 0
   /// The current split brain.
   private(set) var present: Episode?
 

@@ -16,12 +16,12 @@ import CLibssl
 import NetworkTypes
 
 /// An envelope whose header was read. Any host can have sent it, until ``open(with:)`` succeeds.
-package struct Envelope: Sendable {
+public struct Envelope: Sendable {
   /// The mark of the key with which the envelope claims to be sealed.
-  package let mark: UInt32
+  public let mark: UInt32
   /// The first addresses of both nodes in the cluster file.
-  package let sender: IPAddress
-  package let receiver: IPAddress
+  public let sender: IPAddress
+  public let receiver: IPAddress
   private let bytes: [UInt8]
 
   private static let lengthField = 6..<8
@@ -39,7 +39,7 @@ package struct Envelope: Sendable {
   /// The bytes of an envelope to the key's receiver.
   ///
   /// - Parameter content: not empty.
-  package static func seal(_ content: [UInt8], from sender: IPAddress, with key: EnvelopeKey, ticket: UInt32 = 0)
+  public static func seal(_ content: [UInt8], from sender: IPAddress, with key: EnvelopeKey, ticket: UInt32 = 0)
     -> [UInt8]
   {
     var bytes = bigEndianBytes(of: key.mark)
@@ -56,7 +56,7 @@ package struct Envelope: Sendable {
   }
 
   /// Reads the header; nil unless the bytes begin with a whole envelope. A network card may have appended more.
-  package init?(_ received: [UInt8]) {
+  public init?(_ received: [UInt8]) {
     guard received.count > Self.overhead else { return nil }
     let length = Int(UInt16(bigEndianBytes: received[Self.lengthField]))
     guard length > Self.overhead, length <= received.count else { return nil }
@@ -67,7 +67,7 @@ package struct Envelope: Sendable {
   }
 
   /// The content; nil unless the envelope was sealed with this key, and has not been changed since.
-  package func open(with key: EnvelopeKey) -> [UInt8]? {
+  public func open(with key: EnvelopeKey) -> [UInt8]? {
     guard mark == key.mark, receiver == key.receiver else { return nil }
     var opened = bytes
     guard vipd_aes_siv(false, key.cipherKey, &opened, CInt(Self.headerSize), CInt(bytes.count)) else { return nil }

@@ -5,7 +5,7 @@ import NetworkTypes
 import VRRP
 
 /// Seals and opens the envelopes of one lane to one receiver. `description` hides its bytes.
-package struct EnvelopeKey: Sendable, Hashable, CustomStringConvertible {
+public struct EnvelopeKey: Sendable, Hashable, CustomStringConvertible {
   let lane: EnvelopeLane
   let receiver: IPAddress
   let clusterKey: ClusterKey
@@ -13,7 +13,7 @@ package struct EnvelopeKey: Sendable, Hashable, CustomStringConvertible {
   let cipherKey: [UInt8]
   /// The first four bytes of this key's envelopes. Not a secret, but a host that has seen none of them cannot pass the
   /// kernel's filter.
-  package let mark: UInt32
+  public let mark: UInt32
   private let ticketKey: [UInt8]
 
   // The parts of the derived key material.
@@ -21,7 +21,7 @@ package struct EnvelopeKey: Sendable, Hashable, CustomStringConvertible {
   private static let ticketKeyBytes = 64..<96
   private static let markBytes = 96..<100
 
-  package init(_ key: ClusterKey, lane: EnvelopeLane, to receiver: IPAddress) {
+  public init(_ key: ClusterKey, lane: EnvelopeLane, to receiver: IPAddress) {
     let material = key.derive(Self.markBytes.upperBound, for: [lane.rawValue] + receiver.mappedBytes)
     self.lane = lane
     self.receiver = receiver
@@ -34,9 +34,9 @@ package struct EnvelopeKey: Sendable, Hashable, CustomStringConvertible {
   /// A number that only hosts with the key can predict. ``FloodGuard`` says what it is for.
   ///
   /// - Parameter second: since 1970, by the receiver's wall clock.
-  package func ticket(at second: Int) -> UInt32 {
+  public func ticket(at second: Int) -> UInt32 {
     UInt32(bigEndianBytes: hmac(of: bigEndianBytes(of: Int64(second)), key: ticketKey).prefix(4))
   }
 
-  package var description: String { "key with mark \(mark)" }
+  public var description: String { "key with mark \(mark)" }
 }

@@ -3,15 +3,15 @@
 import NetworkTypes
 
 /// The keys and the path for exchanging lists of connections with one member.
-package struct ListLink: Sendable, Hashable {
-  package let node: String
-  package let ownAddress: IPAddress
-  package let interfaceIndex: Int
+public struct ListLink: Sendable, Hashable {
+  public let node: String
+  public let ownAddress: IPAddress
+  public let interfaceIndex: Int
   private let path: OutgoingEnvelope.Path
   private let sealingKey: EnvelopeKey
   private let openingKeys: [EnvelopeKey]
 
-  package init(
+  public init(
     node: String, ownAddress: IPAddress, interfaceIndex: Int, path: OutgoingEnvelope.Path, sealingKey: EnvelopeKey,
     openingKeys: [EnvelopeKey]
   ) {
@@ -24,18 +24,18 @@ package struct ListLink: Sendable, Hashable {
   }
 
   /// The member's first address.
-  package var address: IPAddress { sealingKey.receiver }
+  public var address: IPAddress { sealingKey.receiver }
 
   /// The marks of the member's envelopes, which the kernel's filter must pass.
-  package var marks: [UInt32] { openingKeys.map(\.mark) }
+  public var marks: [UInt32] { openingKeys.map(\.mark) }
 
-  package func seal(_ message: ListMessage) -> OutgoingEnvelope {
+  public func seal(_ message: ListMessage) -> OutgoingEnvelope {
     let bytes = Envelope.seal(message.encoded, from: ownAddress, with: sealingKey)
     return OutgoingEnvelope(bytes, path, interfaceIndex: interfaceIndex)
   }
 
   /// The message in an envelope; nil unless the envelope is from this member.
-  package func open(_ envelope: Envelope) -> ListMessage? {
+  public func open(_ envelope: Envelope) -> ListMessage? {
     guard envelope.sender == address, let content = openingKeys.compactMap(envelope.open).first else { return nil }
     return ListMessage(decoding: content)
   }

@@ -8,36 +8,36 @@ import NetworkTypes
 
 /// Another node that the cluster file names. Or a host with the cluster key whose own file names this node: it gets
 /// answers, but what it says does not count.
-package struct Member: Sendable {
+public struct Member: Sendable {
   /// The member's name in the file, or its address if the file does not name it.
-  package let node: String
+  public let node: String
   /// The member's first address in the file, and this node's.
-  package let address: IPAddress
-  package let ownAddress: IPAddress
+  public let address: IPAddress
+  public let ownAddress: IPAddress
   /// Whether the file names the member.
-  package private(set) var isConfigured: Bool
+  public private(set) var isConfigured: Bool
   /// When the file stopped naming the member; nil if it still does, or never did.
-  package private(set) var removed: Instant?
+  public private(set) var removed: Instant?
   /// When this node learned of the member.
-  package let appeared: Instant
+  public let appeared: Instant
   /// Whether this node has last talked to a vipd at its address. Otherwise it may run another VRRP implementation.
-  package internal(set) var runsVipd = false
+  public internal(set) var runsVipd = false
 
   // MARK: The channel
 
   /// The key for the envelopes to the member; nil while this node has no cluster key.
   var sealingKey: EnvelopeKey?
   var clock = MemberClock()
-  package internal(set) var paths = MemberPaths()
-  package internal(set) var status = MemberStatus()
+  public internal(set) var paths = MemberPaths()
+  public internal(set) var status = MemberStatus()
   /// Its last authentic envelope.
   var lastEnvelope: (bytes: [UInt8], stamp: PeerMessage.Stamp)?
   /// When this node sent the latest hello that the member has received.
-  package internal(set) var received: Instant?
+  public internal(set) var received: Instant?
   /// When this node last replied to one of the member's hellos.
   var replied: Instant?
   /// When the member's kernel last replied to a probe for its address.
-  package internal(set) var answered: Instant?
+  public internal(set) var answered: Instant?
   /// When this node last sent a probe for the member's address.
   var probed: Instant?
 
@@ -54,18 +54,18 @@ package struct Member: Sendable {
   // MARK: What it says
 
   /// By how many seconds its wall clock is ahead of this host's.
-  package private(set) var clockOffset = 0
+  public private(set) var clockOffset = 0
   /// What its wall clock showed when this host booted, as time since 1970. Setting this host's clock does not change
   /// that.
   private(set) var clockAtOwnBoot: Duration?
   /// Whether the member was removed, and its hellos show that it has left all virtual routers.
-  package private(set) var hasLeft = false
+  public private(set) var hasLeft = false
   /// The source of the member's advertisements over IPv6 multicast.
-  package private(set) var linkLocal: IPAddress?
+  public private(set) var linkLocal: IPAddress?
   /// The networks on which the member would have virtual addresses.
-  package private(set) var networks: [AddressDigest] = []
+  public private(set) var networks: [AddressDigest] = []
   /// The ID of the key with which it signs advertisements; nil if it does not.
-  package private(set) var signingKey: UInt8?
+  public private(set) var signingKey: UInt8?
 
   /// - Parameter node: nil if the file does not name it.
   init(node: String?, address: IPAddress, ownAddress: IPAddress, at now: Instant) {
@@ -77,39 +77,39 @@ package struct Member: Sendable {
   }
 
   /// When the member made its latest hello; nil if none has arrived.
-  package var heard: Instant? { clock.date }
+  public var heard: Instant? { clock.date }
 
   /// Whether the member's latest hello is younger than the peer timeout. The election, the status, and the commands all
   /// use this answer.
-  package func isAlive(at now: Instant) -> Bool { heard.isWithinPeerTimeout(of: now) }
+  public func isAlive(at now: Instant) -> Bool { heard.isWithinPeerTimeout(of: now) }
 
   /// Whether the member made its latest hello after `begin`.
-  package func hasSpoken(since begin: Instant) -> Bool {
+  public func hasSpoken(since begin: Instant) -> Bool {
     guard let heard else { return false }
     return heard > begin
   }
 
   /// The interface with this node's first address; nil if it is missing or has no link.
-  package var interfaceIndex: Int? { paths.interfaceIndex }
+  public var interfaceIndex: Int? { paths.interfaceIndex }
 
   /// The fingerprint of the cluster key with which the member seals; nil before the first contact.
-  package var fingerprint: String? { clusterKey?.fingerprint }
+  public var fingerprint: String? { clusterKey?.fingerprint }
 
   /// The carriers by which its envelopes arrive on the network of the first addresses.
-  package func carriers(at now: Instant) -> [EnvelopeCarrier] {
+  public func carriers(at now: Instant) -> [EnvelopeCarrier] {
     EnvelopeCarrier.allCases.filter(paths.incoming(at: now).contains)
   }
 
   /// Whether what the member says about virtual routers counts. A node that was removed from the file holds the
   /// addresses until it has read the file too. The others wait for that, but not for long.
-  package func counts(at now: Instant) -> Bool {
+  public func counts(at now: Instant) -> Bool {
     guard let removed else { return isConfigured }
     return now - removed < PeerTiming.maxRollout
   }
 
   /// Whether one of the two nodes lacks the key with which the other one seals. An attacker can make a dead member
   /// look like this, so it may only cause a warning, or a fallback to plain VRRP.
-  package func hasKeyMismatch(at now: Instant) -> Bool {
+  public func hasKeyMismatch(at now: Instant) -> Bool {
     let lacksOwnKey = lackedOwnKey.isWithinPeerTimeout(of: now) && !received.isWithinPeerTimeout(of: now)
     return lacksOwnKey || usesUnknownKey(at: now)
   }
@@ -118,7 +118,7 @@ package struct Member: Sendable {
 
   /// Whether the member's hellos arrive, but show that it receives none of this node's. Such a member looks ready, but
   /// would miss a request to take over.
-  package func isDeaf(at now: Instant) -> Bool {
+  public func isDeaf(at now: Instant) -> Bool {
     guard isAlive(at: now), let heard, let received else { return false }
     return heard - received > PeerTiming.gracePeriod
   }
@@ -150,7 +150,7 @@ package struct Member: Sendable {
 
 extension Instant? {
   /// Whether this instant is less than ``PeerTiming/peerTimeout`` ago; false for nil.
-  package func isWithinPeerTimeout(of now: Instant) -> Bool {
+  public func isWithinPeerTimeout(of now: Instant) -> Bool {
     guard let self else { return false }
     return now - self < PeerTiming.peerTimeout
   }

@@ -6,7 +6,7 @@
 import NetworkTypes
 
 /// The interfaces and carriers that connect this node with one member.
-package struct MemberPaths: Sendable {
+public struct MemberPaths: Sendable {
   /// The interface with this node's first address; nil if it is missing or has no link.
   private(set) var interfaceIndex: Int?
   /// The member's hardware address on that network.
@@ -45,7 +45,7 @@ package struct MemberPaths: Sendable {
   }
 
   /// The member's hardware address on a network, as its frames show it.
-  package func hardwareAddress(on interface: Int) -> MACAddress? {
+  public func hardwareAddress(on interface: Int) -> MACAddress? {
     if interface == interfaceIndex { return hardwareAddress }
     guard case .ethernet(let source)? = arrivals[EnvelopePath(.ethernet, interfaceIndex: interface)]?.origin else {
       return nil
@@ -54,7 +54,7 @@ package struct MemberPaths: Sendable {
   }
 
   /// Whether the member's host has this hardware address, on any network.
-  package func has(_ hardware: MACAddress) -> Bool {
+  public func has(_ hardware: MACAddress) -> Bool {
     hardwareAddress == hardware || arrivals.values.contains { arrival in arrival.origin == .ethernet(hardware) }
   }
 

@@ -6,11 +6,11 @@
 import NetworkTypes
 
 /// The exchange of statuses with one member, in both directions.
-package struct MemberStatus: Sendable {
+public struct MemberStatus: Sendable {
   /// The member's latest complete status; empty if none has arrived.
-  package private(set) var encoded: [UInt8] = []
+  public private(set) var encoded: [UInt8] = []
   /// The digest of ``encoded``; 0 if none has arrived.
-  package private(set) var digest: UInt64 = 0
+  public private(set) var digest: UInt64 = 0
   /// The digest of this node's status that the member has; 0 if it has none.
   var acknowledgedDigest: UInt64 = 0
   /// The parts of a newer status, by their index.

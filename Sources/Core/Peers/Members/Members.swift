@@ -14,13 +14,13 @@ import NetworkTypes
 import TextOutput
 
 /// The other nodes as a collection, and this node's end of the channel to them.
-package struct Members: Sendable {
-  package private(set) var keys: ClusterKeys?
-  package private(set) var roster = Roster()
+public struct Members: Sendable {
+  public private(set) var keys: ClusterKeys?
+  public private(set) var roster = Roster()
   /// When this node sent the first request that no member has answered.
-  package private(set) var unansweredSince: Instant?
+  public private(set) var unansweredSince: Instant?
   /// When the host booted, as time since 1970 by its present clock.
-  package var bootTime = Duration.zero
+  public var bootTime = Duration.zero
 
   /// All members and unknown hosts. The members that the file names come first.
   private var all: [Member] = []
@@ -32,14 +32,14 @@ package struct Members: Sendable {
   private var changes = Changes()
 
   /// What has changed since the last ``takeChanges(at:)``.
-  package struct Changes: Sendable {
+  public struct Changes: Sendable {
     /// Whether keys, interfaces, or paths have changed. The sockets, the state file, and the lane for connections
     /// depend on them.
-    package var isChannelNew = false
+    public var isChannelNew = false
     /// Whether a member has appeared, or has sent another status.
-    package var isStatusNew = false
+    public var isStatusNew = false
     /// The new filter for the kernel; nil if the old one can stay.
-    package var filter: EnvelopeFilter?
+    public var filter: EnvelopeFilter?
   }
 
   /// The maximum number of hosts whose file names this node, although this node's file does not name them yet, or no
@@ -47,18 +47,18 @@ package struct Members: Sendable {
   private static let maxUnknownHosts = 8
 
   /// - Parameter incarnation: random, and new at each start of vipd.
-  package init(keys: ClusterKeys?, incarnation: UInt64) {
+  public init(keys: ClusterKeys?, incarnation: UInt64) {
     self.keys = keys
     clock = OwnClock(incarnation: incarnation)
   }
 
   /// The number of envelopes that no key has opened.
-  package var rejected: Int { inbox.rejected }
+  public var rejected: Int { inbox.rejected }
 
-  package var hasChanges: Bool { changes.isChannelNew || changes.isStatusNew || inbox.isFilterStale }
+  public var hasChanges: Bool { changes.isChannelNew || changes.isStatusNew || inbox.isFilterStale }
 
   /// Returns the changes since the last call, and clears them.
-  package mutating func takeChanges(at now: Instant) -> Changes {
+  public mutating func takeChanges(at now: Instant) -> Changes {
     if changes.isChannelNew || inbox.isFilterStale {
       let interfaces = all.compactMap(\.interfaceIndex)
       changes.filter = inbox.makeFilter(interfaces: interfaces, wallClock: wallClock(at: now))
@@ -71,10 +71,10 @@ package struct Members: Sendable {
 }
 
 extension Members: RandomAccessCollection {
-  package var startIndex: Int { 0 }
-  package var endIndex: Int { all.count }
+  public var startIndex: Int { 0 }
+  public var endIndex: Int { all.count }
 
-  package subscript(index: Int) -> Member { _read { yield all[index] } }
+  public subscript(index: Int) -> Member { _read { yield all[index] } }
 }
 
 // MARK: - Who the members are
@@ -83,7 +83,7 @@ extension Members {
   /// Follows a change of the file or of the host's interfaces.
   ///
   /// - Parameter knownVipds: the first addresses at which an earlier vipd has met a vipd.
-  package mutating func update(to roster: Roster, on host: ChannelHost, knownVipds: Set<IPAddress>, at now: Instant) {
+  public mutating func update(to roster: Roster, on host: ChannelHost, knownVipds: Set<IPAddress>, at now: Instant) {
     self.roster = roster
     self.host = host
     let configured = roster.contacts.map { contact in
@@ -99,13 +99,13 @@ extension Members {
   }
 
   /// Replaces the cluster keys. Nil turns the channel off.
-  package mutating func use(_ keys: ClusterKeys?) {
+  public mutating func use(_ keys: ClusterKeys?) {
     self.keys = keys
     connectAll()
   }
 
   /// Forgets unknown hosts that have fallen silent, and ends floods. Needed at least once a second.
-  package mutating func expire(at now: Instant) {
+  public mutating func expire(at now: Instant) {
     let countBefore = all.count
     all.removeAll { member in
       let lastSign = member.heard ?? member.removed ?? member.appeared
@@ -118,7 +118,7 @@ extension Members {
   }
 
   /// A member that goes on advertising long after its last hello runs another VRRP implementation now.
-  package mutating func forgetReplacedVipds(at now: Instant, lastAdvertisement: (_ node: String) -> Instant?) {
+  public mutating func forgetReplacedVipds(at now: Instant, lastAdvertisement: (_ node: String) -> Instant?) {
     for index in all.indices where all[index].runsVipd && !all[index].isAlive(at: now) {
       let lastHello = all[index].heard ?? all[index].appeared
       guard let advertised = lastAdvertisement(all[index].node), advertised - lastHello > PeerTiming.gracePeriod else {
@@ -162,12 +162,12 @@ extension Members {
 // MARK: - Receiving
 
 /// What an authentic envelope means for the node.
-package struct Delivery: Sendable {
+public struct Delivery: Sendable {
   /// The index of its sender.
-  package let member: Int
-  package let content: Content
+  public let member: Int
+  public let content: Content
 
-  package enum Content: Sendable {
+  public enum Content: Sendable {
     /// The member's latest hello, and when it was made.
     case hello(Hello, made: Instant, hasOtherNetworks: Bool)
     /// A request that may be old: one of the two nodes has started again, or it is replayed. The reply echoes this
@@ -184,7 +184,7 @@ extension Members {
   /// Opens an envelope, and records what it shows about its sender.
   ///
   /// - Returns: Nil if the envelope needs no reaction.
-  package mutating func receive(_ received: ReceivedEnvelope, at now: Instant) -> Delivery? {
+  public mutating func receive(_ received: ReceivedEnvelope, at now: Instant) -> Delivery? {
     // Most envelopes are the other carrier's copy of the one before.
     for index in all.indices {
       guard let last = all[index].lastEnvelope, last.bytes == received.bytes else { continue }
@@ -266,7 +266,7 @@ extension Members {
   /// What arrives at the sender of a hello, corrected by what this node knows. If the sender hears no member although a
   /// third node is in contact with this one, the fault is the sender's: it counts as receiving nothing, even if its
   /// interface still counts packets.
-  package func hearing(of index: Int, in hello: Hello, at now: Instant) -> Hello.Hearing {
+  public func hearing(of index: Int, in hello: Hello, at now: Instant) -> Hello.Hearing {
     guard hello.hearing != .members else { return .members }
     // If an admin has skipped a round of a key change, the member opens nothing, but still serves its clients.
     guard all[index].clusterKey == keys?.sealing else { return .members }
@@ -282,14 +282,14 @@ extension Members {
 extension Members {
   /// The members whose hardware address this node should ask for now: those that are silent on the network of the
   /// first addresses.
-  package mutating func claimDueProbes(at now: Instant) -> [Member] {
+  public mutating func claimDueProbes(at now: Instant) -> [Member] {
     let silent = all.indices.filter { all[$0].paths.incoming(at: now).isEmpty }
     return claimProbes(for: silent, minInterval: PeerTiming.helloInterval - PeerTiming.earliness, at: now)
   }
 
   /// The member whose envelope has just arrived, if this node should probe for its hardware address now; otherwise
   /// empty. The probe counts as sent.
-  package mutating func claimDueProbe(for index: Int, at now: Instant) -> [Member] {
+  public mutating func claimDueProbe(for index: Int, at now: Instant) -> [Member] {
     guard all[index].paths.hardwareAddress == nil else { return [] }
     return claimProbes(for: [index], minInterval: PeerTiming.minProbeInterval, at: now)
   }
@@ -309,7 +309,7 @@ extension Members {
   /// hardware address is used only while the member's own envelopes do not arrive on that network.
   ///
   /// - Returns: Whether frames to the member go elsewhere from now on.
-  package mutating func recordProbeReply(from hardware: MACAddress, for index: Int, at now: Instant) -> Bool {
+  public mutating func recordProbeReply(from hardware: MACAddress, for index: Int, at now: Instant) -> Bool {
     all[index].answered = now
     guard all[index].paths.incoming(at: now).isEmpty, hardware != all[index].paths.hardwareAddress else { return false }
     setHardwareAddress(hardware, of: index)
@@ -330,13 +330,13 @@ extension Members {
   ///
   /// - Parameter encoded: a `Status` of peers.proto.
   /// - Returns: Whether the status has changed.
-  package mutating func setStatus(_ encoded: [UInt8]) -> Bool {
+  public mutating func setStatus(_ encoded: [UInt8]) -> Bool {
     let old = exchange(&status, with: StatusPart.all(of: encoded))
     return old.first?.digest != status.first?.digest
   }
 
   /// Lets probes and this node's status be sent again at once. Those that were sent without a link are lost.
-  package mutating func linkReturned() {
+  public mutating func linkReturned() {
     for index in all.indices {
       all[index].probed = nil
       all[index].status.forgetSent()
@@ -344,19 +344,19 @@ extension Members {
   }
 
   /// Records that all members get a request now.
-  package mutating func recordRequests(at now: Instant) { unansweredSince = unansweredSince ?? now }
+  public mutating func recordRequests(at now: Instant) { unansweredSince = unansweredSince ?? now }
 
   /// Limits the replies to a member to one per `distance`. If a reply is allowed now, it counts as sent.
   ///
   /// - Returns: Nil if the reply may be sent now; otherwise the time until which it must wait.
-  package mutating func claimReply(to index: Int, distance: Duration, at now: Instant) -> Instant? {
+  public mutating func claimReply(to index: Int, distance: Duration, at now: Instant) -> Instant? {
     if let last = all[index].replied, now - last < distance { return last + distance }
     all[index].replied = now
     return nil
   }
 
   /// The copies of a hello for all carriers and networks, with this node's status if the member lacks it.
-  package mutating func envelopes(with hello: Hello, to index: Int, at now: Instant) -> [OutgoingEnvelope] {
+  public mutating func envelopes(with hello: Hello, to index: Int, at now: Instant) -> [OutgoingEnvelope] {
     let getsStatus = all[index].isConfigured && all[index].runsVipd
     let parts = getsStatus ? all[index].status.takeDue(of: status, at: now) : []
     let bodies = PeerMessage.bodies(of: completed(hello, for: index, at: now), status: parts)
@@ -364,14 +364,14 @@ extension Members {
   }
 
   /// The reply to a ``Delivery/Content/unprovenRequest(_:)``.
-  package mutating func envelopes(with hello: Hello, answering stamp: PeerMessage.Stamp, of index: Int, at now: Instant)
+  public mutating func envelopes(with hello: Hello, answering stamp: PeerMessage.Stamp, of index: Int, at now: Instant)
     -> [OutgoingEnvelope]
   {
     let bodies = PeerMessage.bodies(of: completed(hello, for: index, at: now))
     return seal(bodies, echo: PeerMessage.Echo(stamp), to: index, at: now)
   }
 
-  package mutating func envelopes(with ballot: RouterBallot, to index: Int, at now: Instant) -> [OutgoingEnvelope] {
+  public mutating func envelopes(with ballot: RouterBallot, to index: Int, at now: Instant) -> [OutgoingEnvelope] {
     seal([PeerMessage.body(of: ballot)], echo: nil, to: index, at: now)
   }
 
@@ -427,7 +427,7 @@ extension Members {
 
 extension Members {
   /// The ports on which envelopes arrive. Empty without a key or without members, so that such a node opens no port.
-  package var ports: [EnvelopePort] {
+  public var ports: [EnvelopePort] {
     guard keys != nil else { return [] }
     return all.map(\.ownAddress).uniqued.compactMap { address in
       host.interface(with: address).map { interface in
@@ -437,7 +437,7 @@ extension Members {
   }
 
   /// The members with which lists of connections can be exchanged.
-  package func listLinks(at now: Instant) -> [ListLink] {
+  public func listLinks(at now: Instant) -> [ListLink] {
     guard let keys else { return [] }
     return all.indices.compactMap { index in
       let member = all[index]

@@ -5,7 +5,7 @@ import RouterTypes
 import VRRP
 
 /// The other nodes of the cluster file, and the addresses at which this node talks to them.
-package struct Roster: Sendable {
+public struct Roster: Sendable {
   private(set) var contacts: [Contact] = []
   /// This node's first address of each family.
   private(set) var ownAddresses: Set<IPAddress> = []
@@ -26,7 +26,7 @@ package struct Roster: Sendable {
   /// that the node can still tell the others that it has left.
   ///
   /// - Parameter leaving: the virtual routers that the file no longer has, until they have released their addresses.
-  package mutating func read(
+  public mutating func read(
     _ configurations: [VirtualRouterConfiguration], leaving: [VirtualRouterConfiguration], of name: String
   ) {
     let all = configurations + leaving
@@ -46,7 +46,7 @@ package struct Roster: Sendable {
   /// Adds nodes with which this node may share no virtual router.
   ///
   /// - Parameter nodes: the first address of each family, by the node's name. This node is among them.
-  package mutating func add(_ nodes: [String: [IPAddress]], besides name: String) {
+  public mutating func add(_ nodes: [String: [IPAddress]], besides name: String) {
     guard let own = nodes[name] else { return }
     ownAddresses.formUnion(own)
     let known = contacts.map(\.node) + [name]
@@ -73,7 +73,7 @@ extension Roster.Contact {
 }
 
 /// The interfaces on which envelopes travel.
-package struct ChannelHost: Sendable {
+public struct ChannelHost: Sendable {
   private(set) var interfaces: [NetworkInterface] = []
   /// The interfaces for the virtual addresses, and the hardware address of each.
   private(set) var servedNetworks: [(interface: Int, source: MACAddress)] = []
@@ -81,7 +81,7 @@ package struct ChannelHost: Sendable {
   init() {}
 
   /// - Parameter served: the indices of the interfaces for the virtual addresses.
-  package init(_ interfaces: [NetworkInterface], served: [Int]) {
+  public init(_ interfaces: [NetworkInterface], served: [Int]) {
     self.interfaces = interfaces.filter { interface in interface.isUp && !interface.isLocalOnly }
     servedNetworks = self.interfaces.filter { served.contains($0.index) }.compactMap { interface in
       interface.hardwareAddress.map { source in (interface.index, source) }

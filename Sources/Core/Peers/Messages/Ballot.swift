@@ -45,7 +45,7 @@ public struct Ballot: Sendable, Hashable {
       self.microseconds = microseconds
     }
 
-    package var time: Instant { Instant(sinceBoot: .microseconds(Int64(clamping: microseconds))) }
+    public var time: Instant { Instant(sinceBoot: .microseconds(Int64(clamping: microseconds))) }
   }
 
   public struct Flags: OptionSet, Sendable, Hashable {

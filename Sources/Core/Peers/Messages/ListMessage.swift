@@ -57,14 +57,14 @@ public struct ListMessage: Sendable, Hashable {
 
 extension ListMessage {
   /// Decodes a message; nil if the bytes are not a list. Entries that are not valid are skipped.
-  package init?(decoding bytes: [UInt8]) {
+  public init?(decoding bytes: [UInt8]) {
     guard let wire = try? WireList(serializedBytes: bytes) else { return nil }
     self.init(
       stream: wire.stream, wantedStream: wire.wantedStream, sequence: wire.sequence,
       validity: .milliseconds(wire.validityMilliseconds), entries: wire.entries.compactMap(Entry.init))
   }
 
-  package var encoded: [UInt8] {
+  public var encoded: [UInt8] {
     var wire = WireList()
     wire.stream = stream
     wire.wantedStream = wantedStream

@@ -6,40 +6,40 @@
 import SwiftProtobuf
 
 /// A decoded message of a member: a hello, perhaps with parts of a status, or a ballot.
-package struct PeerMessage: Sendable, Hashable {
-  package let stamp: Stamp
-  package let echo: Echo?
-  package let hello: Hello?
-  package let statusParts: [StatusPart]
-  package let ballot: RouterBallot?
+public struct PeerMessage: Sendable, Hashable {
+  public let stamp: Stamp
+  public let echo: Echo?
+  public let hello: Hello?
+  public let statusParts: [StatusPart]
+  public let ballot: RouterBallot?
 
   /// When a message was made, by its sender's clock.
-  package struct Stamp: Sendable, Hashable {
+  public struct Stamp: Sendable, Hashable {
     /// A random number that is new at each start of vipd.
-    package var incarnation: UInt64
+    public var incarnation: UInt64
     /// The time since boot. Each message of an incarnation has a higher number.
-    package var microseconds: UInt64
+    public var microseconds: UInt64
 
-    package init(incarnation: UInt64, microseconds: UInt64) {
+    public init(incarnation: UInt64, microseconds: UInt64) {
       self.incarnation = incarnation
       self.microseconds = microseconds
     }
   }
 
   /// The latest stamp that the sender has of the receiver. It proves that the message was made after that one.
-  package struct Echo: Sendable, Hashable {
-    package var stamp: Stamp
+  public struct Echo: Sendable, Hashable {
+    public var stamp: Stamp
     /// How long the sender has had the stamp.
-    package var delay: Duration
+    public var delay: Duration
 
-    package init(_ stamp: Stamp, delay: Duration = .zero) {
+    public init(_ stamp: Stamp, delay: Duration = .zero) {
       self.stamp = stamp
       self.delay = delay
     }
   }
 
   /// Decodes a message; nil if the bytes are malformed.
-  package init?(decoding bytes: [UInt8]) {
+  public init?(decoding bytes: [UInt8]) {
     guard let wire = try? WireMessage(serializedBytes: bytes) else { return nil }
     stamp = Stamp(wire.stamp)
     echo = wire.hasEcho ? Echo(Stamp(wire.echo), delay: .microseconds(wire.echoDelayMicroseconds)) : nil
@@ -59,7 +59,7 @@ extension PeerMessage {
   private static let maxStampAndEchoSize = 55
 
   /// A whole message, from one of the bodies below.
-  package static func encode(_ body: [UInt8], stamp: Stamp, echo: Echo?) -> [UInt8] {
+  public static func encode(_ body: [UInt8], stamp: Stamp, echo: Echo?) -> [UInt8] {
     var wire = WireMessage()
     wire.stamp = stamp.wire
     if let echo {
@@ -69,14 +69,14 @@ extension PeerMessage {
     return wire.encoded + body
   }
 
-  package static func body(of ballot: RouterBallot) -> [UInt8] { WireMessage.with { $0.ballot = ballot.wire }.encoded }
+  public static func body(of ballot: RouterBallot) -> [UInt8] { WireMessage.with { $0.ballot = ballot.wire }.encoded }
 
   /// The encoded bodies of a hello: more than one if there are many virtual routers. Each is a valid hello, so losing
   /// one does not affect the others.
   ///
   /// Only the first body requests a reply. The reply is as long as the hello, and may be a request too, so a reply to
   /// each body would multiply the traffic in each round.
-  package static func bodies(of hello: Hello, status: [StatusPart] = []) -> [[UInt8]] {
+  public static func bodies(of hello: Hello, status: [StatusPart] = []) -> [[UInt8]] {
     var continuation = hello
     continuation.requestsReply = false
     let routers = hello.routers.map { router in WireMessage.with { $0.routers = [router.wire] }.encoded }

@@ -3,7 +3,7 @@
 import NetworkTypes
 import VRRP
 
-package struct StatusPart: Sendable, Hashable {
+public struct StatusPart: Sendable, Hashable {
   /// The digest of the whole status.
   let digest: UInt64
   /// The position of this part: counted from 0, and less than ``count``.
@@ -15,10 +15,10 @@ package struct StatusPart: Sendable, Hashable {
   private static let maxSize = 640
   private static let maxCount = 128
   /// The maximum size of a status, in bytes. Members ignore a longer status.
-  package static let maxStatusSize = maxSize * maxCount
+  public static let maxStatusSize = maxSize * maxCount
 
   /// Splits an encoded status into its parts.
-  package static func all(of status: [UInt8]) -> [StatusPart] {
+  public static func all(of status: [UInt8]) -> [StatusPart] {
     let digest = UInt64(bigEndianBytes: hmac(of: status, key: Array("vipd digest".utf8)).prefix(8))
     let starts = Array(stride(from: 0, to: status.count, by: maxSize))
     return starts.enumerated().map { index, start in

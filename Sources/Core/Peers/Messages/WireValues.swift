@@ -6,7 +6,7 @@ import SwiftProtobuf
 import struct FoundationEssentials.Data
 
 extension SwiftProtobuf.Message {
-  package var encoded: [UInt8] {
+  public var encoded: [UInt8] {
     do {
       return try serializedBytes(partial: true)
     } catch {
@@ -17,12 +17,12 @@ extension SwiftProtobuf.Message {
 
 extension Duration {
   /// This duration in milliseconds, rounded down. Longer times become 49 days.
-  package var wireMilliseconds: UInt32 { UInt32(clamping: attoseconds / Duration.milliseconds(1).attoseconds) }
+  public var wireMilliseconds: UInt32 { UInt32(clamping: attoseconds / Duration.milliseconds(1).attoseconds) }
 }
 
 extension String {
   /// This text; nil if it is empty. On the wire, an empty text means none.
-  package var nonEmpty: String? { isEmpty ? nil : self }
+  public var nonEmpty: String? { isEmpty ? nil : self }
 }
 
 extension [UInt8] {

@@ -33,132 +33,132 @@ fileprivate nonisolated struct _GeneratedWithProtocGenSwiftVersion: SwiftProtobu
 }
 
 /// The content of one envelope: a hello with some of its routers and status parts, or a ballot.
-package nonisolated struct WireMessage: @unchecked Sendable {
+public nonisolated struct WireMessage: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// When the sender made this message.
-  package var stamp: WireStamp {
+  public var stamp: WireStamp {
     get {_storage._stamp ?? WireStamp()}
     set {_uniqueStorage()._stamp = newValue}
   }
   /// Returns true if `stamp` has been explicitly set.
-  package var hasStamp: Bool {_storage._stamp != nil}
+  public var hasStamp: Bool {_storage._stamp != nil}
   /// Clears the value of `stamp`. Subsequent reads from it will return its default value.
-  package mutating func clearStamp() {_uniqueStorage()._stamp = nil}
+  public mutating func clearStamp() {_uniqueStorage()._stamp = nil}
 
   /// The latest stamp that the sender has of the receiver. It proves that this message was made after that one.
-  package var echo: WireStamp {
+  public var echo: WireStamp {
     get {_storage._echo ?? WireStamp()}
     set {_uniqueStorage()._echo = newValue}
   }
   /// Returns true if `echo` has been explicitly set.
-  package var hasEcho: Bool {_storage._echo != nil}
+  public var hasEcho: Bool {_storage._echo != nil}
   /// Clears the value of `echo`. Subsequent reads from it will return its default value.
-  package mutating func clearEcho() {_uniqueStorage()._echo = nil}
+  public mutating func clearEcho() {_uniqueStorage()._echo = nil}
 
   /// For how long the sender has had that stamp.
-  package var echoDelayMicroseconds: UInt64 {
+  public var echoDelayMicroseconds: UInt64 {
     get {_storage._echoDelayMicroseconds}
     set {_uniqueStorage()._echoDelayMicroseconds = newValue}
   }
 
-  package var hello: WireHello {
+  public var hello: WireHello {
     get {_storage._hello ?? WireHello()}
     set {_uniqueStorage()._hello = newValue}
   }
   /// Returns true if `hello` has been explicitly set.
-  package var hasHello: Bool {_storage._hello != nil}
+  public var hasHello: Bool {_storage._hello != nil}
   /// Clears the value of `hello`. Subsequent reads from it will return its default value.
-  package mutating func clearHello() {_uniqueStorage()._hello = nil}
+  public mutating func clearHello() {_uniqueStorage()._hello = nil}
 
   /// If these do not fit into one envelope, several follow each other, each with the same hello.
-  package var routers: [WireRouter] {
+  public var routers: [WireRouter] {
     get {_storage._routers}
     set {_uniqueStorage()._routers = newValue}
   }
 
-  package var statusParts: [WireStatusPart] {
+  public var statusParts: [WireStatusPart] {
     get {_storage._statusParts}
     set {_uniqueStorage()._statusParts = newValue}
   }
 
-  package var ballot: WireBallot {
+  public var ballot: WireBallot {
     get {_storage._ballot ?? WireBallot()}
     set {_uniqueStorage()._ballot = newValue}
   }
   /// Returns true if `ballot` has been explicitly set.
-  package var hasBallot: Bool {_storage._ballot != nil}
+  public var hasBallot: Bool {_storage._ballot != nil}
   /// Clears the value of `ballot`. Subsequent reads from it will return its default value.
-  package mutating func clearBallot() {_uniqueStorage()._ballot = nil}
+  public mutating func clearBallot() {_uniqueStorage()._ballot = nil}
 
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  package init() {}
+  public init() {}
 
   fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// A time by one node's clock. The clocks of different nodes are never compared.
-package nonisolated struct WireStamp: Sendable {
+public nonisolated struct WireStamp: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// Random, and new at each start of vipd.
-  package var incarnation: UInt64 = 0
+  public var incarnation: UInt64 = 0
 
   /// Since the node's boot. Each stamp of an incarnation has a higher number.
-  package var microseconds: UInt64 = 0
+  public var microseconds: UInt64 = 0
 
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  package init() {}
+  public init() {}
 }
 
 /// What a node tells each member once a second, and after each change. Only the latest one counts.
-package nonisolated struct WireHello: Sendable {
+public nonisolated struct WireHello: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// Whether the receiver should answer at once.
-  package var requestsReply: Bool = false
+  public var requestsReply: Bool = false
 
-  package var hearing: WireHello.Hearing = .members
+  public var hearing: WireHello.Hearing = .members
 
   /// By which carriers the receiver's envelopes arrive at the sender.
-  package var receivesUdp: Bool = false
+  public var receivesUdp: Bool = false
 
-  package var receivesEthernet: Bool = false
+  public var receivesEthernet: Bool = false
 
   /// The sender's wall clock, in seconds since 1970.
-  package var wallClock: UInt32 = 0
+  public var wallClock: UInt32 = 0
 
   /// The digest of the receiver's status that the sender has.
-  package var knownStatus: UInt64 = 0
+  public var knownStatus: UInt64 = 0
 
   /// Of the interface with the sender's first address: 6 bytes, or none in a tunnel.
-  package var hardwareAddress: Data = Data()
+  public var hardwareAddress: Data = Data()
 
   /// The source of the sender's advertisements over IPv6 multicast.
-  package var linkLocal: Data = Data()
+  public var linkLocal: Data = Data()
 
   /// At most 32.
-  package var networks: [WireHello.Network] = []
+  public var networks: [WireHello.Network] = []
 
   /// The ID of the key with which the sender signs advertisements; 0 if it does not.
-  package var signingKey: UInt32 = 0
+  public var signingKey: UInt32 = 0
 
   /// Whether the receiver's envelopes arrive with a cluster key that the sender does not have.
-  package var lacksKey: Bool = false
+  public var lacksKey: Bool = false
 
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   /// What arrives at the sender.
-  package nonisolated enum Hearing: SwiftProtobuf.Enum, Swift.CaseIterable {
-    package typealias RawValue = Int
+  public nonisolated enum Hearing: SwiftProtobuf.Enum, Swift.CaseIterable {
+    public typealias RawValue = Int
     case members // = 0
 
     /// No member answers its questions.
@@ -168,11 +168,11 @@ package nonisolated struct WireHello: Sendable {
     case nothing // = 2
     case UNRECOGNIZED(Int)
 
-    package init() {
+    public init() {
       self = .members
     }
 
-    package init?(rawValue: Int) {
+    public init?(rawValue: Int) {
       switch rawValue {
       case 0: self = .members
       case 1: self = .noMember
@@ -181,7 +181,7 @@ package nonisolated struct WireHello: Sendable {
       }
     }
 
-    package var rawValue: Int {
+    public var rawValue: Int {
       switch self {
       case .members: return 0
       case .noMember: return 1
@@ -191,7 +191,7 @@ package nonisolated struct WireHello: Sendable {
     }
 
     // The compiler won't synthesize support with the UNRECOGNIZED case.
-    package static let allCases: [WireHello.Hearing] = [
+    public static let allCases: [WireHello.Hearing] = [
       .members,
       .noMember,
       .nothing,
@@ -200,235 +200,235 @@ package nonisolated struct WireHello: Sendable {
   }
 
   /// A network on which the sender would have virtual addresses.
-  package nonisolated struct Network: Sendable {
+  public nonisolated struct Network: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
     /// Of the network's address, as in `Router.addresses`.
-    package var digest: UInt32 = 0
+    public var digest: UInt32 = 0
 
     /// Always 10,000. Only vipd 0.3 reads it.
-    package var silenceMilliseconds: UInt32 = 0
+    public var silenceMilliseconds: UInt32 = 0
 
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-    package init() {}
+    public init() {}
   }
 
-  package init() {}
+  public init() {}
 }
 
 /// The sender's state in one virtual router.
-package nonisolated struct WireRouter: @unchecked Sendable {
+public nonisolated struct WireRouter: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// 1 to 255.
-  package var vrid: UInt32 {
+  public var vrid: UInt32 {
     get {_storage._vrid}
     set {_uniqueStorage()._vrid = newValue}
   }
 
   /// 0 to 255, as in advertisements.
-  package var priority: UInt32 {
+  public var priority: UInt32 {
     get {_storage._priority}
     set {_uniqueStorage()._priority = newValue}
   }
 
   /// The priority while all health checks pass, 1 to 255.
-  package var healthyPriority: UInt32 {
+  public var healthyPriority: UInt32 {
     get {_storage._healthyPriority}
     set {_uniqueStorage()._healthyPriority = newValue}
   }
 
   /// By how much faults have lowered the priority, 0 to 255.
-  package var penalty: UInt32 {
+  public var penalty: UInt32 {
     get {_storage._penalty}
     set {_uniqueStorage()._penalty = newValue}
   }
 
-  package var failback: WireRouter.Failback {
+  public var failback: WireRouter.Failback {
     get {_storage._failback}
     set {_uniqueStorage()._failback = newValue}
   }
 
   /// Whether the sender could hold the addresses if it were asked to.
-  package var isEligible: Bool {
+  public var isEligible: Bool {
     get {_storage._isEligible}
     set {_uniqueStorage()._isEligible = newValue}
   }
 
   /// The advertisement interval, 1 to 4095.
-  package var intervalCentiseconds: UInt32 {
+  public var intervalCentiseconds: UInt32 {
     get {_storage._intervalCentiseconds}
     set {_uniqueStorage()._intervalCentiseconds = newValue}
   }
 
-  package var isHolder: Bool {
+  public var isHolder: Bool {
     get {_storage._isHolder}
     set {_uniqueStorage()._isHolder = newValue}
   }
 
-  package var request: WireRouter.Request {
+  public var request: WireRouter.Request {
     get {_storage._request}
     set {_uniqueStorage()._request = newValue}
   }
 
   /// Since a holder has last advertised, or since a standby that knows no holder has waited for one.
-  package var silenceMilliseconds: UInt32 {
+  public var silenceMilliseconds: UInt32 {
     get {_storage._silenceMilliseconds}
     set {_uniqueStorage()._silenceMilliseconds = newValue}
   }
 
   /// The digests of up to 112 virtual addresses. An IPv4 address is its own digest. For IPv6, start with 0, and for each
   /// 32-bit word, multiply by 0x9e3779b1 and XOR the word.
-  package var addresses: [UInt32] {
+  public var addresses: [UInt32] {
     get {_storage._addresses}
     set {_uniqueStorage()._addresses = newValue}
   }
 
   /// For the history: why a holder leaves, in up to 120 bytes.
-  package var cause: String {
+  public var cause: String {
     get {_storage._cause}
     set {_uniqueStorage()._cause = newValue}
   }
 
   /// Whether the sender's cluster file has the receiver in this virtual router.
-  package var namesReceiver: Bool {
+  public var namesReceiver: Bool {
     get {_storage._namesReceiver}
     set {_uniqueStorage()._namesReceiver = newValue}
   }
 
   /// Whether the receiver is Active, but its advertisements do not arrive.
-  package var lacksAdvertisements: Bool {
+  public var lacksAdvertisements: Bool {
     get {_storage._lacksAdvertisements}
     set {_uniqueStorage()._lacksAdvertisements = newValue}
   }
 
   /// Whether the sender has just removed the addresses, so that the holder should announce them again.
-  package var justYielded: Bool {
+  public var justYielded: Bool {
     get {_storage._justYielded}
     set {_uniqueStorage()._justYielded = newValue}
   }
 
   /// Whether the sender advertises to VRRP's multicast group.
-  package var isMulticast: Bool {
+  public var isMulticast: Bool {
     get {_storage._isMulticast}
     set {_uniqueStorage()._isMulticast = newValue}
   }
 
   /// Whether an admin wants the receiver to take over.
-  package var isPinRequest: Bool {
+  public var isPinRequest: Bool {
     get {_storage._isPinRequest}
     set {_uniqueStorage()._isPinRequest = newValue}
   }
 
   /// Whether the sender is Active, and one of its hooks has not succeeded yet.
-  package var hooksAreUnfinished: Bool {
+  public var hooksAreUnfinished: Bool {
     get {_storage._hooksAreUnfinished}
     set {_uniqueStorage()._hooksAreUnfinished = newValue}
   }
 
   /// Whether the sender knows of something that keeps it from serving.
-  package var isUnhealthy: Bool {
+  public var isUnhealthy: Bool {
     get {_storage._isUnhealthy}
     set {_uniqueStorage()._isUnhealthy = newValue}
   }
 
   /// The response to REQUEST_PREPARE: the sender could install the addresses now.
-  package var isReady: Bool {
+  public var isReady: Bool {
     get {_storage._isReady}
     set {_uniqueStorage()._isReady = newValue}
   }
 
   /// Whether the sender has taken over, and its kernel has not confirmed the addresses yet.
-  package var isInstalling: Bool {
+  public var isInstalling: Bool {
     get {_storage._isInstalling}
     set {_uniqueStorage()._isInstalling = newValue}
   }
 
   /// Whether the sender's own firewall refuses its UDP datagrams.
-  package var isUdpRefused: Bool {
+  public var isUdpRefused: Bool {
     get {_storage._isUdpRefused}
     set {_uniqueStorage()._isUdpRefused = newValue}
   }
 
   /// From a holder: the digest of the primary address of the node that is next.
-  package var successor: UInt32 {
+  public var successor: UInt32 {
     get {_storage._successor ?? 0}
     set {_uniqueStorage()._successor = newValue}
   }
   /// Returns true if `successor` has been explicitly set.
-  package var hasSuccessor: Bool {_storage._successor != nil}
+  public var hasSuccessor: Bool {_storage._successor != nil}
   /// Clears the value of `successor`. Subsequent reads from it will return its default value.
-  package mutating func clearSuccessor() {_uniqueStorage()._successor = nil}
+  public mutating func clearSuccessor() {_uniqueStorage()._successor = nil}
 
   /// From a holder: the same digests of up to 12 standbys, and in the same order why each one does not take over now.
-  package var standbys: [UInt32] {
+  public var standbys: [UInt32] {
     get {_storage._standbys}
     set {_uniqueStorage()._standbys = newValue}
   }
 
-  package var obstacles: [WireRouter.Obstacle] {
+  public var obstacles: [WireRouter.Obstacle] {
     get {_storage._obstacles}
     set {_uniqueStorage()._obstacles = newValue}
   }
 
   /// Whether the sender can serve only one of the two address families.
-  package var lacksFamily: Bool {
+  public var lacksFamily: Bool {
     get {_storage._lacksFamily}
     set {_uniqueStorage()._lacksFamily = newValue}
   }
 
   /// The weights of the health checks whose latest run has failed, regardless of `rise` and `fall`. 0.3 does not send it.
-  package var rawPenalty: UInt32 {
+  public var rawPenalty: UInt32 {
     get {_storage._rawPenalty ?? 0}
     set {_uniqueStorage()._rawPenalty = newValue}
   }
   /// Returns true if `rawPenalty` has been explicitly set.
-  package var hasRawPenalty: Bool {_storage._rawPenalty != nil}
+  public var hasRawPenalty: Bool {_storage._rawPenalty != nil}
   /// Clears the value of `rawPenalty`. Subsequent reads from it will return its default value.
-  package mutating func clearRawPenalty() {_uniqueStorage()._rawPenalty = nil}
+  public mutating func clearRawPenalty() {_uniqueStorage()._rawPenalty = nil}
 
   /// Asks the receiver to run its checks again now. Each request has another number; 0 for none.
-  package var recheckRequest: UInt32 {
+  public var recheckRequest: UInt32 {
     get {_storage._recheckRequest}
     set {_uniqueStorage()._recheckRequest = newValue}
   }
 
   /// The receiver's request, once `raw_penalty` comes from checks that began after it.
-  package var recheckResponse: UInt32 {
+  public var recheckResponse: UInt32 {
     get {_storage._recheckResponse}
     set {_uniqueStorage()._recheckResponse = newValue}
   }
 
   /// For people: since the sender entered its present role. 0.3 does not send it.
-  package var roleMilliseconds: UInt64 {
+  public var roleMilliseconds: UInt64 {
     get {_storage._roleMilliseconds ?? 0}
     set {_uniqueStorage()._roleMilliseconds = newValue}
   }
   /// Returns true if `roleMilliseconds` has been explicitly set.
-  package var hasRoleMilliseconds: Bool {_storage._roleMilliseconds != nil}
+  public var hasRoleMilliseconds: Bool {_storage._roleMilliseconds != nil}
   /// Clears the value of `roleMilliseconds`. Subsequent reads from it will return its default value.
-  package mutating func clearRoleMilliseconds() {_uniqueStorage()._roleMilliseconds = nil}
+  public mutating func clearRoleMilliseconds() {_uniqueStorage()._roleMilliseconds = nil}
 
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   /// When the sender takes the addresses from a holder that has a lower priority, but is as healthy.
-  package nonisolated enum Failback: SwiftProtobuf.Enum, Swift.CaseIterable {
-    package typealias RawValue = Int
+  public nonisolated enum Failback: SwiftProtobuf.Enum, Swift.CaseIterable {
+    public typealias RawValue = Int
     case never // = 0
     case later // = 1
     case atOnce // = 2
     case UNRECOGNIZED(Int)
 
-    package init() {
+    public init() {
       self = .never
     }
 
-    package init?(rawValue: Int) {
+    public init?(rawValue: Int) {
       switch rawValue {
       case 0: self = .never
       case 1: self = .later
@@ -437,7 +437,7 @@ package nonisolated struct WireRouter: @unchecked Sendable {
       }
     }
 
-    package var rawValue: Int {
+    public var rawValue: Int {
       switch self {
       case .never: return 0
       case .later: return 1
@@ -447,7 +447,7 @@ package nonisolated struct WireRouter: @unchecked Sendable {
     }
 
     // The compiler won't synthesize support with the UNRECOGNIZED case.
-    package static let allCases: [WireRouter.Failback] = [
+    public static let allCases: [WireRouter.Failback] = [
       .never,
       .later,
       .atOnce,
@@ -456,8 +456,8 @@ package nonisolated struct WireRouter: @unchecked Sendable {
   }
 
   /// What a holder asks of the receiver.
-  package nonisolated enum Request: SwiftProtobuf.Enum, Swift.CaseIterable {
-    package typealias RawValue = Int
+  public nonisolated enum Request: SwiftProtobuf.Enum, Swift.CaseIterable {
+    public typealias RawValue = Int
     case none // = 0
 
     /// Step 2 of a handover: the receiver should take over now.
@@ -467,11 +467,11 @@ package nonisolated struct WireRouter: @unchecked Sendable {
     case prepare // = 4
     case UNRECOGNIZED(Int)
 
-    package init() {
+    public init() {
       self = .none
     }
 
-    package init?(rawValue: Int) {
+    public init?(rawValue: Int) {
       switch rawValue {
       case 0: self = .none
       case 1: self = .takeOver
@@ -480,7 +480,7 @@ package nonisolated struct WireRouter: @unchecked Sendable {
       }
     }
 
-    package var rawValue: Int {
+    public var rawValue: Int {
       switch self {
       case .none: return 0
       case .takeOver: return 1
@@ -490,7 +490,7 @@ package nonisolated struct WireRouter: @unchecked Sendable {
     }
 
     // The compiler won't synthesize support with the UNRECOGNIZED case.
-    package static let allCases: [WireRouter.Request] = [
+    public static let allCases: [WireRouter.Request] = [
       .none,
       .takeOver,
       .prepare,
@@ -498,8 +498,8 @@ package nonisolated struct WireRouter: @unchecked Sendable {
 
   }
 
-  package nonisolated enum Obstacle: SwiftProtobuf.Enum, Swift.CaseIterable {
-    package typealias RawValue = Int
+  public nonisolated enum Obstacle: SwiftProtobuf.Enum, Swift.CaseIterable {
+    public typealias RawValue = Int
     case priority // = 0
     case ineligible // = 1
     case noFailback // = 2
@@ -513,11 +513,11 @@ package nonisolated struct WireRouter: @unchecked Sendable {
     case noTakeover // = 9
     case UNRECOGNIZED(Int)
 
-    package init() {
+    public init() {
       self = .priority
     }
 
-    package init?(rawValue: Int) {
+    public init?(rawValue: Int) {
       switch rawValue {
       case 0: self = .priority
       case 1: self = .ineligible
@@ -532,7 +532,7 @@ package nonisolated struct WireRouter: @unchecked Sendable {
       }
     }
 
-    package var rawValue: Int {
+    public var rawValue: Int {
       switch self {
       case .priority: return 0
       case .ineligible: return 1
@@ -548,7 +548,7 @@ package nonisolated struct WireRouter: @unchecked Sendable {
     }
 
     // The compiler won't synthesize support with the UNRECOGNIZED case.
-    package static let allCases: [WireRouter.Obstacle] = [
+    public static let allCases: [WireRouter.Obstacle] = [
       .priority,
       .ineligible,
       .noFailback,
@@ -562,127 +562,127 @@ package nonisolated struct WireRouter: @unchecked Sendable {
 
   }
 
-  package init() {}
+  public init() {}
 
   fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// A voter's whole state in one virtual router with `when_cut_off: release`. Voting.md has the rules.
-package nonisolated struct WireBallot: Sendable {
+public nonisolated struct WireBallot: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var vrid: UInt32 = 0
+  public var vrid: UInt32 = 0
 
-  package var stamp: WireStamp {
+  public var stamp: WireStamp {
     get {_stamp ?? WireStamp()}
     set {_stamp = newValue}
   }
   /// Returns true if `stamp` has been explicitly set.
-  package var hasStamp: Bool {self._stamp != nil}
+  public var hasStamp: Bool {self._stamp != nil}
   /// Clears the value of `stamp`. Subsequent reads from it will return its default value.
-  package mutating func clearStamp() {self._stamp = nil}
+  public mutating func clearStamp() {self._stamp = nil}
 
   /// The stamp of the question that this ballot answers. In a question, the latest one from the receiver.
-  package var echo: WireStamp {
+  public var echo: WireStamp {
     get {_echo ?? WireStamp()}
     set {_echo = newValue}
   }
   /// Returns true if `echo` has been explicitly set.
-  package var hasEcho: Bool {self._echo != nil}
+  public var hasEcho: Bool {self._echo != nil}
   /// Clears the value of `echo`. Subsequent reads from it will return its default value.
-  package mutating func clearEcho() {self._echo = nil}
+  public mutating func clearEcho() {self._echo = nil}
 
   /// From the lowest bit: question, ask, yes, release, holder, starting, older lists, removed.
-  package var flags: UInt32 = 0
+  public var flags: UInt32 = 0
 
   /// 0 unless the sender is a candidate that can get a quorum.
-  package var priority: UInt32 = 0
+  public var priority: UInt32 = 0
 
   /// The address of the node that has the sender's vote.
-  package var promisedTo: Data = Data()
+  public var promisedTo: Data = Data()
 
   /// How long a vote for the sender must last.
-  package var termMilliseconds: UInt32 = 0
+  public var termMilliseconds: UInt32 = 0
 
   /// The digest of the sender's newest list of voters.
-  package var voters: UInt64 = 0
+  public var voters: UInt64 = 0
 
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  package init() {}
+  public init() {}
 
   fileprivate var _stamp: WireStamp? = nil
   fileprivate var _echo: WireStamp? = nil
 }
 
 /// A piece of an encoded `Status`. All pieces go with the hellos until the receiver names their digest.
-package nonisolated struct WireStatusPart: Sendable {
+public nonisolated struct WireStatusPart: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// Of the whole status.
-  package var digest: UInt64 = 0
+  public var digest: UInt64 = 0
 
   /// Counted from 0.
-  package var index: UInt32 = 0
+  public var index: UInt32 = 0
 
   /// At most 128.
-  package var count: UInt32 = 0
+  public var count: UInt32 = 0
 
   /// At most 640 bytes.
-  package var content: Data = Data()
+  public var content: Data = Data()
 
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  package init() {}
+  public init() {}
 }
 
 /// What a node says about itself for people. The election never reads it, but a holder with `failover: true` may drain
 /// itself because of it. The fields mean the same as those of `GET /v1/status`, and times in texts have the form
 /// 2026-03-01T12:00:00.250Z.
-package nonisolated struct WireStatus: Sendable {
+public nonisolated struct WireStatus: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var version: String = String()
+  public var version: String = String()
 
-  package var fileDigest: String = String()
+  public var fileDigest: String = String()
 
-  package var isHealthy: Bool = false
+  public var isHealthy: Bool = false
 
-  package var isDrained: Bool = false
+  public var isDrained: Bool = false
 
   /// Set in the last status of a vipd that was stopped in order.
-  package var isStopped: Bool = false
+  public var isStopped: Bool = false
 
-  package var problems: [WireStatus.Problem] = []
+  public var problems: [WireStatus.Problem] = []
 
-  package var trackers: [WireStatus.Tracker] = []
+  public var trackers: [WireStatus.Tracker] = []
 
-  package var roles: [WireStatus.Role] = []
+  public var roles: [WireStatus.Role] = []
 
-  package var moves: [WireStatus.Move] = []
+  public var moves: [WireStatus.Move] = []
 
-  package var transitions: [WireStatus.Transition] = []
+  public var transitions: [WireStatus.Transition] = []
 
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  package nonisolated enum Impact: SwiftProtobuf.Enum, Swift.CaseIterable {
-    package typealias RawValue = Int
+  public nonisolated enum Impact: SwiftProtobuf.Enum, Swift.CaseIterable {
+    public typealias RawValue = Int
     case unknown // = 0
     case harmless // = 1
     case outage // = 2
     case UNRECOGNIZED(Int)
 
-    package init() {
+    public init() {
       self = .unknown
     }
 
-    package init?(rawValue: Int) {
+    public init?(rawValue: Int) {
       switch rawValue {
       case 0: self = .unknown
       case 1: self = .harmless
@@ -691,7 +691,7 @@ package nonisolated struct WireStatus: Sendable {
       }
     }
 
-    package var rawValue: Int {
+    public var rawValue: Int {
       switch self {
       case .unknown: return 0
       case .harmless: return 1
@@ -701,7 +701,7 @@ package nonisolated struct WireStatus: Sendable {
     }
 
     // The compiler won't synthesize support with the UNRECOGNIZED case.
-    package static let allCases: [WireStatus.Impact] = [
+    public static let allCases: [WireStatus.Impact] = [
       .unknown,
       .harmless,
       .outage,
@@ -710,255 +710,255 @@ package nonisolated struct WireStatus: Sendable {
   }
 
   /// Without a severity and commands: the receiver judges, and another node's words must not end up in an admin's shell.
-  package nonisolated struct Problem: Sendable {
+  public nonisolated struct Problem: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
-    package var kind: String = String()
+    public var kind: String = String()
 
-    package var virtualRouter: String = String()
+    public var virtualRouter: String = String()
 
-    package var address: String = String()
+    public var address: String = String()
 
-    package var subject: String = String()
+    public var subject: String = String()
 
-    package var text: String = String()
+    public var text: String = String()
 
-    package var advice: String = String()
+    public var advice: String = String()
 
     /// The node whose advertisements the node `subject` does not receive.
-    package var peer: String = String()
+    public var peer: String = String()
 
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-    package init() {}
+    public init() {}
   }
 
-  package nonisolated struct Tracker: Sendable {
+  public nonisolated struct Tracker: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
-    package var name: String = String()
+    public var name: String = String()
 
-    package var isUp: Bool = false
+    public var isUp: Bool = false
 
-    package var detail: String = String()
+    public var detail: String = String()
 
     /// Since the node's vipd has started.
-    package var hasNeverPassed_p: Bool = false
+    public var hasNeverPassed_p: Bool = false
 
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-    package init() {}
+    public init() {}
   }
 
   /// The node's part in one virtual router.
-  package nonisolated struct Role: Sendable {
+  public nonisolated struct Role: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
-    package var virtualRouter: String = String()
+    public var virtualRouter: String = String()
 
     /// initialize, backup, or active.
-    package var state: String = String()
+    public var state: String = String()
 
-    package var priority: UInt32 = 0
+    public var priority: UInt32 = 0
 
     /// When the state began, in seconds since 1970.
-    package var began: UInt32 = 0
+    public var began: UInt32 = 0
 
-    package var holder: String = String()
+    public var holder: String = String()
 
     /// Why the node is not fit to hold the addresses, and what that would mean for clients.
-    package var problem: String = String()
+    public var problem: String = String()
 
-    package var impact: WireStatus.Impact = .unknown
+    public var impact: WireStatus.Impact = .unknown
 
     /// Whether `vipctl move` keeps the addresses on the node.
-    package var isPinned: Bool = false
+    public var isPinned: Bool = false
 
     /// Those of the node's file, without link-local ones.
-    package var addresses: [String] = []
+    public var addresses: [String] = []
 
     /// Whether the node's kernel has confirmed all of them.
-    package var isInstalled: Bool = false
+    public var isInstalled: Bool = false
 
     /// absent, passing, or failing.
-    package var checks: String = String()
+    public var checks: String = String()
 
     /// Absent without `verify`.
-    package var reachability: WireStatus.Reachability {
+    public var reachability: WireStatus.Reachability {
       get {_reachability ?? WireStatus.Reachability()}
       set {_reachability = newValue}
     }
     /// Returns true if `reachability` has been explicitly set.
-    package var hasReachability: Bool {self._reachability != nil}
+    public var hasReachability: Bool {self._reachability != nil}
     /// Clears the value of `reachability`. Subsequent reads from it will return its default value.
-    package mutating func clearReachability() {self._reachability = nil}
+    public mutating func clearReachability() {self._reachability = nil}
 
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-    package init() {}
+    public init() {}
 
     fileprivate var _reachability: WireStatus.Reachability? = nil
   }
 
   /// What the node sees when it connects to the virtual addresses.
-  package nonisolated struct Reachability: Sendable {
+  public nonisolated struct Reachability: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
     /// unknown, reachable, unreliable, or unreachable.
-    package var result: String = String()
+    public var result: String = String()
 
-    package var detail: String = String()
+    public var detail: String = String()
 
-    package var hasSucceeded_p: Bool = false
+    public var hasSucceeded_p: Bool = false
 
     /// When it became unreachable, in seconds since 1970.
-    package var outageBegan: UInt32 = 0
+    public var outageBegan: UInt32 = 0
 
     /// Present only with `failover: true`, and only while no connection can be opened.
-    package var crossCheck: WireStatus.CrossCheck {
+    public var crossCheck: WireStatus.CrossCheck {
       get {_crossCheck ?? WireStatus.CrossCheck()}
       set {_crossCheck = newValue}
     }
     /// Returns true if `crossCheck` has been explicitly set.
-    package var hasCrossCheck: Bool {self._crossCheck != nil}
+    public var hasCrossCheck: Bool {self._crossCheck != nil}
     /// Clears the value of `crossCheck`. Subsequent reads from it will return its default value.
-    package mutating func clearCrossCheck() {self._crossCheck = nil}
+    public mutating func clearCrossCheck() {self._crossCheck = nil}
 
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-    package init() {}
+    public init() {}
 
     fileprivate var _crossCheck: WireStatus.CrossCheck? = nil
   }
 
-  package nonisolated struct CrossCheck: Sendable {
+  public nonisolated struct CrossCheck: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
     /// The nodes that accept connections to the same port on their own addresses.
-    package var openNodes: [String] = []
+    public var openNodes: [String] = []
 
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-    package init() {}
+    public init() {}
   }
 
   /// An entry of the cluster's history.
-  package nonisolated struct Move: Sendable {
+  public nonisolated struct Move: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
-    package var time: String = String()
+    public var time: String = String()
 
-    package var virtualRouter: String = String()
+    public var virtualRouter: String = String()
 
-    package var from: String = String()
+    public var from: String = String()
 
-    package var to: String = String()
+    public var to: String = String()
 
-    package var cause: String = String()
+    public var cause: String = String()
 
     /// Set if the entry is no move, but tells of a silence of the holder.
-    package var silenceMilliseconds: UInt32 = 0
+    public var silenceMilliseconds: UInt32 = 0
 
     /// Set if the entry is no move, but tells that the holder's checks have failed, or pass again.
-    package var isHealthy: Bool {
+    public var isHealthy: Bool {
       get {_isHealthy ?? false}
       set {_isHealthy = newValue}
     }
     /// Returns true if `isHealthy` has been explicitly set.
-    package var hasIsHealthy: Bool {self._isHealthy != nil}
+    public var hasIsHealthy: Bool {self._isHealthy != nil}
     /// Clears the value of `isHealthy`. Subsequent reads from it will return its default value.
-    package mutating func clearIsHealthy() {self._isHealthy = nil}
+    public mutating func clearIsHealthy() {self._isHealthy = nil}
 
     /// Set if the entry is no move, but tells of an outage that these nodes have measured. It has ended at `time`.
-    package var outageMilliseconds: UInt32 = 0
+    public var outageMilliseconds: UInt32 = 0
 
-    package var observers: [String] = []
+    public var observers: [String] = []
 
     /// Set if the entry is no move, but tells for how long a second node was Active. That has ended at `time`.
-    package var splitBrainMilliseconds: UInt32 = 0
+    public var splitBrainMilliseconds: UInt32 = 0
 
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-    package init() {}
+    public init() {}
 
     fileprivate var _isHealthy: Bool? = nil
   }
 
   /// A change of the node's own state.
-  package nonisolated struct Transition: Sendable {
+  public nonisolated struct Transition: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
-    package var time: String = String()
+    public var time: String = String()
 
-    package var message: String = String()
+    public var message: String = String()
 
-    package var virtualRouter: String = String()
+    public var virtualRouter: String = String()
 
-    package var family: String = String()
+    public var family: String = String()
 
-    package var from: String = String()
+    public var from: String = String()
 
-    package var to: String = String()
+    public var to: String = String()
 
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-    package init() {}
+    public init() {}
   }
 
-  package init() {}
+  public init() {}
 }
 
 /// The content of one envelope: a part of the list of TCP connections that the sender serves.
-package nonisolated struct WireList: Sendable {
+public nonisolated struct WireList: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// A stream is a whole list, and then its changes. The receiver chooses its number, so old ones cannot be replayed.
-  package var stream: UInt64 = 0
+  public var stream: UInt64 = 0
 
   /// The stream that the sender wants from the receiver. Always present, because an envelope cannot be empty.
-  package var wantedStream: UInt64 {
+  public var wantedStream: UInt64 {
     get {_wantedStream ?? 0}
     set {_wantedStream = newValue}
   }
   /// Returns true if `wantedStream` has been explicitly set.
-  package var hasWantedStream: Bool {self._wantedStream != nil}
+  public var hasWantedStream: Bool {self._wantedStream != nil}
   /// Clears the value of `wantedStream`. Subsequent reads from it will return its default value.
-  package mutating func clearWantedStream() {self._wantedStream = nil}
+  public mutating func clearWantedStream() {self._wantedStream = nil}
 
   /// Counted from 0 in each stream.
-  package var sequence: UInt64 = 0
+  public var sequence: UInt64 = 0
 
   /// The connections are lost if the next message is this late.
-  package var validityMilliseconds: UInt32 = 0
+  public var validityMilliseconds: UInt32 = 0
 
-  package var entries: [WireList.Entry] = []
+  public var entries: [WireList.Entry] = []
 
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  package nonisolated struct Entry: Sendable {
+  public nonisolated struct Entry: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
-    package var kind: WireList.Entry.OneOf_Kind? = nil
+    public var kind: WireList.Entry.OneOf_Kind? = nil
 
-    package var serves: WireList.Service {
+    public var serves: WireList.Service {
       get {
         if case .serves(let v)? = kind {return v}
         return WireList.Service()
@@ -967,7 +967,7 @@ package nonisolated struct WireList: Sendable {
     }
 
     /// The sender's connections to this virtual address are lost.
-    package var abandoned: Data {
+    public var abandoned: Data {
       get {
         if case .abandoned(let v)? = kind {return v}
         return Data()
@@ -976,7 +976,7 @@ package nonisolated struct WireList: Sendable {
     }
 
     /// The sender has reset the receiver's connections to this virtual address.
-    package var reset: Data {
+    public var reset: Data {
       get {
         if case .reset(let v)? = kind {return v}
         return Data()
@@ -984,7 +984,7 @@ package nonisolated struct WireList: Sendable {
       set {kind = .reset(newValue)}
     }
 
-    package var began: WireList.Connection {
+    public var began: WireList.Connection {
       get {
         if case .began(let v)? = kind {return v}
         return WireList.Connection()
@@ -992,7 +992,7 @@ package nonisolated struct WireList: Sendable {
       set {kind = .began(newValue)}
     }
 
-    package var ended: WireList.Connection {
+    public var ended: WireList.Connection {
       get {
         if case .ended(let v)? = kind {return v}
         return WireList.Connection()
@@ -1001,7 +1001,7 @@ package nonisolated struct WireList: Sendable {
     }
 
     /// The end of the whole list.
-    package var complete: Bool {
+    public var complete: Bool {
       get {
         if case .complete(let v)? = kind {return v}
         return false
@@ -1009,9 +1009,9 @@ package nonisolated struct WireList: Sendable {
       set {kind = .complete(newValue)}
     }
 
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-    package nonisolated enum OneOf_Kind: Equatable, Sendable {
+    public nonisolated enum OneOf_Kind: Equatable, Sendable {
       case serves(WireList.Service)
       /// The sender's connections to this virtual address are lost.
       case abandoned(Data)
@@ -1024,47 +1024,47 @@ package nonisolated struct WireList: Sendable {
 
     }
 
-    package init() {}
+    public init() {}
   }
 
   /// The sender's part in one virtual address.
-  package nonisolated struct Service: Sendable {
+  public nonisolated struct Service: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
-    package var address: Data = Data()
+    public var address: Data = Data()
 
     /// The sender's own address in that network, to which packets can be forwarded.
-    package var nextHop: Data = Data()
+    public var nextHop: Data = Data()
 
     /// False if the sender only keeps old connections.
-    package var isHolder: Bool = false
+    public var isHolder: Bool = false
 
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-    package init() {}
+    public init() {}
   }
 
-  package nonisolated struct Connection: Sendable {
+  public nonisolated struct Connection: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
-    package var address: Data = Data()
+    public var address: Data = Data()
 
-    package var port: UInt32 = 0
+    public var port: UInt32 = 0
 
-    package var client: Data = Data()
+    public var client: Data = Data()
 
-    package var clientPort: UInt32 = 0
+    public var clientPort: UInt32 = 0
 
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
 
-    package init() {}
+    public init() {}
   }
 
-  package init() {}
+  public init() {}
 
   fileprivate var _wantedStream: UInt64? = nil
 }
@@ -1074,8 +1074,8 @@ package nonisolated struct WireList: Sendable {
 fileprivate nonisolated let _protobuf_package = "vipd"
 
 nonisolated extension WireMessage: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".Message"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}stamp\0\u{1}echo\0\u{3}echo_delay_microseconds\0\u{1}hello\0\u{1}routers\0\u{3}status_parts\0\u{1}ballot\0")
+  public static let protoMessageName: String = _protobuf_package + ".Message"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}stamp\0\u{1}echo\0\u{3}echo_delay_microseconds\0\u{1}hello\0\u{1}routers\0\u{3}status_parts\0\u{1}ballot\0")
 
   fileprivate class _StorageClass {
     var _stamp: WireStamp? = nil
@@ -1112,7 +1112,7 @@ nonisolated extension WireMessage: SwiftProtobuf.Message, SwiftProtobuf._Message
     return _storage
   }
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     _ = _uniqueStorage()
     try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
       while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1133,7 +1133,7 @@ nonisolated extension WireMessage: SwiftProtobuf.Message, SwiftProtobuf._Message
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every if/case branch local when no optimizations
@@ -1164,7 +1164,7 @@ nonisolated extension WireMessage: SwiftProtobuf.Message, SwiftProtobuf._Message
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireMessage, rhs: WireMessage) -> Bool {
+  public static func ==(lhs: WireMessage, rhs: WireMessage) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1186,10 +1186,10 @@ nonisolated extension WireMessage: SwiftProtobuf.Message, SwiftProtobuf._Message
 }
 
 nonisolated extension WireStamp: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".Stamp"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}incarnation\0\u{1}microseconds\0")
+  public static let protoMessageName: String = _protobuf_package + ".Stamp"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}incarnation\0\u{1}microseconds\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -1202,7 +1202,7 @@ nonisolated extension WireStamp: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     if self.incarnation != 0 {
       try visitor.visitSingularFixed64Field(value: self.incarnation, fieldNumber: 1)
     }
@@ -1212,7 +1212,7 @@ nonisolated extension WireStamp: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireStamp, rhs: WireStamp) -> Bool {
+  public static func ==(lhs: WireStamp, rhs: WireStamp) -> Bool {
     if lhs.incarnation != rhs.incarnation {return false}
     if lhs.microseconds != rhs.microseconds {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1221,10 +1221,10 @@ nonisolated extension WireStamp: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
 }
 
 nonisolated extension WireHello: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".Hello"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}requests_reply\0\u{1}hearing\0\u{3}receives_udp\0\u{3}receives_ethernet\0\u{3}wall_clock\0\u{3}known_status\0\u{3}hardware_address\0\u{3}link_local\0\u{1}networks\0\u{3}signing_key\0\u{3}lacks_key\0")
+  public static let protoMessageName: String = _protobuf_package + ".Hello"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}requests_reply\0\u{1}hearing\0\u{3}receives_udp\0\u{3}receives_ethernet\0\u{3}wall_clock\0\u{3}known_status\0\u{3}hardware_address\0\u{3}link_local\0\u{1}networks\0\u{3}signing_key\0\u{3}lacks_key\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -1246,7 +1246,7 @@ nonisolated extension WireHello: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     if self.requestsReply != false {
       try visitor.visitSingularBoolField(value: self.requestsReply, fieldNumber: 1)
     }
@@ -1283,7 +1283,7 @@ nonisolated extension WireHello: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireHello, rhs: WireHello) -> Bool {
+  public static func ==(lhs: WireHello, rhs: WireHello) -> Bool {
     if lhs.requestsReply != rhs.requestsReply {return false}
     if lhs.hearing != rhs.hearing {return false}
     if lhs.receivesUdp != rhs.receivesUdp {return false}
@@ -1301,14 +1301,14 @@ nonisolated extension WireHello: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
 }
 
 nonisolated extension WireHello.Hearing: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0HEARING_MEMBERS\0\u{1}HEARING_NO_MEMBER\0\u{1}HEARING_NOTHING\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0HEARING_MEMBERS\0\u{1}HEARING_NO_MEMBER\0\u{1}HEARING_NOTHING\0")
 }
 
 nonisolated extension WireHello.Network: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = WireHello.protoMessageName + ".Network"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}digest\0\u{3}silence_milliseconds\0")
+  public static let protoMessageName: String = WireHello.protoMessageName + ".Network"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}digest\0\u{3}silence_milliseconds\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -1321,7 +1321,7 @@ nonisolated extension WireHello.Network: SwiftProtobuf.Message, SwiftProtobuf._M
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     if self.digest != 0 {
       try visitor.visitSingularFixed32Field(value: self.digest, fieldNumber: 1)
     }
@@ -1331,7 +1331,7 @@ nonisolated extension WireHello.Network: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireHello.Network, rhs: WireHello.Network) -> Bool {
+  public static func ==(lhs: WireHello.Network, rhs: WireHello.Network) -> Bool {
     if lhs.digest != rhs.digest {return false}
     if lhs.silenceMilliseconds != rhs.silenceMilliseconds {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1340,8 +1340,8 @@ nonisolated extension WireHello.Network: SwiftProtobuf.Message, SwiftProtobuf._M
 }
 
 nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".Router"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}vrid\0\u{1}priority\0\u{3}healthy_priority\0\u{1}penalty\0\u{1}failback\0\u{3}is_eligible\0\u{3}interval_centiseconds\0\u{3}is_holder\0\u{1}request\0\u{3}silence_milliseconds\0\u{1}addresses\0\u{1}cause\0\u{3}names_receiver\0\u{3}lacks_advertisements\0\u{3}just_yielded\0\u{3}is_multicast\0\u{3}is_pin_request\0\u{3}hooks_are_unfinished\0\u{4}\u{3}is_unhealthy\0\u{3}is_ready\0\u{3}is_installing\0\u{3}is_udp_refused\0\u{1}successor\0\u{1}standbys\0\u{1}obstacles\0\u{3}lacks_family\0\u{3}raw_penalty\0\u{3}recheck_request\0\u{3}recheck_response\0\u{3}role_milliseconds\0\u{c}\u{13}\u{1}\u{c}\u{14}\u{1}")
+  public static let protoMessageName: String = _protobuf_package + ".Router"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}vrid\0\u{1}priority\0\u{3}healthy_priority\0\u{1}penalty\0\u{1}failback\0\u{3}is_eligible\0\u{3}interval_centiseconds\0\u{3}is_holder\0\u{1}request\0\u{3}silence_milliseconds\0\u{1}addresses\0\u{1}cause\0\u{3}names_receiver\0\u{3}lacks_advertisements\0\u{3}just_yielded\0\u{3}is_multicast\0\u{3}is_pin_request\0\u{3}hooks_are_unfinished\0\u{4}\u{3}is_unhealthy\0\u{3}is_ready\0\u{3}is_installing\0\u{3}is_udp_refused\0\u{1}successor\0\u{1}standbys\0\u{1}obstacles\0\u{3}lacks_family\0\u{3}raw_penalty\0\u{3}recheck_request\0\u{3}recheck_response\0\u{3}role_milliseconds\0\u{c}\u{13}\u{1}\u{c}\u{14}\u{1}")
 
   fileprivate class _StorageClass {
     var _vrid: UInt32 = 0
@@ -1424,7 +1424,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     return _storage
   }
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     _ = _uniqueStorage()
     try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
       while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1468,7 +1468,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every if/case branch local when no optimizations
@@ -1568,7 +1568,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireRouter, rhs: WireRouter) -> Bool {
+  public static func ==(lhs: WireRouter, rhs: WireRouter) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1613,22 +1613,22 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
 }
 
 nonisolated extension WireRouter.Failback: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0FAILBACK_NEVER\0\u{1}FAILBACK_LATER\0\u{1}FAILBACK_AT_ONCE\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0FAILBACK_NEVER\0\u{1}FAILBACK_LATER\0\u{1}FAILBACK_AT_ONCE\0")
 }
 
 nonisolated extension WireRouter.Request: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0REQUEST_NONE\0\u{1}REQUEST_TAKE_OVER\0\u{2}\u{3}REQUEST_PREPARE\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0REQUEST_NONE\0\u{1}REQUEST_TAKE_OVER\0\u{2}\u{3}REQUEST_PREPARE\0")
 }
 
 nonisolated extension WireRouter.Obstacle: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0OBSTACLE_PRIORITY\0\u{1}OBSTACLE_INELIGIBLE\0\u{1}OBSTACLE_NO_FAILBACK\0\u{1}OBSTACLE_DELAY\0\u{1}OBSTACLE_BETTER_NODE\0\u{1}OBSTACLE_OTHER_FILE\0\u{1}OBSTACLE_ONE_WAY_LINK\0\u{1}OBSTACLE_NOT_READY\0\u{2}\u{2}OBSTACLE_NO_TAKEOVER\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0OBSTACLE_PRIORITY\0\u{1}OBSTACLE_INELIGIBLE\0\u{1}OBSTACLE_NO_FAILBACK\0\u{1}OBSTACLE_DELAY\0\u{1}OBSTACLE_BETTER_NODE\0\u{1}OBSTACLE_OTHER_FILE\0\u{1}OBSTACLE_ONE_WAY_LINK\0\u{1}OBSTACLE_NOT_READY\0\u{2}\u{2}OBSTACLE_NO_TAKEOVER\0")
 }
 
 nonisolated extension WireBallot: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".Ballot"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}vrid\0\u{1}stamp\0\u{1}echo\0\u{1}flags\0\u{1}priority\0\u{3}promised_to\0\u{3}term_milliseconds\0\u{1}voters\0")
+  public static let protoMessageName: String = _protobuf_package + ".Ballot"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}vrid\0\u{1}stamp\0\u{1}echo\0\u{1}flags\0\u{1}priority\0\u{3}promised_to\0\u{3}term_milliseconds\0\u{1}voters\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -1647,7 +1647,7 @@ nonisolated extension WireBallot: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     // The use of inline closures is to circumvent an issue where the compiler
     // allocates stack space for every if/case branch local when no optimizations
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
@@ -1679,7 +1679,7 @@ nonisolated extension WireBallot: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireBallot, rhs: WireBallot) -> Bool {
+  public static func ==(lhs: WireBallot, rhs: WireBallot) -> Bool {
     if lhs.vrid != rhs.vrid {return false}
     if lhs._stamp != rhs._stamp {return false}
     if lhs._echo != rhs._echo {return false}
@@ -1694,10 +1694,10 @@ nonisolated extension WireBallot: SwiftProtobuf.Message, SwiftProtobuf._MessageI
 }
 
 nonisolated extension WireStatusPart: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".StatusPart"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}digest\0\u{1}index\0\u{1}count\0\u{1}content\0")
+  public static let protoMessageName: String = _protobuf_package + ".StatusPart"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}digest\0\u{1}index\0\u{1}count\0\u{1}content\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -1712,7 +1712,7 @@ nonisolated extension WireStatusPart: SwiftProtobuf.Message, SwiftProtobuf._Mess
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     if self.digest != 0 {
       try visitor.visitSingularFixed64Field(value: self.digest, fieldNumber: 1)
     }
@@ -1728,7 +1728,7 @@ nonisolated extension WireStatusPart: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireStatusPart, rhs: WireStatusPart) -> Bool {
+  public static func ==(lhs: WireStatusPart, rhs: WireStatusPart) -> Bool {
     if lhs.digest != rhs.digest {return false}
     if lhs.index != rhs.index {return false}
     if lhs.count != rhs.count {return false}
@@ -1739,10 +1739,10 @@ nonisolated extension WireStatusPart: SwiftProtobuf.Message, SwiftProtobuf._Mess
 }
 
 nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".Status"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}file_digest\0\u{3}is_healthy\0\u{3}is_drained\0\u{3}is_stopped\0\u{1}problems\0\u{1}trackers\0\u{1}roles\0\u{1}moves\0\u{1}transitions\0")
+  public static let protoMessageName: String = _protobuf_package + ".Status"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}file_digest\0\u{3}is_healthy\0\u{3}is_drained\0\u{3}is_stopped\0\u{1}problems\0\u{1}trackers\0\u{1}roles\0\u{1}moves\0\u{1}transitions\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -1763,7 +1763,7 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     if !self.version.isEmpty {
       try visitor.visitSingularStringField(value: self.version, fieldNumber: 1)
     }
@@ -1797,7 +1797,7 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireStatus, rhs: WireStatus) -> Bool {
+  public static func ==(lhs: WireStatus, rhs: WireStatus) -> Bool {
     if lhs.version != rhs.version {return false}
     if lhs.fileDigest != rhs.fileDigest {return false}
     if lhs.isHealthy != rhs.isHealthy {return false}
@@ -1814,14 +1814,14 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
 }
 
 nonisolated extension WireStatus.Impact: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0IMPACT_UNKNOWN\0\u{1}IMPACT_HARMLESS\0\u{1}IMPACT_OUTAGE\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0IMPACT_UNKNOWN\0\u{1}IMPACT_HARMLESS\0\u{1}IMPACT_OUTAGE\0")
 }
 
 nonisolated extension WireStatus.Problem: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = WireStatus.protoMessageName + ".Problem"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}kind\0\u{3}virtual_router\0\u{1}address\0\u{1}subject\0\u{1}text\0\u{1}advice\0\u{1}peer\0")
+  public static let protoMessageName: String = WireStatus.protoMessageName + ".Problem"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}kind\0\u{3}virtual_router\0\u{1}address\0\u{1}subject\0\u{1}text\0\u{1}advice\0\u{1}peer\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -1839,7 +1839,7 @@ nonisolated extension WireStatus.Problem: SwiftProtobuf.Message, SwiftProtobuf._
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     if !self.kind.isEmpty {
       try visitor.visitSingularStringField(value: self.kind, fieldNumber: 1)
     }
@@ -1864,7 +1864,7 @@ nonisolated extension WireStatus.Problem: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireStatus.Problem, rhs: WireStatus.Problem) -> Bool {
+  public static func ==(lhs: WireStatus.Problem, rhs: WireStatus.Problem) -> Bool {
     if lhs.kind != rhs.kind {return false}
     if lhs.virtualRouter != rhs.virtualRouter {return false}
     if lhs.address != rhs.address {return false}
@@ -1878,10 +1878,10 @@ nonisolated extension WireStatus.Problem: SwiftProtobuf.Message, SwiftProtobuf._
 }
 
 nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = WireStatus.protoMessageName + ".Tracker"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}is_up\0\u{1}detail\0\u{3}has_never_passed\0")
+  public static let protoMessageName: String = WireStatus.protoMessageName + ".Tracker"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}is_up\0\u{1}detail\0\u{3}has_never_passed\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -1896,7 +1896,7 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     if !self.name.isEmpty {
       try visitor.visitSingularStringField(value: self.name, fieldNumber: 1)
     }
@@ -1912,7 +1912,7 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireStatus.Tracker, rhs: WireStatus.Tracker) -> Bool {
+  public static func ==(lhs: WireStatus.Tracker, rhs: WireStatus.Tracker) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.isUp != rhs.isUp {return false}
     if lhs.detail != rhs.detail {return false}
@@ -1923,10 +1923,10 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
 }
 
 nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = WireStatus.protoMessageName + ".Role"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0")
+  public static let protoMessageName: String = WireStatus.protoMessageName + ".Role"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -1949,7 +1949,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     // The use of inline closures is to circumvent an issue where the compiler
     // allocates stack space for every if/case branch local when no optimizations
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
@@ -1993,7 +1993,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireStatus.Role, rhs: WireStatus.Role) -> Bool {
+  public static func ==(lhs: WireStatus.Role, rhs: WireStatus.Role) -> Bool {
     if lhs.virtualRouter != rhs.virtualRouter {return false}
     if lhs.state != rhs.state {return false}
     if lhs.priority != rhs.priority {return false}
@@ -2012,10 +2012,10 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
 }
 
 nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = WireStatus.protoMessageName + ".Reachability"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}result\0\u{1}detail\0\u{3}has_succeeded\0\u{3}outage_began\0\u{3}cross_check\0")
+  public static let protoMessageName: String = WireStatus.protoMessageName + ".Reachability"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}result\0\u{1}detail\0\u{3}has_succeeded\0\u{3}outage_began\0\u{3}cross_check\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -2031,7 +2031,7 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     // The use of inline closures is to circumvent an issue where the compiler
     // allocates stack space for every if/case branch local when no optimizations
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
@@ -2054,7 +2054,7 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireStatus.Reachability, rhs: WireStatus.Reachability) -> Bool {
+  public static func ==(lhs: WireStatus.Reachability, rhs: WireStatus.Reachability) -> Bool {
     if lhs.result != rhs.result {return false}
     if lhs.detail != rhs.detail {return false}
     if lhs.hasSucceeded_p != rhs.hasSucceeded_p {return false}
@@ -2066,10 +2066,10 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
 }
 
 nonisolated extension WireStatus.CrossCheck: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = WireStatus.protoMessageName + ".CrossCheck"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}open_nodes\0")
+  public static let protoMessageName: String = WireStatus.protoMessageName + ".CrossCheck"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}open_nodes\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -2081,14 +2081,14 @@ nonisolated extension WireStatus.CrossCheck: SwiftProtobuf.Message, SwiftProtobu
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     if !self.openNodes.isEmpty {
       try visitor.visitRepeatedStringField(value: self.openNodes, fieldNumber: 1)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireStatus.CrossCheck, rhs: WireStatus.CrossCheck) -> Bool {
+  public static func ==(lhs: WireStatus.CrossCheck, rhs: WireStatus.CrossCheck) -> Bool {
     if lhs.openNodes != rhs.openNodes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
@@ -2096,10 +2096,10 @@ nonisolated extension WireStatus.CrossCheck: SwiftProtobuf.Message, SwiftProtobu
 }
 
 nonisolated extension WireStatus.Move: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = WireStatus.protoMessageName + ".Move"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}time\0\u{3}virtual_router\0\u{1}from\0\u{1}to\0\u{1}cause\0\u{3}silence_milliseconds\0\u{3}is_healthy\0\u{3}outage_milliseconds\0\u{1}observers\0\u{3}split_brain_milliseconds\0")
+  public static let protoMessageName: String = WireStatus.protoMessageName + ".Move"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}time\0\u{3}virtual_router\0\u{1}from\0\u{1}to\0\u{1}cause\0\u{3}silence_milliseconds\0\u{3}is_healthy\0\u{3}outage_milliseconds\0\u{1}observers\0\u{3}split_brain_milliseconds\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -2120,7 +2120,7 @@ nonisolated extension WireStatus.Move: SwiftProtobuf.Message, SwiftProtobuf._Mes
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     // The use of inline closures is to circumvent an issue where the compiler
     // allocates stack space for every if/case branch local when no optimizations
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
@@ -2158,7 +2158,7 @@ nonisolated extension WireStatus.Move: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireStatus.Move, rhs: WireStatus.Move) -> Bool {
+  public static func ==(lhs: WireStatus.Move, rhs: WireStatus.Move) -> Bool {
     if lhs.time != rhs.time {return false}
     if lhs.virtualRouter != rhs.virtualRouter {return false}
     if lhs.from != rhs.from {return false}
@@ -2175,10 +2175,10 @@ nonisolated extension WireStatus.Move: SwiftProtobuf.Message, SwiftProtobuf._Mes
 }
 
 nonisolated extension WireStatus.Transition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = WireStatus.protoMessageName + ".Transition"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}time\0\u{1}message\0\u{3}virtual_router\0\u{1}family\0\u{1}from\0\u{1}to\0")
+  public static let protoMessageName: String = WireStatus.protoMessageName + ".Transition"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}time\0\u{1}message\0\u{3}virtual_router\0\u{1}family\0\u{1}from\0\u{1}to\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -2195,7 +2195,7 @@ nonisolated extension WireStatus.Transition: SwiftProtobuf.Message, SwiftProtobu
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     if !self.time.isEmpty {
       try visitor.visitSingularStringField(value: self.time, fieldNumber: 1)
     }
@@ -2217,7 +2217,7 @@ nonisolated extension WireStatus.Transition: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireStatus.Transition, rhs: WireStatus.Transition) -> Bool {
+  public static func ==(lhs: WireStatus.Transition, rhs: WireStatus.Transition) -> Bool {
     if lhs.time != rhs.time {return false}
     if lhs.message != rhs.message {return false}
     if lhs.virtualRouter != rhs.virtualRouter {return false}
@@ -2230,10 +2230,10 @@ nonisolated extension WireStatus.Transition: SwiftProtobuf.Message, SwiftProtobu
 }
 
 nonisolated extension WireList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".List"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}stream\0\u{3}wanted_stream\0\u{1}sequence\0\u{3}validity_milliseconds\0\u{1}entries\0")
+  public static let protoMessageName: String = _protobuf_package + ".List"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}stream\0\u{3}wanted_stream\0\u{1}sequence\0\u{3}validity_milliseconds\0\u{1}entries\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -2249,7 +2249,7 @@ nonisolated extension WireList: SwiftProtobuf.Message, SwiftProtobuf._MessageImp
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     // The use of inline closures is to circumvent an issue where the compiler
     // allocates stack space for every if/case branch local when no optimizations
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
@@ -2272,7 +2272,7 @@ nonisolated extension WireList: SwiftProtobuf.Message, SwiftProtobuf._MessageImp
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireList, rhs: WireList) -> Bool {
+  public static func ==(lhs: WireList, rhs: WireList) -> Bool {
     if lhs.stream != rhs.stream {return false}
     if lhs._wantedStream != rhs._wantedStream {return false}
     if lhs.sequence != rhs.sequence {return false}
@@ -2284,10 +2284,10 @@ nonisolated extension WireList: SwiftProtobuf.Message, SwiftProtobuf._MessageImp
 }
 
 nonisolated extension WireList.Entry: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = WireList.protoMessageName + ".Entry"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}serves\0\u{1}abandoned\0\u{1}reset\0\u{1}began\0\u{1}ended\0\u{1}complete\0")
+  public static let protoMessageName: String = WireList.protoMessageName + ".Entry"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}serves\0\u{1}abandoned\0\u{1}reset\0\u{1}began\0\u{1}ended\0\u{1}complete\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -2361,7 +2361,7 @@ nonisolated extension WireList.Entry: SwiftProtobuf.Message, SwiftProtobuf._Mess
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     // The use of inline closures is to circumvent an issue where the compiler
     // allocates stack space for every if/case branch local when no optimizations
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
@@ -2396,7 +2396,7 @@ nonisolated extension WireList.Entry: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireList.Entry, rhs: WireList.Entry) -> Bool {
+  public static func ==(lhs: WireList.Entry, rhs: WireList.Entry) -> Bool {
     if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
@@ -2404,10 +2404,10 @@ nonisolated extension WireList.Entry: SwiftProtobuf.Message, SwiftProtobuf._Mess
 }
 
 nonisolated extension WireList.Service: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = WireList.protoMessageName + ".Service"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}address\0\u{3}next_hop\0\u{3}is_holder\0")
+  public static let protoMessageName: String = WireList.protoMessageName + ".Service"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}address\0\u{3}next_hop\0\u{3}is_holder\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -2421,7 +2421,7 @@ nonisolated extension WireList.Service: SwiftProtobuf.Message, SwiftProtobuf._Me
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     if !self.address.isEmpty {
       try visitor.visitSingularBytesField(value: self.address, fieldNumber: 1)
     }
@@ -2434,7 +2434,7 @@ nonisolated extension WireList.Service: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireList.Service, rhs: WireList.Service) -> Bool {
+  public static func ==(lhs: WireList.Service, rhs: WireList.Service) -> Bool {
     if lhs.address != rhs.address {return false}
     if lhs.nextHop != rhs.nextHop {return false}
     if lhs.isHolder != rhs.isHolder {return false}
@@ -2444,10 +2444,10 @@ nonisolated extension WireList.Service: SwiftProtobuf.Message, SwiftProtobuf._Me
 }
 
 nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = WireList.protoMessageName + ".Connection"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}address\0\u{1}port\0\u{1}client\0\u{3}client_port\0")
+  public static let protoMessageName: String = WireList.protoMessageName + ".Connection"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}address\0\u{1}port\0\u{1}client\0\u{3}client_port\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
       // The use of inline closures is to circumvent an issue where the compiler
       // allocates stack space for every case branch when no optimizations are
@@ -2462,7 +2462,7 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
     }
   }
 
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     if !self.address.isEmpty {
       try visitor.visitSingularBytesField(value: self.address, fieldNumber: 1)
     }
@@ -2478,7 +2478,7 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: WireList.Connection, rhs: WireList.Connection) -> Bool {
+  public static func ==(lhs: WireList.Connection, rhs: WireList.Connection) -> Bool {
     if lhs.address != rhs.address {return false}
     if lhs.port != rhs.port {return false}
     if lhs.client != rhs.client {return false}

@@ -5,20 +5,20 @@ import ProblemTypes
 import TextOutput
 
 /// The addresses and problems of a summary, grouped and sorted for the status page.
-package struct AddressEntries {
+public struct AddressEntries {
   /// Virtual routers that have the same problems.
-  package struct Entry {
-    package var addresses: [AddressSummary]
+  public struct Entry {
+    public var addresses: [AddressSummary]
     /// The shared problems, whose texts do not repeat the address.
-    package var problems: [Problem]
+    public var problems: [Problem]
   }
 
   /// The problems that belong to no address. With a single virtual router, these are all.
-  package private(set) var general: [Problem]
-  package private(set) var entries: [Entry] = []
+  public private(set) var general: [Problem]
+  public private(set) var entries: [Entry] = []
 
   /// - Parameter routers: this node's virtual routers, which name their trackers.
-  package init(_ summary: ClusterSummary, routers: [VirtualRouterStatus]) {
+  public init(_ summary: ClusterSummary, routers: [VirtualRouterStatus]) {
     general = summary.problems
     guard summary.addresses.count > 1 else {
       entries = [Entry(addresses: summary.addresses, problems: [])]

@@ -30,7 +30,7 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   /// One summary for each virtual router, in the cluster file's order.
   public var addresses: [AddressSummary]
 
-  package init(problems: [Problem], addresses: [AddressSummary]) {
+  public init(problems: [Problem], addresses: [AddressSummary]) {
     self.problems = problems.worstFirst
     self.addresses = addresses
     verdict = Self.verdict(on: addresses)
@@ -57,7 +57,7 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   }
 
   /// One line for `systemctl status`: `web1 holds 10.0.10.39; OK, 10.0.10.39 is healthy`
-  package func line(for node: String) -> String {
+  public func line(for node: String) -> String {
     let held = addresses.filter { $0.holders.contains(node) }.flatMap(\.addresses)
     let list = held.count > Self.maxListedAddresses ? "\(held.count) addresses" : held.inWords
     return "\(node) holds \(held.isEmpty ? "no address" : list); \(firstLine)"
@@ -182,7 +182,7 @@ public struct AddressSummary: Codable, Sendable, Hashable {
   }
 
   /// Whether the holder is so new that the results of `verify` may still be about the previous one.
-  package var hasJustMoved: Bool {
+  public var hasJustMoved: Bool {
     guard let since else { return false }
     return since < OutsideView.settlingTime
   }

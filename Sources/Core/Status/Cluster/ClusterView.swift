@@ -6,18 +6,18 @@
 import TextOutput
 
 /// The whole cluster, as one node sees it at one moment.
-package struct ClusterView: Sendable {
+public struct ClusterView: Sendable {
   /// What another node has reported.
-  package struct KnownReport: Sendable {
-    package var report: NodeReport
+  public struct KnownReport: Sendable {
+    public var report: NodeReport
     /// Time since the node's last hello.
-    package var age: Duration
+    public var age: Duration
     /// For how long the node has reported the same roles and cluster file.
-    package var unchanged: Duration
+    public var unchanged: Duration
     /// By how many seconds the node's clock is ahead of this host's; nil if the clocks agree.
-    package var clockError: Int?
+    public var clockError: Int?
 
-    package init(
+    public init(
       report: NodeReport, age: Duration, unchanged: Duration, clockError: Int? = nil
     ) {
       self.report = report
@@ -31,12 +31,12 @@ package struct ClusterView: Sendable {
   /// The history without the transitions, the oldest entry first.
   let history: [HistoryEntry]
   /// Where each address is, and what is wrong.
-  package let summary: ClusterSummary
+  public let summary: ClusterSummary
 
   /// - Parameters:
   ///   - reports: the other nodes' reports, by node name.
   ///   - wallClock: the time since 1970.
-  package init(_ local: LocalState, reports: [String: KnownReport], history: [HistoryEntry] = [], wallClock: Duration) {
+  public init(_ local: LocalState, reports: [String: KnownReport], history: [HistoryEntry] = [], wallClock: Duration) {
     let cluster = ClusterReports(local, peerReports: reports, wallClock: wallClock)
     let diagnoses = local.elections.map { election in
       AddressDiagnosis(cluster: cluster, election: election, summary: AddressLocator(of: election, in: cluster).summary)
@@ -56,5 +56,5 @@ package struct ClusterView: Sendable {
   }
 
   /// Whether a node of the cluster file does not answer.
-  package func isSilent(_ node: String) -> Bool { cluster.isSilent(node) }
+  public func isSilent(_ node: String) -> Bool { cluster.isSilent(node) }
 }

@@ -128,7 +128,7 @@ struct NodeDiagnosis {
 
 extension Problem {
   /// The warning that the times in a node's logs cannot be compared with this host's.
-  package init(clockError seconds: Int, of node: String) {
+  public init(clockError seconds: Int, of node: String) {
     let difference = "\(Duration.seconds(seconds.magnitude).inWords) \(seconds > 0 ? "ahead of" : "behind")"
     self.init(.clockSkew, node: node, "its clock is about \(difference) this host's", advice: "`timedatectl` on both")
   }

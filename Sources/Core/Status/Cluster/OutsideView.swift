@@ -26,7 +26,7 @@ public struct OutsideView: Codable, Sendable, Hashable {
   public var reachers: [String] { nodes.filter { $0.value.result == .reachable }.keys.sorted() }
 
   /// Whether any node gets answers, even if not reliably.
-  package var hasResponse: Bool { nodes.values.contains { [.reachable, .unreliable].contains($0.result) } }
+  public var hasResponse: Bool { nodes.values.contains { [.reachable, .unreliable].contains($0.result) } }
 
   /// The state that the results show; nil if no node has a result.
   public var state: AddressSummary.State? {

@@ -13,7 +13,7 @@ import NetworkTypes
 import Peers
 import RouterTypes
 
-package struct SelfDrainRule: Sendable {
+public struct SelfDrainRule: Sendable {
   private static let confirmationTime = Duration.seconds(2)
   /// A standby's report counts only while none of its hellos is overdue.
   private static let maxReportAge = PeerTiming.helloInterval * 1.5
@@ -24,13 +24,13 @@ package struct SelfDrainRule: Sendable {
   private var suspicions: [String: Instant] = [:]
   private var lastEvaluation: Instant?
 
-  package init() {}
+  public init() {}
 
   /// Whether the conditions are true, but not for long enough yet. The caller must then evaluate several times a second.
-  package var isConfirming: Bool { !suspicions.isEmpty }
+  public var isConfirming: Bool { !suspicions.isEmpty }
 
   /// - Returns: Why this node must drain itself now; nil if it must not.
-  package mutating func evaluate(_ view: ClusterView, at now: Instant) -> Drain.Outage? {
+  public mutating func evaluate(_ view: ClusterView, at now: Instant) -> Drain.Outage? {
     var earlier = exchange(&suspicions, with: [:])
     if let last = exchange(&lastEvaluation, with: now), now - last > Self.maxEvaluationGap { earlier = [:] }
 

@@ -74,7 +74,7 @@ public struct HistoryEntry: Sendable, Hashable {
 }
 
 extension HistoryEntry {
-  package init(_ transition: ControlEvent) {
+  public init(_ transition: ControlEvent) {
     self.init(
       time: transition.time, virtualRouter: transition.virtualRouter ?? "", kind: .transition(transition),
       cause: transition.message)
@@ -83,7 +83,7 @@ extension HistoryEntry {
   /// The entry for what this node's election has recorded.
   ///
   /// - Parameter now: time since 1970.
-  package init(_ move: Move, at now: Duration) {
+  public init(_ move: Move, at now: Duration) {
     var fields = Fields(
       time: now.timestamp(), virtualRouter: move.virtualRouter, from: move.from, to: move.to, cause: move.cause)
     // In whole milliseconds, as the other nodes get them.
@@ -99,7 +99,7 @@ extension HistoryEntry {
   ///   - role: the holder's own role.
   ///   - history: all entries, the oldest first.
   ///   - now: time since 1970.
-  package init?(healthChangeOf role: NodeReport.Role, on node: String, history: [HistoryEntry], at now: Duration) {
+  public init?(healthChangeOf role: NodeReport.Role, on node: String, history: [HistoryEntry], at now: Duration) {
     guard role.state == .active, role.impact != .unknown else { return nil }
     let isHealthy = role.impact == .harmless
     let last = history.last { entry in
@@ -127,14 +127,14 @@ extension HistoryEntry {
   /// The entry for an outage that `node` has measured with `verify`.
   ///
   /// - Parameter end: time since 1970.
-  package init(_ outage: AttemptLog.Outage, of virtualRouter: String, seenFrom node: String, endedAt end: Duration) {
+  public init(_ outage: AttemptLog.Outage, of virtualRouter: String, seenFrom node: String, endedAt end: Duration) {
     self.init(
       time: end.timestamp(), virtualRouter: virtualRouter, kind: .outage(outage.length, observers: [node]),
       cause: NodeReport.short(outage.cause))
   }
 
   /// A key that tells entries apart, and puts them in the same order on all nodes.
-  package var key: String { "\(time) \(virtualRouter) \(from ?? "") \(to ?? observers.first ?? "")" }
+  public var key: String { "\(time) \(virtualRouter) \(from ?? "") \(to ?? observers.first ?? "")" }
 
   /// Whether different nodes have measured the same outage. Each node's attempts have their own rhythm, so both ends
   /// may differ by a second.
@@ -152,7 +152,7 @@ extension HistoryEntry {
 
 extension [HistoryEntry] {
   /// The entries for people: an outage that several nodes have measured appears once, and its cause names them.
-  package var mergingObservers: [HistoryEntry] {
+  public var mergingObservers: [HistoryEntry] {
     let maxLookBack = 64
     var merged: [HistoryEntry] = []
     for entry in self {

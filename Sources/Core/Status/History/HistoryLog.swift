@@ -1,9 +1,9 @@
 // The cluster's history as one node knows it: one list, in the order of time.
 
 /// The latest entries, each once.
-package struct HistoryLog: Sendable {
+public struct HistoryLog: Sendable {
   /// The oldest entry comes first.
-  package private(set) var entries: [HistoryEntry] = []
+  public private(set) var entries: [HistoryEntry] = []
   private var counts: [Share: Int] = [:]
 
   /// Each group of entries has its own limit. A proxy in a crash loop must not erase the moves.
@@ -13,12 +13,12 @@ package struct HistoryLog: Sendable {
     var capacity: Int { self == .moves || self == .ownTransitions ? 1000 : 250 }
   }
 
-  package init() {}
+  public init() {}
 
   /// Inserts an entry, and drops the oldest one of its group if that is full.
   ///
   /// - Returns: False if the entry is known, or older than all that are kept.
-  package mutating func add(_ entry: HistoryEntry) -> Bool {
+  public mutating func add(_ entry: HistoryEntry) -> Bool {
     // Nearly all entries are recent, so the search begins at the end.
     let begin = entries.lastIndex { $0.time < entry.time }.map { $0 + 1 } ?? 0
     let simultaneous = entries[begin...].prefix { $0.time == entry.time }
@@ -38,13 +38,13 @@ package struct HistoryLog: Sendable {
   }
 
   /// This node's transitions.
-  package var transitions: [ControlEvent] { entries(in: .ownTransitions).compactMap(\.transition) }
+  public var transitions: [ControlEvent] { entries(in: .ownTransitions).compactMap(\.transition) }
 
   /// All entries but the transitions.
-  package var moves: [HistoryEntry] { entries.filter { $0.share == .moves || $0.share == .outages } }
+  public var moves: [HistoryEntry] { entries.filter { $0.share == .moves || $0.share == .outages } }
 
   /// The response of `GET /v1/history`.
-  package var record: TransitionRecord {
+  public var record: TransitionRecord {
     let others = entries(in: .othersTransitions).compactMap(\.transition)
     var record = TransitionRecord(transitions: transitions, others: others, moves: entries(in: .moves))
     record.outages = entries(in: .outages).mergingObservers

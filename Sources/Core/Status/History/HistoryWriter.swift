@@ -5,7 +5,7 @@ import NetworkTypes
 import Peers
 import TextOutput
 
-package struct HistoryWriter: Sendable {
+public struct HistoryWriter: Sendable {
   /// The last holder that this node has seen, by the virtual router's name.
   private var sightings: [String: Sighting] = [:]
 
@@ -15,12 +15,12 @@ package struct HistoryWriter: Sendable {
     var predecessor: String?
   }
 
-  package init() {}
+  public init() {}
 
   /// The entries that this node must add.
   ///
   /// - Parameter wallClock: the time since 1970.
-  package mutating func newEntries(in view: ClusterView, at now: Instant, wallClock: Duration) -> [HistoryEntry] {
+  public mutating func newEntries(in view: ClusterView, at now: Instant, wallClock: Duration) -> [HistoryEntry] {
     let elections = view.cluster.local.elections
     recordHolders(of: elections, at: now)
     let moves = elections.compactMap { moveToPlainPeer(of: $0, in: view, at: now, wallClock: wallClock) }

@@ -11,7 +11,7 @@ import TextOutput
 import VRRP
 
 /// The daemon's measurements, which only the JSON and the metrics show.
-package struct DaemonStatistics: Sendable {
+public struct DaemonStatistics: Sendable {
   let pid: Int
   let timerDelay: TimerDelayStatus
   let clock: ClockStatus?
@@ -20,7 +20,7 @@ package struct DaemonStatistics: Sendable {
   let unexaminedPackets: Int
   let droppedEnvelopes: Int
 
-  package init(
+  public init(
     pid: Int, timerDelay: TimerDelayStatus = .none, clock: ClockStatus? = nil, connections: ConnectionsStatus? = nil,
     unexaminedPackets: Int = 0, droppedEnvelopes: Int = 0
   ) {
@@ -35,7 +35,7 @@ package struct DaemonStatistics: Sendable {
 
 extension StatusSnapshot {
   /// - Parameter view: the view that was made of this snapshot's ``localState``.
-  package func status(with view: ClusterView, statistics: DaemonStatistics) -> NodeStatus {
+  public func status(with view: ClusterView, statistics: DaemonStatistics) -> NodeStatus {
     let local = view.cluster.local
     return NodeStatus(
       cluster: configuration.name,

@@ -127,10 +127,10 @@ public struct TimerDelayStatus: Codable, Sendable, Hashable {
 
 extension TimerDelayStatus {
   /// The status before any timer has fired.
-  package static let none = TimerDelayStatus()
+  public static let none = TimerDelayStatus()
 
   /// Counts a timer that has fired this long after its deadline. A negative delay counts as zero.
-  package mutating func record(_ delay: Duration) {
+  public mutating func record(_ delay: Duration) {
     timers += 1
     last = max(delay, .zero)
     maximum = max(maximum, last)
@@ -215,13 +215,13 @@ public struct AddressConflictStatus: Codable, Sendable, Hashable {
 // Initializers for the parts that the daemon puts into a `StatusSnapshot`.
 
 extension ConfigurationStatus {
-  package init(_ file: String, digest: String, loaded: Duration, rejected: String?) {
+  public init(_ file: String, digest: String, loaded: Duration, rejected: String?) {
     self.init(file: file, digest: digest, loaded: loaded, rejected: rejected)
   }
 }
 
 extension ClockStatus {
-  package init(_ steps: Int, last: Duration?, since: Duration?) {
+  public init(_ steps: Int, last: Duration?, since: Duration?) {
     self.init(steps: steps, lastStep: last, sinceLastStep: since)
   }
 }

@@ -6,9 +6,9 @@ import TextOutput
 import VRRP
 
 /// The list of vipd's metrics. ``MetricsPage`` knows their text format.
-package enum PrometheusMetrics {
+public enum PrometheusMetrics {
   /// All metrics of a node, each with its help and its type.
-  package static func text(for status: NodeStatus) -> String {
+  public static func text(for status: NodeStatus) -> String {
     var page = MetricsPage()
     addDaemon(status, to: &page)
     if let counts = status.strays { addStrays(counts, to: &page) }

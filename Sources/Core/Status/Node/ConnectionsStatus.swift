@@ -32,7 +32,7 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
   public var ignored: [IPAddress] = []
 
   /// What `problem` means for clients, for messages.
-  package static let consequence = "open connections break when an address moves"
+  public static let consequence = "open connections break when an address moves"
 
   public struct Connection: Codable, Sendable, Hashable {
     /// The client's address and port.
@@ -55,9 +55,9 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
     case oldElsewhere = "old_elsewhere"
   }
 
-  package init() {}
+  public init() {}
 
-  package init(_ summary: Connections.Summary, failure: HostNetworkFailure?, at now: Instant) {
+  public init(_ summary: Connections.Summary, failure: HostNetworkFailure?, at now: Instant) {
     func text(_ address: IPAddress, _ port: UInt16) -> String {
       address.family == .ipv4 ? "\(address):\(port)" : "[\(address)]:\(port)"
     }
@@ -94,7 +94,7 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
   }
 
   /// Warns if a table with this many entries is nearly full. When it is full, the kernel drops new connections.
-  package mutating func warnIfTrackingTableIsNearlyFull(entries: Int, limit: Int) {
+  public mutating func warnIfTrackingTableIsNearlyFull(entries: Int, limit: Int) {
     let eightyPercent = limit / 5 * 4
     guard limit > 0, entries >= eightyPercent else { return }
     trackingWarning =
@@ -102,7 +102,7 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
   }
 
   /// The values of `problem` and `trackingWarning`, as problems for the node's status.
-  package var problems: [Problem] {
+  public var problems: [Problem] {
     let notKept = problem.map { cause in Problem(.connections, "connections are not kept: \(cause)") }
     return [notKept, trackingWarning.map { text in Problem(.connectionTracking, text) }].compactMap(\.self)
   }
@@ -115,14 +115,14 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
   }
 
   /// Why connections were given up, if a reload since the status `last` explains it.
-  package func fileCause(since last: ConnectionsStatus?) -> String? {
+  public func fileCause(since last: ConnectionsStatus?) -> String? {
     let ignoredBefore = last?.ignored ?? []
     let ignoresMore = ignored.contains { !ignoredBefore.contains($0) }
     return ignoresMore ? "the new cluster file does not keep them" : nil
   }
 
   /// Lines for the log about what has changed since the status `last`.
-  package func news(since last: ConnectionsStatus) -> [String] {
+  public func news(since last: ConnectionsStatus) -> [String] {
     var lines: [String] = []
     if last.trackingWarning == nil, let trackingWarning { lines.append(trackingWarning) }
     if last.old == 0, old > 0 { lines.append("still serving \(counted(old, "old connection"))") }

@@ -10,14 +10,14 @@ import TextOutput
 import VRRP
 
 /// The problems of one node at one moment.
-package struct Diagnosis {
+public struct Diagnosis {
   private let node: Node
   private let now: Instant
 
   /// A member that exchanges hellos for this long after its last ballot does not vote.
   private static let maxBallotSilence = Duration.seconds(3)
 
-  package init(of node: Node, at now: Instant) {
+  public init(of node: Node, at now: Instant) {
     self.node = node
     self.now = now
   }
@@ -25,10 +25,10 @@ package struct Diagnosis {
   // MARK: - This node
 
   /// Problems that keep this node from holding its addresses.
-  package var problems: [Problem] { node.routers.flatMap { router in named(problems(of: router), after: router) } }
+  public var problems: [Problem] { node.routers.flatMap { router in named(problems(of: router), after: router) } }
 
   /// Whether a tracker has failed, and does not count yet because of a takeover's grace.
-  package func isIgnored(tracker: String) -> Bool {
+  public func isIgnored(tracker: String) -> Bool {
     node.routers.contains { $0.participation.ignoredTrackers.contains(tracker) }
   }
 
@@ -87,7 +87,7 @@ package struct Diagnosis {
   // MARK: - Its addresses
 
   /// Whether this host has the address, and the problem with it, if any.
-  package func condition(of address: VirtualAddress, _ router: Router) -> (isInstalled: Bool, problem: Problem?) {
+  public func condition(of address: VirtualAddress, _ router: Router) -> (isInstalled: Bool, problem: Problem?) {
     let interface = router.binding.placement?.addressInterfaces[address]
     let isInstalled = node.hasInstalled(address.ip, on: interface?.index)
     var problem = node.host.unmanaged(address, in: router.binding.placement)
@@ -104,7 +104,7 @@ package struct Diagnosis {
 
   /// The virtual addresses that this host has although vipd did not install them. A Backup with such an address is a
   /// second holder.
-  package var unmanagedAddresses: [IPAddress] {
+  public var unmanagedAddresses: [IPAddress] {
     node.routers.flatMap { router in
       let unmanaged = router.configuration.addresses.filter { address in
         node.host.unmanaged(address, in: router.binding.placement) != nil
@@ -148,7 +148,7 @@ package struct Diagnosis {
   // MARK: - Other hosts
 
   /// Problems that other hosts cause. Any host on the network can forge them, so they do not make this node unhealthy.
-  package var foreignProblems: [Problem] {
+  public var foreignProblems: [Problem] {
     let conflicts = node.routers.filter(\.isActive).compactMap { router in
       messages(about: router).text(for: router.splitBrain).map { text in
         Problem(.splitBrain, virtualRouter: router.configuration.name, text)
@@ -194,7 +194,7 @@ package struct Diagnosis {
   }
 
   /// Problems with one peer, in all virtual routers.
-  package func problems(ofPeer address: IPAddress) -> [String] {
+  public func problems(ofPeer address: IPAddress) -> [String] {
     node.routers.flatMap { router -> [String] in
       guard let sender = router.advertiser.sender(at: address) else { return [] }
       return problems(of: sender, for: router).map { text in "\(router.configuration.name): \(text)" }
@@ -257,19 +257,19 @@ package struct Diagnosis {
   // MARK: - Senders
 
   /// Advertisements from one address, for all virtual routers together.
-  package struct Advertisements {
-    package var last: Instant
-    package var count: Int
-    package var hopLimit: UInt8
+  public struct Advertisements {
+    public var last: Instant
+    public var count: Int
+    public var hopLimit: UInt8
     /// The latest advertisement.
-    package var advertisement: Advertisement
+    public var advertisement: Advertisement
     /// The checksum forms that the sender uses; nil if only one is possible.
-    package var checksums: String?
-    package var vrids: [VRID]
+    public var checksums: String?
+    public var vrids: [VRID]
   }
 
   /// The accepted advertisements from an address; nil if there were none.
-  package func heard(from address: IPAddress) -> Advertisements? {
+  public func heard(from address: IPAddress) -> Advertisements? {
     let all = node.routers.compactMap { router in
       router.advertiser.sender(at: address)?.heard.map { (vrid: router.configuration.advertisedVRID, heard: $0) }
     }
@@ -285,7 +285,7 @@ package struct Diagnosis {
   ///
   /// In a virtual router with both families, only IPv4 senders count: over IPv6 the same nodes send from
   /// link-local addresses, which are not in the file.
-  package var unknownSenders: [IPAddress] {
+  public var unknownSenders: [IPAddress] {
     let unknown = node.routers.flatMap { router in
       router.advertiser.senders.filter { sender in
         let familyCounts = sender.address.family == .ipv4 || router.configuration.families.count < 2
@@ -296,7 +296,7 @@ package struct Diagnosis {
   }
 
   /// The ID of the key with which a peer signs; nil if it does not, or has sent nothing. A Backup sends only hellos.
-  package func key(of peer: Peer) -> UInt8? {
+  public func key(of peer: Peer) -> UInt8? {
     if let member = node.members.first(where: { $0.node == peer.node && $0.isAlive(at: now) }) {
       return member.signingKey
     }

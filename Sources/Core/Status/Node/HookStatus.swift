@@ -30,7 +30,7 @@ public struct HookStatus: Codable, Sendable, Hashable {
 }
 
 extension HookStatus {
-  package init(_ virtualRouter: String, role: String, _ progress: HookProgress, since: Duration) {
+  public init(_ virtualRouter: String, role: String, _ progress: HookProgress, since: Duration) {
     self.init(
       virtualRouter: virtualRouter, role: role, isDone: progress.isDone, since: since, failure: progress.failure,
       warning: progress.warning)

@@ -10,7 +10,7 @@ import TextOutput
 import VRRP
 
 extension StatusSnapshot {
-  package var localState: LocalState {
+  public var localState: LocalState {
     let peers = peerStates
     let inFile = configuration.nodes.map(\.name.rawValue)
     let related = [name] + peers.map(\.name)

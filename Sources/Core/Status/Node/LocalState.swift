@@ -4,16 +4,16 @@
 import NetworkTypes
 import RouterTypes
 
-package struct LocalState: Sendable {
+public struct LocalState: Sendable {
   /// This node's name in the cluster file.
-  package var name: String
-  package var report: NodeReport
+  public var name: String
+  public var report: NodeReport
   var uptime: Duration
   var file: ConfigurationStatus
   /// This node and its peers, in the cluster file's order.
-  package var nodeNames: [String]
+  public var nodeNames: [String]
   var elections: [ElectionState]
-  package var peers: [PeerState]
+  public var peers: [PeerState]
 
   /// For how long this node's roles and cluster file have been the same.
   var unchanged: Duration { elections.map(\.since).reduce(file.loaded, min) }
@@ -61,7 +61,7 @@ struct MemberRole: Sendable {
 }
 
 /// What arrives from another node.
-package struct PeerState: Sendable {
+public struct PeerState: Sendable {
   enum Contact: Sendable {
     case hellos
     /// Its kernel answers, but no vipd does.
@@ -71,7 +71,7 @@ package struct PeerState: Sendable {
     case unknown
   }
 
-  package var name: String
+  public var name: String
   var address: IPAddress
   var contact = Contact.unknown
   /// Whether one of the two nodes lacks the cluster key with which the other one seals.
@@ -79,24 +79,24 @@ package struct PeerState: Sendable {
   /// Time since its last advertisement; nil if there was none.
   var lastAdvertisement: Duration?
   /// Nil until a report has arrived.
-  package var report: EncodedReport?
+  public var report: EncodedReport?
 
   /// A member's report, as the channel between nodes has received it.
-  package struct EncodedReport: Sendable, Hashable {
+  public struct EncodedReport: Sendable, Hashable {
     /// The bytes for ``ReportMessage/init(decoding:)``.
-    package var encoded: [UInt8]
+    public var encoded: [UInt8]
     /// The digest of `encoded`.
-    package var digest: UInt64
+    public var digest: UInt64
     /// Time since the peer's last hello.
-    package var age: Duration
+    public var age: Duration
     /// By how many seconds its clock is ahead of this host's.
-    package var clockOffset: Int
+    public var clockOffset: Int
   }
 }
 
 extension LocalState {
   /// A healthy node without virtual routers and without peers.
-  package static func alone(named name: String) -> LocalState {
+  public static func alone(named name: String) -> LocalState {
     LocalState(
       name: name, report: NodeReport(version: "", digest: "", health: NodeHealth(isHealthy: true)), uptime: .zero,
       file: ConfigurationStatus(file: "", digest: "", loaded: .zero), nodeNames: [name], elections: [], peers: [])

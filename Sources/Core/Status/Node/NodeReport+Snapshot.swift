@@ -9,7 +9,7 @@ import TextOutput
 import VRRP
 
 extension StatusSnapshot {
-  package var report: NodeReport {
+  public var report: NodeReport {
     let trackers = helpers.trackers.map { tracker in
       NodeReport.Tracker(name: tracker.name, failure: tracker.result == .up ? nil : tracker.detail)
     }

@@ -7,49 +7,49 @@ import ProblemTypes
 import RouterTypes
 
 /// What a node says about itself. It stays the same as long as nothing important changes.
-package struct NodeReport: Sendable, Hashable {
-  package var version: String
+public struct NodeReport: Sendable, Hashable {
+  public var version: String
   /// The digest of the node's cluster file.
-  package var digest: String
-  package var health: NodeHealth
-  package var isDrained = false
+  public var digest: String
+  public var health: NodeHealth
+  public var isDrained = false
   /// Whether this is the last report of a vipd that was stopped.
-  package var isStopped = false
-  package var roles: [Role] = []
-  package var trackers: [Tracker] = []
+  public var isStopped = false
+  public var roles: [Role] = []
+  public var trackers: [Tracker] = []
 
   /// The node's part in one virtual router, in all address families.
-  package struct Role: Sendable, Hashable {
+  public struct Role: Sendable, Hashable {
     /// The virtual router's name.
-    package var name: String
-    package var state: StateName
-    package var effectivePriority: Int
+    public var name: String
+    public var state: StateName
+    public var effectivePriority: Int
     /// When the node entered its state, by its clock, in seconds since 1970. It counts only where the hellos have no
     /// role for the node.
-    package var began: UInt32?
+    public var began: UInt32?
     /// The node whose advertisements it receives, or itself if it is Active; nil if there is none.
-    package var activeNode: String?
+    public var activeNode: String?
     /// Nil if the node is fit to hold the addresses.
-    package var fault: Fault?
+    public var fault: Fault?
     /// Whether `vipctl move` keeps the addresses on the node.
-    package var isPinned = false
+    public var isPinned = false
     /// The virtual addresses in the node's file, without link-local ones.
-    package var addresses: [IPAddress]
+    public var addresses: [IPAddress]
     /// Whether the node's kernel has confirmed all of the addresses.
-    package var isInstalled: Bool
-    package var checks: CheckSummary
+    public var isInstalled: Bool
+    public var checks: CheckSummary
     /// What the node sees of the addresses from outside; nil without `verify`.
-    package var reachability: Reachability?
+    public var reachability: Reachability?
 
     /// What the node's state means for clients while it holds the addresses.
-    package var impact: Impact { fault?.impact ?? .harmless }
+    public var impact: Impact { fault?.impact ?? .harmless }
   }
 
   /// Why a node is not fit to hold a virtual router's addresses.
-  package struct Fault: Sendable, Hashable {
+  public struct Fault: Sendable, Hashable {
     /// A few words: `proxy fails`.
-    package var text: String
-    package var impact: Impact
+    public var text: String
+    public var impact: Impact
 
     init(_ text: String, _ impact: Impact) {
       self.text = text
@@ -58,15 +58,15 @@ package struct NodeReport: Sendable, Hashable {
   }
 
   /// One of the node's health checks.
-  package struct Tracker: Sendable, Hashable {
-    package var name: String
+  public struct Tracker: Sendable, Hashable {
+    public var name: String
     /// Why the tracker is down; nil while it is up.
-    package var failure: String?
+    public var failure: String?
   }
 
   /// Whether both reports have the same cluster file and the same roles. The roles' times do not count, because their
   /// rounding may differ, and neither do the results of `verify`.
-  package func hasSameState(as other: NodeReport) -> Bool {
+  public func hasSameState(as other: NodeReport) -> Bool {
     func essentials(of role: Role) -> Role {
       var essentials = role
       essentials.began = nil

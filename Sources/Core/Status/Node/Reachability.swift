@@ -53,7 +53,7 @@ public struct CrossCheck: Codable, Sendable, Hashable {
   /// The nodes that accept connections to the same port on their own addresses.
   public var openNodes: [String]
 
-  package init(openNodes: [String]) { self.openNodes = openNodes }
+  public init(openNodes: [String]) { self.openNodes = openNodes }
 
   enum CodingKeys: String, CodingKey {
     case openNodes = "open_nodes"
@@ -62,22 +62,22 @@ public struct CrossCheck: Codable, Sendable, Hashable {
 
 /// One try to connect to all addresses of a virtual router. Among several addresses, the worst result counts, which
 /// compares as the greatest.
-package enum ConnectionAttempt: Codable, Sendable, Comparable {
+public enum ConnectionAttempt: Codable, Sendable, Comparable {
   case answered
   /// This host cannot look from outside, for this reason.
   case impossible(String)
   /// An address has not answered, with the cause: `port 443 times out`.
   case failed(String)
 
-  package var isFailure: Bool {
+  public var isFailure: Bool {
     if case .failed = self { true } else { false }
   }
 }
 
 /// The latest attempts of one node for one virtual router.
-package struct AttemptLog: Sendable {
+public struct AttemptLog: Sendable {
   /// How long an attempt counts. An older one says nothing about now: the helper or the host has stalled.
-  package static let maxAge = ClusterConfiguration.Verification.interval * 4
+  public static let maxAge = ClusterConfiguration.Verification.interval * 4
   private static let capacity = 20
   /// The most interruptions of a reliable address. A failover and its failback may each interrupt the answers once.
   private static let maxInterruptions = 2
@@ -85,16 +85,16 @@ package struct AttemptLog: Sendable {
   private static let minFailures = 2
 
   /// A period in which all attempts have failed.
-  package struct Outage: Sendable, Equatable {
+  public struct Outage: Sendable, Equatable {
     /// The outage's length. It is counted in attempts, so it is exact to a second.
-    package var length: Duration
-    package var cause: String
+    public var length: Duration
+    public var cause: String
   }
 
   /// The new result after an attempt, and the outage that has ended with it, if any.
-  package struct Change: Sendable {
-    package var reachability: Reachability
-    package var endedOutage: Outage?
+  public struct Change: Sendable {
+    public var reachability: Reachability
+    public var endedOutage: Outage?
   }
 
   /// Whether each attempt had an answer, the oldest first.
@@ -104,10 +104,10 @@ package struct AttemptLog: Sendable {
   private var lastAttempt: Instant?
   private var latest = Reachability()
 
-  package init() {}
+  public init() {}
 
   /// The present result; unknown if the last attempt is older than ``maxAge``.
-  package func reachability(at now: Instant) -> Reachability {
+  public func reachability(at now: Instant) -> Reachability {
     hasRecentAttempt(at: now) ? latest : Reachability(hasSucceeded: latest.hasSucceeded)
   }
 
@@ -115,7 +115,7 @@ package struct AttemptLog: Sendable {
   ///
   /// - Parameter wallClock: the time since 1970, which dates the beginning of an outage.
   /// - Returns: What has changed; nil if the result stays the same.
-  package mutating func record(
+  public mutating func record(
     _ attempt: ConnectionAttempt, crossCheck: CrossCheck? = nil, at now: Instant, wallClock: Duration
   ) -> Change? {
     let oldResult = reachability(at: now).result

@@ -6,7 +6,7 @@ import NetworkTypes
 import ProblemTypes
 import RouterTypes
 
-package struct StatusSnapshot: Sendable {
+public struct StatusSnapshot: Sendable {
   let node: Node
   let configuration: ClusterConfiguration
   let daemon: DaemonFacts
@@ -15,7 +15,7 @@ package struct StatusSnapshot: Sendable {
   /// The time since 1970.
   let wallClock: Duration
 
-  package init(
+  public init(
     of node: Node, in configuration: ClusterConfiguration, daemon: DaemonFacts, helpers: HelperResults, at now: Instant,
     wallClock: Duration
   ) {
@@ -39,7 +39,7 @@ package struct StatusSnapshot: Sendable {
 }
 
 /// What vipd knows about its own process, its files, and its host.
-package struct DaemonFacts: Sendable {
+public struct DaemonFacts: Sendable {
   let version: String
   let uptime: Duration
   let file: ConfigurationStatus
@@ -50,7 +50,7 @@ package struct DaemonFacts: Sendable {
   /// All other problems.
   let warnings: [Problem]
 
-  package init(
+  public init(
     version: String, uptime: Duration, file: ConfigurationStatus, isStopped: Bool = false, faults: [Problem] = [],
     warnings: [Problem] = []
   ) {
@@ -64,7 +64,7 @@ package struct DaemonFacts: Sendable {
 }
 
 /// The latest results of the helper processes.
-package struct HelperResults: Sendable {
+public struct HelperResults: Sendable {
   let trackers: [TrackerState]
   let hooks: [HookStatus]
   /// The results of `verify`, by the virtual router's name.
@@ -72,7 +72,7 @@ package struct HelperResults: Sendable {
   /// The running containers of services with labels, by the service's name.
   let containers: [String: ContainerHealth]
 
-  package init(
+  public init(
     trackers: [TrackerState] = [], hooks: [HookStatus] = [], reachability: [String: Reachability] = [:],
     containers: [String: ContainerHealth] = [:]
   ) {
@@ -84,13 +84,13 @@ package struct HelperResults: Sendable {
 }
 
 /// What Docker's health check says about a running container.
-package enum ContainerHealth: Sendable {
+public enum ContainerHealth: Sendable {
   case withoutCheck, passing, starting, failing, unknown
 }
 
 /// One health check on this node.
-package struct TrackerState: Sendable {
-  package enum Result: Sendable {
+public struct TrackerState: Sendable {
+  public enum Result: Sendable {
     case pending, up, down
     /// Down only because the Swarm runs the service on other nodes.
     case elsewhere
@@ -99,7 +99,7 @@ package struct TrackerState: Sendable {
   }
 
   /// Details that only this node's JSON shows. ``TrackerStatus`` describes them.
-  package typealias Statistics = (duration: Duration?, output: String?, streak: Int, checks: Int, timeouts: Int)
+  public typealias Statistics = (duration: Duration?, output: String?, streak: Int, checks: Int, timeouts: Int)
 
   let definition: ClusterConfiguration.Tracker
   let result: Result
@@ -110,7 +110,7 @@ package struct TrackerState: Sendable {
   /// Nil before the helper's first report.
   let statistics: Statistics?
 
-  package init(
+  public init(
     of definition: ClusterConfiguration.Tracker, _ result: Result, since: Duration, detail: String,
     statistics: Statistics?
   ) {

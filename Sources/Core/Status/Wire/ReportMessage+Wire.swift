@@ -10,7 +10,7 @@ import VRRP
 extension ReportMessage {
   /// Decodes a received report; nil if the bytes are not a status. The result is not
   /// ``checked(nodes:virtualRouters:wallClock:)`` yet.
-  package init?(decoding bytes: [UInt8]) {
+  public init?(decoding bytes: [UInt8]) {
     guard let wire = try? WireStatus(serializedBytes: bytes) else { return nil }
     report = NodeReport(
       version: wire.version, digest: wire.fileDigest,
@@ -23,7 +23,7 @@ extension ReportMessage {
   }
 
   /// The bytes to send. A report that is too long loses its history first, and then virtual routers.
-  package var encoded: [UInt8] {
+  public var encoded: [UInt8] {
     var wire = wire
     var bytes = wire.encoded
     while bytes.count > StatusPart.maxStatusSize, !wire.roles.isEmpty {

@@ -4,12 +4,12 @@
 import ProblemTypes
 import TextOutput
 
-package struct ReportMessage: Sendable, Hashable {
-  package var report: NodeReport
+public struct ReportMessage: Sendable, Hashable {
+  public var report: NodeReport
   /// The node's latest transitions, the oldest first.
-  package var transitions: [ControlEvent] = []
+  public var transitions: [ControlEvent] = []
   /// The latest moves that the node knows of, whichever node has recorded them.
-  package var moves: [HistoryEntry] = []
+  public var moves: [HistoryEntry] = []
 }
 
 extension ReportMessage {
@@ -27,7 +27,7 @@ extension ReportMessage {
   /// This node's message.
   ///
   /// - Parameter wallClock: the time since 1970.
-  package init(_ report: NodeReport, history: HistoryLog, wallClock: Duration) {
+  public init(_ report: NodeReport, history: HistoryLog, wallClock: Duration) {
     let periodStart = (wallClock - Self.repeatPeriod).timestamp()
     let transitions = history.transitions
     let moves = history.moves
@@ -55,7 +55,7 @@ extension ReportMessage {
   ///   - nodes: the names of the nodes in this node's cluster file.
   ///   - names: the names of this node's virtual routers.
   ///   - wallClock: the time since 1970.
-  package func checked(nodes: Set<String>, virtualRouters names: Set<String>, wallClock: Duration) -> ReportMessage {
+  public func checked(nodes: Set<String>, virtualRouters names: Set<String>, wallClock: Duration) -> ReportMessage {
     func isPlausible(_ timestamp: String) -> Bool {
       guard let time = Duration(timestamp: timestamp) else { return false }
       return time <= wallClock + Self.maxClockLead

@@ -3,12 +3,12 @@
 import NetworkTypes
 
 /// The one's complement sum of a message's 16-bit words.
-package struct InternetChecksum {
+public struct InternetChecksum {
   /// The sum, folded to 16 bits.
   private var sum: UInt64 = 0
 
   /// Sums bytes. An odd last byte is padded with zero.
-  package init(of bytes: [UInt8]) {
+  public init(of bytes: [UInt8]) {
     for index in stride(from: 0, to: bytes.count - 1, by: 2) {
       sum += UInt64(bytes[index]) << 8 | UInt64(bytes[index + 1])
     }
@@ -17,7 +17,7 @@ package struct InternetChecksum {
   }
 
   /// Sums a message with the pseudo-header of RFC 8200 §8.1 (IPv6) or RFC 9293 §3.1 (IPv4).
-  package init(of message: [UInt8], protocolNumber: UInt8, from source: IPAddress, to destination: IPAddress) {
+  public init(of message: [UInt8], protocolNumber: UInt8, from source: IPAddress, to destination: IPAddress) {
     self.init(of: message)
     add(source)
     add(destination)
@@ -39,11 +39,11 @@ package struct InternetChecksum {
   }
 
   /// Fills in the checksum field, which must have been 0 in the sum.
-  package func write(to message: inout [UInt8], at offset: Int) {
+  public func write(to message: inout [UInt8], at offset: Int) {
     message[offset] = ~UInt8(sum >> 8)
     message[offset + 1] = ~UInt8(sum & 0xff)
   }
 
   /// Whether the checksum is correct, if the message was summed as received.
-  package var verifies: Bool { sum == 0xffff }
+  public var verifies: Bool { sum == 0xffff }
 }

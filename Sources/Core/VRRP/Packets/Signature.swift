@@ -104,7 +104,7 @@ private func isEqualInConstantTime(_ one: [UInt8], _ other: ArraySlice<UInt8>) -
 }
 
 /// HMAC-SHA256: 32 bytes. RFC 2104
-package func hmac(of message: [UInt8], key: [UInt8]) -> [UInt8] {
+public func hmac(of message: [UInt8], key: [UInt8]) -> [UInt8] {
   var code = [UInt8](repeating: 0, count: 32)
   let isDone = vipd_hmac_sha256(key, key.count, message, message.count, &code)
   precondition(isDone, "HMAC-SHA256 is always available")

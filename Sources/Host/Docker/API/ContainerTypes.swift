@@ -1,11 +1,11 @@
 // What any dockerd says about its own containers. Each type has only the fields that vipd reads.
 
 /// An element of `GET /containers/json`.
-package struct Container: Decodable, Sendable, Identifiable {
+public struct Container: Decodable, Sendable, Identifiable {
   /// The label in which a Swarm's task has the name of its service. Any other container can have it too.
   static let swarmServiceLabel = "com.docker.swarm.service.name"
 
-  package var id: String
+  public var id: String
   var names: [String]?
   var imageID: String?
   /// In seconds since 1970.
@@ -17,15 +17,15 @@ package struct Container: Decodable, Sendable, Identifiable {
   /// The container's own labels, merged with its image's and Docker's. The labels of its Swarm service are not
   /// included.
   var labels: [String: String]?
-  package var ports: [Port]?
+  public var ports: [Port]?
   var hostConfig: HostConfig?
 
-  package struct Port: Decodable, Sendable {
+  public struct Port: Decodable, Sendable {
     /// The host's address on which the port is published; nil if the port is not published.
     var ip: String?
-    package var publicPort: UInt16?
+    public var publicPort: UInt16?
     /// tcp, udp, or sctp
-    package var type: String
+    public var type: String
   }
 
   struct HostConfig: Decodable, Sendable {
@@ -33,7 +33,7 @@ package struct Container: Decodable, Sendable, Identifiable {
   }
 
   /// The container's own name. It is the shortest of `names`, because links from other containers add longer ones.
-  package var name: String {
+  public var name: String {
     let shortest = names?.min { $0.count < $1.count }
     return String((shortest ?? id).trimmingPrefix("/"))
   }
@@ -95,9 +95,9 @@ struct ContainerEvent: Decodable {
 }
 
 /// An element of `GET /networks`.
-package struct DockerNetwork: Decodable, Sendable {
-  package var name: String
-  package var driver: String
+public struct DockerNetwork: Decodable, Sendable {
+  public var name: String
+  public var driver: String
   private var ipam: AddressManagement?
 
   private struct AddressManagement: Decodable {
@@ -109,5 +109,5 @@ package struct DockerNetwork: Decodable, Sendable {
   }
 
   /// The network's subnets, such as `10.0.1.0/24`.
-  package var subnets: [String] { ipam?.config?.compactMap(\.subnet) ?? [] }
+  public var subnets: [String] { ipam?.config?.compactMap(\.subnet) ?? [] }
 }

@@ -3,9 +3,9 @@
 import FoundationEssentials
 import HTTPClient
 
-package enum DockerJSON {
+public enum DockerJSON {
   /// `NodeID` becomes `nodeID`, and `ID` becomes `id`. The keys of dictionaries, such as labels, stay as they are.
-  package static func decode<Value: Decodable>(_ type: Value.Type, from bytes: some Sequence<UInt8>)
+  public static func decode<Value: Decodable>(_ type: Value.Type, from bytes: some Sequence<UInt8>)
     throws(ConnectionFailure) -> Value
   {
     let decoder = JSONDecoder()

@@ -12,7 +12,7 @@ import Watches
 /// One dockerd. It sends one request at a time, so a request that may hang needs an `Engine` of its own.
 ///
 /// Each request throws a ``ConnectionFailure`` whose reason an admin can read.
-package struct Engine: Sendable {
+public struct Engine: Sendable {
   /// Conditions for a list. All keys must match, each with any of its values. Only `label` needs all of its values.
   typealias Filters = [String: [String]]
 
@@ -26,7 +26,7 @@ package struct Engine: Sendable {
 
   /// - Parameter timeout: of each request. The default is long, because a stopped dockerd keeps each request that
   ///   its client has given up.
-  package init(
+  public init(
     socket: String = ClusterConfiguration.DockerCheck.standardSocket, timeout: Duration = .seconds(300),
     table: ProcessTable = ProcessTable()
   ) {
@@ -38,17 +38,17 @@ package struct Engine: Sendable {
 
   // MARK: This host
 
-  package func ping() async throws(ConnectionFailure) {
+  public func ping() async throws(ConnectionFailure) {
     _ = try await get("/_ping")
   }
 
   /// This host's state in the Swarm. The request is costly: dockerd starts two programs to answer it.
-  package func swarmInfo() async throws(ConnectionFailure) -> SwarmInfo {
+  public func swarmInfo() async throws(ConnectionFailure) -> SwarmInfo {
     struct Info: Decodable { var swarm: SwarmInfo }
     return try await decode(Info.self, from: "/info").swarm
   }
 
-  package func runningContainers() async throws(ConnectionFailure) -> [Container] {
+  public func runningContainers() async throws(ConnectionFailure) -> [Container] {
     try await decode([Container].self, from: "/containers/json")
   }
 
@@ -73,13 +73,13 @@ package struct Engine: Sendable {
     return try lines.map { line throws(ConnectionFailure) in try DockerJSON.decode(ContainerEvent.self, from: line) }
   }
 
-  package func networks() async throws(ConnectionFailure) -> [DockerNetwork] {
+  public func networks() async throws(ConnectionFailure) -> [DockerNetwork] {
     try await decode([DockerNetwork].self, from: "/networks")
   }
 
   // MARK: The Swarm, which only a manager with a quorum knows
 
-  package func services() async throws(ConnectionFailure) -> [SwarmService] {
+  public func services() async throws(ConnectionFailure) -> [SwarmService] {
     try await decode([SwarmService].self, from: "/services?status=true")
   }
 
@@ -169,13 +169,13 @@ package struct Engine: Sendable {
 
   /// Whether this failure of a dockerd that has just responded means that it is shutting down in order. It closes its API
   /// first, and then gives its containers time to finish. Without systemd, it also removes its socket.
-  package func showsShutdown(_ failure: ConnectionFailure) -> Bool {
+  public func showsShutdown(_ failure: ConnectionFailure) -> Bool {
     if failure == DockerSocketGuard.stopping { return true }
     return failure.code == ENOENT && (try? table.processes(.name("dockerd")))?.first != nil
   }
 
   /// Why dockerd may not respond, as far as /proc shows it.
-  package func silence(for age: Duration) -> String {
+  public func silence(for age: Duration) -> String {
     let words = "dockerd has not responded for \(age.inWords)"
     // /proc may hide dockerd, as in a container.
     guard let daemon = (try? table.processes(.name("dockerd")))?.first else { return words }

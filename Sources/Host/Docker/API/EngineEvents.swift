@@ -4,9 +4,9 @@ import HostTools
 import NetworkTypes
 import Watches
 
-package struct EngineEvents: Sendable {
+public struct EngineEvents: Sendable {
   /// What the stream reports. It also ends when dockerd does.
-  package enum Topic: Sendable {
+  public enum Topic: Sendable {
     /// No events. The stream then shows only the end of dockerd.
     case nothing
     /// The start and the end of the containers of this Swarm service.
@@ -32,10 +32,10 @@ package struct EngineEvents: Sendable {
   private let engine: Engine
   private let topic: Topic
   /// The watch on the open stream; nil while there is no stream.
-  package private(set) var watch: ChangeWatch?
+  public private(set) var watch: ChangeWatch?
   private var nextAttempt = Instant.now()
 
-  package init(of engine: Engine, about topic: Topic) {
+  public init(of engine: Engine, about topic: Topic) {
     self.engine = engine
     self.topic = topic
   }
@@ -44,7 +44,7 @@ package struct EngineEvents: Sendable {
   ///
   /// - Parameter isHealthy: whether dockerd has answered the last request. It may have ended since then, so
   ///   ``DockerSocketGuard`` has the last word.
-  package mutating func renew(isHealthy: Bool) {
+  public mutating func renew(isHealthy: Bool) {
     if watch?.hasEnded == true {
       watch = nil
       nextAttempt = .now() + Self.backoff
@@ -62,7 +62,7 @@ package struct EngineEvents: Sendable {
   ///
   /// - Returns: False at the deadline.
   @discardableResult
-  package func wait(for processes: [WatchedProcess], until deadline: Instant, using waiting: any DescriptorWaiting)
+  public func wait(for processes: [WatchedProcess], until deadline: Instant, using waiting: any DescriptorWaiting)
     async -> Bool
   {
     var descriptors = processes.filter { $0.blocker == nil }.map(\.descriptor)

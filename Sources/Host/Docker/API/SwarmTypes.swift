@@ -1,13 +1,13 @@
 // What Docker says about a Swarm. Each type has only the fields that vipd reads. Times are as in RFC 3339.
 
 /// `Swarm` in the response to `GET /info`.
-package struct SwarmInfo: Decodable, Sendable {
+public struct SwarmInfo: Decodable, Sendable {
   var nodeID: String?
   var nodeAddr: String?
   /// inactive, pending, active, error, or locked
   var localNodeState: String
   /// Whether this node is a manager.
-  package var controlAvailable: Bool
+  public var controlAvailable: Bool
   var error: String?
   var remoteManagers: [RemoteManager]?
 
@@ -16,14 +16,14 @@ package struct SwarmInfo: Decodable, Sendable {
   }
 
   /// The addresses that the Swarm uses for this node and for the managers.
-  package var nodeAddresses: [String] {
+  public var nodeAddresses: [String] {
     let managers = (remoteManagers ?? []).map(\.addr.withoutPort)
     return [nodeAddr].compactMap(\.self) + managers
   }
 }
 
 /// An element of `GET /nodes`.
-package struct SwarmNode: Decodable, Sendable {
+public struct SwarmNode: Decodable, Sendable {
   var id: String
   var createdAt: String?
   var spec: Spec
@@ -79,7 +79,7 @@ package struct SwarmNode: Decodable, Sendable {
 }
 
 /// An element of `GET /services`.
-package struct SwarmService: Decodable, Sendable {
+public struct SwarmService: Decodable, Sendable {
   var id: String
   var createdAt: String?
   var spec: Spec

@@ -5,7 +5,7 @@
 import Glibc
 import HTTPClient
 
-package struct ContainerSurvey: Sendable {
+public struct ContainerSurvey: Sendable {
   /// What Docker's last events say about a container that it lists as running.
   enum Lifecycle {
     case started
@@ -27,7 +27,7 @@ package struct ContainerSurvey: Sendable {
 
 extension Engine {
   /// Surveys one service of the Swarm.
-  package func survey(service: String) async throws(ConnectionFailure) -> ContainerSurvey {
+  public func survey(service: String) async throws(ConnectionFailure) -> ContainerSurvey {
     let tasks = try await taskContainers(["label": ["\(Container.swarmServiceLabel)=\(service)"]])
     return await survey([service: tasks])
   }

@@ -3,15 +3,15 @@
 import Configuration
 
 /// The timers of one labeled container's health check.
-package struct DetectionTime: Sendable {
-  package var container: String
+public struct DetectionTime: Sendable {
+  public var container: String
   /// From checks that fail at once to checks that run into their timeout; nil without a health check.
-  package var range: ClosedRange<Duration>?
+  public var range: ClosedRange<Duration>?
 }
 
 extension Engine {
   /// The detection times of those containers that ask for an address, themselves or through their Swarm service.
-  package func detectionTimes(of containers: [Container], services: [SwarmService]) async -> [DetectionTime] {
+  public func detectionTimes(of containers: [Container], services: [SwarmService]) async -> [DetectionTime] {
     let labeledServices = services.filter { $0.labels[LabeledService.addressLabel] != nil }.map(\.name)
     var times: [DetectionTime] = []
     for container in containers {

@@ -55,7 +55,7 @@ public enum RoutingMesh {
 
 extension MeshService {
   /// Nil if the service has no port in the mesh.
-  package init?(_ service: SwarmService) {
+  public init?(_ service: SwarmService) {
     let published = service.endpoint?.ports ?? []
     let inMesh = published.filter { $0.publishMode != "host" }
     guard !inMesh.isEmpty else { return nil }

@@ -3,7 +3,7 @@
 import Configuration
 import HTTPClient
 
-package enum ServicePlacement: Sendable, Hashable {
+public enum ServicePlacement: Sendable, Hashable {
   /// A replica belongs here, or waits for any node. The error is Docker's reason why it does not run.
   case wanted(error: String?)
   /// It runs on other nodes.
@@ -63,7 +63,7 @@ private struct Replica {
 
 extension SwarmClient {
   /// Where the Swarm wants the service with this name; nil if this host is not a working manager.
-  package func placement(of name: String) async throws(ConnectionFailure) -> ServicePlacement? {
+  public func placement(of name: String) async throws(ConnectionFailure) -> ServicePlacement? {
     guard case .manager(let ownID, let nodes) = try await role() else { return nil }
     let services = try await engine.services()
     if let service = services.first(where: { $0.name == name }) {

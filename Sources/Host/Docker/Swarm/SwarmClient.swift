@@ -6,8 +6,8 @@ import Synchronization
 import TextOutput
 
 /// The result of one check of the Swarm.
-package struct SwarmSnapshot: Sendable, Hashable {
-  package enum Meaning: Sendable, Hashable {
+public struct SwarmSnapshot: Sendable, Hashable {
+  public enum Meaning: Sendable, Hashable {
     case healthy
     /// This node is certainly not a working manager.
     case unhealthy
@@ -19,29 +19,29 @@ package struct SwarmSnapshot: Sendable, Hashable {
     case unknown
   }
 
-  package var meaning: Meaning
-  package var words: String
+  public var meaning: Meaning
+  public var words: String
 }
 
-package final class SwarmClient: Sendable {
+public final class SwarmClient: Sendable {
   enum Role {
     case manager(ownID: String, nodes: [SwarmNode])
     /// A worker, or a host without a Swarm.
     case noManager(reason: String)
   }
 
-  package let engine: Engine
+  public let engine: Engine
   /// This node's ID, while it is a working manager. A node that joins again gets a new one.
   private let knownID = Mutex<String?>(nil)
   /// Whether dockerd has responded in the current ``snapshot()``, so that only the Swarm's response is missing.
   private let hasEngineAnswered = Atomic(false)
 
-  package init(_ engine: Engine) {
+  public init(_ engine: Engine) {
     self.engine = engine
   }
 
   /// Checks whether this host is a working manager. May take 20 s while the Swarm elects a leader.
-  package func snapshot() async -> SwarmSnapshot {
+  public func snapshot() async -> SwarmSnapshot {
     hasEngineAnswered.store(false, ordering: .relaxed)
     do throws(ConnectionFailure) {
       try await engine.ping()
@@ -59,7 +59,7 @@ package final class SwarmClient: Sendable {
   }
 
   /// Stands in for a ``snapshot()`` that has not returned after this time.
-  package func silence(for age: Duration) -> SwarmSnapshot {
+  public func silence(for age: Duration) -> SwarmSnapshot {
     guard hasEngineAnswered.load(ordering: .relaxed) else {
       return SwarmSnapshot(meaning: .unknown, words: engine.silence(for: age))
     }

@@ -33,7 +33,7 @@ public enum SwarmMembership: Codable, Sendable, Hashable {
 }
 
 extension SwarmClient {
-  package func membership() async -> SwarmMembership {
+  public func membership() async -> SwarmMembership {
     do throws(ConnectionFailure) {
       switch try await role() {
       case .noManager(let reason):
@@ -51,7 +51,7 @@ extension SwarmClient {
 
 extension SwarmManager {
   /// Nil for a worker.
-  package init?(_ node: SwarmNode) {
+  public init?(_ node: SwarmNode) {
     guard node.isManager, let address = node.address else { return nil }
     let order = node.spec.labels?["vipd.order"].flatMap { Int($0) }
     self.init(id: node.id, hostName: node.shortHostName, address: address, order: order, joined: node.createdAt ?? "")

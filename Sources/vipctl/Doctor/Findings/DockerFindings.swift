@@ -7,7 +7,7 @@ import ProblemTypes
 import TextOutput
 
 /// What Docker says about this host and its Swarm.
-package struct DockerFacts: Sendable {
+public struct DockerFacts: Sendable {
   var containers: [Container] = []
   /// The addresses that the Swarm uses for its nodes.
   var nodeAddresses: [String] = []
@@ -19,7 +19,7 @@ package struct DockerFacts: Sendable {
 extension DockerFacts {
   /// Asks Docker, and leaves empty whatever it cannot find out. Most hosts have no Docker, and a check that needs it
   /// reports its failure itself.
-  package init(asking engine: Engine) async {
+  public init(asking engine: Engine) async {
     guard let swarm = try? await engine.swarmInfo() else { return }
     containers = (try? await engine.runningContainers()) ?? []
     let services = swarm.controlAvailable ? (try? await engine.services()) ?? [] : []

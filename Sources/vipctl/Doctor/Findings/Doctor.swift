@@ -33,7 +33,7 @@ public struct Doctor: Sendable {
   }
 
   /// All findings, errors first; otherwise in the order of the checks.
-  package func findings(docker: DockerFacts) async -> [Problem] {
+  public func findings(docker: DockerFacts) async -> [Problem] {
     let capabilities = Capabilities()
     var findings = [capabilities?.finding].compactMap(\.self)
     findings += await hostFindings()

@@ -3,14 +3,14 @@
 import NetworkTypes
 import TextOutput
 
-package struct FirewallOpening {
+public struct FirewallOpening {
   /// Shell commands that accept VRRP and vipd's own messages. Empty if this host has no firewall.
-  package let commands: [String]
+  public let commands: [String]
   /// Whether the commands' effect ends when the host restarts.
-  package let isTemporary: Bool
+  public let isTemporary: Bool
 
   /// - Parameter nodes: the addresses of all nodes, so that the commands fit each node with the same firewall.
-  package init(for nodes: [IPAddress], among interfaces: [HostInterface]) async {
+  public init(for nodes: [IPAddress], among interfaces: [HostInterface]) async {
     let ownInterfaces = interfaces.filter { interface in interface.addresses.contains { nodes.contains($0.ip) } }
     let tools = await FirewallTool.ofThisHost(.input, ownInterfaces)
     let hosts = nodes.map(\.description)

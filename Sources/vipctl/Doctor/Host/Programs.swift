@@ -4,15 +4,15 @@ import Subprocess
 import SystemPackage
 
 /// What a program printed.
-package struct ProgramResult: Sendable {
-  package var isSuccess: Bool
-  package var output: String
+public struct ProgramResult: Sendable {
+  public var isSuccess: Bool
+  public var output: String
   /// The last line of its standard error.
-  package var error: String
+  public var error: String
 }
 
 /// Runs the tools of this host.
-package enum Programs {
+public enum Programs {
   private static let timeout = Duration.seconds(10)
   private static let maxOutputBytes = 1 << 20
   private static let maxErrorBytes = 65_536
@@ -22,7 +22,7 @@ package enum Programs {
   /// - Parameters:
   ///   - program: a path, or a name to search for.
   /// - Returns: nil if the program does not exist or timed out.
-  package static func run(
+  public static func run(
     _ program: String, _ arguments: [String], directory: String = "/"
   ) async -> ProgramResult? {
     await withTaskGroup(of: ProgramResult?.self) { group in

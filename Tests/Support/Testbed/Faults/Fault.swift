@@ -1,6 +1,6 @@
 // What can happen to one node of a cluster. `FaultInjector` causes it.
 
-package enum Fault: String, CaseIterable, Sendable {
+public enum Fault: String, CaseIterable, Sendable {
   case hostCrash = "host-crash"
   case hostPause = "host-pause"
   case linkDown = "link-down"
@@ -29,7 +29,7 @@ package enum Fault: String, CaseIterable, Sendable {
   case rejectedReload = "rejected-reload"
   case nothing
 
-  package var meaning: String {
+  public var meaning: String {
     switch self {
     case .hostCrash: "the host loses power, and boots afterwards"
     case .hostPause: "all processes are frozen and frames are lost, as in a paused virtual machine"
@@ -62,5 +62,5 @@ package enum Fault: String, CaseIterable, Sendable {
   }
 
   /// Whether the daemon does not run while the fault lasts.
-  package var endsDaemon: Bool { [.hostCrash, .daemonKill, .stop].contains(self) }
+  public var endsDaemon: Bool { [.hostCrash, .daemonKill, .stop].contains(self) }
 }

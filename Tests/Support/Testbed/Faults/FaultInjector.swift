@@ -5,7 +5,7 @@ import Glibc
 import HostTools
 import NetworkTypes
 
-package struct FaultInjector: Sendable {
+public struct FaultInjector: Sendable {
   private static let helpers = "vipd-(launcher|checks|root)"
 
   private let fault: Fault
@@ -23,7 +23,7 @@ package struct FaultInjector: Sendable {
   /// Prepares a fault. Those of the service and its backend need an ``EchoUnit`` on the node.
   ///
   /// - Parameter interface: the one that a fault of a link or a switch port hits. Default: all.
-  package init(_ fault: Fault, on node: String, of cluster: Cluster, interface: String? = nil) throws {
+  public init(_ fault: Fault, on node: String, of cluster: Cluster, interface: String? = nil) throws {
     self.fault = fault
     self.node = node
     self.cluster = cluster
@@ -31,7 +31,7 @@ package struct FaultInjector: Sendable {
     slowLink = fault == .portQueue ? try SlowLink(of: cluster[node], in: cluster.testbed) : nil
   }
 
-  package func cause() async throws {
+  public func cause() async throws {
     switch fault {
     case .hostCrash: try testbed.killHost(host)
     case .hostPause:
@@ -82,7 +82,7 @@ package struct FaultInjector: Sendable {
   }
 
   /// Keeps the fault up until `end`.
-  package func sustain(until end: Instant) async throws {
+  public func sustain(until end: Instant) async throws {
     // Spanning tree's Hello Time is 2 s.
     while fault == .portBlocked, .now() < end {
       try sendBPDU()
@@ -91,7 +91,7 @@ package struct FaultInjector: Sendable {
     try await Task.sleep(until: end)
   }
 
-  package func repair() async throws {
+  public func repair() async throws {
     switch fault {
     case .hostCrash: try await cluster.boot(node)
     case .hostPause:
@@ -152,7 +152,7 @@ package struct FaultInjector: Sendable {
 extension Cluster {
   /// Causes a fault, and returns what repairs it.
   @discardableResult
-  package func inject(_ fault: Fault, on node: String) async throws -> FaultInjector {
+  public func inject(_ fault: Fault, on node: String) async throws -> FaultInjector {
     let injector = try FaultInjector(fault, on: node, of: self)
     try await injector.cause()
     return injector
@@ -161,7 +161,7 @@ extension Cluster {
 
 extension Task<Never, Never> {
   /// - Throws: `CancellationError`, so that an interrupted run causes no further faults.
-  package static func sleep(until moment: Instant) async throws {
+  public static func sleep(until moment: Instant) async throws {
     await HostTools.sleep(until: moment)
     try checkCancellation()
   }

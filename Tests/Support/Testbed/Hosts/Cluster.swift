@@ -6,11 +6,11 @@ import HostTools
 import NetworkTypes
 import Synchronization
 
-package final class Cluster: Sendable {
+public final class Cluster: Sendable {
   /// Starts what runs on a host besides the daemon.
-  package typealias Services = @Sendable (TestbedNode) async throws -> Void
+  public typealias Services = @Sendable (TestbedNode) async throws -> Void
 
-  package let testbed: Testbed
+  public let testbed: Testbed
   private let services: Services
   private let state: Mutex<State>
 
@@ -27,7 +27,7 @@ package final class Cluster: Sendable {
   /// - Parameters:
   ///   - program: the daemon for the node with that name.
   ///   - services: also called whenever a host has booted again.
-  package init(
+  public init(
     on testbed: Testbed, program: @escaping @Sendable (String) -> DaemonUnderTest, services: @escaping Services
   ) async throws {
     self.testbed = testbed
@@ -36,52 +36,52 @@ package final class Cluster: Sendable {
     for node in testbed.nodes { try await services(node) }
   }
 
-  package subscript(_ node: String) -> TestbedNode { testbed[node] }
+  public subscript(_ node: String) -> TestbedNode { testbed[node] }
 
   // MARK: - Daemons
 
-  package func program(on node: String) -> DaemonUnderTest { state.withLock { $0.program }(node) }
+  public func program(on node: String) -> DaemonUnderTest { state.withLock { $0.program }(node) }
 
   /// Changes what later starts run, on all nodes.
-  package func replaceProgram(with program: DaemonUnderTest) {
+  public func replaceProgram(with program: DaemonUnderTest) {
     state.withLock { state in state.program = { _ in program } }
   }
 
   /// - Parameter other: runs in place of the node's own program, this once.
   @discardableResult
-  package func start(_ node: String, running other: DaemonUnderTest? = nil) throws -> NodeProcess {
+  public func start(_ node: String, running other: DaemonUnderTest? = nil) throws -> NodeProcess {
     let process = try (other ?? program(on: node)).start(testbed[node])
     state.withLock { $0.processes[node, default: []].append(process) }
     return process
   }
 
   /// Starts the daemons on all nodes at the same moment.
-  package func startAll() throws {
+  public func startAll() throws {
     for node in testbed.nodes { try start(node.name) }
   }
 
   /// The daemon that was last started on a node.
-  package func daemon(_ node: String) throws(TestbedError) -> NodeProcess {
+  public func daemon(_ node: String) throws(TestbedError) -> NodeProcess {
     guard let process = processes(on: node).last else { throw TestbedError(node, cause: "no daemon was started") }
     return process
   }
 
-  package func isRunning(_ node: String) -> Bool { processes(on: node).last?.isRunning == true }
+  public func isRunning(_ node: String) -> Bool { processes(on: node).last?.isRunning == true }
 
   /// Stops a daemon, and waits until it exits.
-  package func stop(_ node: String) async throws {
+  public func stop(_ node: String) async throws {
     try daemon(node).terminate()
     try await daemon(node).wait()
   }
 
   /// Starts a daemon as soon as its last process has exited.
-  package func startAgain(_ node: String) async throws {
+  public func startAgain(_ node: String) async throws {
     try await daemon(node).wait()
     try start(node)
   }
 
   /// The logs of all daemons, over all their starts.
-  package func logs(lastLines: Int = .max) -> String {
+  public func logs(lastLines: Int = .max) -> String {
     testbed.nodes.map(\.name).compactMap { node in
       let processes = processes(on: node)
       guard let latest = processes.last else { return nil }
@@ -96,7 +96,7 @@ package final class Cluster: Sendable {
   // MARK: - Hosts
 
   /// Boots a host after a crash, with its services and its daemon.
-  package func boot(_ node: String) async throws {
+  public func boot(_ node: String) async throws {
     let host = testbed[node]
     // A boot empties /run, where the test bed has vipd's saved state. A real host has it on its disk.
     let savedState = "\(host.runDirectory)/vipd"
@@ -110,14 +110,14 @@ package final class Cluster: Sendable {
   }
 
   /// Records from now on which kernels have which addresses, also after ``boot(_:)``.
-  package func watchHolders() throws -> HolderWatch {
+  public func watchHolders() throws -> HolderWatch {
     let watch = try HolderWatch(testbed)
     state.withLock { $0.watches.append(watch) }
     return watch
   }
 
   /// Waits until the holders of each address have met a condition for some time.
-  package func waitForHolders(
+  public func waitForHolders(
     of addresses: [String], for time: Duration = .zero, where isRight: (_ holders: [String]) -> Bool
   ) async throws {
     var since: Instant?

@@ -4,13 +4,13 @@ import FoundationEssentials
 import Glibc
 
 /// An open descriptor. The last reference closes it.
-package final class Descriptor: Sendable {
-  package let number: Int32
+public final class Descriptor: Sendable {
+  public let number: Int32
 
   /// - Parameters:
   ///   - number: the result of the system call that opened it; if that failed, errno is the cause of the error.
   ///   - subject: for errors: the part that needs the file.
-  package init(_ number: Int32, for subject: String) throws(TestbedError) {
+  public init(_ number: Int32, for subject: String) throws(TestbedError) {
     guard number >= 0 else { throw TestbedError(subject, errno: errno) }
     self.number = number
   }
@@ -28,7 +28,7 @@ public enum Files {
   }
 
   /// Creates a directory and its missing parents.
-  package static func makeDirectory(_ path: String) throws(TestbedError) {
+  public static func makeDirectory(_ path: String) throws(TestbedError) {
     if let parent = parent(of: path), !exists(parent) { try makeDirectory(parent) }
     guard mkdir(path, 0o755) == 0 || errno == EEXIST else {
       throw TestbedError("cannot make the directory \(path)", errno: errno)
@@ -36,15 +36,15 @@ public enum Files {
   }
 
   /// Nil for the root.
-  package static func parent(of path: String) -> String? {
+  public static func parent(of path: String) -> String? {
     guard let slash = path.lastIndex(of: "/"), path.count > 1 else { return nil }
     return slash == path.startIndex ? "/" : String(path[..<slash])
   }
 
-  package static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
+  public static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 
   /// Removes a file, or a directory with its contents. Ignores errors.
-  package static func remove(_ path: String) { try? FileManager.default.removeItem(atPath: path) }
+  public static func remove(_ path: String) { try? FileManager.default.removeItem(atPath: path) }
 
   /// The path without links. Nodes have a different working directory, so they need it for programs.
   public static func absolutePath(_ path: String) throws(TestbedError) -> String {

@@ -8,11 +8,11 @@ import Glibc
 import HostTools
 import Synchronization
 
-package final class Namespaces: Sendable {
+public final class Namespaces: Sendable {
   private static let all = CLONE_NEWNET | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC
 
   /// Has the process ID 1 there. When it ends, the kernel kills all others, even frozen ones.
-  package let first: NodeProcess
+  public let first: NodeProcess
   /// The first process ends when this is closed. The kernel closes it if this process is killed.
   private let control: Descriptor
   /// Keeps the network namespace, even without processes.
@@ -52,7 +52,7 @@ package final class Namespaces: Sendable {
   /// Starts a program and returns immediately.
   ///
   /// - Parameter onlyNetwork: whether it joins the network namespace only.
-  package func start(
+  public func start(
     _ program: String, _ arguments: [String], environment: [String: String] = [:], input: String = "",
     onlyNetwork: Bool = false, name: String? = nil
   ) throws(TestbedError) -> NodeProcess {
@@ -74,12 +74,12 @@ package final class Namespaces: Sendable {
   }
 
   /// Runs `body` on a thread in the network namespace, and returns its result.
-  package func inNetwork<Value: Sendable>(_ body: @escaping @Sendable () -> Value) throws(TestbedError) -> Value {
+  public func inNetwork<Value: Sendable>(_ body: @escaping @Sendable () -> Value) throws(TestbedError) -> Value {
     try onThread("cannot enter a network namespace", entering: enterNetwork, run: body)
   }
 
   /// Moves the calling thread into the network namespace for good. Returns 0, or -1 with errno.
-  package func enterNetwork() -> Int32 { setns(network.number, CLONE_NEWNET) }
+  public func enterNetwork() -> Int32 { setns(network.number, CLONE_NEWNET) }
 }
 
 /// Runs `body` on a new thread after `enter`, which changes that thread's namespaces and returns 0, or -1 with errno.
@@ -141,7 +141,7 @@ private func execute(
 }
 
 /// Starts a thread that can be joined, for code that must run in another network namespace.
-package func startThread(named name: String, _ run: @escaping @Sendable () -> Void) throws(TestbedError) -> HostThread {
+public func startThread(named name: String, _ run: @escaping @Sendable () -> Void) throws(TestbedError) -> HostThread {
   guard let thread = HostThread(named: name, run) else { throw TestbedError("cannot start a thread", errno: errno) }
   return thread
 }

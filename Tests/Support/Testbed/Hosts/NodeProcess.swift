@@ -55,10 +55,10 @@ public final class NodeProcess: Sendable {
 
   /// Waits until it ends, without a timeout. Only for processes that got SIGKILL or are about to end.
   @discardableResult
-  package func waitBlocking() -> ProgramExit { collect(0) ?? .exited(-1) }
+  public func waitBlocking() -> ProgramExit { collect(0) ?? .exited(-1) }
 
   /// Blocks until it ends. Kills it after ten minutes.
-  package func result() -> CommandResult {
+  public func result() -> CommandResult {
     var end = pollfd(fd: descriptor.number, events: Int16(POLLIN), revents: 0)
     while poll(&end, 1, 600_000) < 0, errno == EINTR {}
     if end.revents == 0 { kill() }
@@ -107,7 +107,7 @@ public struct CommandResult: Sendable, Hashable {
   public var output: String
 
   /// Throws an error with the output if the program failed.
-  package func requireSuccess(_ subject: String) throws(TestbedError) {
+  public func requireSuccess(_ subject: String) throws(TestbedError) {
     guard !status.isSuccess else { return }
     throw TestbedError(subject, cause: "\(output.split(separator: "\n").joined(separator: "; ")) (\(status))")
   }

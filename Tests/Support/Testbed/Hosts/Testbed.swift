@@ -11,7 +11,7 @@ public final class Testbed: Sendable {
   /// The node that sends the traffic.
   public let client: TestbedNode
   /// The host with the bridges, one for each network.
-  package let wire: TestbedNode
+  public let wire: TestbedNode
 
   private var networks: [String] { layout.networks }
 
@@ -71,7 +71,7 @@ public final class Testbed: Sendable {
   }
 
   /// Connects all interfaces of a node to the bridges, and adds the addresses of its layout.
-  package func connect(_ node: TestbedNode) throws(TestbedError) {
+  public func connect(_ node: TestbedNode) throws(TestbedError) {
     var wireCommands: [String] = []
     var nodeCommands = ["link set lo up"]
     let process = try node.living().first.processIdentifier
@@ -149,7 +149,7 @@ extension TestbedNode {
   /// Blocks until duplicate address detection is over, as a host does before it starts its services. RFC 4862 §5.4
   ///
   /// - Throws: If an address has failed it.
-  package func waitForAddresses() throws(TestbedError) {
+  public func waitForAddresses() throws(TestbedError) {
     guard layout.interfaces.flatMap(\.addresses).contains(where: { $0.contains(":") }) else { return }
     for _ in 0..<300 {
       let pending = try run("ip", ["-oneline", "-6", "address", "show", "tentative"]).output

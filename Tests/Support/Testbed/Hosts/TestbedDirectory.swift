@@ -6,10 +6,10 @@
 import Glibc
 import HostTools
 
-package final class TestbedDirectory: Sendable {
+public final class TestbedDirectory: Sendable {
   /// Unique on this machine.
-  package let identifier: String
-  package let path: String
+  public let identifier: String
+  public let path: String
   /// Open as long as this process lives.
   private let lock: Descriptor
 
@@ -29,14 +29,14 @@ package final class TestbedDirectory: Sendable {
   }
 
   /// Holds the directories of all test beds. Without root, `Packaging/scripts/namespaces` provides a writable /run.
-  package static func base() throws(TestbedError) -> String {
+  public static func base() throws(TestbedError) -> String {
     let path = "/run/vipd-testbeds"
     try Files.makeDirectory(path)
     return path
   }
 
   /// Whether the process with this test bed has ended.
-  package static func isAbandoned(_ identifier: String) -> Bool {
+  public static func isAbandoned(_ identifier: String) -> Bool {
     guard let base = try? base() else { return false }
     let directory = open("\(base)/\(identifier)", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     guard directory >= 0 else { return errno == ENOENT }

@@ -15,7 +15,7 @@ public struct TestbedError: Error, Sendable, Hashable, CustomStringConvertible {
   }
 
   /// A failed system call.
-  package init(_ subject: String, errno number: Int32, remedy: String? = nil) {
+  public init(_ subject: String, errno number: Int32, remedy: String? = nil) {
     self.init(subject, cause: systemError(number), remedy: remedy)
   }
 

@@ -11,7 +11,7 @@ public final class TestbedNode: Sendable {
   /// The path of the node's `/run` outside the node. Sockets in it can be reached from outside.
   public var runDirectory: String { "\(directory.path)/\(index)-\(name)" }
 
-  package let directory: TestbedDirectory
+  public let directory: TestbedDirectory
   let index: Int
   private let state = Mutex(State())
 
@@ -77,7 +77,7 @@ public final class TestbedNode: Sendable {
   /// Whether the host is on.
   public var isAlive: Bool { state.withLock { $0.namespaces != nil } }
 
-  package func living() throws(TestbedError) -> Namespaces {
+  public func living() throws(TestbedError) -> Namespaces {
     guard let namespaces = state.withLock({ $0.namespaces }) else {
       throw TestbedError(name, cause: "this host is dead")
     }
@@ -87,7 +87,7 @@ public final class TestbedNode: Sendable {
   // Power
 
   /// The bridge ports of the interface with this name, or of all interfaces.
-  package func ports(_ interface: String? = nil) throws(TestbedError) -> [String] {
+  public func ports(_ interface: String? = nil) throws(TestbedError) -> [String] {
     let numbers = layout.interfaces.indices.filter { interface == nil || layout.interfaces[$0].name == interface }
     guard !numbers.isEmpty else { throw TestbedError(name, cause: "has no interface \(interface ?? "at all")") }
     return numbers.map { "p\(index)i\($0)g\(state.withLock { $0.generation })" }
@@ -107,10 +107,10 @@ public final class TestbedNode: Sendable {
 
   /// Registers a function that stops a measurement before the node is powered off. Otherwise the thread would keep the namespace
   /// and run forever.
-  package func beforePowerOff(_ stop: @escaping @Sendable () -> Void) { state.withLock { $0.ends.before.append(stop) } }
+  public func beforePowerOff(_ stop: @escaping @Sendable () -> Void) { state.withLock { $0.ends.before.append(stop) } }
 
   /// Registers a function that removes something after the node's processes have ended.
-  package func afterPowerOff(_ remove: @escaping @Sendable () -> Void) {
+  public func afterPowerOff(_ remove: @escaping @Sendable () -> Void) {
     state.withLock { $0.ends.after.append(remove) }
   }
 

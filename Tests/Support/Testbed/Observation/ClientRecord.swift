@@ -2,14 +2,14 @@
 
 import NetworkTypes
 
-package struct ClientRecord: Sendable {
+public struct ClientRecord: Sendable {
   /// From one new connection to the next.
-  package static let visitInterval = Duration.milliseconds(50)
+  public static let visitInterval = Duration.milliseconds(50)
   /// A new connection that has no answer after this time has found no service, even if it succeeds later.
-  package static let maxWait = Duration.milliseconds(500)
+  public static let maxWait = Duration.milliseconds(500)
 
   /// How long a new connection is used after its first answer.
-  package static let visitTime = Duration.seconds(2)
+  public static let visitTime = Duration.seconds(2)
 
   /// One new connection.
   struct Visit: Sendable {
@@ -24,29 +24,29 @@ package struct ClientRecord: Sendable {
   var visits: [Visit] = []
   /// The busy and idle connections that are open, and have had an answer.
   var establishedConnections = 0
-  package var brokenOpenConnections = 0
+  public var brokenOpenConnections = 0
   /// Idle connections that broke without a reset, so that their clients found out only at their next request.
-  package var silentlyLostConnections = 0
+  public var silentlyLostConnections = 0
   /// Connections of any kind that hung while they were open, and then went on to their end.
-  package var delayedConnections = 0
+  public var delayedConnections = 0
   /// The longest time for which the clients did not run.
-  package var maxStall = Duration.zero
+  public var maxStall = Duration.zero
 
-  package var visitCount: Int { visits.count }
-  package var failedVisits: Int { visits.count(where: \.hasFailed) }
+  public var visitCount: Int { visits.count }
+  public var failedVisits: Int { visits.count(where: \.hasFailed) }
 
   /// Each new connection stands for the time until the next one.
-  package var timeWithoutService: Duration { Self.visitInterval * visits.count(where: foundNoService) }
+  public var timeWithoutService: Duration { Self.visitInterval * visits.count(where: foundNoService) }
 
   /// Whether nothing has failed, and the first new connection of each family has its answer.
-  package var isFlawless: Bool {
+  public var isFlawless: Bool {
     failedVisits + brokenOpenConnections == 0 && visits.prefix(2).allSatisfy { $0.firstAnswer != nil }
   }
 
   /// For how long new connections had been finding no service at this moment; zero if none did from then on.
   ///
   /// Successes in between do not end that time unless they last for ``maxWait``, because only one family may fail.
-  package func failingTime(at moment: Instant) -> Duration {
+  public func failingTime(at moment: Instant) -> Duration {
     let failures = visits.filter(foundNoService).map(\.start)
     guard let next = failures.firstIndex(where: { $0 >= moment }) else { return .zero }
     var since = failures[next]
@@ -58,7 +58,7 @@ package struct ClientRecord: Sendable {
   }
 
   /// Whether each new connection of that time has found the service.
-  package func wasServed(for length: Duration, until moment: Instant) -> Bool {
+  public func wasServed(for length: Duration, until moment: Instant) -> Bool {
     !visits.contains { (moment - length...moment).contains($0.start) && foundNoService($0) }
   }
 

@@ -8,9 +8,9 @@ import HostTools
 import NetworkTypes
 import Synchronization
 
-package final class Clients: Sendable {
+public final class Clients: Sendable {
   /// How many connections stay open: half of them busy, and half idle.
-  package static let openConnections = 20
+  public static let openConnections = 20
 
   private enum Phase {
     case running
@@ -25,7 +25,7 @@ package final class Clients: Sendable {
   /// Starts the clients on a thread of their own, which ends with their host at the latest.
   ///
   /// - Parameter opensNewConnections: false for only those that stay open.
-  package init(on host: TestbedNode, to addresses: [String], opensNewConnections: Bool = true) throws {
+  public init(on host: TestbedNode, to addresses: [String], opensNewConnections: Bool = true) throws {
     let namespaces = try host.living()
     let servers = addresses.compactMap { RawSocketAddress($0, port: Conversation.port) }
     let thread = try startThread(named: "clients") { [self] in
@@ -46,17 +46,17 @@ package final class Clients: Sendable {
   }
 
   /// Opens only the connections that stay open, and returns when each has had an answer.
-  package static func connected(on host: TestbedNode, to addresses: [String]) async throws -> Clients {
+  public static func connected(on host: TestbedNode, to addresses: [String]) async throws -> Clients {
     let clients = try Clients(on: host, to: addresses, opensNewConnections: false)
     try await eventually("all clients are connected") { clients.record.establishedConnections == openConnections }
     return clients
   }
 
   /// What the clients have seen so far.
-  package var record: ClientRecord { latestRecord.withLock { $0 } }
+  public var record: ClientRecord { latestRecord.withLock { $0 } }
 
   /// Waits until each connection has ended or failed.
-  package func finish() async throws -> ClientRecord {
+  public func finish() async throws -> ClientRecord {
     phase.withLock { phase in
       if case .running = phase { phase = .finishing }
     }

@@ -47,7 +47,7 @@ public final class HolderWatch: Sendable {
   }
 
   /// Divides the time between `begin` and `end` at each change, and counts the holders in each part.
-  package func periods(
+  public func periods(
     of address: String, from begin: Instant, to end: Instant
   ) -> [(duration: Duration, holders: Int)] {
     let holdings = holdings(of: address)

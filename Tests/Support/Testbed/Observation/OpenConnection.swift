@@ -5,12 +5,12 @@ import Glibc
 import HostTools
 
 public struct OpenConnection: Sendable {
-  package let socket: Descriptor
+  public let socket: Descriptor
 
   /// Connects from the calling thread's network namespace.
   ///
   /// - Parameter timeout: seconds to wait for the handshake, and later for each answer.
-  package init(to address: String, port: UInt16, isUDP: Bool = false, timeout: Int) throws(TestbedError) {
+  public init(to address: String, port: UInt16, isUDP: Bool = false, timeout: Int) throws(TestbedError) {
     guard let server = RawSocketAddress(address, port: port) else {
       throw TestbedError(address, cause: "not an IP address")
     }
@@ -42,8 +42,8 @@ public struct OpenConnection: Sendable {
 }
 
 /// A request to the HTTP stub that begins before a fault, and is finished after it.
-package struct SlowRequest: Sendable {
-  package enum Outcome: String, Sendable, Codable {
+public struct SlowRequest: Sendable {
+  public enum Outcome: String, Sendable, Codable {
     case continued
     /// The client was told without having to send anything.
     case ended
@@ -53,7 +53,7 @@ package struct SlowRequest: Sendable {
   private let connection: OpenConnection
 
   /// Nil if the service does not answer.
-  package init?(from client: TestbedNode, to address: String, port: UInt16 = 80) async throws {
+  public init?(from client: TestbedNode, to address: String, port: UInt16 = 80) async throws {
     let opened = try client.living().inNetwork { try? OpenConnection(to: address, port: port, timeout: 1) }
     guard let opened else { return nil }
     connection = opened
@@ -63,7 +63,7 @@ package struct SlowRequest: Sendable {
   }
 
   /// - Parameter expectsReset: whether to wait for a reset first. A holder's connections get one when it has been silent for 3 s.
-  package func finish(expectsReset: Bool = false) async throws -> Outcome {
+  public func finish(expectsReset: Bool = false) async throws -> Outcome {
     let end = ContinuousClock.now + (expectsReset ? .seconds(5) : .zero)
     while !connection.hasEnded, .now < end { try await Task.sleep(for: .milliseconds(20)) }
     if connection.hasEnded { return .ended }

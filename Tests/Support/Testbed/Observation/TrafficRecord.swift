@@ -7,7 +7,7 @@ public struct TrafficRecord: Sendable, Hashable {
   /// Which nodes responded, in order. A new span begins when another node responds, and after each outage.
   public internal(set) var spans: [Span] = []
   /// Times without an answer, in order.
-  public package(set) var outages: [Outage] = []
+  public var outages: [Outage] = []
   /// When the current outage began; nil if there is none.
   public internal(set) var ongoingOutage: Instant?
 

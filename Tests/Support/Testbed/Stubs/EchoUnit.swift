@@ -4,14 +4,14 @@
 
 import Glibc
 
-package struct EchoUnit {
+public struct EchoUnit {
   /// Passes if the backend works, and the service answers.
-  package static let serviceCheckPath = "/usr/local/sbin/check-service"
+  public static let serviceCheckPath = "/usr/local/sbin/check-service"
   /// Passes unless the unit has failed, so also while it is stopped.
-  package static let unitCheckPath = "/usr/local/sbin/check-unit"
-  package static let systemctlPath = "/usr/local/sbin/systemctl"
+  public static let unitCheckPath = "/usr/local/sbin/check-unit"
+  public static let systemctlPath = "/usr/local/sbin/systemctl"
   /// Logs its arguments, and does nothing else.
-  package static let logScriptPath = "/usr/local/sbin/log-role"
+  public static let logScriptPath = "/usr/local/sbin/log-role"
   static let processName = "stub"
 
   /// Something that only the health check depends on, such as a database.
@@ -21,14 +21,14 @@ package struct EchoUnit {
 
   private let host: TestbedNode
 
-  package init(on host: TestbedNode) { self.host = host }
+  public init(on host: TestbedNode) { self.host = host }
 
   /// Installs the scripts, and starts nothing.
   ///
   /// - Parameters:
   ///   - address: where the check connects to.
   ///   - wrapper: a command that runs the service in another network namespace.
-  package func install(checking address: String, wrapper: String = "") throws {
+  public func install(checking address: String, wrapper: String = "") throws {
     try host.write(serviceCheck(of: address), toRun: "sbin/check-service")
     try host.write("#!/bin/sh\n[ ! -e /run/service.failed ]\n", toRun: "sbin/check-unit")
     try host.write(systemctl(wrapper: wrapper), toRun: "sbin/systemctl")
@@ -36,7 +36,7 @@ package struct EchoUnit {
     try host.perform("chmod 755 /run/sbin/*", "mount --bind /run/sbin /usr/local/sbin")
   }
 
-  package func start() throws { try host.perform("systemctl start") }
+  public func start() throws { try host.perform("systemctl start") }
 
   func crash() throws {
     try host.signal(SIGKILL, to: Self.processName)

@@ -7,10 +7,10 @@ import HostTools
 /// What the stub reports. A file holds it, with a line for each path.
 public struct EngineState: Sendable, Hashable {
   /// The status and the body of the response for each path.
-  package var answers: [String: String]
+  public var answers: [String: String]
 
   /// In place of a path: the list of the containers that are not tasks of a Swarm.
-  package static let plainContainers = "plain-containers"
+  public static let plainContainers = "plain-containers"
 
   /// A manager of a Swarm that works.
   ///

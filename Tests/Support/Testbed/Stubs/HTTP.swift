@@ -10,7 +10,7 @@ import HostTools
 ///   - server: where to connect.
 ///   - subject: names the server in errors.
 ///   - limit: how many seconds the server may send nothing.
-package func httpAnswer(
+public func httpAnswer(
   to request: String, from server: RawSocketAddress, _ subject: String, within limit: Int
 ) throws(TestbedError) -> [UInt8] {
   let kind = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)

@@ -67,11 +67,11 @@ extension TestbedNode {
   }
 }
 
-package enum ControlGroups {
-  package static let prefix = "vipd-testbed-"
+public enum ControlGroups {
+  public static let prefix = "vipd-testbed-"
 
   /// The mounted hierarchies, of both versions.
-  package static var hierarchies: [(path: String, fileSystem: String)] {
+  public static var hierarchies: [(path: String, fileSystem: String)] {
     (SmallFile.text("/proc/self/mounts") ?? "").split(separator: "\n").map { $0.split(separator: " ").map(String.init) }
       .filter { $0.count > 2 && $0[2].hasPrefix("cgroup") }.map { ($0[1], $0[2]) }
   }
@@ -85,7 +85,7 @@ package enum ControlGroups {
   }
 
   /// Removes the groups of processes that have ended.
-  package static func removeAbandoned(in hierarchy: String) {
+  public static func removeAbandoned(in hierarchy: String) {
     for name in SmallFile.names(in: hierarchy) where name.hasPrefix(prefix) {
       let identifier = name.dropFirst(prefix.count).prefix { $0 != "-" }
       if TestbedDirectory.isAbandoned(String(identifier)) { remove("\(hierarchy)/\(name)") }

@@ -3,13 +3,13 @@
 
 import FoundationEssentials
 
-package final class DockerEngine: Sendable {
-  package let node: TestbedNode
-  package let process: NodeProcess
+public final class DockerEngine: Sendable {
+  public let node: TestbedNode
+  public let process: NodeProcess
 
   private static let socket = "/run/docker.sock"
   /// How long dockerd may take to start, and how long a Swarm may take to apply a change.
-  package static let patience = Duration.seconds(300)
+  public static let patience = Duration.seconds(300)
 
   private init(on node: TestbedNode, _ process: NodeProcess) {
     self.node = node
@@ -18,7 +18,7 @@ package final class DockerEngine: Sendable {
 
   /// The command that starts dockerd in a node. It copies the small image instead of using an overlay file system, which does not
   /// work on every machine. TMPDIR is set because a containerd that ends late writes its stacks there.
-  package static func command(on node: TestbedNode) throws -> [String] {
+  public static func command(on node: TestbedNode) throws -> [String] {
     [
       "env", "TMPDIR=/run", "dockerd", "--data-root", "/run/docker-data", "--exec-root", "/run/docker",
       "--pidfile", "/run/docker.pid",
@@ -28,7 +28,7 @@ package final class DockerEngine: Sendable {
   }
 
   /// Starts dockerd, for the first time or after it has died.
-  package static func start(on node: TestbedNode) async throws -> DockerEngine {
+  public static func start(on node: TestbedNode) async throws -> DockerEngine {
     let command = try command(on: node)
     let engine = DockerEngine(on: node, try node.spawn(command[0], Array(command.dropFirst())))
     try await eventually(within: patience, "dockerd answers on \(node.name)") {
@@ -43,7 +43,7 @@ package final class DockerEngine: Sendable {
   /// Sends a request that must succeed.
   /// - Returns: the body of the response.
   @discardableResult
-  package func ask(_ path: String, method: String = "GET", _ body: String? = nil, file: String? = nil) throws -> Data {
+  public func ask(_ path: String, method: String = "GET", _ body: String? = nil, file: String? = nil) throws -> Data {
     let answer = "/run/answer"
     var arguments = [
       "--silent", "--show-error", "--max-time", "25", "--unix-socket", Self.socket, "--request", method,
@@ -59,25 +59,25 @@ package final class DockerEngine: Sendable {
     return Data(text.utf8)
   }
 
-  package func decode<Value: Decodable>(_ type: Value.Type, _ path: String) throws -> Value {
+  public func decode<Value: Decodable>(_ type: Value.Type, _ path: String) throws -> Value {
     try JSONDecoder().decode(type, from: ask(path))
   }
 
   // MARK: Images and containers
 
   /// Makes an image from a tar file in the node's `/run`.
-  package func load(_ file: String, as image: String) throws {
+  public func load(_ file: String, as image: String) throws {
     try ask("/images/create?fromSrc=-&repo=\(image)", method: "POST", file: file)
   }
 
   /// The service's containers that run on this node.
-  package func containers(of service: String) throws -> [String] {
+  public func containers(of service: String) throws -> [String] {
     struct Container: Decodable { var Id: String }
     let filters = "%7B%22label%22%3A%5B%22com.docker.swarm.service.name%3D\(service)%22%5D%7D"
     return try decode([Container].self, "/containers/json?filters=\(filters)").map(\.Id)
   }
 
-  package func kill(container: String, signal: String = "KILL") throws {
+  public func kill(container: String, signal: String = "KILL") throws {
     try ask("/containers/\(container)/kill?signal=\(signal)", method: "POST")
   }
 
@@ -86,7 +86,7 @@ package final class DockerEngine: Sendable {
   /// Creates a Swarm. On a busy machine, nodes may send no heartbeat for 15 s. Docker then replaces their containers, vipd's too,
   /// so here it waits for three minutes.
   /// - Returns: the token that other managers need to join.
-  package func beginSwarm(at address: String) throws -> String {
+  public func beginSwarm(at address: String) throws -> String {
     try ask(
       "/swarm/init", method: "POST",
       #"{"ListenAddr":"\#(address):2377","AdvertiseAddr":"\#(address)","DataPathAddr":"\#(address)","#
@@ -98,7 +98,7 @@ package final class DockerEngine: Sendable {
     return try decode(Swarm.self, "/swarm").JoinTokens.Manager
   }
 
-  package func joinSwarm(of leader: String, token: String, at address: String) throws {
+  public func joinSwarm(of leader: String, token: String, at address: String) throws {
     try ask(
       "/swarm/join", method: "POST",
       #"{"ListenAddr":"\#(address):2377","AdvertiseAddr":"\#(address)","DataPathAddr":"\#(address)","#
@@ -106,12 +106,12 @@ package final class DockerEngine: Sendable {
   }
 
   /// Creates a network that containers on all nodes share.
-  package func makeOverlay(_ name: String) throws {
+  public func makeOverlay(_ name: String) throws {
     try ask("/networks/create", method: "POST", #"{"Name":"\#(name)","Driver":"overlay","CheckDuplicate":true}"#)
   }
 
   /// Creates a service with one container on each node. It has the stop signal of Apache's image, which its programs ignore.
-  package func makeService(_ name: String, image: String, _ command: [String], network: String, port: Int? = nil) throws
+  public func makeService(_ name: String, image: String, _ command: [String], network: String, port: Int? = nil) throws
   {
     let words = command.map { "\"\($0)\"" }.joined(separator: ",")
     let ports =
@@ -127,7 +127,7 @@ package final class DockerEngine: Sendable {
   }
 
   /// The service's containers on all nodes that should run and do run, according to the Swarm. Sorted.
-  package func runningContainersWanted(of service: String) throws -> [String] {
+  public func runningContainersWanted(of service: String) throws -> [String] {
     struct Task: Decodable {
       var Status: Status
       struct Status: Decodable {
@@ -142,7 +142,7 @@ package final class DockerEngine: Sendable {
   }
 
   /// Sets a node to `active`, `pause`, or `drain`. Any manager can do this.
-  package func setAvailability(_ availability: String, of host: TestbedNode) throws {
+  public func setAvailability(_ availability: String, of host: TestbedNode) throws {
     struct ListedNode: Decodable {
       var ID: String
       var Version: Index

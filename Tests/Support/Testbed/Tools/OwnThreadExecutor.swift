@@ -3,12 +3,12 @@
 
 import Dispatch
 
-package final class OwnThreadExecutor: TaskExecutor {
+public final class OwnThreadExecutor: TaskExecutor {
   private let queue = DispatchQueue(label: "test")
 
-  package init() {}
+  public init() {}
 
-  package func enqueue(_ job: consuming ExecutorJob) {
+  public func enqueue(_ job: consuming ExecutorJob) {
     let job = UnownedJob(job)
     queue.async { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
   }

@@ -5,7 +5,7 @@ import HostTools
 import NetworkTypes
 import Synchronization
 
-package final class Progress: Sendable {
+public final class Progress: Sendable {
   private struct State {
     var done = 0
     var lastSaid: Instant?
@@ -16,11 +16,11 @@ package final class Progress: Sendable {
   private let isTerminal = isatty(2) == 1
   private let state = Mutex(State())
 
-  package init(total: Int) { self.total = total }
+  public init(total: Int) { self.total = total }
 
-  package func advance(by count: Int) { state.withLock { $0.done += count } }
+  public func advance(by count: Int) { state.withLock { $0.done += count } }
 
-  package func say(_ words: String) {
+  public func say(_ words: String) {
     let now = Instant.now()
     let elapsed = Int((now - begun).components.seconds)
     let text = state.withLock { state -> String? in
@@ -38,7 +38,7 @@ package final class Progress: Sendable {
   }
 
   /// Clears the line.
-  package func end() {
+  public func end() {
     if isTerminal { Terminal.showProgress("") }
   }
 }

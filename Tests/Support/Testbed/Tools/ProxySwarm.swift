@@ -1,12 +1,12 @@
 // A real Docker Swarm in which each node is a manager, and runs HAProxy as the global service `proxy`. It responds with the node's name.
 
-package final class ProxySwarm {
+public final class ProxySwarm {
   private var engines: [String: DockerEngine] = [:]
 
-  package subscript(_ node: String) -> DockerEngine { engines[node]! }
+  public subscript(_ node: String) -> DockerEngine { engines[node]! }
 
   /// The Swarm uses the second interface of each node.
-  package init(on nodes: [TestbedNode]) async throws {
+  public init(on nodes: [TestbedNode]) async throws {
     for node in nodes {
       engines[node.name] = try await DockerEngine.start(on: node)
       try self[node.name].load(Self.makeImage(on: node), as: "image")
@@ -23,7 +23,7 @@ package final class ProxySwarm {
   }
 
   /// Starts dockerd again after it has ended.
-  package func restart(_ name: String) async throws {
+  public func restart(_ name: String) async throws {
     try await self[name].process.wait()
     engines[name] = try await DockerEngine.start(on: self[name].node)
   }
@@ -76,7 +76,7 @@ package final class ProxySwarm {
 
 extension TestbedLayout {
   /// Nodes with a separate network for the Swarm's managers, on eth1.
-  package static func lanAndSwarmNetwork(nodes: Int = 3) -> TestbedLayout {
+  public static func lanAndSwarmNetwork(nodes: Int = 3) -> TestbedLayout {
     var layout = TestbedLayout.lan(nodes: nodes)
     for index in layout.nodes.indices {
       layout.nodes[index].interfaces.append(.init("eth1", network: "swarm", addresses: ["192.0.2.\(index + 1)/24"]))

@@ -1,13 +1,13 @@
 // Limits how many clusters run at the same time. A cluster mostly waits for timers, so several can share a machine.
 
-package actor Slots {
+public actor Slots {
   private var free: Int
   private var waiting: [CheckedContinuation<Void, Never>] = []
 
-  package init(count: Int) { free = count }
+  public init(count: Int) { free = count }
 
   /// Runs `body` when a slot is free. Callers get their turn in the order in which they came.
-  package nonisolated func withSlot<Value>(_ body: () async throws -> Value) async rethrows -> Value {
+  public nonisolated func withSlot<Value>(_ body: () async throws -> Value) async rethrows -> Value {
     await acquire()
     do {
       let value = try await body()
