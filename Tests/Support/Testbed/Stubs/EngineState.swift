@@ -31,7 +31,8 @@ public struct EngineState: Sendable, Hashable {
     ]
   }
 
-  fileprivate var text: String { answers.map { "\($0) \($1)\n" }.joined() }
+  /// The contents of the stub's state file.
+  public var text: String { answers.map { "\($0) \($1)\n" }.joined() }
 
   /// Each new state is an event.
   static func answer(to target: Substring, from file: String) -> StubServer.Answer {
