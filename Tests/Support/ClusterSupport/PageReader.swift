@@ -328,10 +328,14 @@ struct PageReader {
   /// Two hosts with Docker, on which dnsmasq stands in for Pi-hole, and the example's file on the first one.
   private func prepareCompose() async throws {
     let hosts = SwarmHosts(testbed)
+    // The image gets the check that the page suggests for images without one.
+    let suggestion = try DocumentationPage.block(of: "Compose.md", with: "nslookup")
+    let check = try #require(suggestion.firstMatch(of: /\[CMD, (.*)\]/)).output.1.split(separator: ", ")
     let image = """
       set -e; mkdir -p /run/dns/etc; cd /run/dns; cp /etc/passwd /etc/group etc/; cp "$(command -v dnsmasq)" .
       ldd dnsmasq | grep -o '/[^ ]*' | xargs cp -L --parents -t .
-      tar c . | docker import --change 'HEALTHCHECK CMD ["/dnsmasq", "--test"]' \
+      mkdir bin; cp "$(command -v busybox)" bin/nslookup
+      tar c . | docker import --change 'HEALTHCHECK CMD \(check)' \
       --change 'ENTRYPOINT ["/dnsmasq", "-k", "--pid-file", "--address=/example.com/192.0.2.80"]' - pihole/pihole
       """
     for node in testbed.nodes {
