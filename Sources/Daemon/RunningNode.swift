@@ -200,9 +200,9 @@ actor RunningNode {
   ///
   /// - Parameter ownID: this host's ID in the Swarm.
   func followSwarm(as ownID: String) {
-    context.helper(.docker).start("swarm", .swarm) { [source = setup.source] result in
+    context.helper(.docker).start("swarm", .swarm) { [source = setup.source, loop] result in
       guard case .swarm(let membership) = result, source.adopt(membership, own: ownID) else { return }
-      Task { await self.requestReload(for: .managers) }
+      Task(executorPreference: loop) { await self.requestReload(for: .managers) }
     }
   }
 
@@ -211,9 +211,11 @@ actor RunningNode {
     return try await reloader.reload(for: cause)
   }
 
+  private func checkForEdits() async { await reloader.checkForEdits() }
+
   private func startPendingReload() {
     guard let cause = pendingReloads.popFirst() else { return }
-    Task { await requestReload(for: cause) }
+    Task(executorPreference: loop) { await self.requestReload(for: cause) }
   }
 
   // MARK: What the driver delegates
@@ -258,7 +260,7 @@ actor RunningNode {
   private func detectSilentChanges(at now: Instant) {
     let hasConnectionProblems = setup.connections?.status.problems.isEmpty == false
     reporter.detectSilentChanges(of: driver.node, hasConnectionProblems: hasConnectionProblems, at: now)
-    if reloader.takeDueEditCheck(at: now) { Task { await reloader.checkForEdits() } }
+    if reloader.takeDueEditCheck(at: now) { Task(executorPreference: loop) { await self.checkForEdits() } }
     // A member that has never answered becomes a problem after a while.
     if now - context.configuredAt < PeerTiming.gracePeriod * 2 { reporter.statusChanged() }
   }
@@ -278,7 +280,12 @@ actor RunningNode {
 extension RunningNode: ControlSource {
   nonisolated var history: History { setup.history }
 
+  /// Commands wait for continuations, which must not resume in the shared thread pool. See ``WorkerThread``.
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
+    try await withTaskExecutorPreference(loop) { () async throws(ControlFailure) in try await dispatch(command) }
+  }
+
+  private func dispatch(_ command: ControlCommand) async throws(ControlFailure) -> String {
     let drainCommands = DrainCommands(context: context, drains: drains, connections: setup.connections)
     let electionCommands = ElectionCommands(context: context)
     switch command {

@@ -2,7 +2,8 @@
 //
 // Swift's shared thread pool cannot do this work. It ends idle threads, and whoever submits the next job must start a
 // new one. On a host that has reached its limit on threads, libdispatch then blocks the caller until that succeeds.
-// So the VRRP thread must not use a `DispatchQueue`, or call or return to `async` code that belongs to no actor.
+// So the VRRP thread must not use a `DispatchQueue`. And a task that leaves its actor, or waits for a continuation,
+// needs an executor preference (SE-0417), or it passes through the pool.
 
 import ControlAPI
 import Dispatch
@@ -10,14 +11,14 @@ import HostTools
 import Synchronization
 
 /// A thread that runs closures in the order of their submission.
-final class WorkerThread: Sendable {
+final class WorkerThread: TaskExecutor {
   /// Writes to standard error, whose reader may stall.
   static let log = WorkerThread(named: "vipd-log")
   /// Writes the state and the history, whose disk may hang.
   static let writer = WorkerThread(named: "vipd-writer")
-  /// Reads the cluster file and the keys, which may be on another disk, and the kernel's tables.
+  /// Reads the cluster file and the keys, which may be on another disk.
   static let reader = WorkerThread(named: "vipd-reader")
-  /// Formats the status, which must be available while the others hang.
+  /// Formats the status, and reads the kernel's tables. Both must work while a disk hangs.
   static let status = WorkerThread(named: "vipd-status")
 
   private let queue = Queue()
@@ -53,14 +54,15 @@ final class WorkerThread: Sendable {
     queue.submissions.signal()
   }
 
+  func enqueue(_ job: UnownedJob) {
+    submit { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+  }
+
   /// Returns the result of `job`, on the caller's actor.
   nonisolated(nonsending) func run<Value: Sendable, Failure>(
     _ job: @escaping @Sendable () throws(Failure) -> Value
   ) async throws(Failure) -> Value {
-    let result: Result<Value, Failure> = await withCheckedContinuation { continuation in
-      submit { continuation.resume(returning: Result(catching: job)) }
-    }
-    return try result.get()
+    try await withTaskExecutorPreference(self) { @Sendable () async throws(Failure) in try job() }
   }
 
   /// Blocks until all earlier jobs are done.

@@ -98,7 +98,7 @@ struct DrainCommands {
     guard let scope = driver.connectionObserver.settings?.scope, !scope.addresses.isEmpty else { return nil }
     // Reading the kernel's tables blocks.
     do {
-      return try await WorkerThread.reader.run { try UnkeptConnections(in: scope) }.sentence
+      return try await WorkerThread.status.run { try UnkeptConnections(in: scope) }.sentence
     } catch {
       return "\(error)"
     }

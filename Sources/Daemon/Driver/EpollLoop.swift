@@ -13,7 +13,7 @@ import Synchronization
 import SystemPackage
 
 /// A single-threaded event loop. It uses the thread that calls ``run()``.
-final class EpollLoop: SerialExecutor {
+final class EpollLoop: SerialExecutor, TaskExecutor {
   private static let maxEventsPerRound = 64
 
   private let epoll: LoopDescriptor
@@ -123,7 +123,8 @@ extension EpollLoop {
     let work = shared.withLock { exchange(&$0.work, with: []) }
     for item in work {
       switch item {
-      case .job(let job): job.runSynchronously(on: asUnownedSerialExecutor())
+      case .job(let job):
+        job.runSynchronously(isolatedTo: asUnownedSerialExecutor(), taskExecutor: asUnownedTaskExecutor())
       case .closure(let closure): closure()
       }
     }

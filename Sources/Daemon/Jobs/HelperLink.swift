@@ -90,6 +90,9 @@ final class HelperLink: Sendable {
       guard !state.hasThread else { return }
       let thread = HostThread(named: "to-\(kind.name)") { self.run() }
       state.hasThread = thread != nil
+      if thread == nil {
+        logger.error("\(kind.name): not started, because the host cannot create a thread (free some, and restart vipd)")
+      }
     }
   }
 

@@ -334,8 +334,8 @@ extension Daemon {
 extension RunningNode {
   fileprivate func signalled(_ signal: Int32) {
     switch signal {
-    case SIGHUP: Task { await requestReload() }
-    case SIGUSR2: Task { await endForRestart() }
+    case SIGHUP: Task(executorPreference: loop) { await self.requestReload() }
+    case SIGUSR2: Task(executorPreference: loop) { await self.endForRestart() }
     case SIGINT: stop(because: "SIGINT")
     default: stop(because: "SIGTERM")
     }
