@@ -1,4 +1,5 @@
-// A client of the application behind Traefik: ten new requests a second, and two new streams that each last four seconds.
+// A client of the application behind Traefik: each second, it starts ten requests, two streams that last four seconds,
+// and two connections that are idle for three seconds and then need a response from Traefik itself.
 
 import Testbed
 
@@ -6,14 +7,17 @@ struct ProxyClient {
   struct Losses: Equatable {
     var requests = 0
     var streams = 0
+    var idleConnections = 0
   }
 
   /// Prints a line for each result. After SIGTERM, it waits for what is under way.
   private static let program = #"""
     import http.client, itertools, os, signal, sys, threading, time
-    def fetch(kind, path, expected):
+    def fetch(kind, path, expected, delay=0):
         try:
             connection = http.client.HTTPConnection(sys.argv[1], timeout=10)
+            connection.connect()
+            time.sleep(delay)
             connection.request("GET", path)
             body = connection.getresponse().read()
             result = "served" if expected in body else f"lost {body}"
@@ -24,6 +28,7 @@ struct ProxyClient {
     for step in itertools.count():
         threading.Thread(target=fetch, args=("request", "/", b"Hostname")).start()
         if step % 5 == 0: threading.Thread(target=fetch, args=("stream", "/cgi-bin/stream", b"end")).start()
+        if step % 5 == 2: threading.Thread(target=fetch, args=("idle", "/ping", b"", 3)).start()
         time.sleep(0.1)
     """#
 
@@ -51,6 +56,7 @@ struct ProxyClient {
     process.terminate()
     try await process.wait()
     return Losses(
-      requests: failures.ranges(of: "request lost").count, streams: failures.ranges(of: "stream lost").count)
+      requests: failures.ranges(of: "request lost").count, streams: failures.ranges(of: "stream lost").count,
+      idleConnections: failures.ranges(of: "idle lost").count)
   }
 }

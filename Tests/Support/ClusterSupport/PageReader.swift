@@ -278,7 +278,8 @@ struct PageReader {
     let images = #"""
       set -e; mkdir -p /run/traefik/bin /run/whoami/www/cgi-bin
       cd /run/traefik; cp '\#(traefik)' bin/traefik
-      ldd bin/traefik | grep -o '/[^ ]*' | xargs -r cp -L --parents -t .
+      # Some builds need the dynamic loader, although ldd calls them static.
+      ldd /bin/true | grep -o '/[^ ]*' | xargs cp -L --parents -t .
       tar c . | docker import --change 'ENTRYPOINT ["traefik"]' --change 'ENV PATH=/bin' - traefik:v3.7
       cd /run/whoami; rm -r /run/traefik; cp "$(command -v busybox)" .
       script() { printf '#!/busybox sh\n%s\n' "$2" >"$1"; chmod 755 "$1"; }
