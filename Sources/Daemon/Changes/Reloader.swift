@@ -200,15 +200,15 @@ final class Reloader {
   private func routerChanges(since oldRouters: [VirtualRouterConfiguration], in oldCluster: ClusterConfiguration)
     -> String
   {
-    let withOtherHooks = context.cluster.virtualRouters.filter { new in
+    let withOtherJobs = context.cluster.virtualRouters.filter { new in
       guard let old = oldCluster.virtualRouters.first(where: { $0.vrid == new.vrid }) else { return false }
-      return old.notify != new.notify
+      return old.notify != new.notify || old.verify != new.verify
     }
     let editedTrackers = context.cluster.trackers.filter { new in
       guard let old = oldCluster.tracker(named: new.name) else { return false }
       return old != new
     }
     return driver.node.configurations.changes(
-      since: oldRouters, otherHooks: withOtherHooks.map(\.vrid), otherTrackers: editedTrackers.map(\.name.rawValue))
+      since: oldRouters, otherJobs: withOtherJobs.map(\.vrid), otherTrackers: editedTrackers.map(\.name.rawValue))
   }
 }

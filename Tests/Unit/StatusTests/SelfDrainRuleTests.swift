@@ -100,6 +100,20 @@ struct SelfDrainRuleTests {
     arguments: [("xxxx", 0), ("xxxx.xxxx", 0), ("xxx   xxxx", 0), ("xx xx", 1), ("xxxxxxxxx", 1), ("xxxxxxxxxx", 2)])
   func time(timeline: String, count: Int) { #expect(drains(in: timeline).count == count) }
 
+  @Test(
+    "The status says why the rule does not act",
+    arguments: [
+      ("all conditions hold", "from swarm2 and swarm3"), ("no key", "from swarm2 and swarm3"),
+      ("a standby is drained", "because swarm3 is drained"),
+      ("the other standby has never reached it", "since their vipd started"),
+      ("the successor's port is closed", "because the port is unreachable on swarm2 too"),
+    ])
+  func obstacle(description: String, ending: String) throws {
+    let row = try #require(Self.rows.first { $0.testDescription == description })
+    let problem = try #require(row.situation.view.summary.problems.first { $0.kind == .unreachable })
+    #expect(problem.text.hasSuffix(ending))
+  }
+
   @Test("A cross-check reaches the holder, also if no node is open", arguments: [nil, [], ["swarm2"]])
   func wire(openNodes: [String]?) {
     var known = Situation().other

@@ -46,7 +46,7 @@ public struct DebugLog: Sendable {
   }
 
   private static func words(for fitness: Fitness) -> String {
-    "\(fitness.isHealthy ? "healthy" : "unhealthy"), priority \(fitness.priority)"
+    "\(fitness.isHealthy ? "healthy" : "drained or unhealthy"), priority \(fitness.priority)"
   }
 
   private static func words(for handover: Handover, in router: Router) -> String {

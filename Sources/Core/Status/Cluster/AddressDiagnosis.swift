@@ -29,8 +29,16 @@ struct AddressDiagnosis {
     if let failure = splitBrain ?? missingAddress(on: holder) { return [failure] }
     if let failure = severalPrimaries(besides: holder) ?? unhealthyHolder(holder) { return [failure] }
     // An orphaned address comes first, because a standby with another file verifies other addresses.
-    let unreachable = orphanedAddress(unknownTo: holder) ?? summary.outsideView?.problem(of: summary, on: holder)
+    let unreachable = orphanedAddress(unknownTo: holder) ?? failedVerification(of: holder)
     return [unreachable, unreadyStandby].compactMap(\.self)
+  }
+
+  private func failedVerification(of holder: String) -> Problem? {
+    var problem = summary.outsideView?.problem(of: summary, on: holder)
+    if let obstacle = SelfDrainRule.obstacle(to: summary, of: election, in: cluster) {
+      problem?.text += "; `failover` does not act, because \(obstacle)"
+    }
+    return problem
   }
 
   // MARK: The state

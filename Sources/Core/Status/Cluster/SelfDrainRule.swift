@@ -53,6 +53,21 @@ public struct SelfDrainRule: Sendable {
     return nil
   }
 
+  /// Why the holder of an unreachable address stays although the key is set, for the admin. Nil without the key, and if
+  /// the reports show no reason that lasts.
+  static func obstacle(to address: AddressSummary, of election: ElectionState, in cluster: ClusterReports) -> String? {
+    guard election.failsOver, let outside = address.outsideView, outside.isUnableToConnect else { return nil }
+    if let drained = cluster.liveNodes.first(where: \.known.report.isDrained) { return "\(drained.name) is drained" }
+
+    let observers = outside.nodes.filter(\.value.hasSucceeded)
+    guard let successor = address.next, observers[successor] != nil, observers.count >= 2 else {
+      return "it needs the successor and another standby that have reached the address since their vipd started"
+    }
+    let crossChecks = observers.filter { $0.key != successor }.compactMap(\.value.crossCheck)
+    let isSuccessorClosed = !crossChecks.isEmpty && !crossChecks.contains { $0.openNodes.contains(successor) }
+    return isSuccessorClosed ? "the port is unreachable on \(successor) too" : nil
+  }
+
   /// The key, and condition 1.
   private static func mayLeave(_ address: AddressSummary, in cluster: ClusterReports) -> Bool {
     let elections = cluster.local.elections

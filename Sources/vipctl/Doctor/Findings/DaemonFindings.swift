@@ -66,6 +66,9 @@ struct DaemonFindings: Sendable {
     finding.consequence = consequence(of: problem)
     finding.fix.commands = commands(for: problem)
     if problem.kind == .tracker, problem.fix.advice == nil { finding.fix.advice = Self.trackerAdvice }
+    if problem.kind == .notReloaded, problem.fix.advice == nil {
+      finding.fix.advice = "correct the file, and run `vipctl reload`"
+    }
     finding.fix.host = isOnOtherNode(problem) ? problem.node : nil
     return finding
   }

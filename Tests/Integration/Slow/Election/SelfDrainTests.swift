@@ -106,7 +106,9 @@ struct SelfDrainTests {
       try cluster["n1"].filterInput(closedPort)
       try await cluster.expectOnlyDrains(of: [])
       try cluster.write(ClusterFile(more: [verify]))
-      for node in ["n1", "n2", "n3"] { try cluster.command("reload", on: node) }
+      for node in ["n1", "n2", "n3"] {
+        #expect(try cluster.vipctl("reload", on: node).output.contains("ingress changed"))
+      }
       try await cluster.holder(is: "n2")
     }
   }
