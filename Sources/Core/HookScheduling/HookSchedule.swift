@@ -3,8 +3,8 @@
 //
 // - A script without `retry` runs once for each role, and again if the addresses were reinstalled. No change of role
 //   kills it: it may be between the stop and the start of a service. A request with `retry: false` is treated alike.
-// - Other requests and scripts with `retry` are repeated until they succeed. Gaining or losing the addresses kills one that
-//   runs. They have a lane of their own, so that a script that hangs cannot delay the move of a cloud's address.
+// - Other requests and scripts with `retry` are repeated until they succeed. Gaining or losing the addresses kills one
+//   that runs. They have a lane of their own, so that a script that hangs cannot delay the move of a cloud's address.
 // - In quorum mode, the next holder waits only for a limited time. So all hooks share one lane, and all can be killed.
 //
 // In each lane, hooks run one after another, and roles in between are skipped.

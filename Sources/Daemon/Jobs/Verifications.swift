@@ -73,8 +73,8 @@ final class Verifications: Sendable {
 
   private func record(_ attempt: ConnectionAttempt, crossCheck: CrossCheck? = nil, for name: String) {
     let now = Instant.now()
-    let change = running.withLock {
-      $0[name]?.attempts.record(attempt, crossCheck: crossCheck, at: now, wallClock: .wallClock)
+    let change = running.withLock { running in
+      running[name]?.attempts.record(attempt, crossCheck: crossCheck, at: now, wallClock: .wallClock)
     }
     guard let change else { return }
     if let outage = change.endedOutage {

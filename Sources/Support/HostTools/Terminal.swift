@@ -24,7 +24,8 @@ public enum Terminal {
     return min(max(columns, minColumns), maxColumns)
   }
 
-  /// The width at which standard output is wrapped. A pipe or a file gets whole lines, unless the environment has COLUMNS.
+  /// The width at which standard output is wrapped. A pipe or a file gets whole lines, unless the environment has
+  /// COLUMNS.
   public static var outputWidth: Int { isTerminal || reportedColumns != nil ? columns : .max }
 
   private static var reportedColumns: Int? {

@@ -6,7 +6,8 @@ import Testing
 
 @testable import ClusterSupport
 
-/// The stack's health checks have real timeouts, and would count the load of other tests as failures. So this suite runs alone.
+/// The stack's health checks have real timeouts, and would count the load of other tests as failures. So this suite
+/// runs alone.
 @Suite("Three Swarm managers with Traefik", .needsNamespaces, .usesRealTime)
 struct TraefikTests {
   static let tutorial = "SwarmManagers.md"

@@ -13,8 +13,9 @@ import TextOutput
 struct CloudTests {
   private static let address = "203.0.113.9"
 
-  /// It runs on the router, which sends the floating IP's packets to the server that was assigned last. It finishes a request that it has begun,
-  /// also if the client has gone. The first request of each host to a cloud's API gets 429, and so does one that comes too early.
+  /// It runs on the router, which sends the floating IP's packets to the server that was assigned last. It finishes a
+  /// request that it has begun, also if the client has gone. The first request of each host to a cloud's API gets 429,
+  /// and so does one that comes too early.
   private static let api = #"""
     import http.server, json, os, subprocess, time
     allowed = {}

@@ -1,4 +1,5 @@
-// Plays each case three times with each contender. The contenders always run at the same time, so they meet the same load.
+// Plays each case three times with each contender. The contenders always run at the same time, so they meet the same
+// load.
 
 import HostTools
 import Simulator
@@ -19,7 +20,8 @@ struct Comparison: Sendable {
 
   /// The time from an advertisement to the fault, for each run: one at random from each third of a second.
   ///
-  /// Each daemon runs its check at its own fixed offset from its advertisements, so fixed phases would favor one of them.
+  /// Each daemon runs its check at its own fixed offset from its advertisements, so fixed phases would favor one of
+  /// them.
   static func phases(of subject: Case, seed: UInt64) -> [Duration] {
     // A case has the same phases when it is played alone.
     var random = SplitMix64(seed: subject.name.utf8.reduce(seed) { $0 &* 31 &+ UInt64($1) })

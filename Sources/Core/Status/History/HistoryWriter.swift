@@ -1,5 +1,5 @@
-// The entries of the history that no transition of a vipd causes: a holder whose checks fail while it keeps the addresses,
-// and a move to a router without vipd.
+// The entries of the history that no transition of a vipd causes: a holder whose checks fail while it keeps the
+// addresses, and a move to a router without vipd.
 
 import NetworkTypes
 import Peers

@@ -49,7 +49,9 @@ public struct ReportStatus: Codable, Sendable, Hashable {
     isDrained = report.isDrained
     isStopped = report.isStopped.nilIfFalse
     virtualRouters = report.roles.map(Role.init)
-    trackers = report.trackers.map { Tracker(name: $0.name, isUp: $0.failure == nil, detail: $0.failure) }
+    trackers = report.trackers.map { tracker in
+      Tracker(name: tracker.name, isUp: tracker.failure == nil, detail: tracker.failure)
+    }
   }
 
   public struct Role: Codable, Sendable, Hashable {

@@ -1,5 +1,5 @@
-// Converts a node's report and its view of the cluster into the JSON status, and adds the counters and other details that
-// only this node has.
+// Converts a node's report and its view of the cluster into the JSON status, and adds the counters and other details
+// that only this node has.
 
 import Configuration
 import Failover

@@ -68,9 +68,8 @@ extension StatusSnapshot {
   /// Each address of each peer, once.
   var peerAddresses: [Peer] {
     var seen: Set<IPAddress> = []
-    return node.routers.flatMap { $0.configuration.families.flatMap(\.peers) }.filter {
-      seen.insert($0.address).inserted
-    }
+    let all = node.routers.flatMap(\.configuration.families).flatMap(\.peers)
+    return all.filter { seen.insert($0.address).inserted }
   }
 
   func member(named name: String) -> Member? { node.members.first { $0.isConfigured && $0.node == name } }

@@ -1,5 +1,5 @@
-// What this node knows first-hand: its own report, and what its election has seen of the other nodes. Holders, roles, and
-// liveness come from here, because hellos are fresher than reports.
+// What this node knows first-hand: its own report, and what its election has seen of the other nodes. Holders, roles,
+// and liveness come from here, because hellos are fresher than reports.
 
 import NetworkTypes
 import RouterTypes

@@ -167,8 +167,8 @@ public struct Engine: Sendable {
     }
   }
 
-  /// Whether this failure of a dockerd that has just responded means that it is shutting down in order. It closes its API
-  /// first, and then gives its containers time to finish. Without systemd, it also removes its socket.
+  /// Whether this failure of a dockerd that has just responded means that it is shutting down in order. It closes its
+  /// API first, and then gives its containers time to finish. Without systemd, it also removes its socket.
   public func showsShutdown(_ failure: ConnectionFailure) -> Bool {
     if failure == DockerSocketGuard.stopping { return true }
     return failure.code == ENOENT && (try? table.processes(.name("dockerd")))?.first != nil

@@ -43,7 +43,8 @@ struct SwarmHealth: Sendable {
   var isStopping = false
 
   mutating func judge(_ snapshot: SwarmSnapshot, at now: Instant) -> CheckResult {
-    isStopping = snapshot.meaning == .stopping && (wasHealthy || isStopping)
+    let wasServing = wasHealthy || isStopping
+    isStopping = snapshot.meaning == .stopping && wasServing
     switch snapshot.meaning {
     case .healthy, .unhealthy, .stopping:
       doubtSince = nil
