@@ -117,7 +117,7 @@ extension Router {
   }
 
   /// Whether this holder is handing over, or is comparing its failed checks with those of a healthier node.
-  public var isMovePending: Bool { election.phase.handover != nil || !comparison.unproven.isEmpty }
+  public var isMovePending: Bool { election.phase.handover != nil || comparison.deadline != nil }
 
   /// Whether any member would take over if this node fell silent.
   func hasStandby(at now: Instant) -> Bool {
