@@ -62,6 +62,10 @@ struct ClusterViewTests {
       testDescription: "reports cross shortly after a transition of the holder", status: swarm1(since: .seconds(1)),
       swarm2: report(priority: 150, holder: nil), summary: "swarm2 is next, and ready"),
     Case(
+      testDescription: "an advertisement shows a move before any report",
+      status: swarm1(state: .backup, holder: "swarm3"), swarm2: report(priority: 150, holder: nil),
+      swarm3: report(priority: 100, holder: nil), summary: "swarm2 is next, and ready"),
+    Case(
       testDescription: "a report from a pause of the holder names its stand-in",
       swarm2: report(priority: 150, holder: "swarm3"), swarm3: report(priority: 100),
       summary: "swarm2 is next, and ready"),

@@ -115,7 +115,9 @@ struct AddressLocator {
 
   /// What the successor and the holder report differently; nil if they agree.
   private func mismatch(of next: ReportedRole, with holder: String) -> String? {
-    guard cluster.haveReportsSettled else { return nil }
+    // A new holder's advertisement arrives before any node has reported the move.
+    let isMoveUnreported = cluster.member(holder, in: router)?.role.state == .backup
+    guard cluster.haveReportsSettled, !isMoveUnreported else { return nil }
     guard receivesAdvertisements(next, holder: holder) else {
       return "it does not receive the advertisements of \(holder)"
     }
