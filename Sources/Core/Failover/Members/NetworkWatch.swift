@@ -42,8 +42,8 @@ struct NetworkWatch: Sendable {
     }
     reported.sort { $0.rawValue < $1.rawValue }
     served = interfaces.sorted()
-    let hasLink = routers.contains {
-      $0.binding.placementFailure == nil && $0.binding.placement?.vrrpInterfaces.isEmpty == false
+    let hasLink = routers.contains { router in
+      router.binding.placementFailure == nil && router.binding.placement?.vrrpInterfaces.isEmpty == false
     }
     if linkedSince == nil { contacts = [] }
     defer { linkedSince = hasLink ? linkedSince ?? now : nil }
