@@ -65,6 +65,23 @@ struct ElectionTests {
     #expect(bench.election.router.deadline == at(.microseconds(6_209_375)), "an older one does not shorten the timer")
   }
 
+  @Test("Rule 1: a node that yields to a holder's first hello after a stall waits a whole Active_Down_Interval")
+  func hellosAfterStall() {
+    var bench = Bench(as: .active)
+    _ = bench.update(at: 3000)
+    // The member answers the requests in its queue before it advertises again. Its last advertisement was at 0 s.
+    for now in [3700, 3720] {
+      _ = bench.hello(200, at: now) { member in
+        member.report.isHolder = true
+        member.report.silence = .milliseconds(now)
+      }
+    }
+    _ = bench.update(at: 7300)
+    #expect(bench.role == .backup)
+    _ = bench.update(at: 7310)
+    #expect(bench.role == .active, "the member has stalled again")
+  }
+
   @Test("Rule 2: a holder that receives nothing is replaced, whatever its priority")
   func deafHolder() {
     var bench = Bench(as: .backup, failback: .never)

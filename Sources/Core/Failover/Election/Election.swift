@@ -183,7 +183,11 @@ extension Election {
       return
     }
     router.priority = priority
-    becomeStandby(successor.map(KnownHolder.following) ?? .nobody, because: reason, at: now)
+    // Active_Down_Timer starts now. After a stall, the successor's next hello may describe the same old advertisement
+    // again. If that set the timer back, this node would take over a second time.
+    var followed = successor
+    followed?.heard = now
+    becomeStandby(followed.map(KnownHolder.following) ?? .nobody, because: reason, at: now)
   }
 
   private mutating func becomeStandby(_ known: KnownHolder, because reason: Transition.Reason, at now: Instant) {
