@@ -19,6 +19,20 @@ struct SilentHolderTests {
     }
   }
 
+  @Test("A Backup that was delayed shortly before the end of the lease keeps its turn", arguments: [300, 1000])
+  func delayedBackup(interval: Int) throws {
+    for begin in [32_200, 32_600] {
+      let events = """
+        at 30s: kill n1
+        at \(begin)ms: freeze n2
+        at \(begin + 60)ms: thaw n2
+          expect r moves n1 > n2
+          expect r unheld for at most 100ms
+        """
+      #expect(try complaints(interval, events) == [], "delayed at \(begin) ms")
+    }
+  }
+
   @Test(
     "A vipd that stands still for less than its lease keeps the address", arguments: [30, 80, 300], [200, 1000, 1400])
   func frozen(interval: Int, pause: Int) throws {

@@ -131,9 +131,10 @@ public struct HolderProbe: Sendable {
       nextHello = now + (isOccupied ? PeerTiming.helloInterval : interval.duration / 4)
       unansweredSince = unansweredSince ?? now
     }
-    nextProbe = nextHello
+    let due = exchange(&nextProbe, with: nextHello)
     let watchBegin = max(leaseEnd.lowerBound, Self.earliestProbe(after: since, interval))
-    let isHostAlive = now - max(hostAnswer ?? since, watchBegin) < pause * 5
+    // If this node is late, the host has had no probe to answer meanwhile.
+    let isHostAlive = due - max(hostAnswer ?? since, watchBegin) < pause * 5
     if watchesLease, isHostAlive, now < leaseEnd.upperBound {
       nextProbe = min(nextHello, max(now + pause, leaseEnd.lowerBound))
     }
