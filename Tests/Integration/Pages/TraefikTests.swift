@@ -8,7 +8,7 @@ import Testing
 
 /// The stack's health checks have real timeouts, and would count the load of other tests as failures. So this suite
 /// runs alone.
-@Suite("Three Swarm managers with Traefik", .needsNamespaces, .usesRealTime)
+@Suite("Three Swarm managers with Traefik", .needsNamespaces, .usesRealTime, .serialized)
 struct TraefikTests {
   static let tutorial = "SwarmManagers.md"
 
@@ -39,9 +39,8 @@ struct TraefikTests {
       let program = try PageReader.traefik()
       let traefik = try node.spawn("sh", ["-c", "cd /run && exec '\(program)'"])
       try await eventually("the health check passes: \(traefik.log)") {
-        try node.shell("cd /run && '\(program)' healthcheck --ping.entrypoint=web --entrypoints.web.address=:80")
-          .hasPrefix(
-            "OK")
+        let check = "'\(program)' healthcheck --ping.entrypoint=web --entrypoints.web.address=:80"
+        return try node.shell("cd /run && \(check)").hasPrefix("OK")
       }
       traefik.terminate()
       try await eventually("Traefik still responds while it stops") {
