@@ -105,9 +105,11 @@ struct LivePageTests {
       try browser.open("http://127.0.0.1:9112/")
       try await see("10.0.10.48\nholder", on: "n1", in: browser)
       try cluster.testbed.killHost(cluster["n1"])
-      try await see("10.0.10.48\nholder", on: "n2", in: browser)
+      for number in 1...8 {
+        try await see("10.0.10.4\(number)\nholder", on: "n2", in: browser)
+        try await see("10.0.10.4\(number)\nnext, ready", on: "n3", in: browser)
+      }
       try await see("! WARNING: n1 ", " addresses: n1 → n2", in: browser)
-      try await see("10.0.10.48\nnext, ready", on: "n3", in: browser)
       try browser.resize(width: 1440, height: 900)
       let laptop = try #require(Int(try browser.run("return String(document.documentElement.scrollHeight)")))
       #expect(laptop <= 900, "\((try? browser.text()) ?? "")")

@@ -110,8 +110,9 @@ struct CommandTests {
         return history.contains { $0.contains(cause) }
           && history.contains { $0.contains("  n2: ") && $0.contains("backup → active") }
       }
-      let moves = try vipctl("history", on: "n1", of: cluster).output
-      #expect(moves.contains(/10\.0\.10\.39  n1 → n2 +docker failed on/), "\(moves)")
+      try await eventually("history shows the move, which n2 has recorded") {
+        try vipctl("history", on: "n1", of: cluster).output.contains(/10\.0\.10\.39  n1 → n2 +docker failed on/)
+      }
       let json = try vipctl("history", "--details", "--json", on: "n1", of: cluster).output
       let events = try json.split(separator: "\n").map { try JSON.decode(ControlEvent.self, from: $0.utf8) }
       let last = try #require(events.last { $0.node == nil })

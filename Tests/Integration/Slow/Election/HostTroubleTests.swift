@@ -47,6 +47,8 @@ struct HostTroubleTests {
   @Test("While no host can create a thread, the address stays, commands work, and a failover succeeds")
   func threadLimit() async throws {
     try await Cluster.with(ClusterFile(trackers: ["proxy": "tcp: 80, timeout: 10s"])) { cluster in
+      try await cluster.allNodesAreHealthy()
+      try await cluster.holder(is: "n1")
       let client = try await cluster.client()
       for node in cluster.testbed.nodes { try node.exhaustThreads() }
       // Idle threads of Swift's pool end after 5 s, and vipd looks for edits of its file every 10 s.

@@ -12,6 +12,8 @@ import Testing
 private let verify = "verify: {tcp: 80, failover: true}"
 private let closedPort = "tcp dport 80 drop"
 private let spoofingFilter = "ip saddr \(Cluster.address) drop"
+/// A fault that has reached only the holder is a reason to drain.
+private let holderLast = ["n3", "n2", "n1"]
 /// Twice the time that the rule needs.
 private let patience = Duration.seconds(10)
 
@@ -64,12 +66,12 @@ struct SelfDrainTests {
     .init("a firewall reload that rejects") { try $0.reloadFirewall("tcp dport 80 reject") },
     .init("a standby without IP") { try await $0.inject(.portDropsIP, on: "n2") },
     .init("both standbys are closed") { for node in ["n2", "n3"] { try $0[node].filterInput("drop") } },
-    .init("the port is closed everywhere") { for node in $0.testbed.nodes { try node.filterInput(closedPort) } },
+    .init("the port is closed everywhere") { for node in holderLast { try $0[node].filterInput(closedPort) } },
     .init("only clients may connect") { cluster in
-      for node in cluster.testbed.nodes { try node.filterInput("ip saddr 10.0.10.31-10.0.10.33 \(closedPort)") }
+      for node in holderLast { try cluster[node].filterInput("ip saddr 10.0.10.31-10.0.10.33 \(closedPort)") }
     },
     .init("the service fails everywhere") { cluster in
-      for node in ["n3", "n2", "n1"] { try cluster.filter("input", "tcp dport 80 reject with tcp reset", on: node) }
+      for node in holderLast { try cluster.filter("input", "tcp dport 80 reject with tcp reset", on: node) }
     },
     .init("a pause") { try await $0.testbed.pause($0["n1"]) { try await Task.sleep(for: .milliseconds(2500)) } },
     .init("the switch reboots") { cluster in

@@ -33,12 +33,12 @@ struct RoutingMeshTests {
       let daemon = try cluster.start("n1")
       try cluster.start("n2")
       try await cluster.holder(is: "n1")
+      try await cluster.awaitStatus(on: "n2", saying: "CRITICAL: the service proxy runs on no node")
       #expect(!daemon.log.contains("tracker proxy is down"))
       #expect(
         try cluster.status("n1").health.problems.map(\.sentence) == [
           "service proxy: no task runs on any node (docker service ps proxy)"
         ])
-      try await cluster.awaitStatus(on: "n2", saying: "CRITICAL: the service proxy runs on no node")
       #expect(try cluster.status("n2").summary?.addresses.map(\.state) == [.inDoubt])
       try cluster["n1"].setEngine(Self.engine(modes: ["ingress"]))
       try await cluster.awaitStatus(on: "n2", saying: "OK, 10.0.10.39 is healthy")
