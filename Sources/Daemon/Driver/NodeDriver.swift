@@ -162,10 +162,14 @@ final class NodeDriver {
     while let events = delegate?.takeEvents(), !events.isEmpty {
       for event in events { handle(event) }
     }
-    for line in debugLog?.changes(in: node, at: .now()) ?? [] { reporter.logger.debug("\(line)") }
+    logChanges(at: .now())
     for waiter in exchange(&waiters, with: []) { waiter.continuation.resume() }
     if node.hasStopped { delegate?.nodeHasStopped() }
     setTimer()
+  }
+
+  private func logChanges(at now: Instant) {
+    for line in debugLog?.changes(in: node, at: now) ?? [] { reporter.logger.debug("\(line)") }
   }
 
   private func setTimer() {
@@ -295,6 +299,8 @@ final class NodeDriver {
     if isSigning { updateBootTime() }
     let directives = node.handle(event, at: now)
     guard !directives.isEmpty else { return }
+    // A step of a handover can begin and end within one batch.
+    if debugLog != nil, node.routers.contains(where: \.isMovePending) { logChanges(at: now) }
     let connectionEvents = connectionObserver.events(for: directives, of: node, at: now)
     var followUps = FollowUps()
     for directive in directives { perform(directive, &followUps, at: now) }
