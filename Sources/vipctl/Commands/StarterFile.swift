@@ -39,12 +39,15 @@ struct StarterFile {
 
   private func linesForTraefik(service: String) -> [String] {
     var lines = nodes.enumerated().map { index, node in "  - {\(node.keys), priority: \(250 - 10 * index)}" }
+    // One failed check must put the first node behind the last one.
+    let dockerWeight = -10 * max(nodes.count, 3)
+    let traefikWeight = max(2 * dockerWeight, -250)
     lines += [
       "",
       "# Health checks. A failure lowers the node's priority by the weight.",
       "trackers:",
-      "  docker: {docker: {service: \(service.yaml)}, interval: 5s, weight: -30}    # dockerd responds, and runs Traefik.",
-      "  traefik: {http: \"http://127.0.0.1/ping\", weight: -60}    # Start Traefik with --ping.entrypoint=web.",
+      "  docker: {docker: {service: \(service.yaml)}, interval: 5s, weight: \(dockerWeight)}    # dockerd responds, and runs Traefik.",
+      "  traefik: {http: \"http://127.0.0.1/ping\", weight: \(traefikWeight)}    # Start Traefik with --ping.entrypoint=web.",
     ]
     // With two nodes, vipd cannot tell which one is broken.
     let verify =

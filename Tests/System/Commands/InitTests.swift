@@ -58,6 +58,20 @@ struct InitTests {
     }
   }
 
+  @Test("With more managers, each of Traefik's checks still puts the first node behind the last", arguments: [5, 7])
+  func traefikWeights(nodeCount: Int) async throws {
+    let nodes = (1...nodeCount).map { "10.0.10.3\($0)" }.joined(separator: ",")
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      _ = try initialize(["10.0.10.39/24", "--nodes", nodes, "--traefik", "proxy"], on: testbed["n1"])
+      let text = try testbed["n1"].shell("cat /run/new/vipd.yaml")
+      let written = Configuration.ClusterFile.parse(text: text, fileName: "f")
+      #expect(written.diagnostics.isEmpty)
+      let router = try #require(written.get().virtualRouters.first)
+      let priorities = router.members.map { Int($0.priority.rawValue) }
+      #expect(router.trackers.count { priorities[0] + $0.weight < priorities[nodeCount - 1] } == 2)
+    }
+  }
+
   @Test("It replaces no file", arguments: [("vipd.yaml", false), ("key", true)])
   func existing(name: String, succeeds: Bool) async throws {
     try await Testbed.with(.lan(nodes: 1)) { testbed in
