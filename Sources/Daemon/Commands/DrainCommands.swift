@@ -28,7 +28,10 @@ struct DrainCommands {
     let held = driver.node.routers.filter(\.isActive).map(\.configuration)
     let earlierDrain = drains.current
     announce(request)
-    var receipt = drains.begin(DrainOrder(request, at: observer.begin), at: observer.begin)
+    var order = DrainOrder(request, at: observer.begin)
+    // An admin who drains a node that has already drained itself has not repaired it.
+    if let outage = earlierDrain?.outage, request.duration == nil { order.outage = outage }
+    var receipt = drains.begin(order, at: observer.begin)
 
     if let failure = await waitForHandover(held, observer) {
       // The node would only drain itself again, and each attempt would move its other addresses there and back.

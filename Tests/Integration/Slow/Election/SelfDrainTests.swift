@@ -1,5 +1,6 @@
 // `verify: {failover: true}`: a holder that clients cannot reach drains itself, and events that look alike move nothing.
 
+import Glibc
 import HostTools
 import NetworkTypes
 import Status
@@ -124,15 +125,37 @@ struct SelfDrainTests {
     }
   }
 
-  @Test("The drain outlasts a restart and the next holder's death, and ends with resume")
+  @Test("The drain outlasts an admin's drain, a restart, and the next holder's death, and ends with resume")
   func lifetime() async throws {
     try await Cluster.withReachableAddress(file("preempt: true")) { cluster in
       try await cluster.expectMove { try cluster["n1"].filterInput(closedPort) }
+      try cluster.command("drain", on: "n1")
       try await cluster.restart("n1")
       try await cluster.awaitStatus(on: "n1", saying: "WARNING", "n1: drained itself, because", "n3, ready")
       try await cluster.expectMove(from: "n2", to: "n3") { try cluster.testbed.killHost(cluster["n2"]) }
       try cluster["n1"].openInput()
       try await cluster.expectMove(from: "n3", to: "n1") { try cluster.command("resume", on: "n1") }
+    }
+  }
+
+  @Test("If the handover fails, the node stays drained, and the address moves as soon as it can")
+  func failedHandover() async throws {
+    try await Cluster.withReachableAddress(file()) { cluster in
+      let holder = try cluster.daemon("n1")
+      try cluster.daemon("n2").whileHanging("addresses") {
+        try cluster.daemon("n3").whileHanging("addresses") {
+          try cluster["n1"].filterInput(closedPort)
+          // Only the thread that has stopped another one can continue it, so this must not suspend.
+          let deadline = Instant.now() + patience * 3
+          while !holder.log.contains("verify: ingress stays where it is") {
+            try #require(.now() < deadline)
+            usleep(100_000)
+          }
+          #expect(try cluster.status("n1").drain != nil && cluster["n1"].holds(Cluster.address))
+        }
+      }
+      try await cluster.wait(until: "n1 has handed over") { !cluster["n1"].holds(Cluster.address) }
+      #expect(holder.log.ranges(of: "draining, because").count == 1)
     }
   }
 
