@@ -2,6 +2,7 @@
 
 import Failover
 import NetworkTypes
+import ProblemTypes
 import Testing
 
 @testable import Status
@@ -57,6 +58,16 @@ struct SelfDrainRuleTests {
     Row("no key") { $0.local.elections[0].failsOver = false },
     Row("a check fails") { $0.local.report.roles[0].checks = .failing },
     Row("a hook runs") { $0.local.elections[0].areHooksUnfinished = true },
+    Row("a hook is retried") { situation in
+      situation.local.elections[0].areHooksUnfinished = true
+      situation.local.report.health.problems.append(Problem(.failedHook, virtualRouter: "ingress", "exit status 22"))
+    },
+    Row("a database's address") { situation in
+      situation.local.elections[0].followsPrimary = true
+      situation.local.elections[0].successor = nil
+      situation.successor.report.roles[0].state = .initialize
+      situation.other.report.roles[0].state = .initialize
+    },
     Row("the holder is drained") { $0.local.report.isDrained = true },
     Row("a standby is drained") { $0.other.report.isDrained = true },
     Row("the holder is new") { $0.local.elections[0].since = .seconds(1) },
@@ -106,12 +117,17 @@ struct SelfDrainRuleTests {
       ("all conditions hold", "from swarm2 and swarm3"), ("no key", "from swarm2 and swarm3"),
       ("a standby is drained", "because swarm3 is drained"),
       ("the other standby has never reached it", "since their vipd started"),
-      ("the successor's port is closed", "because the port is unreachable on swarm2 too"),
+      ("the successor's port is closed", "because no standby has reached that port on swarm2 either"),
+      ("a check fails", "because a health check fails on the holder"),
+      ("a hook is retried", "because a hook is being retried on the holder"),
+      ("no successor", "because there is no healthy successor"),
+      ("a database's address", "because the address follows the primary"),
     ])
   func obstacle(description: String, ending: String) throws {
     let row = try #require(Self.rows.first { $0.testDescription == description })
     let problem = try #require(row.situation.view.summary.problems.first { $0.kind == .unreachable })
     #expect(problem.text.hasSuffix(ending))
+    #expect(problem.fix.advice?.contains("on all nodes") == ending.hasSuffix("either"))
   }
 
   @Test("A cross-check reaches the holder, also if no node is open", arguments: [nil, [], ["swarm2"]])

@@ -36,7 +36,9 @@ struct AddressDiagnosis {
   private func failedVerification(of holder: String) -> Problem? {
     var problem = summary.outsideView?.problem(of: summary, on: holder)
     if let obstacle = SelfDrainRule.obstacle(to: summary, of: election, in: cluster) {
-      problem?.text += "; `failover` does not act, because \(obstacle)"
+      problem?.text += "; `failover` does not act, because \(obstacle.clause)"
+      // The standbys may be the broken ones, and then a drain would cause an outage.
+      if case .closedPort = obstacle { problem?.fix.advice = "check the service and the firewall on all nodes" }
     }
     return problem
   }

@@ -11,6 +11,7 @@
 import Failover
 import NetworkTypes
 import Peers
+import ProblemTypes
 import RouterTypes
 
 public struct SelfDrainRule: Sendable {
@@ -55,17 +56,26 @@ public struct SelfDrainRule: Sendable {
 
   /// Why the holder of an unreachable address stays although the key is set, for the admin. Nil without the key, and if
   /// the reports show no reason that lasts.
-  static func obstacle(to address: AddressSummary, of election: ElectionState, in cluster: ClusterReports) -> String? {
+  static func obstacle(to address: AddressSummary, of election: ElectionState, in cluster: ClusterReports)
+    -> SelfDrainObstacle?
+  {
     guard election.failsOver, let outside = address.outsideView, outside.isUnableToConnect else { return nil }
-    if let drained = cluster.liveNodes.first(where: \.known.report.isDrained) { return "\(drained.name) is drained" }
+    if election.followsPrimary { return .primary }
+    if let drained = cluster.liveNodes.first(where: \.known.report.isDrained) { return .drained(node: drained.name) }
+    if address.checks == .failing { return .failedCheck }
+    let holders = cluster.liveNodes.filter { address.holders.contains($0.name) }
+    if holders.flatMap(\.known.report.health.problems).contains(where: { $0.kind == .failedHook }) {
+      return .failedHook
+    }
+    guard let successor = address.next, cluster.member(successor, in: election.name)?.role.checks != .failing else {
+      return .noHealthySuccessor
+    }
 
     let observers = outside.nodes.filter(\.value.hasSucceeded)
-    guard let successor = address.next, observers[successor] != nil, observers.count >= 2 else {
-      return "it needs the successor and another standby that have reached the address since their vipd started"
-    }
+    guard observers[successor] != nil, observers.count >= 2 else { return .tooFewObservers }
     let crossChecks = observers.filter { $0.key != successor }.compactMap(\.value.crossCheck)
     let isSuccessorClosed = !crossChecks.isEmpty && !crossChecks.contains { $0.openNodes.contains(successor) }
-    return isSuccessorClosed ? "the port is unreachable on \(successor) too" : nil
+    return isSuccessorClosed ? .closedPort(successor: successor) : nil
   }
 
   /// The key, and condition 1.
@@ -89,6 +99,31 @@ public struct SelfDrainRule: Sendable {
     }
     guard crossChecks.removeValue(forKey: successor) != nil else { return false }
     return crossChecks.values.contains { $0.openNodes.contains(successor) }
+  }
+}
+
+/// What keeps ``SelfDrainRule`` from acting.
+enum SelfDrainObstacle {
+  case primary
+  case drained(node: String)
+  case failedCheck
+  case failedHook
+  case noHealthySuccessor
+  case tooFewObservers
+  case closedPort(successor: String)
+
+  /// The words after "because".
+  var clause: String {
+    switch self {
+    case .primary: "the address follows the primary"
+    case .drained(let node): "\(node) is drained"
+    case .failedCheck: "a health check fails on the holder"
+    case .failedHook: "a hook is being retried on the holder"
+    case .noHealthySuccessor: "there is no healthy successor"
+    case .tooFewObservers:
+      "it needs the successor and another standby that have reached the address since their vipd started"
+    case .closedPort(let successor): "no standby has reached that port on \(successor) either"
+    }
   }
 }
 
