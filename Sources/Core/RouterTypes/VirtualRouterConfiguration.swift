@@ -143,6 +143,3 @@ public struct TrackerWeight: Sendable, Hashable {
     self.weight = weight
   }
 }
-
-extension VirtualRouterConfiguration {
-}
