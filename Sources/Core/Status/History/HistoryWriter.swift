@@ -11,8 +11,24 @@ public struct HistoryWriter: Sendable {
 
   private struct Sighting {
     var holder: String
-    var since: Instant
     var predecessor: String?
+    var evidence: Evidence
+    /// Since when the evidence has been the same. Only lasting evidence counts: the history can be a moment ahead of
+    /// the election's snapshot, and a holder that has just died sends no hellos either.
+    var since: Instant
+  }
+
+  /// What shows whether the history lacks a move.
+  private struct Evidence: Equatable {
+    /// The holder, if it is another node and sends no hellos.
+    var plainHolder: String?
+    var lastMove: HistoryEntry?
+
+    init(of election: ElectionState, in view: ClusterView) {
+      lastMove = view.history.last { $0.virtualRouter == election.name && $0.isMove }
+      guard let holder = election.holders.first, view.cluster.local.peer(holder) != nil else { return }
+      if !view.cluster.sendsHellos(holder) { plainHolder = holder }
+    }
   }
 
   public init() {}
@@ -22,17 +38,21 @@ public struct HistoryWriter: Sendable {
   /// - Parameter wallClock: the time since 1970.
   public mutating func newEntries(in view: ClusterView, at now: Instant, wallClock: Duration) -> [HistoryEntry] {
     let elections = view.cluster.local.elections
-    recordHolders(of: elections, at: now)
+    recordHolders(in: view, at: now)
     let moves = elections.compactMap { moveToPlainPeer(of: $0, in: view, at: now, wallClock: wallClock) }
     return healthChanges(in: view, wallClock: wallClock) + moves
   }
 
-  private mutating func recordHolders(of elections: [ElectionState], at now: Instant) {
+  private mutating func recordHolders(in view: ClusterView, at now: Instant) {
     let earlier = exchange(&sightings, with: [:])
-    for election in elections {
+    for election in view.cluster.local.elections {
+      let evidence = Evidence(of: election, in: view)
       var sighting = earlier[election.name]
       if let holder = election.holders.first, holder != sighting?.holder {
-        sighting = Sighting(holder: holder, since: now, predecessor: sighting?.holder)
+        sighting = Sighting(holder: holder, predecessor: sighting?.holder, evidence: evidence, since: now)
+      } else if evidence != sighting?.evidence {
+        sighting?.evidence = evidence
+        sighting?.since = now
       }
       sightings[election.name] = sighting
     }
@@ -53,12 +73,12 @@ public struct HistoryWriter: Sendable {
     -> HistoryEntry?
   {
     let local = view.cluster.local
-    guard let holder = election.holders.first, local.peer(holder) != nil, !view.cluster.sendsHellos(holder),
+    guard let sighting = sightings[election.name], let holder = sighting.evidence.plainHolder,
       view.cluster.members(of: election.name).first?.node == local.name,
-      let sighting = sightings[election.name], now - sighting.since >= PeerTiming.peerTimeout
+      now - sighting.since >= PeerTiming.peerTimeout
     else { return nil }
 
-    let last = view.history.last { $0.virtualRouter == election.name && $0.isMove }
+    let last = sighting.evidence.lastMove
     let isFirstHolder = last == nil && sighting.predecessor == nil
     guard last?.to != holder, !isFirstHolder else { return nil }
     let seen = wallClock - (now - sighting.since)
