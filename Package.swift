@@ -4,11 +4,18 @@ import PackageDescription
 /// For `Tests/Tools/fuzz/run`: vipd's own code is instrumented, and its dependencies are not.
 let isFuzzed = Context.environment["VIPD_FUZZ"] != nil
 
-/// Every target speaks Swift 6 and takes a warning for an error.
+// Warnings are errors with the compilers that we test. A new warning of a later one must not break a user's build.
+#if compiler(>=6.4)
+  let warningLevel = WarningLevel.warning
+#else
+  let warningLevel = WarningLevel.error
+#endif
+
+/// The settings of every target.
 let strict: [SwiftSetting] =
   [
     .swiftLanguageMode(.v6),
-    .treatAllWarnings(as: .error),
+    .treatAllWarnings(as: warningLevel),
     .enableUpcomingFeature("ExistentialAny"),
   ] + (isFuzzed ? [.unsafeFlags(["-sanitize=fuzzer,address"])] : [])
 

@@ -30,6 +30,8 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      # The runner's AppArmor forbids user namespaces, also in this container. The test of a rehearsal without root needs them.
+      - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
       - run: .ci/run
 
   # Package.swift claims this version, and all other jobs use a newer one.
@@ -40,7 +42,21 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: Packaging/scripts/dependencies build
-      - run: swift build --product vipd
+      - run: Packaging/scripts/swift-build --product vipd
+
+  # An early warning about a new compiler. A release does not wait for it.
+  latest-swift:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    continue-on-error: true
+    container:
+      image: swift:latest
+      options: --privileged --init --cgroupns host --volume /tmp --volume /var/tmp
+    steps:
+      - uses: actions/checkout@v5
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: Packaging/rehearse
+      - run: Tests/run
 
   build:
     strategy:

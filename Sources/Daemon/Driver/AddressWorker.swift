@@ -132,7 +132,11 @@ extension AddressWorker {
   /// Ends the thread when all requested changes are done.
   nonisolated func end(_ completion: @escaping @Sendable () -> Void) {
     loop.execute {
-      self.assumeIsolated { $0.suspendConnections() }
+      self.assumeIsolated { worker in
+        worker.suspendConnections()
+        // The closure retains the driver, which retains this worker.
+        worker.report = { _ in }
+      }
       self.loop.close()
       completion()
     }

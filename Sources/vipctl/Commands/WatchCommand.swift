@@ -53,9 +53,9 @@ struct WatchCommand: AsyncParsableCommand {
     let (redraws, redrawRequests) = AsyncThrowingStream.makeStream(
       of: ControlEvent?.self, bufferingPolicy: .bufferingNewest(Self.maxPendingRedraws))
     Task {
-      while true {
+      while !Task.isCancelled {
         redrawRequests.yield(nil)
-        try await Task.sleep(for: .seconds(1))
+        try? await Task.sleep(for: .seconds(1))
       }
     }
     Task {

@@ -20,7 +20,12 @@ struct ReleaseTests {
     let programs = workflow.matches(of: /- run: (\S+)/).map(\.output.1)
     let artifacts: Substring = "Packaging/scripts/artifacts"
     let dependencies: Substring = "Packaging/scripts/dependencies"
-    #expect(programs == ["git", ".ci/run", dependencies, "swift", artifacts, artifacts, "gh"])
+    let jobs: [[Substring]] = [
+      ["git", "echo", ".ci/run"], [dependencies, "Packaging/scripts/swift-build"],
+      ["git", "Packaging/rehearse", "Tests/run"], [artifacts], [artifacts, "gh"],
+    ]
+    #expect(programs == Array(jobs.joined()))
+    #expect(workflow.contains("needs: [test, build]"), "a release must not wait for the latest Swift")
     let dockerfile = try Self.text(of: "Packaging/docker/Dockerfile")
     #expect(workflow.contains("artifact: [deb, image, rpm]"))
     let swift = try #require(Self.text(of: "README.md").firstMatch(of: /Swift ([0-9]+\.[0-9]+)/)).output.1
@@ -31,7 +36,7 @@ struct ReleaseTests {
   private static let setUp = """
     mkdir -p /run/clone/Packaging/scripts /run/clone/built /run/base/bin /run/base/usr/bin
     cd "$1"
-    cp --parents .dockerignore Packaging/build Packaging/docker/Dockerfile Packaging/scripts/artifacts Sources/Core/ControlAPI/Version.swift /run/clone
+    cp --parents .dockerignore Packaging/build Packaging/docker/Dockerfile Packaging/scripts/artifacts Packaging/scripts/toolchain Sources/Core/ControlAPI/Version.swift /run/clone
     cp .build/packages/*.deb .build/packages/*.rpm .build/image/files.tar /run/clone/built
     cd /run/clone/Packaging/scripts
     echo '#!/bin/sh' | tee release deb rpm image
@@ -88,7 +93,7 @@ struct ReleaseTests {
     try await Testbed.with(.lan(nodes: 1)) { testbed in
       // Like a Docker that ignores --output, this one succeeds and writes nothing.
       let script =
-        "mkdir /run/bin; ln -s /bin/true /run/bin/docker; cd /run; \(Repository.root)/Packaging/build --docker"
+        "install -D /dev/null /run/bin/docker; cd /run; \(Repository.root)/Packaging/build --docker"
       let result = try testbed["n1"].run(
         "sh", ["-c", script], environment: ["PATH": "/run/bin:/usr/bin:/bin", "VIPD_TAG": tag])
       #expect(result.status == .exited(1) && result.output.contains(message), "\(result)")

@@ -65,6 +65,10 @@ private struct Managers {
         landmarks += 1
         try keepApplicationOffHolder()
         try await expectNoLoss("Docker stops", cutsOverlay: true) { try await reader.type(command, of: page) }
+      } else if command.text == "systemctl start docker" {
+        landmarks += 1
+        try await reader.type(command, of: page)
+        try await awaitReturnToSwarm()
       } else if command.text.hasPrefix("docker service update") {
         landmarks += 1
         try await expectNoLoss("Traefik is updated") { try await reader.type(command, of: page) }
@@ -76,12 +80,30 @@ private struct Managers {
         try await reader.type(command, of: page)
       }
     }
-    #expect(landmarks == 3, "the page no longer has the commands that this test looks for")
+    #expect(landmarks == 4, "the page no longer has the commands that this test looks for")
   }
 
   /// Then requests cross the overlay network, and a stop of swarm1 ends no backend.
   private func keepApplicationOffHolder() throws {
     try reader.require("docker service update --quiet --constraint-add node.hostname!=swarm1 web_whoami", on: "swarm2")
+  }
+
+  /// Waits until swarm1 runs Traefik again. If dockerd has returned just as its heartbeat expired, the Swarm lists the
+  /// manager as Down for good. Only in that state, this restarts Docker once, as Troubleshooting.md advises.
+  private func awaitReturnToSwarm() async throws {
+    let query = "timeout 5 docker node ls --filter name=swarm1 --format '{{.Status}} {{.ManagerStatus}}'"
+    var lastOtherState = ContinuousClock.now
+    var isStuck = false
+    try await eventually(within: DockerEngine.patience, "swarm1 runs Traefik, or stays Down") {
+      let state = try testbed["swarm2"].shell(query)
+      if !["Down Reachable\n", "Down Leader\n"].contains(state) { lastOtherState = .now }
+      isStuck = .now - lastOtherState > .seconds(60)
+      let ping = try testbed["swarm1"].shell("curl --silent --max-time 2 127.0.0.1/ping")
+      return isStuck || (state.hasPrefix("Ready") && ping == "OK")
+    }
+    guard isStuck else { return }
+    print("swarm1 has been Down for a minute although its dockerd runs: restarting Docker")
+    try reader.require("systemctl restart docker", on: "swarm1")
   }
 
   private func injectFaults() async throws {
@@ -90,6 +112,7 @@ private struct Managers {
     }
     try await expectNoLoss("it boots, and takes the address back") {
       try reader.require("systemctl start docker; systemctl start vipd", on: "swarm1")
+      try await awaitReturnToSwarm()
       try await awaitStatus(saying: "OK", "main swarm1")
     }
 
@@ -143,7 +166,10 @@ private struct Managers {
   }
 
   var logs: String {
-    let script = "tail -n 25 /run/vipd.log; timeout 5 sh -c 'docker logs --tail 5 $(docker ps -lqf name=traefik)'"
+    let script = """
+      tail -n 25 /run/vipd.log /run/docker.log
+      timeout 5 sh -c 'docker logs --tail 5 $(docker ps -lqf name=traefik); docker node ls; docker service ps web_traefik'
+      """
     return testbed.nodes.map { "\($0.name):\n\((try? $0.shell(script)) ?? "")" }.joined()
   }
 }

@@ -241,8 +241,8 @@ struct PageReader {
         """
       try node.require("sh", ["-c", "mkdir -p /etc/keepalived && cat >/etc/keepalived/keepalived.conf"], input: text)
       // A process that the check accepts as the proxy.
-      try node.require("sh", ["-c", "mkdir -p /run/bin && cp \"$(command -v sleep)\" /run/bin/haproxy"])
-      try node.spawn("/run/bin/haproxy", ["100000"])
+      try node.require("sh", ["-c", "mkdir -p /run/bin && cp /usr/bin/perl /run/bin/haproxy"])
+      try node.spawn("/run/bin/haproxy", ["-e", "sleep"])
       try require("systemctl start keepalived", on: node.name)
     }
     try await eventually(within: .seconds(30), "keepalived on the first host holds the address") {

@@ -123,7 +123,9 @@ struct ConvertTests {
     instance.isMulticast = example.isMulticast
     instance.password = example.password
     instance.more = example.more
-    instance.scripts = [.init(name: "ok", command: "/usr/bin/test -e /run/ok", interval: "1", weight: example.weight)]
+    // keepalived resolves symbolic links, which breaks /usr/bin/test where the coreutils are a single program.
+    let check = "/bin/sh -c 'test -e /run/ok'"
+    instance.scripts = [.init(name: "ok", command: check, interval: "1", weight: example.weight)]
     return Dictionary(
       uniqueKeysWithValues: testbed.nodes.map { ($0.name, instance.configuration(for: $0, among: testbed.nodes)) })
   }

@@ -54,4 +54,39 @@ struct FirstCommandsTests {
     let options = [script, program].map { result in Set(result.output.matches(of: /--[a-z-]+/).map(\.output)) }
     #expect(script.status.isSuccess && options[0] == options[1])
   }
+
+  /// The beginning of a shell line that puts a script on the PATH.
+  private func stub(_ program: String, _ script: String) -> String {
+    "install -D /dev/null /run/bin/\(program); echo '\(script)' >/run/bin/\(program); PATH=/run/bin:$PATH; "
+  }
+
+  @Test("Both commands reject a Swift that is too old", arguments: ["Packaging/rehearse", "Tests/run"])
+  func oldSwift(command: String) async throws {
+    let result = try await run(stub("swift", "echo Swift version 5.10.1") + command)
+    #expect(result.status == .exited(1), "\(result)")
+    #expect(result.output.contains("needs Swift 6.2 or later, but this is Swift 5.10"), "\(result)")
+  }
+
+  @Test("Under sudo, where swiftly's proxy fails, the scripts use the user's real toolchain")
+  func swiftlyUnderSudo() async throws {
+    let toolchain = stub("usr/bin/swift", #"echo Swift version 6.10 "$@""#)
+    let proxy = stub("swift", "exit 1") + stub("runuser", #"echo \"runtimeResourcePath\": \"/run/bin/usr/lib/swift\""#)
+    let result = try await run(toolchain + proxy + "SUDO_USER=admin Packaging/scripts/swift-build")
+    #expect(result.output == "Swift version 6.10 build --build-system native\n")
+  }
+
+  @Test("On a Mac, the package is built with Docker, and the command says where it installs")
+  func packageOnMac() async throws {
+    let mac = stub("uname", "echo Darwin") + stub("swift", "echo Apple Swift version 6.3")
+    let docker = stub("docker", "cd /run/bin; echo package >vipd_1.deb; tar -c vipd_1.deb")
+    let result = try await run(mac + docker + "cd /run; /mnt/Packaging/build")
+    #expect(result.status.isSuccess && result.output.contains("/run/vipd_1.deb"), "\(result)")
+    #expect(result.output.contains("with Debian 12, Ubuntu 22.04, and later releases"), "\(result)")
+  }
+
+  @Test("A Docker without BuildKit is reported with the package that it needs")
+  func missingBuildx() async throws {
+    let result = try await run(stub("docker", "exit 1") + "cd /run; /mnt/Packaging/build --docker")
+    #expect(result.status == .exited(1) && result.output.contains("apt-get install docker-buildx"), "\(result)")
+  }
 }

@@ -61,6 +61,12 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
   // Used by the bench:
 
   var calls: [HostCall] { state.withLock { $0.calls } }
+  /// The calls of the thread for addresses. On a slow machine, periodic advertisements come in between them.
+  var kernelCalls: [HostCall] {
+    calls.filter { call in
+      if case .sent = call { false } else { true }
+    }
+  }
   /// The checksum form of the last advertisement to each destination, since `clearCalls()`.
   var checksumForms: [IPAddress: ChecksumForm] { state.withLock { $0.forms } }
   /// The source addresses of all advertisements.
@@ -274,13 +280,14 @@ final class Bench: Sendable {
 
   init(
     _ text: String = clusterFile(), interfaces: [NetworkInterface] = [eth0], storage: (any StateStorage)? = EmptyDisk(),
-    watchdog: Watchdog? = nil
+    watchdog: Watchdog? = nil, beforeStart: (FakeHost) -> Void = { _ in }
   ) throws {
     var template = Array("/tmp/vipd-bench-XXXXXX".utf8CString)
     close(mkstemp(&template))
     file = String(decoding: template.dropLast().map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
     Self.write(text, to: file)
     host = FakeHost(interfaces)
+    beforeStart(host)
     loop = try EpollLoop()
     var logger = Logger(label: "bench") { _ in SwiftLogNoOpLogHandler() }
     logger.logLevel = .critical
@@ -295,6 +302,9 @@ final class Bench: Sendable {
     loop.execute { agent.assumeIsolated { try? $0.start() } }
     DispatchQueue(label: "vrrp").async { [hasEnded] in
       loop.run()
+      // As vipd does before it exits. The helpers' jobs would keep the node and its descriptors alive.
+      let helpers = agent.assumeIsolated { $0.helpers }
+      Task { for helper in helpers { await helper.finish() } }
       hasEnded.signal()
     }
   }
@@ -361,7 +371,7 @@ final class Bench: Sendable {
 
 /// Waits until `condition` holds. Fails the test after the time limit.
 func eventually(
-  _ what: Comment, within limit: Duration = .seconds(10), sourceLocation: SourceLocation = #_sourceLocation,
+  _ what: Comment, within limit: Duration = .seconds(30), sourceLocation: SourceLocation = #_sourceLocation,
   _ condition: () async throws -> Bool
 ) async throws {
   let deadline = ContinuousClock.now + limit

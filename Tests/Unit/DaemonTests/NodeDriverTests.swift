@@ -25,7 +25,7 @@ import VRRP
   func takeover() async throws {
     let bench = try Bench()
     try await eventually("Active, and announced") { bench.host.calls.contains(.frame(on: 2)) }
-    let first = Array(bench.host.calls.prefix(4))
+    let first = Array(bench.host.calls.prefix(2)) + bench.host.kernelCalls.prefix(2)
     #expect(
       first == [
         .sent(priority(200), to: IPAddress("10.0.0.2")!), .sent(priority(200), to: IPAddress("10.0.0.3")!),
@@ -44,7 +44,9 @@ import VRRP
     bench.host.clearCalls()
     bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 4000)
     try await eventually("advertised to the winner, and removed") {
-      bench.host.calls.suffix(2) == [.sent(priority(200), to: IPAddress("10.0.0.2")!), .removed(["10.0.0.9/24"])]
+      // An announcement that was queued earlier may come in between.
+      let calls = bench.host.calls.filter { $0 != .frame(on: 2) }
+      return calls.suffix(2) == [.sent(priority(200), to: IPAddress("10.0.0.2")!), .removed(["10.0.0.9/24"])]
     }
     let router = try #require(await bench.agent.status().virtualRouters.first)
     #expect(router.activeRouter?.node == "n2")
@@ -57,9 +59,11 @@ import VRRP
     let bench = try Bench()
     try await bench.becomesActive()
     bench.host.clearCalls()
-    await bench.end()
-    try await eventually("released") { bench.host.calls.contains(.sent(.releasing, to: IPAddress("10.0.0.3")!)) }
-    bench.hear(from: "10.0.0.2", priority: priority(100), centiseconds: 4000)
+    // The node waits only for Skew_Time. So the successor replies on the node's own thread, which no load can overtake.
+    bench.loop.execute {
+      bench.agent.assumeIsolated { $0.stop(because: "the test is over") }
+      bench.hear(from: "10.0.0.2", priority: self.priority(100), centiseconds: 4000)
+    }
     try await eventually("removed") { bench.host.calls.contains(.removed(["10.0.0.9/24"])) }
     let calls = bench.host.calls
     let release = try #require(calls.firstIndex(of: .sent(.releasing, to: IPAddress("10.0.0.3")!)))
@@ -113,7 +117,7 @@ import VRRP
 
   @Test("Packets that the kernel's filter rejected are counted when the status is requested, and have no effect")
   func rejections() async throws {
-    let bench = try Bench(Bench.clusterFile(interval: "1s"))
+    let bench = try Bench(Bench.clusterFile(interval: "40s"))
     bench.hear(from: "10.0.0.2", priority: priority(250), hopLimit: 64, filtered: true)
     // This packet would be accepted by now, as after a reload that added its sender. It still must not have an effect, because it
     // is old.
@@ -133,7 +137,7 @@ import VRRP
 
   @Test("After a stall, the thread reads the packets that have arrived before it handles the expired timer")
   func drainsBeforeDeadline() async throws {
-    let bench = try Bench(Bench.clusterFile(interval: "1s"))
+    let bench = try Bench(Bench.clusterFile(interval: "40s"))
     let host = bench.host
     host.clearCalls()
     bench.loop.execute {
@@ -192,11 +196,10 @@ import VRRP
 
   @Test("If the kernel rejects an address, the node releases its role, reports the error, and tries again")
   func refusedAddress() async throws {
-    let bench = try Bench()
     let failure = HostNetworkFailure(
       subject: "eth0", operation: "add 10.0.0.9/24", cause: "operation not permitted", remedy: "needs CAP_NET_ADMIN",
       code: EPERM)
-    bench.host.failInstalling(failure)
+    let bench = try Bench(beforeStart: { $0.failInstalling(failure) })
     try await eventually("releases its role") {
       let router = await bench.agent.status().virtualRouters.first
       return router?.state == .initialize && router?.reason == failure.description
@@ -290,7 +293,9 @@ import VRRP
       }
     }
     try await eventually("installed again") {
-      bench.host.calls.starts(with: [.removed(["10.0.0.9/24"]), .installed(["10.0.0.9/24"]), .frame(on: 2)])
+      bench.host.kernelCalls.drop { $0 == .frame(on: 2) }.starts(with: [
+        .removed(["10.0.0.9/24"]), .installed(["10.0.0.9/24"]), .frame(on: 2),
+      ])
     }
     #expect(await state(bench) == .active)
     #expect(bench.host.interfaces()[0].addresses.last?.isSecondary == true)
@@ -318,7 +323,7 @@ import VRRP
     var left = Bench.held("10.0.0.9/24", isOurs: true)
     left.isLeased = isLeased
     interface.addresses.append(left)
-    let bench = try Bench(Bench.clusterFile(interval: "1s"), interfaces: [interface])
+    let bench = try Bench(Bench.clusterFile(interval: "40s"), interfaces: [interface])
     try await eventually("started") { await state(bench) != .initialize }
     #expect(await state(bench) == (isLeased ? .active : .backup))
     if isLeased {
@@ -331,10 +336,9 @@ import VRRP
 
   @Test("Advertisements that cannot be sent are not counted as sent, and are reported as a problem")
   func sendFailure() async throws {
-    let bench = try Bench()
     let failure = HostNetworkFailure(
       subject: "eth0", operation: "send to 10.0.0.2", cause: "operation not permitted", code: EPERM)
-    bench.host.failSending(failure)
+    let bench = try Bench(beforeStart: { $0.failSending(failure) })
     try await bench.becomesActive()
     let status = await bench.agent.status()
     #expect(status.virtualRouters.first?.advertisementsSent == 0)
@@ -401,6 +405,20 @@ import VRRP
     #expect(
       bench.host.sampledMemberships == [GroupMembership(group: IPFamily.ipv4.vrrpGroup, interfaceIndex: 2)])
     await bench.end()
+  }
+
+  @Test("A node that has ended frees its event loop and its sockets, with their descriptors")
+  func descriptors() async throws {
+    weak var loop: EpollLoop?
+    weak var host: FakeHost?
+    do {
+      let bench = try Bench(Bench.clusterFile(keys: ["track: [root]"], more: "trackers: {root: {file: /etc/passwd}}"))
+      loop = bench.loop
+      host = bench.host
+      try await bench.becomesActive()
+      try await bench.endAndWait()
+    }
+    try await eventually("nothing retains them") { loop == nil && host == nil }
   }
 }
 

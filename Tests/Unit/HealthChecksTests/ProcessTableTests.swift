@@ -90,8 +90,8 @@ import Testing
   @Test func longNamesAreComparedWhole() async throws {
     let directory = try TemporaryDirectory()
     let stem = uniqueName() + "-----------"
-    let long = try TestProcess(directory.link(stem + "proxy", to: "/bin/sleep"), ["1000"])
-    let other = try TestProcess(directory.link(stem + "worker", to: "/bin/sleep"), ["1000"])
+    let long = try TestProcess(directory.perl(named: stem + "proxy"), ["-e", "sleep"])
+    let other = try TestProcess(directory.perl(named: stem + "worker"), ["-e", "sleep"])
     // For a script, the kernel's name is that of the script, and argv[0] is the interpreter. This script blocks without starting
     // another process, because a child would have the same name for a moment.
     let pipe = "\(directory.path)/pipe"

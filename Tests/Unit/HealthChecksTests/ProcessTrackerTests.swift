@@ -73,9 +73,9 @@ import Watches
   func execIntoTheName() async throws {
     let directory = try TemporaryDirectory()
     let name = uniqueName()
-    let program = directory.link(name, to: "/bin/sleep")
+    let program = directory.perl(named: name)
     let process = try TestProcess(
-      "/bin/sh", ["-c", "while [ ! -e \(directory.path)/go ]; do /bin/sleep 0.02; done; exec \(program) 1000"])
+      "/bin/sh", ["-c", "while [ ! -e \(directory.path)/go ]; do /bin/sleep 0.02; done; exec \(program) -e sleep"])
     defer { process.end() }
     try await withTracker(processTracker(name)) { log in
       await log.wait(for: "several checks") { $0.isUp == false && $0.checks >= 3 }
@@ -176,13 +176,13 @@ import Watches
   func foreignProc() async throws {
     let directory = try TemporaryDirectory()
     let name = uniqueName()
-    let program = directory.link(name, to: "/bin/sleep")
+    let program = directory.perl(named: name)
     mkdir("\(directory.path)/proc", 0o755)
     let namespace = try TestProcess(
       "/usr/bin/unshare",
       [
         "--pid", "--mount", "--fork", "--kill-child", "/bin/sh", "-c",
-        "mount -t proc proc \(directory.path)/proc; \(program) 1000 & echo ok >\(directory.path)/ready; wait",
+        "mount -t proc proc \(directory.path)/proc; \(program) -e sleep & echo ok >\(directory.path)/ready; wait",
       ])
     defer { namespace.end() }
     await eventually("the namespace is ready") { directory.text("ready") == "ok\n" }
@@ -210,8 +210,9 @@ import Watches
   @Test func searchesArePaced() async throws {
     let directory = try TemporaryDirectory()
     let name = uniqueName()
-    let program = directory.link(name, to: "/bin/sleep")
-    let spawner = try TestProcess("/bin/sh", ["-c", "while :; do \(program) 0.01; done"])
+    let program = directory.perl(named: name)
+    let spawner = try TestProcess(
+      "/bin/sh", ["-c", "while :; do \(program) -e 'select undef, undef, undef, 0.01'; done"])
     defer { spawner.end() }
     await withTracker(processTracker(name, interval: .milliseconds(20))) { log in
       await log.wait(for: "many checks") { $0.checks >= 60 }

@@ -71,8 +71,11 @@ import Watches
     signal(SIGUSR2, SIG_IGN)
     defer { signal(SIGUSR2, SIG_DFL) }
     let signals = try await firstReport(shell("grep -E 'Sig(Blk|Ign)' /proc/self/status | tr -d '\\n\\t'"))
-    // The C library uses signals 32 and 33 for its threads.
-    #expect(signals.detail == "exit status 0: “SigBlk:0000000000000000SigIgn:0000000180000000”")
+    let masks = try #require(signals.detail.firstMatch(of: /SigBlk:(?<blocked>[0-9a-f]+)SigIgn:(?<ignored>[0-9a-f]+)/))
+    // glibc reserves signals 32 and 33 for its threads. Whether a child ignores them depends on glibc's version.
+    let reserved: UInt64 = 0b11 << 31
+    #expect(UInt64(masks.blocked, radix: 16) == 0)
+    #expect(try #require(UInt64(masks.ignored, radix: 16)) & ~reserved == 0)
   }
 
   @Test("A script inherits no descriptor, and reads from /dev/null")

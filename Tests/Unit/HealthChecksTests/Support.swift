@@ -174,6 +174,9 @@ final class TemporaryDirectory: Sendable {
     return "\(path)/\(name)"
   }
 
+  /// A program that runs under any name. `sleep` does not: Rust's coreutils are one program, whose name selects the tool.
+  func perl(named name: String) -> String { link(name, to: "/usr/bin/perl") }
+
   func text(_ name: String) -> String {
     guard let stream = fopen("\(path)/\(name)", "re") else { return "" }
     defer { fclose(stream) }
@@ -223,7 +226,7 @@ private let nameCounter = Atomic<Int>(0)
 
 /// Starts a process with this name that sleeps. Returns when it has its name.
 func sleeper(_ name: String, in directory: TemporaryDirectory) async throws -> TestProcess {
-  let process = try TestProcess(directory.link(name, to: "/bin/sleep"), ["1000"])
+  let process = try TestProcess(directory.perl(named: name), ["-e", "sleep"])
   // The system call that starts a process returns a moment before the process has its name.
   await eventually("\(name) has its name") {
     ProcessTable().status(of: process.pid)?.kernelName.elementsEqual(name.utf8.prefix(15)) ?? false
