@@ -304,7 +304,7 @@ let firstTier: [Target] = [
     "VipctlTests",
     [
       "vipctl", "ControlTool", "Doctor", "Configuration", "ControlAPI", "Status", "HTTPClient", "Daemon", "Docker",
-      "ProblemTypes", "RouterTypes", "CLinux", logging,
+      "ProblemTypes", "RouterTypes", "VRRP", "CLinux", logging,
     ]
       + support
       + nio),

@@ -322,6 +322,20 @@ extension RunningNode: ControlSource {
     }
   }
 
+  nonisolated func perform(_ action: WatchAction) {
+    loop.execute { self.assumeIsolated { $0.dispatch(action) } }
+  }
+
+  private func dispatch(_ action: WatchAction) {
+    guard !context.isStopping else { return }
+    switch action {
+    case .setDemotion(let demotion, let vrid): driver.submit(.demotion(demotion, in: vrid))
+    case .crossCheck(let vrids):
+      let names = vrids.compactMap { driver.node.routers[$0]?.configuration.name }
+      trackers.verifications.crossCheck(only: Set(names), with: context.helper(.checks))
+    }
+  }
+
   func makeCopyWithFreshCounters() -> DaemonCopy {
     driver.countRejectedPackets(atMost: 512, at: .now())
     return makeCopy()

@@ -75,8 +75,6 @@ extension ConnectionSettings {
   private static func keeping(for router: Router, _ conditions: NodeConditions) -> Keeping {
     let configuration = router.configuration
     guard configuration.keepsConnections else { return .never }
-    // Connections that were forwarded to an unreachable address would hang.
-    if conditions.drain?.outage?.virtualRouters.contains(configuration.name) == true { return .briefly }
     // A service that is being stopped may still finish its transfers.
     let hasFailed =
       !conditions.failedTrackers(of: configuration).isEmpty && !conditions.isInMaintenance(for: configuration)

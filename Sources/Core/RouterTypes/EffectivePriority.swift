@@ -57,6 +57,22 @@ public struct EffectivePriority: Sendable, Hashable {
     guard let name = firstFailed?.tracker else { return }
     blocker = isUp(name) == nil ? .trackerUnchecked(name) : .unhealthy(name)
   }
+
+  /// Applies a demotion, and lists it among the adjustments.
+  public mutating func demote(by step: Int) {
+    let before = priority
+    priority = before.demoted(by: step)
+    guard priority != before else { return }
+    adjustments.append(TrackerWeight(tracker: "demotion", weight: Int(priority.rawValue) - Int(before.rawValue)))
+  }
+}
+
+extension Priority {
+  /// This priority after a demotion. It does not fall below 2, so that the node still ranks before a drained one.
+  public func demoted(by step: Int) -> Priority {
+    guard self != .addressOwner, self != .least else { return self }
+    return Priority(clamping: Swift.max(Int(rawValue) - step, 2))
+  }
 }
 
 extension TrackerWeight {

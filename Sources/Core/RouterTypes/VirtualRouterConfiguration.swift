@@ -21,6 +21,8 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
   /// The settings of each address family in use, IPv4 first.
   public var families: [FamilyConfiguration]
   public var trackers: [TrackerWeight]
+  /// By how much a demotion lowers the priority; nil unless `verify` has `failover: true`, and can demote this node.
+  public var demotionStep: Int?
   /// VRRPv2's simple password, sent in clear text; nil for none.
   public var password: SimplePassword?
   /// The routes that are installed and removed with the addresses.
@@ -42,7 +44,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
   public init(
     name: String, vrid: VRID, advertisedVRID: VRID? = nil, settings: VirtualRouterSettings = VirtualRouterSettings(),
     priority: Priority, interval: AdvertisementInterval = .oneSecond, families: [FamilyConfiguration],
-    trackers: [TrackerWeight] = [], password: SimplePassword? = nil, routes: [Route] = [],
+    trackers: [TrackerWeight] = [], demotionStep: Int? = nil, password: SimplePassword? = nil, routes: [Route] = [],
     hookTimeout: Duration? = nil, restartTime: Duration? = nil,
     signing: Signing? = nil,
     quorumRule: QuorumRule? = nil,
@@ -56,6 +58,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
     self.interval = interval
     self.families = families
     self.trackers = trackers
+    self.demotionStep = demotionStep
     self.password = password
     self.routes = routes
     self.hookTimeout = hookTimeout

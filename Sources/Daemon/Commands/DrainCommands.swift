@@ -21,21 +21,16 @@ struct DrainCommands {
 
   private var driver: NodeDriver { context.driver }
 
-  /// Returns a message for the admin when other nodes have the addresses. An admin's drain that fails is taken back.
+  /// Returns a message for the admin when other nodes have the addresses. A drain that fails is taken back.
   nonisolated(nonsending) func drain(_ request: DrainRequest) async throws(ControlFailure) -> String {
     try await requirePossible(request)
     let observer = HandoverObserver(driver: driver)
     let held = driver.node.routers.filter(\.isActive).map(\.configuration)
     let earlierDrain = drains.current
     announce(request)
-    var order = DrainOrder(request, at: observer.begin)
-    // An admin who drains a node that has already drained itself has not repaired it.
-    if let outage = earlierDrain?.outage, request.duration == nil { order.outage = outage }
-    var receipt = drains.begin(order, at: observer.begin)
+    var receipt = drains.begin(DrainOrder(request, at: observer.begin), at: observer.begin)
 
     if let failure = await waitForHandover(held, observer) {
-      // The node would only drain itself again, and each attempt would move its other addresses there and back.
-      if request.outage != nil { throw ControlFailure(failure + (await saveWarning(receipt))) }
       // An admin may have resumed the node meanwhile.
       if drains.current != nil { receipt = drains.undo(restoring: earlierDrain, because: failure) }
       throw refusal(failure + (await saveWarning(receipt)))
@@ -56,15 +51,22 @@ struct DrainCommands {
 
   nonisolated(nonsending) func resume() async throws(ControlFailure) -> String {
     let pinned = driver.node.routers.filter(\.participation.isPinned).map(\.configuration)
-    guard drains.current != nil || !pinned.isEmpty else {
+    let demoted = driver.node.routers.filter { $0.participation.demotion != nil }.map(\.configuration)
+    guard drains.current != nil || !pinned.isEmpty || !demoted.isEmpty else {
       let hint = driver.checks.pinnedNode.map { " (an admin has moved addresses to \($0): run this there)" } ?? ""
       return "\(context.name) was not drained\(hint)"
     }
+    var effects: [String] = []
+    if drains.current != nil { effects.append("\(context.name) rejoined the election") }
+    if !pinned.isEmpty {
+      effects.append("\(pinned.names): no longer pinned to this node; normal priorities apply again")
+    }
+    if !demoted.isEmpty {
+      effects.append("\(demoted.names): \(context.name) is no longer demoted")
+      context.reporter.announce(.daemon, "\(demoted.names): an admin has ended the demotion")
+    }
     let receipt = drains.resume()
-    let outcome =
-      pinned.isEmpty
-      ? "\(context.name) rejoined the election"
-      : "\(pinned.names): no longer pinned to this node; normal priorities apply again"
+    let outcome = effects.joined(separator: "; ")
     let warning = await saveWarning(receipt)
     guard warning.isEmpty else { throw ControlFailure(outcome + warning) }
     return outcome
@@ -77,7 +79,6 @@ struct DrainCommands {
       throw refusal("\(cause). To drain it anyway, run `vipctl drain` without --wait")
     }
     try context.requireRunning()
-    if request.outage != nil, drains.current != nil { throw refusal("an admin has just drained it") }
     if !request.isForced, let obstacle = driver.checks.drainObstacle {
       throw refusal("\(obstacle); `vipctl status` says why, and `vipctl drain --force` gives up the addresses anyway")
     }
@@ -126,10 +127,6 @@ struct DrainCommands {
   // MARK: Messages
 
   private func announce(_ request: DrainRequest) {
-    if let outage = request.outage {
-      context.reporter.announce(.daemon, "draining, because \(outage.cause)", level: .warning)
-      return
-    }
     let limit = request.duration.map { " for \($0.inWords)" } ?? ""
     context.reporter.logger.notice("draining\(limit)")
     context.reporter.publish(.daemon, "drained by an admin\(limit)")
@@ -160,7 +157,7 @@ struct DrainCommands {
   private nonisolated(nonsending) func saveWarning(_ receipt: SaveReceipt) async -> String {
     guard let failure = await receipt.failure() else { return "" }
     guard drains.current == nil else { return "; the drain is not saved and ends if vipd restarts: \(failure)" }
-    return "; this is not saved, and the node is drained again if vipd restarts: \(failure)"
+    return "; this is not saved, and the node is drained or demoted again if vipd restarts: \(failure)"
   }
 }
 

@@ -21,12 +21,9 @@ struct DrainOrder: Codable, Sendable, Hashable {
   var end: Instant?
   /// The time limit that the admin gave. The remaining time is never longer, even if the host's clock is wrong.
   var length: Duration?
-  /// Why the node has drained itself; nil if an admin has drained it.
-  var outage: Drain.Outage?
 
   init(_ request: DrainRequest, at now: Instant) {
     isForced = request.isForced
-    outage = request.outage
     length = request.duration
     until = request.duration.map { (Duration.wallClock + $0) / .seconds(1) }
     end = request.duration.map { now + $0 }
@@ -36,7 +33,7 @@ struct DrainOrder: Codable, Sendable, Hashable {
   func drain(at now: Instant) -> Drain {
     if let end { return Drain(isForced: isForced, end: end) }
     // A drain that ends on neither clock has no time limit.
-    guard let until else { return Drain(isForced: isForced, end: nil, outage: outage) }
+    guard let until else { return Drain(isForced: isForced, end: nil) }
     let rest = max(Duration.seconds(until) - .wallClock, .zero)
     return Drain(isForced: isForced, end: now + min(rest, length ?? rest))
   }
@@ -58,12 +55,12 @@ final class DrainKeeper {
     return receipt
   }
 
-  /// Ends the drain, and also the pins that `vipctl move` has set on this node.
+  /// Ends the drain, and also this node's demotions, and the pins that `vipctl move` has set on it.
   func resume() -> SaveReceipt {
     if current != nil { context.reporter.announce(.daemon, "an admin has ended the drain") }
-    let receipt = context.store.updateWithReceipt { $0.drain = nil }
+    // The node comes first, so that the receipt also covers the demotions and pins that it removes from the state.
     context.driver.submit(.drain(nil))
-    return receipt
+    return context.store.updateWithReceipt { $0.drain = nil }
   }
 
   /// Takes back a drain whose handover has failed.
@@ -85,7 +82,7 @@ final class DrainKeeper {
     let order = survivingOrder(at: now)
     context.store.update { $0.drain = order }
     guard let order else { return }
-    context.reporter.logger.notice("still drained\(order.outage == nil ? " by an admin" : ""), as before the restart")
+    context.reporter.logger.notice("still drained by an admin, as before the restart")
     // Unlike `submit`, `handle` does not finish the driver's batch of events.
     context.driver.handle(.drain(order.drain(at: now)), at: now)
   }

@@ -2,7 +2,6 @@
 
 import Configuration
 import ControlAPI
-import Failover
 
 /// A command of an admin, as the control server passes it to the daemon.
 public enum ControlCommand: Sendable {
@@ -18,7 +17,7 @@ public enum ControlCommand: Sendable {
   case move(to: String, only: [String])
   /// Stops waiting for a voter that is gone.
   case forget(node: String)
-  /// Ends a drain, or a move to this node.
+  /// Ends a drain, all demotions, and a move to this node.
   case resume
 
   /// The command's name in messages.
@@ -41,8 +40,6 @@ public struct DrainRequest: Sendable, Hashable {
   var isForced = false
   /// Whether the admin wants to wait for the open connections. Then the drain is refused if it would break any.
   var waits = false
-  /// Why the node drains itself; nil for the request of an admin.
-  var outage: Drain.Outage?
 }
 
 // MARK: - Queries

@@ -56,7 +56,7 @@ enum ControlRoute: String, CaseIterable, Sendable {
     case .move: "move addresses to a node; ?to=NODE&only=ADDRESS (Unix socket only)"
     case .forget: "stop waiting for a voter that is gone; ?node=NAME (Unix socket only)"
     case .drain: "move the addresses to other nodes; ?for=SECONDS&force=true (Unix socket only)"
-    case .resume: "end a drain or a move (Unix socket only)"
+    case .resume: "end a drain, a demotion, or a move (Unix socket only)"
     }
   }
 

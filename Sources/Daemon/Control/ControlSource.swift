@@ -1,7 +1,9 @@
 // The control server's interface to the daemon.
 
 import ControlAPI
+import Failover
 import Status
+import VRRP
 
 /// What the control server needs of the daemon: its status, its events, and the execution of commands.
 public protocol ControlSource: Sendable {
@@ -16,6 +18,9 @@ public protocol ControlSource: Sendable {
   /// Sets what other nodes show about this one. Returns at once.
   func publishReport(_ message: ReportMessage)
 
+  /// Carries out what ``ClusterWatch`` has concluded from the state of the cluster. Returns at once.
+  func perform(_ action: WatchAction)
+
   /// Executes an admin's command, and returns when it is complete.
   ///
   /// - Returns: A message for the admin.
@@ -26,4 +31,12 @@ public protocol ControlSource: Sendable {
 
   /// The events of this node.
   var events: EventBroadcaster { get }
+}
+
+/// What ``ClusterWatch`` asks of the rest of the daemon.
+public enum WatchAction: Sendable {
+  /// Demote this node in a virtual router, or end its demotion (nil).
+  case setDemotion(Demotion?, in: VRID)
+  /// Connect to the standbys of these virtual routers, and of no others.
+  case crossCheck(Set<VRID>)
 }

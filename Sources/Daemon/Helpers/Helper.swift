@@ -160,6 +160,9 @@ extension Helper {
     case .verifyLabel(let label, let address):
       let verifier = Verifier(try definitions.verification(label: label, of: address))
       tasks[id] = Task { await verifier.run { report(.attempt($0, crossCheck: $1)) } }
+    case .crossCheck(let digest):
+      let verifier = Verifier(try definitions.verification(digest))
+      tasks[id] = Task { await verifier.runCrossChecks { report(.crossCheck($0)) } }
     case .follow(let order):
       let runner = hooks.runner(for: id)
       let router = try definitions.virtualRouter(for: order, known: runner.router)

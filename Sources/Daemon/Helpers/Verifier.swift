@@ -1,7 +1,8 @@
 // The helper's part of `verify`: connects to the virtual addresses once a second, unless this host has them.
 //
 // It knows nothing about roles. The kernel's routes show whether a connection would leave this host. With
-// `failover: true`, it also connects to the other nodes' own addresses, but only while its attempts fail.
+// `failover: true`, it also connects to the other nodes' own addresses, but only while its attempts fail. A holder
+// makes no attempts, so vipd gives it a separate job for that while a standby's attempts fail.
 
 import Configuration
 import HealthChecks
@@ -32,6 +33,16 @@ struct Verifier {
       let result = await attemptAll(crossChecks: hasFailed && !candidates.isEmpty)
       hasFailed = result.attempt.isFailure
       if !Task.isCancelled { report(result.attempt, result.crossCheck) }
+      try? await Task.sleep(until: next)
+    }
+  }
+
+  /// Calls `report` with the nodes that accept connections, once a second, until the task is cancelled.
+  func runCrossChecks(report: (CrossCheck) -> Void) async {
+    while !Task.isCancelled {
+      let next = ContinuousClock.now + Self.interval
+      let result = await findOpenNodes()
+      if !Task.isCancelled { report(result) }
       try? await Task.sleep(until: next)
     }
   }
@@ -67,13 +78,18 @@ struct Verifier {
   /// HTTP response shows that the holder was reached.
   private func crossCheck() async -> CrossCheck? {
     async let isHolderOpen = acceptsConnections(on: probes.map(\.address))
+    let result = await findOpenNodes()
+    return await isHolderOpen ? nil : result
+  }
+
+  private func findOpenNodes() async -> CrossCheck {
     let openNodes = await withTaskGroup(of: [String].self) { group in
       for (node, addresses) in candidates where addresses.allSatisfy({ obstacle(to: $0) == nil }) {
         group.addTask { await acceptsConnections(on: addresses) ? [node] : [] }
       }
       return await group.reduce([], +)
     }
-    return await isHolderOpen ? nil : CrossCheck(openNodes: openNodes.sorted())
+    return CrossCheck(openNodes: openNodes.sorted())
   }
 
   private func acceptsConnections(on addresses: [IPAddress]) async -> Bool {

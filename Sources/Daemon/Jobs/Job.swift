@@ -64,6 +64,8 @@ enum Job: Codable, Sendable {
   /// Connect to an address with the label `vipd.verify` once a second. The address must be one that the cluster file
   /// sets aside for labels.
   case verifyLabel(String, address: IPAddress)
+  /// Connect to the port of `verify` on the other nodes' own addresses once a second.
+  case crossCheck(digest: String)
   /// Bring the hooks of a virtual router to a role.
   case follow(HookOrder)
   /// Unless this job is replaced, end the Active role of the job with the given ID at this time, when the quorum's
@@ -81,6 +83,7 @@ enum Job: Codable, Sendable {
   enum Result: Codable, Sendable {
     case tracker(TrackerReport)
     case attempt(ConnectionAttempt, crossCheck: CrossCheck?)
+    case crossCheck(CrossCheck)
     /// The hooks are in the wanted role.
     case followed
     /// The hooks are in the wanted role, but a script that runs only once has failed.
@@ -127,7 +130,7 @@ extension Job.Result {
     case .scriptFailed(let warning): HookProgress(warning: warning)
     case .failed(let failure): HookProgress(failure: failure)
     case .hooks(let progress): progress
-    case .tracker, .attempt, .swarm, .mesh, .labels: nil
+    case .tracker, .attempt, .crossCheck, .swarm, .mesh, .labels: nil
     }
   }
 }

@@ -1,6 +1,6 @@
 // The daemon's part of `verify`: gives the jobs to the helper, and keeps the results for the status and the history.
 //
-// The results arrive on the helper link's thread, and never pass the VRRP thread. So the election cannot learn of them.
+// The results arrive on the helper link's thread, and never pass the VRRP thread. Only `DemotionRule` acts on them.
 
 import Configuration
 import HostTools
@@ -20,6 +20,18 @@ final class Verifications: Sendable {
   private struct Entry {
     let verification: ClusterConfiguration.Verification
     var attempts = AttemptLog()
+    /// Whether this node, as the holder, has the job to connect to the standbys.
+    var isCrossChecking = false
+    var lastCrossCheck: (result: CrossCheck, time: Instant)?
+
+    func reachability(at now: Instant) -> Reachability {
+      var reachability = attempts.reachability(at: now)
+      // If this node has a result of its own, it is a standby again, and only that result's cross-check counts.
+      if let last = lastCrossCheck, now - last.time < AttemptLog.maxAge, reachability.result == .unknown {
+        reachability.crossCheck = last.result
+      }
+      return reachability
+    }
 
     /// Earlier attempts still count if only the nodes or `failover` have changed.
     init(_ verification: ClusterConfiguration.Verification, replacing old: Entry?) {
@@ -45,6 +57,7 @@ final class Verifications: Sendable {
     for router in routers { wanted[router.name.rawValue] = cluster.verification(of: router)?.digest }
     let old = running.withLock { $0.mapValues(\.verification.digest) }
 
+    for (name, digest) in old where wanted[name] != digest { setCrossChecking(false, for: name, with: helper) }
     for name in old.keys where wanted[name] == nil {
       running.withLock { $0[name] = nil }
       helper.end("verify \(name)")
@@ -66,9 +79,29 @@ final class Verifications: Sendable {
     }
   }
 
+  /// Makes this node connect to the standbys of the virtual routers with these names, and of no others.
+  func crossCheck(only names: Set<String>, with helper: HelperLink) {
+    for name in running.withLock({ Array($0.keys) }) { setCrossChecking(names.contains(name), for: name, with: helper) }
+  }
+
+  private func setCrossChecking(_ isWanted: Bool, for name: String, with helper: HelperLink) {
+    guard let entry = running.withLock({ $0[name] }), entry.isCrossChecking != isWanted else { return }
+    running.withLock { running in
+      running[name]?.isCrossChecking = isWanted
+      running[name]?.lastCrossCheck = nil
+    }
+    let id = "cross-check \(name)"
+    guard isWanted else { return helper.end(id) }
+    helper.start(id, .crossCheck(digest: entry.verification.digest)) { result in
+      guard case .crossCheck(let crossCheck) = result else { return }
+      self.running.withLock { $0[name]?.lastCrossCheck = (crossCheck, .now()) }
+      self.events.wakeListeners()
+    }
+  }
+
   /// Whether this node can reach each verified virtual router, by its name.
   func results(at now: Instant) -> [String: Reachability] {
-    running.withLock { $0 }.mapValues { $0.attempts.reachability(at: now) }
+    running.withLock { $0 }.mapValues { $0.reachability(at: now) }
   }
 
   private func record(_ attempt: ConnectionAttempt, crossCheck: CrossCheck? = nil, for name: String) {

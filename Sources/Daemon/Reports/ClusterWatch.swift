@@ -1,7 +1,7 @@
 // Each node sends the other nodes a report: a summary of its roles, problems, and recent history. This file writes this
 // node's report, combines the received ones into a view of the cluster, and logs what changes in that view.
 //
-// The election never reads a report, so this runs on the control server's thread, and so does `SelfDrainRule`. It wakes
+// The election never reads a report, so this runs on the control server's thread, and so does `DemotionRule`. It wakes
 // after each event, and once a second while anything is wrong; the VRRP thread only copies its state.
 
 import ControlAPI
@@ -40,8 +40,9 @@ public actor ClusterWatch {
   private var isRefreshDue = false
   private var isAwaitingStatus = false
 
-  private var selfDrainRule = SelfDrainRule()
-  private var drainFailures = LogRateLimiter<String>()
+  private var demotionRule = DemotionRule()
+  /// Whether this node has been asked to connect to any standby.
+  private var isCrossChecking = false
   private var historyWriter = HistoryWriter()
   private var fileDigest: String?
   /// The last report of each other node, by its name.
@@ -122,13 +123,13 @@ public actor ClusterWatch {
       isAwaitingStatus = false
       guard isRunning else { return }
       let view = refresh(local)
-      if let outage = selfDrainRule.evaluate(view, at: .now()) { Task { await drain(because: outage) } }
+      updateDemotions(in: view)
       scheduleRefresh(in: interval(after: view.summary))
     }
   }
 
   private func interval(after summary: ClusterSummary) -> TimeAmount {
-    if isRefreshDue || selfDrainRule.isConfirming { return Self.minInterval }
+    if isRefreshDue || demotionRule.isConfirming { return Self.minInterval }
     let isSettling = summary.addresses.contains(where: \.hasJustMoved)
     let isQuiet = !isSettling && summary.problems.isEmpty
     return isQuiet ? Self.quietInterval : Self.problemInterval
@@ -146,12 +147,15 @@ public actor ClusterWatch {
     return view
   }
 
-  /// Does what `vipctl drain` does. If that is refused, the rule asks again for as long as its conditions last.
-  private func drain(because outage: Drain.Outage) async {
-    do throws(ControlFailure) {
-      _ = try await source.execute(.drain(DrainRequest(outage: outage)))
-    } catch {
-      if let message = drainFailures.message("verify: \(error)", at: .now()) { logger.warning("\(message)") }
+  private func updateDemotions(in view: ClusterView) {
+    let evidence = view.demotionEvidence
+    let doubted = Set(evidence.filter(\.value.needsCrossCheck).keys)
+    if isCrossChecking || !doubted.isEmpty { source.perform(.crossCheck(doubted)) }
+    isCrossChecking = !doubted.isEmpty
+
+    for (vrid, change) in demotionRule.evaluate(evidence, at: .now()) {
+      let demotion = change == .demote ? Demotion(cause: view.causeOfDemotion(in: vrid)) : nil
+      source.perform(.setDemotion(demotion, in: vrid))
     }
   }
 

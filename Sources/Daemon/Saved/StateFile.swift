@@ -39,7 +39,7 @@ extension SavedState {
     var losses: [String] = []
 
     private enum Key: CodingKey { case boot, drain, members, meshServices, labels, hookRoles }
-    private enum MemberKey: CodingKey { case vipds, others, isComplete, chosen, voters }
+    private enum MemberKey: CodingKey { case vipds, others, isComplete, chosen, demotions, voters }
 
     init(from decoder: any Decoder) throws {
       let file = try decoder.container(keyedBy: Key.self)
@@ -59,6 +59,7 @@ extension SavedState {
       memory.isComplete = read(.isComplete, in: members, "whether all members were seen") ?? false
       // In the file, pins keep their older name, "chosen", which other versions read too.
       memory.pinned = read(.chosen, in: members, "a `vipctl move` to this node")
+      memory.demotions = read(.demotions, in: members, "a demotion, which has now ended")
       memory.voters = read(.voters, in: members, "the lists of voters, which all nodes must confirm again")
       state.members = memory
     }

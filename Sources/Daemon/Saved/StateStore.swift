@@ -14,8 +14,11 @@ final class StateStore {
     self.storage = storage
     self.logger = logger
     state = storage?.load() ?? SavedState()
-    // A boot has ended all roles.
-    if !isFromThisBoot { state.hookRoles = nil }
+    // A boot has ended all roles and demotions.
+    if !isFromThisBoot {
+      state.hookRoles = nil
+      state.members?.demotions = nil
+    }
   }
 
   /// Whether the host has not booted since the last vipd saved the state.

@@ -165,7 +165,7 @@ private struct DrainProgress {
 
 struct ResumeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "resume", abstract: "End a drain or a move, and return this node to normal operation.")
+    commandName: "resume", abstract: "End a drain, a demotion, or a move, and return this node to normal operation.")
 
   @OptionGroup var daemon: DaemonOptions
 

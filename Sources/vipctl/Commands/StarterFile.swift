@@ -49,7 +49,7 @@ struct StarterFile {
       "  docker: {docker: {service: \(service.yaml)}, interval: 5s, weight: \(dockerWeight)}    # dockerd responds, and runs Traefik.",
       "  traefik: {http: \"http://127.0.0.1/ping\", weight: \(traefikWeight)}    # Start Traefik with --ping.entrypoint=web.",
     ]
-    // With two nodes, vipd cannot tell which one is broken.
+    // With two nodes, a holder that blocks only its peer could lose the address to a useless standby.
     let verify =
       nodes.count > 2
       ? "{tcp: 443, failover: true}    # The address leaves a holder that the standbys cannot reach."

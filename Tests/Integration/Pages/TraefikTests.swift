@@ -116,7 +116,7 @@ private struct Managers {
       try await awaitStatus(saying: "OK", "main swarm1")
     }
 
-    try await expectFailover(because: "swarm1 drained itself") {
+    try await expectFailover(because: "swarm1 was demoted") {
       try testbed["swarm1"].perform("sysctl -qw net.ipv4.ip_forward=0")
     }
     try reader.require("sysctl -qw net.ipv4.ip_forward=1; vipctl resume", on: "swarm1")

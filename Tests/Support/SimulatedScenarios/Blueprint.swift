@@ -27,6 +27,8 @@ public struct Blueprint: Equatable, Sendable {
     var interval: AdvertisementInterval = .oneSecond
     public var settings = VirtualRouterSettings.simulated()
     var trackers: [TrackerWeight] = []
+    /// What a demotion costs; nil without `failover: true`.
+    var demotionStep: Int?
     /// The interface that has the addresses. Default: the one that VRRP uses.
     var carrier: String?
     /// Only for version 2.
@@ -76,7 +78,8 @@ public struct Blueprint: Equatable, Sendable {
     }
     return VirtualRouterConfiguration(
       name: router.name, vrid: router.vrid, settings: router.settings, priority: member.priority,
-      interval: router.interval, families: families, trackers: router.trackers, password: router.password,
+      interval: router.interval, families: families, trackers: router.trackers, demotionStep: router.demotionStep,
+      password: router.password,
       hookTimeout: router.notify == nil ? nil : .seconds(30),
       restartTime: router.notify == nil || router.trackers.isEmpty ? nil : .seconds(3),
       firstAddresses: nodes.reduce(into: [:]) { addresses, node in

@@ -436,6 +436,7 @@ extension ClusterPicture {
         $0.lastThaw = now
       }
     case .hang(let name, let isHanging): change(name) { $0.isHanging = isHanging && ($0.isRunning || $0.isStopping) }
+    case .port: break
     case .firewall(let name, let isUp): change(name) { $0.hasFirewall = isUp }
     case .linkDown(let name): change(name) { $0.hasLink = false }
     case .linkUp(let name): change(name) { $0.hasLink = true }
@@ -510,6 +511,7 @@ extension ClusterPicture.NodePicture {
     case .drained(let isForced): drain = isForced
     case .pinned(let vrids): chosen = vrids
     case .damped(let ends): damped = ends
+    case .demoted: break  // `ownTrouble` follows.
     case .ownTrouble(let isThere): hasOwnTrouble = isThere
     }
   }
@@ -550,7 +552,7 @@ extension [Period] {
 extension ExternalEvent {
   fileprivate var isInterruption: Bool {
     switch self {
-    case .start, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .reload: false
+    case .start, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .port, .reload: false
     case .freeze, .thaw, .stall, .delay, .hang, .firewall, .linkDown, .linkUp, .cut, .block, .partition, .heal,
       .quality,
       .linkQuality,

@@ -11,6 +11,7 @@
 //
 // The first addresses of a node are on the network that VRRP uses. Events are written like `ExternalEvent.description`. `preempt` is
 // true, false, or a delay. A router keeps connections unless it has `connections ignore`, and `notify start 1s stop 3s` gives it a script.
+// `demotion 21` stands for `verify: {failover: true}`, with the priority that a demotion costs.
 
 import NetworkTypes
 import RouterTypes
@@ -198,6 +199,7 @@ extension Words {
       case "connections":
         try expect("ignore")
         router.keepsConnections = false
+      case "demotion": router.demotionStep = try number()
       case "notify": router.notify = try scriptTimes()
       case "carrier": router.carrier = try next()
       case "transport":
@@ -239,6 +241,7 @@ extension Words {
     case "hang": return [.incident(.hang(try next(), isHanging: true))]
     case "unhang": return [.incident(.hang(try next(), isHanging: false))]
     case "firewall": return [.incident(.firewall(try next(), isUp: try isUp()))]
+    case "port": return [.incident(.port(try next(), isOpen: try isUp()))]
     case "manual": return [.incident(.manual(try next(), isThere: try isUp()))]
     case "tracker":
       let tracker = try next()

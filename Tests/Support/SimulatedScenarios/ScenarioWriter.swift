@@ -34,6 +34,7 @@ extension Blueprint.RouterPlan {
     if settings.releasesWhenUnhealthy { words.append("when_all_fail release") }
     if settings.transport == .multicast { words.append("transport multicast") }
     if !settings.keepsConnections { words.append("connections ignore") }
+    if let demotionStep { words.append("demotion \(demotionStep)") }
     if let notify { words.append("notify start \(notify.start.text) stop \(notify.stop.text)") }
     if let carrier { words.append("carrier \(carrier)") }
     if settings.version == .v2 { words.append("version 2") }

@@ -109,6 +109,8 @@ public struct Transcript: Sendable {
       write(time, "**", "\(incident)")
     case .noticed(let node, .tracker(let tracker, let isUp)):
       write(time, node, "sees \(tracker) \(isUp ? "up" : "down")")
+    case .noticed(let node, .demoted(let vrid, let isDemoted)):
+      write(time, node, "\(name(vrid)): \(isDemoted ? "demoted" : "no longer demoted")")
     case .noticed(_, .started), .noticed(_, .stopped), .noticed(_, .link), .noticed(_, .reloaded),
       .noticed(_, .drained), .noticed(_, .pinned), .noticed(_, .damped), .noticed(_, .ownTrouble):
       break  // The event or its transitions have their own lines.
@@ -247,6 +249,7 @@ extension ExternalEvent: CustomStringConvertible {
     case .linkUp(let node): "link \(node) up"
     case .flush(let node): "flush \(node)"
     case .hang(let node, let isHanging): "\(isHanging ? "hang" : "unhang") \(node)"
+    case .port(let node, let isOpen): "port \(node) \(isOpen ? "up" : "down")"
     case .firewall(let node, let isUp): "firewall \(node) \(isUp ? "up" : "down")"
     case .manual(let node, let isThere): "manual \(node) \(isThere ? "up" : "down")"
     case .tracker(let tracker, let node, let isUp): "tracker \(tracker) on \(node) \(isUp ? "up" : "down")"

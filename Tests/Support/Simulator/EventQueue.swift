@@ -27,6 +27,8 @@ struct EventQueue: Sendable {
     case heartbeat(node: Int)
     /// The helper's report on a script reaches vipd.
     case helperReport(VRID, node: Int)
+    /// All nodes with `failover: true` try the virtual addresses, and the holders run the demotion rule.
+    case verify
     /// An attacker on this interface's network sends a packet.
     case attack(interface: Int)
   }

@@ -30,6 +30,10 @@ public struct Host: Sendable {
   /// Whether a firewall on the host drops all IP packets, and whether vipd was told of that.
   var hasFirewall = false
   var isUDPRefused = false
+  /// Whether other hosts can connect to the service's port.
+  var isPortOpen = true
+  var verifyAttempts: [VRID: VerifyAttempts] = [:]
+  var demotionRule = DemotionRule()
   /// vipd got SIGTERM, and waits for successors.
   var isStopping = false
   /// Saved to files, so that they outlive vipd.
@@ -95,6 +99,7 @@ public struct Host: Sendable {
     case addresses
     case reload
     case drain(Drain?)
+    case demotion(Demotion?, in: VRID)
     case move(to: String)
     case terminate
     /// The helper reports on a script.
@@ -130,6 +135,7 @@ public struct Host: Sendable {
     held = [:]
     manual = []
     drain = nil
+    memory.demotions = nil
     replaceHelpers()
     loseProcess()
   }
@@ -137,6 +143,8 @@ public struct Host: Sendable {
   mutating func loseProcess() {
     vipd = nil
     (reconciler, wanted, announcements, isReconcilerHanging) = (Reconciler(), nil, [], false)
+    verifyAttempts = [:]
+    demotionRule = DemotionRule()
     isStopping = false
     isUDPRefused = false
     startsAgain = false

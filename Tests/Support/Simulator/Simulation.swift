@@ -51,6 +51,7 @@ public struct Simulation: Sendable {
       if !cluster.scripts.isEmpty { queue.add(.heartbeat(node: index), at: now) }
       learnAddresses(of: index)
     }
+    if hosts.flatMap(\.configurations).contains(where: { $0.demotionStep != nil }) { queue.add(.verify, at: now) }
   }
 
   /// Schedules an event, which must not be in the past. Events at the same time happen in the order in which they were scheduled.
@@ -140,6 +141,7 @@ extension Simulation {
     case .heartbeat(let node): sendHeartbeat(on: node)
     case .helperReport(let vrid, let node):
       deliver(.hookProgress(vrid), to: node)
+    case .verify: verify()
     case .attack(let interface):
       var attacker = attacker
       attacker?.attack(&self, on: interface)
@@ -167,6 +169,7 @@ extension Simulation {
     case .linkDown(let name): setLink(of: networks.number(of: name), on: interface, isUp: false)
     case .linkUp(let name): setLink(of: networks.number(of: name), on: interface, isUp: true)
     case .firewall(let name, let isUp): hosts[networks.number(of: name)].hasFirewall = isUp
+    case .port(let name, let isOpen): hosts[networks.number(of: name)].isPortOpen = isOpen
     case .flush(let name): flush(networks.number(of: name))
     case .manual(let name, let isThere):
       let node = networks.number(of: name)
@@ -287,6 +290,9 @@ extension Simulation {
       hosts[node].drain = drain
       trace.append(.noticed(name, .drained(isForced: drain?.isForced)))
       handle(.drain(drain), on: node)
+    case .demotion(let demotion, let vrid):
+      trace.append(.noticed(name, .demoted(vrid, demotion != nil)))
+      handle(.demotion(demotion, in: vrid), on: node)
     case .move(let successor):
       handle(.move(Set(hosts[node].configurations.map(\.vrid)), to: successor), on: node)
     case .terminate:
@@ -469,6 +475,7 @@ extension Router {
   /// See ``TraceEvent/Notice/ownTrouble(_:)``.
   fileprivate var hasOwnTrouble: Bool {
     blocker == .firewall || !participation.ignoredTrackers.isEmpty || election.phase.isBackingOff
+      || participation.demotion != nil
   }
 }
 

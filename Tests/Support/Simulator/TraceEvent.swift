@@ -59,9 +59,11 @@ public enum TraceEvent: Sendable, Hashable {
     case pinned(Set<VRID>)
     /// Until when the node leaves the addresses to a healthy holder, because it has failed repeatedly.
     case damped([VRID: Instant])
-    /// Whether priorities do not tell what the node does: it ignores a failed check, its firewall refuses its packets, or it
+    /// Whether priorities do not tell what the node does: it is demoted, it ignores a failed check, its firewall refuses its packets, or it
     /// backs off after an aborted handover.
     case ownTrouble(Bool)
+    /// The demotion rule has demoted the node, or has ended its demotion.
+    case demoted(VRID, Bool)
   }
 }
 

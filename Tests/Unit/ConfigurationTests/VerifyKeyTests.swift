@@ -7,8 +7,9 @@ struct VerifyKeyTests {
   @Test(
     "The report describes the rule, or warns that it can never act",
     arguments: [
-      (3, false, "the holder drains itself until `vipctl resume`; its other addresses move too"),
-      (2, false, "'failover' has no effect: it takes three nodes"),
+      (3, false, "n1: 250 → 229, so it still replaces a node with a failed check"),
+      (3, false, "weight -42, computed"), (2, false, "n2: 240 → 229"),
+      (1, false, "'failover' has no effect: there is no standby"),
       (3, true, "'failover' has no effect: only the primary"),
     ])
   func report(nodeCount: Int, isPrimary: Bool, expected: String) {
@@ -18,7 +19,7 @@ struct VerifyKeyTests {
       more: "    verify: {tcp: 443, failover: true}")
     let text = CheckReport(ClusterFile.parse(text: file, fileName: "f")).text()
     #expect(text.contains(expected))
-    #expect(text.contains("has no effect") != text.contains("drains itself"))
+    #expect(text.contains("has no effect") != text.contains("is demoted"))
   }
 
   @Test("Nodes without IPv6 addresses cannot show that a dual-stack address would work on a successor")
@@ -31,5 +32,18 @@ struct VerifyKeyTests {
       """
     let text = CheckReport(ClusterFile.parse(text: file, fileName: "f")).text()
     #expect(text.contains("'failover' has no effect: no successor has an address of its own in each family"))
+  }
+
+  @Test(
+    "Explicit weights stay, a demotion stops at priority 2, and the report shows the order",
+    arguments: [
+      (250, 240, "n2: 240 → 229, so it does not replace n1 if only docker fails (235)"), (200, 50, "n2: 50 → 2,"),
+    ])
+  func order(first: Int, second: Int, expected: String) {
+    let file = clusterFile(
+      nodes:
+        "nodes: [{name: n1, address: 10.0.0.1, priority: \(first)}, {name: n2, address: 10.0.0.2, priority: \(second)}]",
+      trackers: "trackers: {docker: {tcp: 80, weight: -15}}", more: "    verify: {tcp: 443, failover: true}")
+    #expect(CheckReport(ClusterFile.parse(text: file, fileName: "f")).text().contains(expected))
   }
 }

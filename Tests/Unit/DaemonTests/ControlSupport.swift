@@ -46,6 +46,7 @@ final class FakeDaemon: ControlSource {
 
   func localState() async -> LocalState { .alone(named: "n") }
   func publishReport(_ report: ReportMessage) {}
+  func perform(_ action: WatchAction) {}
 
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {

@@ -1,4 +1,4 @@
-// When a holder drains itself: each row takes one condition away from a situation in which it does.
+// When a holder demotes itself: each row takes one condition away from a situation in which it does.
 
 import Failover
 import NetworkTypes
@@ -7,7 +7,7 @@ import Testing
 
 @testable import Status
 
-struct SelfDrainRuleTests {
+struct DemotionRuleTests {
   /// swarm1 holds the address, and swarm2 is next. Both standbys cannot connect to the address, but to each other.
   struct Situation: Sendable {
     var local = swarm1()
@@ -34,6 +34,15 @@ struct SelfDrainRuleTests {
       fourth?.result = Reachability(result: result, hasSucceeded: true)
     }
 
+    mutating func changeStandbys(_ change: (inout ClusterView.KnownReport) -> Void) {
+      change(&successor)
+      change(&other)
+    }
+
+    mutating func demoteHolder() {
+      local.report.health.problems.append(Problem(.demoted, virtualRouter: "ingress", "demoted"))
+    }
+
     var view: ClusterView {
       clusterView(local, reports: ["swarm2": successor, "swarm3": other, "swarm4": fourth].compactMapValues(\.self))
     }
@@ -41,93 +50,104 @@ struct SelfDrainRuleTests {
 
   struct Row: Sendable, CustomTestStringConvertible {
     let testDescription: String
-    let drains: Bool
+    let demotes: Bool
     var situation = Situation()
 
-    init(_ description: String, drains: Bool = false, _ change: (inout Situation) -> Void) {
+    init(_ description: String, demotes: Bool = false, _ change: (inout Situation) -> Void) {
       testDescription = description
-      self.drains = drains
+      self.demotes = demotes
       change(&situation)
     }
   }
 
   static let rows: [Row] = [
-    Row("all conditions hold", drains: true) { _ in },
-    Row("no health check", drains: true) { $0.local.report.roles[0].checks = .absent },
-    Row("a fourth node cannot try", drains: true) { $0.addFourth(seeing: .unknown) },
+    Row("all conditions hold", demotes: true) { _ in },
+    Row("no health check", demotes: true) { $0.local.report.roles[0].checks = .absent },
+    Row("a fourth node cannot try", demotes: true) { $0.addFourth(seeing: .unknown) },
     Row("no key") { $0.local.elections[0].failsOver = false },
     Row("a check fails") { $0.local.report.roles[0].checks = .failing },
     Row("a hook runs") { $0.local.elections[0].areHooksUnfinished = true },
-    Row("a hook is retried") { situation in
-      situation.local.elections[0].areHooksUnfinished = true
-      situation.local.report.health.problems.append(Problem(.failedHook, virtualRouter: "ingress", "exit status 22"))
-    },
+    Row("an address owner") { $0.local.report.roles[0].effectivePriority = 255 },
+    Row("the holder is demoted") { $0.demoteHolder() },
     Row("a database's address") { situation in
       situation.local.elections[0].followsPrimary = true
       situation.local.elections[0].successor = nil
       situation.successor.report.roles[0].state = .initialize
       situation.other.report.roles[0].state = .initialize
     },
-    Row("the holder is drained") { $0.local.report.isDrained = true },
-    Row("a standby is drained") { $0.other.report.isDrained = true },
+    Row("a standby is drained", demotes: true) { $0.other.report.isDrained = true },
+    Row("one standby is dead", demotes: true) { situation in
+      situation.other.age = .seconds(9)
+      situation.local.report.roles[0].reachability = Reachability(crossCheck: CrossCheck(openNodes: ["swarm2"]))
+    },
+    Row("only a dead node's port is open") { $0.other.age = .seconds(9) },
     Row("the holder is new") { $0.local.elections[0].since = .seconds(1) },
     Row("two holders") { $0.local.elections[0].holders.append("swarm4") },
-    Row("no successor") { $0.local.elections[0].successor = nil },
-    Row("the successor has never reached it") { $0.successor.result?.hasSucceeded = false },
-    Row("the other standby has never reached it") { $0.other.result?.hasSucceeded = false },
-    Row("the successor cannot try") { $0.successor.result = Reachability(hasSucceeded: true) },
+    Row("one standby has never reached it", demotes: true) { $0.successor.result?.hasSucceeded = false },
+    Row("no node has ever reached it") { $0.changeStandbys { standby in standby.result?.hasSucceeded = false } },
+    Row("the successor cannot try", demotes: true) { $0.successor.result = Reachability(hasSucceeded: true) },
     Row("the successor gets an HTTP error") { $0.successor.result?.crossCheck = nil },
     Row("a fourth node reaches it") { $0.addFourth(seeing: .reachable) },
     Row("a fourth node reaches it sometimes") { $0.addFourth(seeing: .unreliable) },
     Row("a fourth node gets an HTTP error") { $0.addFourth(seeing: .unreachable) },
-    Row("a hello is overdue") { $0.other.age = .seconds(2) },
-    Row("the other standby is dead") { $0.other.age = .seconds(9) },
-    Row("the successor's port is closed") { $0.other.result?.crossCheck?.openNodes = ["swarm1"] },
-    Row("only the successor reaches itself") { situation in
-      situation.other.result?.crossCheck?.openNodes = []
-      situation.successor.result?.crossCheck?.openNodes = ["swarm2"]
+    Row("all hellos are overdue") { $0.changeStandbys { standby in standby.age = .seconds(2) } },
+    Row("only the last standby's port is open", demotes: true) { $0.other.result?.crossCheck?.openNodes = [] },
+    Row("only the holder's port is open") { situation in
+      situation.changeStandbys { $0.result?.crossCheck?.openNodes = ["swarm1"] }
     },
   ]
 
   /// Evaluates twice a second: `x` is the situation, `.` a healthy cluster, and a space is no evaluation.
-  private func drains(in timeline: String, of situation: Situation = Situation()) -> [Drain.Outage] {
-    var rule = SelfDrainRule()
+  private func changes(in timeline: String, of situation: Situation = Situation()) -> [DemotionRule.Change] {
+    var rule = DemotionRule()
     return timeline.enumerated().compactMap { step, symbol in
       guard symbol != " " else { return nil }
       let view = symbol == "x" ? situation.view : clusterView(swarm1(), reports: [:])
-      return rule.evaluate(view, at: Instant(sinceBoot: .milliseconds(500) * step))
+      return rule.evaluate(view.demotionEvidence, at: Instant(sinceBoot: .milliseconds(500) * step)).values.first
     }
   }
 
-  @Test("The holder drains itself only if all conditions hold", arguments: rows)
+  @Test("The holder demotes itself only if all conditions hold", arguments: rows)
   func conditions(_ row: Row) {
-    let outage = Drain.Outage(
-      virtualRouters: ["ingress"], cause: "10.0.10.39 was unreachable: port 443 times out from swarm2 and swarm3")
-    #expect(drains(in: "xxxxx", of: row.situation) == (row.drains ? [outage] : []))
+    #expect(changes(in: "xxxxx", of: row.situation) == (row.demotes ? [.demote] : []))
+  }
+
+  @Test("A demotion ends when a standby has reliably reached this holder for two seconds")
+  func end() {
+    var situation = Situation()
+    situation.demoteHolder()
+    situation.other.result = Reachability(result: .unreliable, hasSucceeded: true)
+    #expect(changes(in: "xxxxx", of: situation).isEmpty)
+    situation.other.result?.result = .reachable
+    #expect(changes(in: "xxxx", of: situation).isEmpty)
+    #expect(changes(in: "xxxxx", of: situation) == [.restore])
+    situation.local.elections[0].since = .seconds(1)
+    #expect(changes(in: "xxxxx", of: situation).isEmpty, "that result may be about the previous holder")
   }
 
   @Test(
     "The conditions must hold for two seconds, without a break or a stall",
     arguments: [("xxxx", 0), ("xxxx.xxxx", 0), ("xxx   xxxx", 0), ("xx xx", 1), ("xxxxxxxxx", 1), ("xxxxxxxxxx", 2)])
-  func time(timeline: String, count: Int) { #expect(drains(in: timeline).count == count) }
+  func time(timeline: String, count: Int) { #expect(changes(in: timeline).count == count) }
 
   @Test(
     "The status says why the rule does not act",
     arguments: [
       ("all conditions hold", "from swarm2 and swarm3"), ("no key", "from swarm2 and swarm3"),
-      ("a standby is drained", "because swarm3 is drained"),
-      ("the other standby has never reached it", "since their vipd started"),
-      ("the successor's port is closed", "because no standby has reached that port on swarm2 either"),
+      ("no node has ever reached it", "since its vipd started"),
+      ("only the holder's port is open", "because no node has reached that port on a standby either"),
       ("a check fails", "because a health check fails on the holder"),
-      ("a hook is retried", "because a hook is being retried on the holder"),
-      ("no successor", "because there is no healthy successor"),
+      ("a hook runs", "because a hook is running or being retried on the holder"),
+      ("an address owner", "because the holder has priority 255"),
+      ("the holder is demoted", "because the holder is demoted already"),
       ("a database's address", "because the address follows the primary"),
     ])
   func obstacle(description: String, ending: String) throws {
     let row = try #require(Self.rows.first { $0.testDescription == description })
-    let problem = try #require(row.situation.view.summary.problems.first { $0.kind == .unreachable })
+    let problem = try #require(
+      row.situation.view.summary.problems.first { [.unreachable, .neverReached].contains($0.kind) })
     #expect(problem.text.hasSuffix(ending))
-    #expect(problem.fix.advice?.contains("on all nodes") == ending.hasSuffix("either"))
+    #expect(problem.fix.advice?.contains("on all nodes") == ["either", "already"].contains(where: ending.hasSuffix))
   }
 
   @Test("A cross-check reaches the holder, also if no node is open", arguments: [nil, [], ["swarm2"]])

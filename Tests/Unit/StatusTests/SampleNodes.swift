@@ -3,6 +3,7 @@
 import NetworkTypes
 import ProblemTypes
 import RouterTypes
+import VRRP
 
 @testable import Status
 
@@ -31,7 +32,8 @@ func swarm1(
   state: StateName = .active, holder: String? = "swarm1", since: Duration = .seconds(3600), successor: String = "swarm2"
 ) -> LocalState {
   let election = ElectionState(
-    name: "ingress", addresses: [ip(39)], interval: .seconds(1), since: since, holders: [holder].compactMap(\.self),
+    name: "ingress", vrid: VRID(rawValue: 12)!, addresses: [ip(39)], interval: .seconds(1), since: since,
+    holders: [holder].compactMap(\.self),
     successor: successor)
   return LocalState(
     name: "swarm1", report: report(priority: 200, state: state, holder: holder).report, uptime: .seconds(3600),

@@ -284,6 +284,7 @@ private final class FakeSource: ControlSource {
 
   func localState() async -> LocalState { .alone(named: "n") }
   func publishReport(_ report: ReportMessage) {}
+  func perform(_ action: WatchAction) {}
   func status(with watch: ClusterWatch) async -> NodeStatus {
     .failedOver.summarized
   }

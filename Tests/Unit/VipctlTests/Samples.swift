@@ -3,6 +3,7 @@
 import NetworkTypes
 import ProblemTypes
 import TextOutput
+import VRRP
 
 @testable import Status
 
@@ -145,7 +146,7 @@ extension LocalState {
     let addresses = families.flatMap(\.addresses).compactMap { InterfaceAddress($0.address)?.ip }
     let missing = families.filter { $0.state == .active }.flatMap(\.addresses).last { !$0.installed }
     var election = ElectionState(
-      name: first.name, addresses: addresses, interval: .zero, since: first.since,
+      name: first.name, vrid: VRID(rawValue: 12)!, addresses: addresses, interval: .zero, since: first.since,
       holders: families.compactMap(\.activeRouter?.node).uniqued, successor: first.successor)
     if let missing, let address = InterfaceAddress(missing.address) { election.missing = (address, missing.problem) }
     elections.append(election)

@@ -114,24 +114,49 @@ private struct ConfigurationSummary {
       lines.append("  note: a pause of more than \(pause) can move the addresses, and break open connections")
       lines.append("    for a web proxy, add `connections: keep`; otherwise remove `interval`")
     }
-    let selfDrainLines = selfDrain(in: router)
-    if router.trackers.isEmpty, selfDrainLines.isEmpty {
+    let demotionLines = demotion(in: router, cases)
+    if router.trackers.isEmpty, demotionLines.isEmpty {
       lines.append("  no trackers: the addresses move only if the host dies, its link fails, or vipd stops")
     }
     for tracker in router.trackers {
       lines += effects(of: tracker, router.tracksPrimary ? [] : cases)
     }
-    return (lines + selfDrainLines).joined(separator: "\n")
+    return (lines + demotionLines).joined(separator: "\n")
   }
 
-  private func selfDrain(in router: ClusterConfiguration.VirtualRouterEntry) -> [String] {
-    guard let verify = router.verify, verify.failsOver, cluster.obstacleToSelfDrain(in: router) == nil else {
-      return []
+  /// What `failover: true` does, and where a demoted node ranks.
+  private func demotion(in router: ClusterConfiguration.VirtualRouterEntry, _ cases: [FailoverCase]) -> [String] {
+    guard let port = router.verify?.check.port, let step = router.demotionStep,
+      cluster.obstacleToDemotion(in: router) == nil
+    else { return [] }
+    var lines = ["  if no standby can connect to port \(port), but a standby's own port is open, the holder is demoted"]
+    for node in cases.map(\.holder) {
+      guard node.priority != .addressOwner else {
+        lines.append("    \(node.name) is never demoted, because it has priority 255")
+        continue
+      }
+      let demoted = node.priority.demoted(by: step)
+      let others = cases.filter { $0.holder != node }
+      let ahead = others.flatMap { failures(in: $0, of: router, leavingAtLeast: demoted) }
+      var line = "    \(node.name): \(node.priority) → \(demoted)"
+      if !ahead.isEmpty {
+        line += ", so it does not replace \(ahead.joined(separator: ", or "))"
+      } else if !router.trackers.isEmpty {
+        line += ", so it still replaces a node with a failed check"
+      }
+      lines.append(line)
     }
-    return [
-      "  if two standbys cannot connect to port \(verify.check.port), but the successor's port is open:",
-      "    the holder drains itself until `vipctl resume`; its other addresses move too",
-    ]
+    return lines
+  }
+
+  /// The single failures after which a holder still has this priority or more: `swarm1 if only docker fails (220)`.
+  private func failures(
+    in failover: FailoverCase, of router: ClusterConfiguration.VirtualRouterEntry, leavingAtLeast priority: Priority
+  ) -> [String] {
+    router.trackers.map(\.tracker).filter(failover.tracks).compactMap { tracker in
+      guard let remaining = failover.priority(failed: [tracker]), remaining >= priority else { return nil }
+      return "\(failover.holder.name) if only \(tracker) fails (\(remaining))"
+    }
   }
 
   private func holders(of router: ClusterConfiguration.VirtualRouterEntry, _ cases: [FailoverCase]) -> [String] {

@@ -40,9 +40,17 @@ extension ClusterConfiguration.VirtualRouterEntry {
   /// The priorities that trackers can change: all but that of an address owner.
   var contendingPriorities: [Int] { members.filter { $0.priority != .addressOwner }.map { Int($0.priority.rawValue) } }
 
-  /// The default weight of a tracker. A failure costs more than the difference between the highest and the lowest
-  /// priority, so a node ranks below every node with fewer failed trackers.
-  var automaticWeight: Int { (contendingPriorities.min() ?? 0) - (contendingPriorities.max() ?? 0) - 1 }
+  /// The smallest loss of priority that puts the first node behind the last one.
+  private var step: Int { (contendingPriorities.max() ?? 0) - (contendingPriorities.min() ?? 0) + 1 }
+
+  /// By how much a demotion lowers the priority; nil if no holder is ever demoted.
+  var demotionStep: Int? { verify?.failsOver == true && !tracksPrimary ? step : nil }
+
+  /// The default weight of a tracker. A failure costs a step, so a node ranks below every node with fewer failed
+  /// trackers. With `failover: true`, it costs two, so that a demoted node still replaces one whose check fails.
+  var automaticWeight: Int {
+    demotionStep == nil ? -step : max(-2 * step, PriorityRules.weights.lowerBound)
+  }
 
   /// The number of failed automatic trackers at which a node no longer ranks below one with fewer failures, because 1
   /// is the lowest priority. Nil if there is none.

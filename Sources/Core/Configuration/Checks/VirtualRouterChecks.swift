@@ -37,7 +37,7 @@ struct VirtualRouterChecks {
     checks.problems.add(QuorumChecks.problems(of: router, at: yaml, in: cluster, root: root))
     checks.checkMulticastPriorities()
     checks.checkPrimary()
-    checks.checkSelfDrain()
+    checks.checkDemotion()
     checks.checkHookRetries()
     checks.checkAddressOwner()
     checks.checkHopLimit()
@@ -110,9 +110,9 @@ struct VirtualRouterChecks {
     }
   }
 
-  /// Warns if `verify` has `failover: true`, but can never drain a holder.
-  private mutating func checkSelfDrain() {
-    guard router.verify?.failsOver == true, let obstacle = cluster.obstacleToSelfDrain(in: router) else { return }
+  /// Warns if `verify` has `failover: true`, but can never demote a holder.
+  private mutating func checkDemotion() {
+    guard router.verify?.failsOver == true, let obstacle = cluster.obstacleToDemotion(in: router) else { return }
     problems.warn("'failover' has no effect: \(obstacle)", at: yaml["verify"]?["failover"], hint: "remove 'failover'")
   }
 

@@ -35,6 +35,7 @@ extension ClusterConfiguration {
       interval: router.interval,
       families: router.families.compactMap { familyConfiguration(of: router, family: $0, for: ownNode) },
       trackers: router.on(ownNode.name).trackerWeights,
+      demotionStep: membership?.priority == .addressOwner ? nil : router.demotionStep,
       password: router.password?.text,
       routes: router.routes.map(router.withSource),
       hookTimeout: router.notify.isEmpty ? nil : router.timeout,

@@ -16,6 +16,8 @@ extension ClusterConfiguration {
     for (index, members) in resolvedMembers.enumerated() {
       var router = virtualRouters[index]
       router.members = members
+      // The default weight depends on whether a tracker is `primary`, so that is resolved first.
+      router.trackers = router.trackers.map { resolve($0.tracker, automaticWeight: 0) }
       let automaticWeight = router.automaticWeight
       router.trackers = router.trackers.map { resolve($0.tracker, automaticWeight: automaticWeight) }
       // A former primary that returns must not take the address from the present one.

@@ -21,7 +21,7 @@ extension ClusterConfiguration {
   /// The value of the key `verify`.
   public struct VerifyOptions: Sendable, Hashable {
     public var check: OutsideCheck
-    /// Whether a holder drains itself if the standbys cannot connect to it: the key `failover`.
+    /// Whether a holder demotes itself if the standbys cannot connect to it: the key `failover`.
     public var failsOver = false
   }
 
@@ -64,9 +64,9 @@ extension ClusterConfiguration {
     return verification
   }
 
-  /// Why `failover: true` can never drain a holder of this virtual router; nil if it can.
-  func obstacleToSelfDrain(in router: VirtualRouterEntry) -> String? {
-    if participants(in: router).count < 3 { return "it takes three nodes to tell which one is broken" }
+  /// Why `failover: true` can never demote a holder of this virtual router; nil if it can.
+  func obstacleToDemotion(in router: VirtualRouterEntry) -> String? {
+    if participants(in: router).count(where: { !$0.isWitness }) < 2 { return "there is no standby" }
     if router.trackers.contains(where: { tracker(named: $0.tracker)?.isPrimary == true }) {
       return "only the primary may hold the addresses"
     }
@@ -122,8 +122,8 @@ extension ClusterConfiguration.VerifyOptions {
       },
       Key(
         "failover", \.failsOver, .boolean, example: "true",
-        "`true`: a holder drains itself if two standbys cannot connect to it, but its successor accepts connections. "
-          + "That moves all of its addresses, and needs three nodes."),
+        "`true`: a holder is demoted if no standby can connect to the address, but a standby's own port is open. "
+          + "It then ranks behind the healthy nodes in this virtual router. The default weights of trackers double."),
     ],
     finish: { node, _ in
       try node.requireOne(of: ["tcp", "http"])

@@ -111,7 +111,9 @@ struct RawHealth: Sendable {
   private var polledFailures = 0
   private var oldestPoll: Instant?
 
-  init(of trackers: [TrackerWeight] = [], results: [String: TrackerResult] = [:]) {
+  /// - Parameter demotionStep: what a demotion costs this node; nil unless it is demoted.
+  init(of trackers: [TrackerWeight] = [], results: [String: TrackerResult] = [:], demotionStep: Int? = nil) {
+    penalty = UInt32(clamping: demotionStep ?? 0)
     for tracked in trackers {
       let result = results[tracked.tracker] ?? TrackerResult(isUp: false)
       let hasPassed = result.poll?.hasPassed ?? result.isUp

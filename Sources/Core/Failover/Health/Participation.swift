@@ -8,7 +8,7 @@ import VRRP
 /// Whether, and with which priority, this node takes part in the election of one virtual router.
 public struct Participation: Sendable {
   public private(set) var fitness = Fitness.absent
-  /// The priority that results from the trackers' present states alone, with their adjustments and their blocker.
+  /// The priority that results from the trackers' present states and a demotion, with their adjustments and their blocker.
   public private(set) var health: EffectivePriority
   /// Why the node does not participate, or only as a last resort; nil if it participates normally.
   public private(set) var blocker: Blocker?
@@ -22,6 +22,10 @@ public struct Participation: Sendable {
   private(set) var deadline: Instant?
   /// The trackers that have failed during the ``TakeoverGrace``, and do not count yet.
   public private(set) var ignoredTrackers: [String] = []
+  /// Why this node ranks behind the healthy nodes although its checks may pass; nil if it is not demoted.
+  public internal(set) var demotion: Demotion?
+  /// The priority that results from the trackers alone.
+  private var trackerHealth: EffectivePriority
   /// The failed trackers that ``health`` includes.
   private var countedFailures: [String] = []
   private var pin: Pin?
@@ -48,10 +52,13 @@ public struct Participation: Sendable {
     var hasHeardNobody: Bool
     /// Whether the host can serve only one of the two address families.
     var lacksFamily = false
+    /// Whether this node and the holder are both demoted.
+    var sharesDemotionWithHolder = false
   }
 
   init(_ configuration: VirtualRouterConfiguration, since now: Instant) {
     health = EffectivePriority(of: configuration, trackers: [:])
+    trackerHealth = health
     priority = health.priority
     damping = FlapDamping(since: now)
   }
@@ -64,7 +71,9 @@ public struct Participation: Sendable {
     updateProbation(configuration, situation, at: now)
     updateDamping(configuration, node, situation, at: now)
     updatePin(isHolder: situation.isHolder, at: now)
-    updateHealth(configuration, node, isHolder: situation.isHolder, at: now)
+    updateTrackerHealth(configuration, node, isHolder: situation.isHolder, at: now)
+    health = trackerHealth
+    if demotion != nil, let step = configuration.demotionStep { health.demote(by: step) }
 
     let drain = node.drain.map { Blocker.drained(isForced: $0.isForced) }
     let blockers = [situation.blocker, health.blocker, drain].compactMap(\.self)
@@ -74,7 +83,7 @@ public struct Participation: Sendable {
     // A failed check cannot lower a priority that is already 1, so a negative weight also counts as a failure.
     let hasNegativeWeight = health.adjustments.contains { $0.weight < 0 }
     let checksPass = health.priority >= healthyPriority && !hasNegativeWeight
-    let isHealthy = blocker == nil && checksPass
+    let isHealthy = blocker == nil && checksPass && demotion == nil
     let usesPin = isHealthy && isPinned
     priority = usesPin ? max(health.priority, .pinned) : health.priority
     // A last-resort blocker lowers the priority even if `blocker` names a stricter one.
@@ -94,7 +103,7 @@ public struct Participation: Sendable {
     deadline = earliest(pendingDampingEnd, pinEnd, probation.end, grace.end)
   }
 
-  private mutating func updateHealth(
+  private mutating func updateTrackerHealth(
     _ configuration: VirtualRouterConfiguration, _ node: NodeConditions, isHolder: Bool, at now: Instant
   ) {
     if let restartTime = configuration.restartTime {
@@ -108,7 +117,7 @@ public struct Participation: Sendable {
     // While a failure is ignored, the previous health stays in effect.
     guard ignoredTrackers.isEmpty else { return }
     countedFailures = failed
-    health = node.effectivePriority(in: configuration, isHolder: isHolder)
+    trackerHealth = node.effectivePriority(in: configuration, isHolder: isHolder)
   }
 
   // MARK: Failbacks
@@ -116,7 +125,9 @@ public struct Participation: Sendable {
   private func failback(
     _ configuration: VirtualRouterConfiguration, _ node: NodeConditions, _ situation: Situation, at now: Instant
   ) -> Fitness.Failback {
-    guard configuration.preemption != .never, situation.mayFailBack else { return .never }
+    // Between demoted nodes, `preempt: never` could leave the addresses on the worse of the two.
+    let mayPreempt = configuration.preemption != .never || situation.sharesDemotionWithHolder
+    guard mayPreempt, situation.mayFailBack else { return .never }
     return isDamped(at: now) || !node.hasChecked(configuration) ? .later : .atOnce
   }
 

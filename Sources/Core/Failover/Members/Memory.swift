@@ -15,6 +15,8 @@ public struct MemberMemory: Codable, Sendable, Hashable {
   public var isComplete = false
   /// The virtual routers that `vipctl move` has pinned to this node.
   public var pinned: Set<VRID>?
+  /// The virtual routers in which this node is demoted. A boot ends the demotions.
+  public var demotions: [VRID: Demotion]?
   /// The lists of voters of each virtual router with `when_cut_off: release`.
   public var voters: [VRID: VoterLists]?
 
@@ -22,7 +24,7 @@ public struct MemberMemory: Codable, Sendable, Hashable {
   private enum CodingKeys: String, CodingKey {
     case vipds, others, isComplete
     case pinned = "chosen"
-    case voters
+    case demotions, voters
   }
 
   public init() {}
@@ -59,6 +61,11 @@ struct Memory: Sendable {
   mutating func remember(pinned: Set<VRID>) {
     guard pinned != value.pinned ?? [] else { return }
     change { $0.pinned = pinned }
+  }
+
+  mutating func remember(demotions: [VRID: Demotion]) {
+    guard demotions != value.demotions ?? [:] else { return }
+    change { $0.demotions = demotions }
   }
 
   mutating func remember(voters: [VRID: VoterLists]) {

@@ -83,6 +83,8 @@ public struct Node: Sendable {
     case .drainFailed(let earlier):
       conditions.drain = earlier
       updateNodeFacts(at: now)
+    case .demotion(let demotion, let vrid):
+      if let index = routers.index(of: vrid) { pass(.demotion(demotion), to: index, at: now) }
     case .move(let vrids, let node):
       for index in routers.indices where vrids.contains(routers[index].vrid) {
         pass(.move(to: node), to: index, at: now)
@@ -222,6 +224,7 @@ public struct Node: Sendable {
       guard isStart else { return setup }
       setup.hasLeasedAddresses = setup.binding.places.contains { host.present.has($0) && host.present.isLeased($0) }
       setup.wasPinned = memory.value.pinned?.contains(configuration.vrid) == true
+      setup.savedDemotion = memory.value.demotions?[configuration.vrid]
       return setup
     }
     reception.joinGroups(of: setups, &outbox)
@@ -548,6 +551,9 @@ public struct Node: Sendable {
   private mutating func publishSettings() {
     let pinned = routers.indices.filter { routers[$0].participation.isPinned }
     memory.remember(pinned: Set(pinned.map { routers[$0].vrid }))
+    var demotions: [VRID: Demotion] = [:]
+    for index in routers.indices { demotions[routers[index].vrid] = routers[index].participation.demotion }
+    memory.remember(demotions: demotions)
     outbox.addFirst(.connections(.settingsChanged))
   }
 }

@@ -36,6 +36,8 @@ public enum NodeEvent: Sendable {
   case drain(Drain?)
   /// A drain is taken back. Unlike an admin's resume, that changes nothing else.
   case drainFailed(restoring: Drain?)
+  /// ``DemotionRule`` demotes this node in a virtual router, or ends its demotion (nil).
+  case demotion(Demotion?, in: VRID)
   /// An admin wants these virtual routers on the node with this name.
   case move(Set<VRID>, to: String)
   /// An admin declares that the node with this name is gone, and will not confirm a list of voters.
@@ -65,25 +67,17 @@ public struct Drain: Sendable, Hashable {
   public var isForced: Bool
   /// Nil if the drain lasts until an admin ends it.
   public var end: Instant?
-  /// Why the node has drained itself; nil if an admin has drained it.
-  public var outage: Outage?
 
-  /// Virtual addresses to which the standbys could not connect while this node held them.
-  public struct Outage: Codable, Sendable, Hashable {
-    /// The names of their virtual routers.
-    public var virtualRouters: [String]
-    /// `10.0.10.39 was unreachable: port 443 times out from web2 and web3`
-    public var cause: String
-
-    public init(virtualRouters: [String], cause: String) {
-      self.virtualRouters = virtualRouters
-      self.cause = cause
-    }
-  }
-
-  public init(isForced: Bool, end: Instant? = nil, outage: Outage? = nil) {
-    self.outage = outage
+  public init(isForced: Bool, end: Instant? = nil) {
     self.isForced = isForced
     self.end = end
   }
+}
+
+/// The mark of a node to which the standbys could not connect while it held a virtual router. See ``DemotionRule``.
+public struct Demotion: Codable, Sendable, Hashable {
+  /// For people: `10.0.10.39 was unreachable: port 443 times out from web2 and web3`.
+  public var cause: String
+
+  public init(cause: String) { self.cause = cause }
 }

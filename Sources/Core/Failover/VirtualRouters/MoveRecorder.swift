@@ -133,11 +133,9 @@ extension Router {
     }
     let failures = failed.isEmpty ? nil : failed.joined(separator: "; ")
     switch conditions.isStarted ? blocker : .stopped {
-    case nil: return failures
+    case nil: return failures ?? participation.demotion.map { "\(nodeName) was demoted, because \($0.cause)" }
     case .stopped: return "vipd on \(nodeName) was stopped"
-    case .drained:
-      guard let outage = conditions.drain?.outage else { return "an admin drained \(nodeName)" }
-      return "\(nodeName) drained itself, because \(outage.cause)"
+    case .drained: return "an admin drained \(nodeName)"
     case .removed where configuration.service != nil:
       return "its service was removed or scaled to 0, or its label changed"
     case .removed, .reconfigured: return "the cluster file of \(nodeName) changed"

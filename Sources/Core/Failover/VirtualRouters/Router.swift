@@ -152,6 +152,7 @@ extension Router {
       if kernel == .installing, hasAddresses { kernel = .installed }
       if let outcome { store(outcome, &outbox, at: now) }
     case .hooks(let progress): hooks.progress = progress
+    case .demotion(let demotion): applyDemotion(demotion, &outbox)
     case .notSent(let problem, let family, let isTotal):
       advertiser.recordSendFailure(problem, in: family, isTotal: isTotal)
       if isTotal, problem.kind == .firewall, family == primaryAddress.family {
@@ -162,7 +163,9 @@ extension Router {
     case .move(let node):
       pinRequest = (node, now + Timing.pinRequestLifetime)
       outbox.request(.urgentHellos)
-    case .resume: participation.unpin()
+    case .resume:
+      participation.unpin()
+      participation.demotion = nil
     case .forget(let node): quorum?.forget(node, at: now)
     }
     return .conditions
@@ -179,6 +182,17 @@ extension Router {
   private mutating func pin(at now: Instant) {
     guard participation.fitness.isHealthy else { return }
     participation.pin(until: now + configuration.maxHandoverTime)
+  }
+
+  private mutating func applyDemotion(_ demotion: Demotion?, _ outbox: inout Outbox) {
+    // The rule runs on another thread, so the addresses may have moved since its decision.
+    guard isActive, configuration.demotionStep != nil, demotion != participation.demotion else { return }
+    participation.demotion = demotion
+    outbox.request(.settings)
+    let change = demotion.map { "demoted, because \($0.cause)" } ?? "no longer demoted, because a standby reaches it"
+    let text = "\(configuration.name): \(nodeName) is \(change)"
+    outbox.log(demotion == nil ? .notice : .warning, text)
+    outbox.publish(.address, text, about: configuration.name)
   }
 
   // MARK: The file and the interfaces
@@ -200,6 +214,8 @@ extension Router {
 
     configuration = new
     isRemoved = setup.isRemoved
+    if let saved = setup.savedDemotion { participation.demotion = saved }
+    if new.demotionStep == nil { participation.demotion = nil }
     advertiser.forgetComparisons(new)
     if !isRemoved { members.refresh(for: new, at: now) }
     updateQuorum(setup, at: now)
@@ -371,7 +387,8 @@ extension Router {
       blocker: hostBlocker(at: now), isHolder: isActive || isResuming,
       isEligible: quorum?.isElectable != false && members.allNameThisNode(at: now),
       mayFailBack: memberThatMissesThisNode(at: now) == nil,
-      hasHeardNobody: nodeFacts.hasHeardNobody, lacksFamily: binding.familyFailure != nil)
+      hasHeardNobody: nodeFacts.hasHeardNobody, lacksFamily: binding.familyFailure != nil,
+      sharesDemotionWithHolder: participation.demotion != nil && members.isHolderDemoted(in: configuration, at: now))
     participation.assess(configuration, conditions, situation, at: now)
 
     var result = ElectionConditions()
@@ -408,7 +425,8 @@ extension Router {
     let rivals = members.states.filter { member in
       hasStake && member.isAlive(at: now) && member.report.fitness.isHealthier(than: participation.fitness)
     }
-    let health = RawHealth(of: configuration.trackers, results: conditions.trackers)
+    let demotionStep = participation.demotion == nil ? nil : configuration.demotionStep
+    let health = RawHealth(of: configuration.trackers, results: conditions.trackers, demotionStep: demotionStep)
     let mustRecheck = comparison.update(health, rivals: rivals, members: members.states, at: now)
     guard mustRecheck else { return }
     let polled = configuration.trackers.map(\.tracker).filter { conditions.trackers[$0]?.poll != nil }

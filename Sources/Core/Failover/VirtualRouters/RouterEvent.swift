@@ -43,6 +43,8 @@ enum RouterEvent {
   /// The reconciler has answered.
   case kernel(KernelReport.Outcome?, hasAddresses: Bool)
   case hooks(HookProgress)
+  /// ``DemotionRule`` demotes this node, or ends its demotion (nil).
+  case demotion(Demotion?)
   /// `isTotal`: no copy of the advertisement has left this host.
   indirect case notSent(Problem, IPFamily, isTotal: Bool)
 
@@ -81,6 +83,7 @@ struct RouterSetup: Sendable {
 
   // What an earlier vipd has left.
   var savedVoters: VoterLists?
+  var savedDemotion: Demotion?
   var hasLeasedAddresses = false
   var wasPinned = false
 }

@@ -30,6 +30,16 @@ public struct RouterMembers: Sendable {
     return true
   }
 
+  /// Whether another node holds the addresses with a priority as low as a demotion would make it. Hellos do not say why
+  /// a priority is low, so failed checks that cost at least one step count too.
+  func isHolderDemoted(in configuration: VirtualRouterConfiguration, at now: Instant) -> Bool {
+    guard let step = configuration.demotionStep else { return false }
+    return states.contains { member in
+      guard member.isActive, member.isAlive(at: now), !member.report.fitness.isHealthy else { return false }
+      return member.report.fitness.priority <= member.report.healthyPriority.demoted(by: step).rawValue
+    }
+  }
+
   /// Stores what a member's hello says about this virtual router.
   ///
   /// - Parameter isLeaving: whether this node waits for a successor, which its new file may no longer name.

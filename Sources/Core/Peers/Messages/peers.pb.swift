@@ -640,7 +640,7 @@ public nonisolated struct WireStatusPart: Sendable {
   public init() {}
 }
 
-/// What a node says about itself for people. The election never reads it, but a holder with `failover: true` may drain
+/// What a node says about itself for people. The election never reads it, but a holder with `failover: true` may demote
 /// itself because of it. The fields mean the same as those of `GET /v1/status`, and times in texts have the form
 /// 2026-03-01T12:00:00.250Z.
 public nonisolated struct WireStatus: Sendable {
@@ -822,7 +822,7 @@ public nonisolated struct WireStatus: Sendable {
     /// When it became unreachable, in seconds since 1970.
     public var outageBegan: UInt32 = 0
 
-    /// Present only with `failover: true`, and only while no connection can be opened.
+    /// Present only with `failover: true`, and only while this standby, or a standby of this holder, cannot connect.
     public var crossCheck: WireStatus.CrossCheck {
       get {_crossCheck ?? WireStatus.CrossCheck()}
       set {_crossCheck = newValue}
@@ -2488,4 +2488,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: d1d4978a0a0f2283c5077196c7af57d7f6b8806ebf12f8e27cd550646ea9f84b  peers.proto
+// SHA-256: 66a08859fc616e8c5f237db22155ade6cd8a16154d187ab9712ea034574a4bdb  peers.proto

@@ -1,5 +1,6 @@
 // Judges the addresses of one virtual router for the status: what is wrong with them, and which state they are in.
 
+import Failover
 import NetworkTypes
 import Peers
 import ProblemTypes
@@ -35,10 +36,13 @@ struct AddressDiagnosis {
 
   private func failedVerification(of holder: String) -> Problem? {
     var problem = summary.outsideView?.problem(of: summary, on: holder)
-    if let obstacle = SelfDrainRule.obstacle(to: summary, of: election, in: cluster) {
-      problem?.text += "; `failover` does not act, because \(obstacle.clause)"
-      // The standbys may be the broken ones, and then a drain would cause an outage.
-      if case .closedPort = obstacle { problem?.fix.advice = "check the service and the firewall on all nodes" }
+    guard let evidence = cluster.demotionEvidence(in: election),
+      case .withheld(let reason) = DemotionRule.verdict(on: evidence)
+    else { return problem }
+    problem?.text += "; `failover` does not act, because \(reason.clause)"
+    // No standby is known to be better, so the usual advice to drain the holder could cause an outage.
+    if !evidence.hasOpenStandby || evidence.isDemoted {
+      problem?.fix.advice = "check the service and the firewall on all nodes"
     }
     return problem
   }
@@ -171,10 +175,9 @@ struct AddressDiagnosis {
     guard let drained, !summary.isReady else {
       return summary.problem(.unhealthyHolder, .critical, "\(text); \(reasonToStay(of: role))")
     }
-    let needsRepair = drained.known.report.health.problems.contains { $0.kind == .selfDrained }
     return summary.problem(
       .unhealthyHolder, .critical, "\(text); \(drained.node) passes its checks, but is drained",
-      advice: "if \(needsRepair ? "it is repaired" : "its maintenance is over"), run `vipctl resume` there")
+      advice: "if its maintenance is over, run `vipctl resume` there")
   }
 
   /// Why an unhealthy holder still has the addresses.

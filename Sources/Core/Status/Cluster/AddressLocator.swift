@@ -51,21 +51,20 @@ struct AddressLocator {
     guard !results.isEmpty else { return nil }
     var view = OutsideView(nodes: [:], hasSucceeded: results.contains(where: \.hasSucceeded))
     guard !summary.holders.isEmpty, !summary.hasJustMoved else { return view }
-    for member in members where !summary.holders.contains(member.node) && isReliableObserver(member) {
-      view.nodes[member.node] = member.role.reachability
+    let observers = members.filter { !summary.holders.contains($0.node) && isReliableObserver($0) }
+    let isReached = observers.contains { $0.role.reachability?.result == .reachable }
+    for observer in observers {
+      // A demoted node's network may still be broken, so its failure casts no doubt on another node's success.
+      if isReached, observer.isDemoted, observer.role.reachability?.isFailure == true { continue }
+      view.nodes[observer.node] = observer.role.reachability
     }
     return view
   }
 
-  /// Whether a node's result of `verify` says something about the holder. It does not if the node lacks its link, now
-  /// or a moment ago, is behind a closed firewall, or was unreachable itself.
+  /// Whether a node's result of `verify` says something about the holder. A node that has just changed its role may
+  /// have lacked its link a moment ago.
   private func isReliableObserver(_ member: ReportedRole) -> Bool {
-    let isBlocked = member.known.report.health.problems.contains { problem in
-      if problem.kind == .selfDrained { return true }
-      return [.blocked, .firewall].contains(problem.kind) && problem.virtualRouter == router
-    }
-    if isBlocked, member.role.reachability?.isFailure == true { return false }
-    return member.since >= OutsideView.settlingTime
+    !member.failsBecauseOfOwnNetwork && member.since >= OutsideView.settlingTime
   }
 
   // MARK: The successor

@@ -17,6 +17,21 @@ struct ReportedRole {
   var state: StateName
   /// How long the node has been in its state.
   var since: Duration
+  /// Whether the node is demoted in this virtual router.
+  var isDemoted: Bool
+
+  /// Whether the node's `verify` fails while it lacks its link or is behind a closed firewall. Such a failure says
+  /// nothing about the holder.
+  var failsBecauseOfOwnNetwork: Bool {
+    guard role.reachability?.isFailure == true else { return false }
+    return known.report.has(.blocked, in: role.name) || known.report.has(.firewall, in: role.name)
+  }
+}
+
+extension NodeReport {
+  fileprivate func has(_ kind: Problem.Kind, in router: String) -> Bool {
+    health.problems.contains { $0.kind == kind && $0.virtualRouter == router }
+  }
 }
 
 /// The reports of all nodes at one moment. It is a class, so that its readers share one copy.
@@ -62,8 +77,12 @@ final class ClusterReports: Sendable {
           node == local.name ? MemberRole(state: role.state, since: election.since) : election.memberRoles[node]
         let reportedAge = role.began.map { max(.zero, wallClock - .seconds($0)) }
         let since = elected?.since ?? reportedAge ?? known.unchanged
+        // The limit on a report's problems must not hide this node's demotions from its own rule.
+        let fullReport = node == local.name ? local.report : known.report
         members[role.name, default: []].append(
-          ReportedRole(node: node, known: known, role: role, state: elected?.state ?? role.state, since: since))
+          ReportedRole(
+            node: node, known: known, role: role, state: elected?.state ?? role.state, since: since,
+            isDemoted: fullReport.has(.demoted, in: role.name)))
       }
     }
     membersByRouter = members

@@ -6,7 +6,7 @@ import TextOutput
 struct Headline {
   /// The problems that keep a node from taking over, with causes before their effects.
   private static let nodeFaults: [Problem.Kind] = [
-    .selfDrained, .silentNode, .stoppedNode, .firewall, .nodeAddress, .blocked, .tracker, .drainedNode,
+    .silentNode, .stoppedNode, .firewall, .nodeAddress, .blocked, .tracker, .demoted, .drainedNode,
   ]
   /// The problems for which an address is in doubt.
   private static let doubts: [Problem.Kind] = [

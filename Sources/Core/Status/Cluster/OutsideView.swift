@@ -3,14 +3,14 @@
 // With the key `verify` in the cluster file, each standby regularly tries to connect to the addresses, as a client
 // would. Each such try is an *attempt*.
 
+import Failover
 import ProblemTypes
 import TextOutput
 
 /// The standbys' results of `verify` for one virtual router.
 public struct OutsideView: Codable, Sendable, Hashable {
-  /// For how long after a change a result may still describe the time before it: the wait for an attempt, and two
-  /// timeouts.
-  static let settlingTime = Duration.milliseconds(3300)
+  /// For how long after a change a result may still describe the time before it.
+  static let settlingTime = DemotionRule.settlingTime
 
   /// Each standby's result, by the node's name. Empty while there is no holder, and for a moment after a move.
   public var nodes: [String: Reachability]

@@ -35,7 +35,7 @@ extension Problem {
     case .noLabel: "no service requests an address"
     case .clockSkew: "the clock of \(node) differs from another node's"
     case .drainedNode: "\(all) \(nodes.count > 1 ? "are" : "is") drained"
-    case .selfDrained: "\(node) was unreachable, and has drained itself"
+    case .demoted: "\(all) \(nodes.count > 1 ? "were unreachable and are" : "was unreachable and is") demoted"
     case .tracker: "the health check \(subjectAndSpace)fails on \(all)"
     case .failedHook, .failedScript: "a hook for \(address) fails on \(node)"
     case .blocked: "\(node) is unable to hold \(address)"

@@ -29,6 +29,7 @@ extension StatusSnapshot {
     let configuration = router.configuration
     return ElectionState(
       name: configuration.name,
+      vrid: configuration.vrid,
       addresses: configuration.addresses.map(\.ip),
       interval: configuration.interval.duration,
       service: configuration.service,
@@ -41,8 +42,13 @@ extension StatusSnapshot {
       quorum: router.quorum.map { QuorumStatus($0.voting, at: now) },
       isCutOff: router.role == .initialize && router.blocker?.isCutOff == true,
       isMovePending: router.isMovePending,
-      areHooksUnfinished: router.hooks.areUnfinished,
+      areHooksUnfinished: areHooksUnfinishedOnHolder(of: router),
       missing: missingAddress(of: router))
+  }
+
+  private func areHooksUnfinishedOnHolder(of router: Router) -> Bool {
+    if router.isActive { return router.hooks.areUnfinished }
+    return router.members.states.contains { $0.role == .active && $0.isAlive(at: now) && $0.report.isUnfinished }
   }
 
   private func memberRoles(in router: Router) -> [String: MemberRole] {

@@ -3,6 +3,7 @@
 
 import NetworkTypes
 import RouterTypes
+import VRRP
 
 public struct LocalState: Sendable {
   /// This node's name in the cluster file.
@@ -25,6 +26,7 @@ public struct LocalState: Sendable {
 struct ElectionState: Sendable {
   /// The virtual router's name.
   var name: String
+  var vrid: VRID
   /// All virtual addresses, including link-local ones.
   var addresses: [IPAddress]
   var interval: Duration
@@ -47,7 +49,7 @@ struct ElectionState: Sendable {
   var isCutOff = false
   /// Whether this node holds the addresses, and may hand them over in a moment.
   var isMovePending = false
-  /// Whether this node holds the addresses, and a hook is still running or being retried.
+  /// Whether a hook is still running or being retried on the holder.
   var areHooksUnfinished = false
   /// An address that this host lacks although this node is the holder.
   var missing: (address: InterfaceAddress, cause: String?)?

@@ -26,6 +26,7 @@ extension StatusSnapshot {
     faults += helpers.trackers.filter(\.needsRepair).map(problem(of:))
     faults += helpers.hooks.compactMap { $0.problem(wallClock: wallClock) }
     faults += daemon.faults
+    faults += routers.compactMap(demotionProblem(in:))
     var warnings = daemon.file.rejected == nil ? [] : [Problem.rejectedReload]
     warnings += helpers.hooks.compactMap(\.scriptProblem) + diagnosis.foreignProblems + daemon.warnings
     let checksPass = helpers.trackers.allSatisfy { $0.result == .up || $0.showsReplica }
@@ -40,11 +41,6 @@ extension StatusSnapshot {
   /// The warning while the node is drained: `drained by an admin for another 29 min, until 2026-03-01 02:16 UTC`.
   private var drainProblem: Problem? {
     guard let drain = node.conditions.drain else { return nil }
-    if let outage = drain.outage {
-      return Problem(
-        .selfDrained, "drained itself, because \(outage.cause)",
-        advice: "check its service and its firewall; after the repair, run `vipctl resume` on \(name)")
-    }
     var text = "drained by an admin"
     if let end = drain.end {
       let remaining = end - now
@@ -53,6 +49,13 @@ extension StatusSnapshot {
       text += " for another \(Duration.seconds(minutes * 60).inWords), until \((wallClock + remaining).clockTime)"
     }
     return Problem(.drainedNode, text, advice: "`vipctl resume` there")
+  }
+
+  private func demotionProblem(in router: Router) -> Problem? {
+    guard let demotion = router.participation.demotion else { return nil }
+    return Problem(
+      .demoted, virtualRouter: router.configuration.name, "demoted, because \(demotion.cause)",
+      advice: "check its service and its firewall; after the repair, run `vipctl resume` on \(name)")
   }
 
   // MARK: Its roles
@@ -83,7 +86,9 @@ extension StatusSnapshot {
   }
 
   private func fault(in router: Router) -> NodeReport.Fault? {
-    let fault = electionFault(in: router)
+    var fault = electionFault(in: router)
+    // A demotion is about the past. Only `verify` shows whether clients reach the node now.
+    if fault == nil, router.participation.demotion != nil { fault = .init("it is demoted", .harmless) }
     if let fault, fault.impact != .harmless { return fault }
     return container(of: router)?.fault ?? fault
   }

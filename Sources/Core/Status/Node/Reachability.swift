@@ -24,7 +24,8 @@ public struct Reachability: Codable, Sendable, Hashable {
   public var hasSucceeded = false
   /// When the present outage began, in seconds since 1970; nil if there is none.
   public var outageBegan: Int?
-  /// Set only with `failover: true`, and only while no connection to the addresses can be opened.
+  /// Set only with `failover: true`, and only while a standby cannot connect to the addresses: by that standby, and by
+  /// the holder.
   public var crossCheck: CrossCheck?
 
   enum CodingKeys: String, CodingKey {
@@ -47,8 +48,8 @@ public struct Reachability: Codable, Sendable, Hashable {
   }
 }
 
-/// What a standby finds on the other nodes while it cannot connect to a virtual address. That tells a broken holder from
-/// a broken standby.
+/// What a node finds on the other nodes while a standby cannot connect to a virtual address. That tells a broken holder
+/// from a broken standby.
 public struct CrossCheck: Codable, Sendable, Hashable {
   /// The nodes that accept connections to the same port on their own addresses.
   public var openNodes: [String]

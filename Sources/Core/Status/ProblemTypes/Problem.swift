@@ -168,8 +168,8 @@ extension Problem.Kind {
 
 extension Problem.Kind {
   public static let drainedNode: Self = "drained_node"
-  /// With `failover: true`: the node has drained itself, because the standbys could not connect to it.
-  public static let selfDrained: Self = "self_drained"
+  /// With `failover: true`: the node ranks behind the healthy ones, because the standbys could not connect to it.
+  public static let demoted: Self = "demoted"
   /// A health check fails.
   public static let tracker: Self = "tracker"
   /// A request or a script with `retry` fails.

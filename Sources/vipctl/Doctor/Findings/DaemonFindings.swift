@@ -104,7 +104,8 @@ struct DaemonFindings: Sendable {
       "the nodes cannot communicate, so moves are slower, and a broken standby goes unnoticed"
     case .exposedSecret: "a user who has the key can move the addresses"
     case .label: "a service may lack an address that it has requested"
-    case .drainedNode, .selfDrained: "it takes over only if no other node can"
+    case .drainedNode: "it takes over only if no other node can"
+    case .demoted: "it takes over only if no healthy node can"
     case .tracker: "a node with a failed health check takes over only if no healthy node can"
     case .unmanagedAddress: "clients may reach that host while another node is the holder"
     default: "it may not be able to take over, or to hold its addresses"
@@ -120,7 +121,7 @@ struct DaemonFindings: Sendable {
     case .wrongKey: ["vipctl status --details"]
     case .noKey, .exposedSecret, .stateDisk, .restartNeeded: []
     case .label: ["docker ps --all"]
-    case .drainedNode, .selfDrained: ["vipctl history"]
+    case .drainedNode, .demoted: ["vipctl history"]
     case .severalHolders, .splitBrain: [Problem.showAdvertisements]
     case .cutOff, .nodeAddress, .addressConflict: ["ip -brief address"]
     // The nodes' own problems have the causes.

@@ -1,4 +1,4 @@
-// `verify: {failover: true}`: a holder that clients cannot reach drains itself, and events that look alike move nothing.
+// `verify: {failover: true}`: a holder that clients cannot reach demotes itself, and events that look alike move nothing.
 
 import Glibc
 import HostTools
@@ -13,7 +13,7 @@ import Testing
 private let verify = "verify: {tcp: 80, failover: true}"
 private let closedPort = "tcp dport 80 drop"
 private let spoofingFilter = "ip saddr \(Cluster.address) drop"
-/// A fault that has reached only the holder is a reason to drain.
+/// A fault that has reached only the holder is a reason to demote it.
 private let holderLast = ["n3", "n2", "n1"]
 /// Twice the time that the rule needs.
 private let patience = Duration.seconds(10)
@@ -33,7 +33,7 @@ struct ClusterEvent: Sendable, CustomTestStringConvertible {
 }
 
 @Suite("A holder that clients cannot reach", .runsClusters, .printsDaemonLogs)
-struct SelfDrainTests {
+struct DemotionTests {
   private static let outages: [ClusterEvent] = [
     .init("the switch drops its IP packets") { try await $0.inject(.portDropsIP, on: "n1") },
     .init("its firewall drops all input") { try $0["n1"].filterInput("drop") },
@@ -44,20 +44,16 @@ struct SelfDrainTests {
     },
   ]
 
-  @Test("The address moves, open connections are reset, and every node shows the cause", arguments: outages)
+  @Test("The address moves, and every node shows the cause", arguments: outages)
   func outage(_ event: ClusterEvent) async throws {
     try await Cluster.withReachableAddress(file("connections: keep")) { cluster in
-      try cluster["n1"].startEchoService()
-      let open = try IdleClients(cluster["client"].converse(with: Cluster.address))
-      try await cluster.waitForList(of: 1)
       try await cluster.expectMove { try await event.happen(cluster) }
-      #expect(open.ends(within: patience).count == 1)
       for node in ["n1", "n2", "n3"] {
         try await cluster.awaitStatus(
-          on: node, saying: "WARNING", "n1: drained itself, because 10.0.10.39 was unreachable", "`vipctl resume` on n1"
+          on: node, saying: "WARNING", "n1: demoted, because 10.0.10.39 was unreachable", "`vipctl resume` on n1"
         )
       }
-      #expect(try cluster.moves(on: "n2").last?.cause.hasPrefix("n1 drained itself, because") == true)
+      #expect(try cluster.moves(on: "n2").last?.cause.hasPrefix("n1 was demoted, because") == true)
       #expect(try !(cluster.logs() + cluster["n1"].ask("/v1/status").text).contains("admin"))
     }
   }
@@ -82,11 +78,11 @@ struct SelfDrainTests {
     },
   ]
 
-  @Test("No node drains itself if that would not help", arguments: lookalikes)
+  @Test("No node demotes itself if that would not help", arguments: lookalikes)
   func lookalike(_ event: ClusterEvent) async throws {
     try await Cluster.withReachableAddress(file()) { cluster in
       try await event.happen(cluster)
-      try await cluster.expectOnlyDrains(of: [])
+      try await cluster.expectOnlyDemotions(of: [])
     }
   }
 
@@ -97,7 +93,7 @@ struct SelfDrainTests {
       // The handshake passes, and the request gets no response.
       try cluster["n1"].filterInput("tcp flags & psh == psh \(closedPort)")
       try await cluster.awaitStatus(on: "n1", saying: "is unreachable")
-      try await cluster.expectOnlyDrains(of: [])
+      try await cluster.expectOnlyDemotions(of: [])
       try cluster["n1"].filterInput(closedPort)
       try await cluster.holder(is: "n2")
     }
@@ -107,7 +103,7 @@ struct SelfDrainTests {
   func reload() async throws {
     try await Cluster.withReachableAddress(ClusterFile(more: ["verify: {tcp: 80}"])) { cluster in
       try cluster["n1"].filterInput(closedPort)
-      try await cluster.expectOnlyDrains(of: [])
+      try await cluster.expectOnlyDemotions(of: [])
       try cluster.write(ClusterFile(more: [verify]))
       for node in ["n1", "n2", "n3"] {
         #expect(try cluster.vipctl("reload", on: node).output.contains("ingress changed"))
@@ -116,29 +112,30 @@ struct SelfDrainTests {
     }
   }
 
-  @Test("A spoofing filter on all ports costs one move")
+  @Test("A spoofing filter on all ports moves the address once around")
   func uselessMove() async throws {
     try await Cluster.withReachableAddress(file()) { cluster in
       try cluster.testbed.filterAtSwitch(table: "spoofing", [spoofingFilter])
-      try await cluster.holder(is: "n2")
-      try await cluster.expectOnlyDrains(of: ["n1"])
+      for node in ["n2", "n3", "n1"] { try await cluster.holder(is: node) }
+      try await cluster.expectOnlyDemotions(of: ["n1", "n2", "n3"])
+      #expect(cluster["n1"].holds(Cluster.address))
     }
   }
 
-  @Test("The drain outlasts an admin's drain, a restart, and the next holder's death, and ends with resume")
+  @Test("The demotion outlasts a restart and the next holder's death, and ends with resume")
   func lifetime() async throws {
     try await Cluster.withReachableAddress(file("preempt: true")) { cluster in
       try await cluster.expectMove { try cluster["n1"].filterInput(closedPort) }
-      try cluster.command("drain", on: "n1")
+      #expect(try !cluster.vipctl("move", "n1", on: "n2").status.isSuccess)
       try await cluster.restart("n1")
-      try await cluster.awaitStatus(on: "n1", saying: "WARNING", "n1: drained itself, because", "n3, ready")
+      try await cluster.awaitStatus(on: "n1", saying: "WARNING", "n1: demoted, because", "n3, ready")
       try await cluster.expectMove(from: "n2", to: "n3") { try cluster.testbed.killHost(cluster["n2"]) }
       try cluster["n1"].openInput()
       try await cluster.expectMove(from: "n3", to: "n1") { try cluster.command("resume", on: "n1") }
     }
   }
 
-  @Test("If the handover fails, the node stays drained, and the address moves as soon as it can")
+  @Test("If the handover fails, the node stays demoted, and the address moves as soon as it can")
   func failedHandover() async throws {
     try await Cluster.withReachableAddress(file()) { cluster in
       let holder = try cluster.daemon("n1")
@@ -147,24 +144,24 @@ struct SelfDrainTests {
           try cluster["n1"].filterInput(closedPort)
           // Only the thread that has stopped another one can continue it, so this must not suspend.
           let deadline = Instant.now() + patience * 3
-          while !holder.log.contains("verify: ingress stays where it is") {
+          while !holder.log.contains("ingress: the handover was aborted") {
             try #require(.now() < deadline)
             usleep(100_000)
           }
-          #expect(try cluster.status("n1").drain != nil && cluster["n1"].holds(Cluster.address))
+          #expect(try cluster.isDemoted("n1") && cluster["n1"].holds(Cluster.address))
         }
       }
       try await cluster.wait(until: "n1 has handed over") { !cluster["n1"].holds(Cluster.address) }
-      #expect(holder.log.ranges(of: "draining, because").count == 1)
+      #expect(holder.log.ranges(of: "is demoted, because").count == 1)
     }
   }
 
   @Test("A node that boots with a closed port, or is resumed before its repair, leaves again after its failback")
   func failback() async throws {
     try await Cluster.withReachableAddress(file("preempt: true", "connections: keep")) { cluster in
-      func awaitDrain(number: Int) async throws {
-        try await cluster.wait(until: "n1 has drained itself \(number) times") {
-          try cluster.moves(on: "n2").count { $0.cause.hasPrefix("n1 drained itself") } == number
+      func awaitDemotion(number: Int) async throws {
+        try await cluster.wait(until: "n1 was demoted \(number) times") {
+          try cluster.moves(on: "n2").count { $0.cause.hasPrefix("n1 was demoted") } == number
         }
         try await cluster.holder(is: "n2")
       }
@@ -173,9 +170,9 @@ struct SelfDrainTests {
       try cluster["n1"].filterInput(closedPort)
       try await cluster["n1"].startHTTPService()
       try cluster.start("n1")
-      try await awaitDrain(number: 1)
+      try await awaitDemotion(number: 1)
       try cluster.command("resume", on: "n1")
-      try await awaitDrain(number: 2)
+      try await awaitDemotion(number: 2)
     }
   }
 
@@ -191,34 +188,41 @@ struct SelfDrainTests {
       try cluster["n2"].perform("touch /run/slow")
       try cluster["n2"].filterInput(closedPort)
       #expect(try cluster.vipctl("move", "n2", on: "n1").output.contains("the new holder does not answer"))
-      try await cluster.expectOnlyDrains(of: [])
+      try await cluster.expectOnlyDemotions(of: [])
       try cluster["n2"].perform("rm /run/slow")
       try await cluster.wait(until: "the script on n1 has the cause") {
-        try cluster["n1"].shell("cat /run/reasons").contains("n2 drained itself, because 10.0.10.39 was unreachable")
+        try cluster["n1"].shell("cat /run/reasons").contains("n2 was demoted, because 10.0.10.39 was unreachable")
       }
     }
   }
 
-  @Test("The holder's other address moves too, and keeps its connections. If it has no successor, nothing moves")
+  @Test("The holder's other address stays, and connections that work are not reset")
   func twoRouters() async throws {
     var file = file()
-    file.trackers.append("mail: {script: [/usr/bin/test, '!', -e, /run/broken], weight: 0, timeout: 10s}")
-    file.routers.append(
-      .init(name: "mail", vrid: 13, addresses: ["10.0.10.40/24"], track: ["mail"], more: ["nodes: [n1, n2]"]))
+    file.routers.append(.init(name: "mail", vrid: 13, addresses: ["10.0.10.40/24"], track: ["proxy"], more: []))
     try await Cluster.withReachableAddress(file.keepingConnections) { cluster in
       try await cluster.holder(of: "mail", is: "n1")
       try cluster["n1"].startEchoService()
-      let open = try cluster["client"].converse(with: "10.0.10.40")
-      try cluster["n2"].perform("touch /run/broken")
-      try await cluster.awaitStatus(on: "n1", saying: "n2: mail fails")
+      let open = try cluster["client"].converse(with: Cluster.address)
       try cluster["n1"].filterInput(closedPort)
-      try await cluster.awaitLog(of: "n1", saying: "verify: n1 was not drained: mail: no other node can take over")
-      #expect(cluster["n1"].holds(Cluster.address))
-
-      try cluster["n2"].perform("rm /run/broken")
-      for name in ["ingress", "mail"] { try await cluster.holder(of: name, is: "n2") }
+      try await cluster.holder(of: "ingress", is: "n2")
       try await Task.sleep(for: KeptConnections.forwardingOfUnknownSegments)
       #expect(open[0].isWhole)
+      #expect(cluster["n1"].holds("10.0.10.40"))
+    }
+  }
+
+  @Test("Two nodes are enough. The demoted one replaces a node whose proxy is dead, which ends its demotion")
+  func twoNodes() async throws {
+    try await Cluster.withReachableAddress(file()) { cluster in
+      try cluster.testbed.killHost(cluster["n3"])
+      try await cluster.expectMove { try cluster["n1"].filterInput(closedPort) }
+      try cluster["n1"].openInput()
+      try await cluster.expectOnlyDemotions(of: ["n1"], among: ["n1", "n2"])
+      try await cluster.expectMove(from: "n2", to: "n1") {
+        try cluster.filter("input", "tcp dport 80 reject with tcp reset", on: "n2")
+      }
+      try await cluster.wait(until: "the demotion has ended") { try !cluster.isDemoted("n1") }
     }
   }
 
@@ -238,7 +242,7 @@ struct SelfDrainTests {
       let begin = Instant.now()
       try await cluster.expectMove { try await event.happen(cluster) }
       #expect(watch.timeWithTwoHolders(of: Cluster.address, from: begin, to: .now()) == .zero)
-      #expect(try cluster.status("n1").drain != nil)
+      #expect(try cluster.isDemoted("n1"))
     }
   }
 }
@@ -260,9 +264,13 @@ extension Cluster {
     try self["n1"].require("nft", ["table inet reload { \(set); \(chain); }"])
   }
 
-  /// Gives the rule its time, and then expects that exactly these nodes are drained.
-  fileprivate func expectOnlyDrains(of nodes: [String]) async throws {
+  fileprivate func isDemoted(_ node: String) throws -> Bool {
+    try status(node).health.problems.contains { $0.kind == .demoted }
+  }
+
+  /// Gives the rule its time, and then expects that exactly these nodes are demoted.
+  fileprivate func expectOnlyDemotions(of nodes: [String], among live: [String] = ["n1", "n2", "n3"]) async throws {
     try await Task.sleep(for: patience)
-    #expect(try ["n1", "n2", "n3"].filter { try status($0).drain != nil } == nodes)
+    #expect(try live.filter(isDemoted) == nodes)
   }
 }

@@ -55,13 +55,13 @@ extension Case {
     port-blocked/all/5s/plain
 
     port-drops-ip/holder/for-good/plain
-    port-drops-ip/holder/for-good/three+self-drain
+    port-drops-ip/holder/for-good/three+demotion
     port-drops-ip/standby/5s/plain
 
     ipv6-loss/all/for-good/dual-stack
 
     firewall/holder/1s/plain
-    firewall/holder/1s/three+self-drain
+    firewall/holder/1s/three+demotion
     firewall/all/1s/three
     firewall/holder/for-good/script
     firewall/holder/for-good/three+unit+keepalived-second

@@ -17,12 +17,12 @@ enum Feature: String, CaseIterable, Sendable {
   case keepalivedFirst = "keepalived-first"
   case keepalivedSecond = "keepalived-second"
   case vrrpOnly = "vrrp-only"
-  case selfDrain = "self-drain"
+  case demotion
 
   /// The features by dimension. A set-up has at most one feature of each dimension.
   static let dimensions: [[Feature]] = [
     [.threeNodes], [.script, .unit], [.notifyLog, .notifyRestart], [.twoNetworks], [.isolated], [.dualStack],
-    [.nat, .gateway], [.noPreempt], [.webProxy], [.keepalivedFirst, .keepalivedSecond], [.vrrpOnly], [.selfDrain],
+    [.nat, .gateway], [.noPreempt], [.webProxy], [.keepalivedFirst, .keepalivedSecond], [.vrrpOnly], [.demotion],
   ]
 
   var meaning: String {
@@ -42,7 +42,7 @@ enum Feature: String, CaseIterable, Sendable {
     case .keepalivedFirst: "in vipd's cluster, the first node runs keepalived"
     case .keepalivedSecond: "in vipd's cluster, the second node runs keepalived"
     case .vrrpOnly: "between the nodes, the switch passes only VRRP, ARP, and ICMPv6"
-    case .selfDrain: "vipd's `verify` has `failover: true`"
+    case .demotion: "vipd's `verify` has `failover: true`"
     }
   }
 }
@@ -74,8 +74,8 @@ struct Setup: Hashable, Sendable {
     if has(.gateway), has(.unit) { return "a service beyond a gateway cannot be a unit on the nodes" }
     if has(.notifyRestart), has(.gateway) || has(.unit) { return "notify-restart needs a service on every node" }
     if has(.isolated), !has(.twoNetworks) { return "isolated needs two-networks" }
-    if has(.selfDrain), !has(.threeNodes) || !canVerify {
-      return "self-drain needs three, and neither gateway nor isolated"
+    if has(.demotion), !has(.threeNodes) || !canVerify {
+      return "demotion needs three, and neither gateway nor isolated"
     }
     return nil
   }

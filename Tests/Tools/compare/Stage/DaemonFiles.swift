@@ -34,7 +34,7 @@ extension Setup {
     }
     var keys = ["name: service", "vrid: \(Self.vrid)", "addresses: [\(addresses.joined(separator: ", "))]"]
     if hasCheck { keys.append("track: [service]") }
-    if canVerify { keys.append("verify: {tcp: \(Conversation.port), failover: \(has(.selfDrain))}") }
+    if canVerify { keys.append("verify: {tcp: \(Conversation.port), failover: \(has(.demotion))}") }
     if !vipdHooks.isEmpty { keys.append("notify: [\(vipdHooks.joined(separator: ", "))]") }
     if has(.noPreempt) { keys.append("preempt: false") }
     if has(.webProxy) { keys += ["interval: 300ms", "connections: keep"] }

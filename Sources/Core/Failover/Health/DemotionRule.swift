@@ -1,0 +1,149 @@
+// The rule of `verify: {failover: true}`: a holder that the standbys cannot reach demotes itself in that virtual router.
+//
+// A demotion lowers the priority like a failed check with a small weight, and the election does the rest. It begins when
+// all of this has been true for two seconds:
+//
+// 1. The holder's checks pass, and its hooks have finished. A hook may be what routes the clients to the holder.
+// 2. No standby can connect to the address, although some node has reached it before.
+// 3. Some node can connect to the same port on a standby's own address. Otherwise a move would not help.
+//
+// It ends when a standby has reached the address on the demoted node for two seconds. An open port on a demoted standby
+// is not enough: an overloaded node recovers as soon as the clients have left, so the address would flap.
+//
+// The rule runs outside of `Node`, because its evidence comes from status reports, which the VRRP thread never decodes.
+
+import NetworkTypes
+import Peers
+import VRRP
+
+/// Decides when this node's demotions begin and end.
+public struct DemotionRule: Sendable {
+  /// For how long after a change of roles a result of `verify` may still describe the time before it: the wait for the
+  /// next attempt, and two timeouts.
+  public static let settlingTime = Duration.milliseconds(3300)
+  private static let confirmationTime = Duration.seconds(2)
+  /// A standby's report is fresh while none of its hellos is overdue.
+  private static let maxReportAge = PeerTiming.helloInterval * 1.5
+  /// After a longer time between two evaluations, this node was stalled, and the stall may have been the whole outage.
+  private static let maxEvaluationGap = Duration.seconds(1)
+
+  /// What is known about one virtual router that has exactly one holder.
+  public struct Evidence: Sendable {
+    /// For how long the holder has had the addresses.
+    public var tenure: Duration
+    public var isDemoted = false
+    public var isAddressOwner = false
+    public var followsPrimary = false
+    public var hasFailedCheck = false
+    public var areHooksUnfinished = false
+    /// Whether any live node has reached the addresses since its vipd started, on any holder.
+    public var wasEverReached = false
+    /// The other live nodes.
+    public var standbys: [Standby] = []
+    /// The names of the nodes on whose own addresses another node can connect to the port.
+    public var openNodes: Set<String> = []
+
+    public init(tenure: Duration) { self.tenure = tenure }
+  }
+
+  /// What one standby reports about its attempts to reach the virtual addresses.
+  public struct Standby: Sendable {
+    public enum Result: Sendable {
+      case unknown
+      case reaches
+      /// The standby can connect, but some attempts fail, or the responses are wrong.
+      case connects
+      case cannotConnect
+    }
+
+    var name: String
+    var result: Result
+    /// Whether the result is recent, and was measured in the standby's present role.
+    var isFresh: Bool
+
+    /// - Parameters:
+    ///   - reportAge: the time since the standby's last hello.
+    ///   - roleAge: for how long the standby has been in its role.
+    public init(name: String, result: Result, reportAge: Duration, roleAge: Duration) {
+      self.name = name
+      self.result = result
+      isFresh = DemotionRule.isFresh(reportAge: reportAge) && roleAge >= settlingTime
+    }
+  }
+
+  public enum Change: Sendable { case demote, restore }
+
+  public enum Verdict: Sendable, Equatable {
+    /// The conditions of this change are true now.
+    case change(Change)
+    /// The evidence shows no outage.
+    case noOutage
+    /// No standby can connect, but the rule does not act.
+    case withheld(Reason)
+  }
+
+  /// Why an unreachable holder does not demote itself.
+  public enum Reason: Sendable {
+    case followsPrimary, addressOwner, alreadyDemoted, failedCheck, unfinishedHook, neverReached, noOpenStandby
+  }
+
+  /// The changes whose conditions are true, but not for long enough yet.
+  private var pending: [VRID: (change: Change, since: Instant)] = [:]
+  private var lastEvaluatedAt: Instant?
+
+  public init() {}
+
+  /// Whether a change is being confirmed. The caller must then evaluate several times a second.
+  public var isConfirming: Bool { !pending.isEmpty }
+
+  /// Returns the changes that this node must make now.
+  ///
+  /// - Parameter held: the evidence for each virtual router with `failover: true` that this node holds.
+  public mutating func evaluate(_ held: [VRID: Evidence], at now: Instant) -> [VRID: Change] {
+    var earlier = exchange(&pending, with: [:])
+    if let last = exchange(&lastEvaluatedAt, with: now), now - last > Self.maxEvaluationGap { earlier = [:] }
+
+    var confirmed: [VRID: Change] = [:]
+    for (vrid, evidence) in held {
+      guard case .change(let change) = Self.verdict(on: evidence) else { continue }
+      var since = now
+      if let known = earlier[vrid], known.change == change { since = known.since }
+      if now - since >= Self.confirmationTime {
+        confirmed[vrid] = change
+      } else {
+        pending[vrid] = (change, since)
+      }
+    }
+    return confirmed
+  }
+
+  /// Judges the evidence of one moment. The holder acts on the verdict, and every node's status explains it.
+  public static func verdict(on evidence: Evidence) -> Verdict {
+    guard evidence.tenure >= settlingTime else { return .noOutage }
+    let freshResults = evidence.standbys.filter(\.isFresh).map(\.result)
+    if evidence.isDemoted, freshResults.contains(.reaches) { return .change(.restore) }
+
+    // Only a fresh failure counts against the holder, but even an older success speaks for it.
+    let canAnyConnect = evidence.standbys.contains { [.reaches, .connects].contains($0.result) }
+    guard freshResults.contains(.cannotConnect), !canAnyConnect else { return .noOutage }
+
+    if evidence.followsPrimary { return .withheld(.followsPrimary) }
+    if evidence.isAddressOwner { return .withheld(.addressOwner) }
+    if evidence.isDemoted { return .withheld(.alreadyDemoted) }
+    if evidence.hasFailedCheck { return .withheld(.failedCheck) }
+    if evidence.areHooksUnfinished { return .withheld(.unfinishedHook) }
+    guard evidence.wasEverReached else { return .withheld(.neverReached) }
+    return evidence.hasOpenStandby ? .change(.demote) : .withheld(.noOpenStandby)
+  }
+
+  /// Whether a node's report counts as evidence, given the time since its last hello.
+  public static func isFresh(reportAge: Duration) -> Bool { reportAge <= maxReportAge }
+}
+
+extension DemotionRule.Evidence {
+  /// Whether some node can connect to the port on a standby's own address.
+  public var hasOpenStandby: Bool { standbys.contains { openNodes.contains($0.name) } }
+
+  /// Whether the holder should try the standbys' own addresses. With two nodes, no other node can do that.
+  public var needsCrossCheck: Bool { standbys.contains { $0.result == .cannotConnect } }
+}

@@ -1,0 +1,77 @@
+// Translates the nodes' reports into the input of `DemotionRule`, and the rule's verdict into words.
+
+import Failover
+import VRRP
+
+extension ClusterView {
+  /// The evidence for each virtual router with `failover: true` that this node alone holds.
+  public var demotionEvidence: [VRID: DemotionRule.Evidence] {
+    var held: [VRID: DemotionRule.Evidence] = [:]
+    for election in cluster.local.elections where election.holders == [cluster.local.name] {
+      held[election.vrid] = cluster.demotionEvidence(in: election)
+    }
+    return held
+  }
+
+  /// The cause of a demotion that begins now: `10.0.10.39 was unreachable: port 443 times out from web2 and web3`.
+  public func causeOfDemotion(in vrid: VRID) -> String {
+    let name = cluster.local.elections.first { $0.vrid == vrid }?.name
+    let address = summary.addresses.first { $0.virtualRouter == name }
+    guard let address, let outside = address.outsideView else { return "its address was unreachable" }
+    return "\(address.title) was unreachable: \(outside.sentence)"
+  }
+}
+
+extension ClusterReports {
+  /// The evidence about a virtual router's holder; nil without `failover: true`, or without exactly one known holder.
+  func demotionEvidence(in election: ElectionState) -> DemotionRule.Evidence? {
+    guard election.failsOver, election.holders.count == 1, let holder = member(election.holders[0], in: election.name)
+    else { return nil }
+    var evidence = DemotionRule.Evidence(tenure: holder.since)
+    evidence.isDemoted = holder.isDemoted
+    evidence.isAddressOwner = holder.role.effectivePriority == Priority.addressOwner.rawValue
+    evidence.followsPrimary = election.followsPrimary
+    evidence.hasFailedCheck = holder.role.checks == .failing
+    evidence.areHooksUnfinished = election.areHooksUnfinished
+    for member in members(of: election.name) {
+      if member.node != holder.node {
+        evidence.standbys.append(
+          .init(name: member.node, result: member.verifyResult, reportAge: member.known.age, roleAge: member.since))
+      }
+      guard let reachability = member.role.reachability else { continue }
+      if reachability.hasSucceeded { evidence.wasEverReached = true }
+      if let crossCheck = reachability.crossCheck, DemotionRule.isFresh(reportAge: member.known.age) {
+        evidence.openNodes.formUnion(crossCheck.openNodes)
+      }
+    }
+    return evidence
+  }
+}
+
+extension ReportedRole {
+  fileprivate var verifyResult: DemotionRule.Standby.Result {
+    guard let reachability = role.reachability, !failsBecauseOfOwnNetwork else { return .unknown }
+    switch reachability.result {
+    case .unknown: return .unknown
+    case .reachable: return .reaches
+    case .unreliable: return .connects
+    // A standby adds a cross-check only if its connections fail, and not just the requests in them.
+    case .unreachable: return reachability.crossCheck == nil ? .connects : .cannotConnect
+    }
+  }
+}
+
+extension DemotionRule.Reason {
+  /// The words after "`failover` does not act, because".
+  var clause: String {
+    switch self {
+    case .followsPrimary: "the address follows the primary"
+    case .addressOwner: "the holder has priority 255"
+    case .alreadyDemoted: "the holder is demoted already"
+    case .failedCheck: "a health check fails on the holder"
+    case .unfinishedHook: "a hook is running or being retried on the holder"
+    case .neverReached: "no node has reached the address since its vipd started"
+    case .noOpenStandby: "no node has reached that port on a standby either"
+    }
+  }
+}

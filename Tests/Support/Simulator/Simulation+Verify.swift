@@ -1,0 +1,86 @@
+// `verify: {failover: true}` in virtual time. Connections and status reports are modeled, and `DemotionRule` is the real one.
+
+import Failover
+import NetworkTypes
+import VRRP
+
+/// One node's attempts to connect to the addresses of one virtual router.
+struct VerifyAttempts: Sendable {
+  private(set) var result = DemotionRule.Standby.Result.unknown
+  private(set) var hasSucceeded = false
+  private var failuresInARow = 0
+
+  /// As in the daemon, one failure decides nothing.
+  mutating func record(isAnswered: Bool) {
+    failuresInARow = isAnswered ? 0 : failuresInARow + 1
+    if isAnswered {
+      hasSucceeded = true
+      result = .reaches
+    } else if failuresInARow >= 2 {
+      result = .cannotConnect
+    }
+  }
+
+  /// A node cannot verify the addresses while it has them.
+  mutating func forget() {
+    failuresInARow = 0
+    result = .unknown
+  }
+}
+
+extension Simulation {
+  mutating func verify() {
+    queue.add(.verify, at: now + .seconds(1))
+    let running = hosts.indices.filter { hosts[$0].vipd != nil && !hosts[$0].isFrozen }
+    for node in running { tryAddresses(from: node) }
+    for node in running { runDemotionRule(on: node) }
+  }
+
+  private mutating func tryAddresses(from node: Int) {
+    for vrid in hosts[node].configurations.map(\.vrid) {
+      let holders = hosts.indices.filter { hosts[$0].held[vrid]?.places.isEmpty == false }
+      if holders.contains(node) {
+        hosts[node].verifyAttempts[vrid]?.forget()
+      } else {
+        let isAnswered = holders.contains { canConnect(from: node, to: $0) }
+        hosts[node].verifyAttempts[vrid, default: VerifyAttempts()].record(isAnswered: isAnswered)
+      }
+    }
+  }
+
+  private func canConnect(from source: Int, to target: Int) -> Bool {
+    let haveNetwork = [source, target].allSatisfy { hasLink($0, on: 1) && !hosts[$0].hasFirewall }
+    guard source != target, haveNetwork, hosts[target].isPortOpen else { return false }
+    return networks.segments[0].reaches(target, from: source) && networks.segments[0].reaches(source, from: target)
+  }
+
+  private mutating func runDemotionRule(on node: Int) {
+    guard let vipd = hosts[node].vipd else { return }
+    var held: [VRID: DemotionRule.Evidence] = [:]
+    for router in vipd.routers where router.configuration.demotionStep != nil {
+      if router.holders(at: now) == [hosts[node].name] { held[router.vrid] = evidence(in: router, of: vipd, on: node) }
+    }
+    for (vrid, change) in hosts[node].demotionRule.evaluate(held, at: now).sorted(by: { $0.key < $1.key }) {
+      deliver(.demotion(change == .demote ? Demotion(cause: "it was unreachable") : nil, in: vrid), to: node)
+    }
+  }
+
+  private func evidence(in router: Router, of vipd: Node, on holder: Int) -> DemotionRule.Evidence {
+    let standbys = router.members.states.filter { $0.isAlive(at: now) }
+    let liveNodes = [holder] + standbys.map { networks.number(of: $0.node) }
+    var evidence = DemotionRule.Evidence(tenure: now - router.statistics.since)
+    evidence.isDemoted = router.participation.demotion != nil
+    evidence.isAddressOwner = router.configuration.priority == .addressOwner
+    evidence.hasFailedCheck = !vipd.conditions.failedTrackers(of: router.configuration).isEmpty
+    evidence.areHooksUnfinished = router.hooks.areUnfinished
+    evidence.wasEverReached = liveNodes.contains { hosts[$0].verifyAttempts[router.vrid]?.hasSucceeded == true }
+    for standby in standbys {
+      let node = networks.number(of: standby.node)
+      let result = hosts[node].verifyAttempts[router.vrid]?.result ?? .unknown
+      evidence.standbys.append(
+        .init(name: standby.node, result: result, reportAge: now - standby.time, roleAge: now - standby.roleBegin))
+      if liveNodes.contains(where: { canConnect(from: $0, to: node) }) { evidence.openNodes.insert(standby.node) }
+    }
+    return evidence
+  }
+}
