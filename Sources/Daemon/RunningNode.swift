@@ -56,6 +56,7 @@ actor RunningNode {
   let trackers: TrackerSupervisor
   private let labels: LabelSupervisor
   private let hooks: HookSupervisor
+  private let alerts: Alerts
   private let drains: DrainKeeper
   private let reloader: Reloader
   private var watchdog: Watchdog?
@@ -91,9 +92,11 @@ actor RunningNode {
     trackers = TrackerSupervisor(context, verifications: verifications)
     labels = LabelSupervisor(context, trackers: trackers, refusals: table.problems)
     hooks = HookSupervisor(context, controlSocket: setup.controlSocket)
+    alerts = Alerts(events: events, logger: setup.logger)
     drains = DrainKeeper(context)
     reloader = Reloader(
-      context, source: setup.source, loaded: setup.configuration, trackers: trackers, labels: labels, hooks: hooks)
+      context, source: setup.source, loaded: setup.configuration, trackers: trackers, labels: labels, hooks: hooks,
+      alerts: alerts)
   }
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
@@ -124,6 +127,7 @@ actor RunningNode {
     labels.updateWatch()
     driver.handle(.start(interfaces))
     hooks.start()
+    alerts.apply(context.cluster, helper: context.helper)
     reporter.logger.notice("vipd \(setup.version) started as \(setup.node)")
     reporter.publish(.daemon, "vipd \(setup.version) started as \(setup.node) of \(context.cluster.name)")
     driver.finishBatch()
@@ -322,6 +326,8 @@ extension RunningNode: ControlSource {
     }
   }
 
+  nonisolated func updateAlerts(with view: ClusterView) -> Bool { alerts.update(with: view) }
+
   nonisolated func perform(_ action: WatchAction) {
     loop.execute { self.assumeIsolated { $0.dispatch(action) } }
   }
@@ -344,7 +350,6 @@ extension RunningNode: ControlSource {
   private func makeCopy() -> DaemonCopy {
     DaemonCopy(
       isStopped: ending == .stop, setup: setup, context: context, clockSteps: clockSteps, trackers: trackers,
-      hooks: hooks,
-      labels: labels, reloader: reloader)
+      hooks: hooks, alerts: alerts, labels: labels, reloader: reloader)
   }
 }

@@ -36,16 +36,18 @@ final class Reloader {
   private let trackers: TrackerSupervisor
   private let labels: LabelSupervisor
   private let hooks: HookSupervisor
+  private let alerts: Alerts
 
   init(
     _ context: NodeContext, source: ClusterSource, loaded: LoadedConfiguration, trackers: TrackerSupervisor,
-    labels: LabelSupervisor, hooks: HookSupervisor
+    labels: LabelSupervisor, hooks: HookSupervisor, alerts: Alerts
   ) {
     self.context = context
     self.source = source
     self.trackers = trackers
     self.labels = labels
     self.hooks = hooks
+    self.alerts = alerts
     accepted = loaded
     runningControl = loaded.cluster.control
   }
@@ -178,6 +180,7 @@ final class Reloader {
     driver.handle(.file(context.ownRouters, trackers: results))
     hooks.applyConfiguration(because: "the cluster file has changed")
     driver.finishBatch()
+    alerts.apply(context.cluster, helper: context.helper)
 
     let changes = [
       routerChanges(since: oldRouters, in: oldCluster), keyChange, absence?.sentence, pendingRestart?.text,
@@ -209,6 +212,7 @@ final class Reloader {
       return old != new
     }
     return driver.node.configurations.changes(
-      since: oldRouters, otherJobs: withOtherJobs.map(\.vrid), otherTrackers: editedTrackers.map(\.name.rawValue))
+      since: oldRouters, otherJobs: withOtherJobs.map(\.vrid), otherTrackers: editedTrackers.map(\.name.rawValue),
+      hasOtherAlerts: context.cluster.alerts != oldCluster.alerts)
   }
 }

@@ -21,6 +21,11 @@ public protocol ControlSource: Sendable {
   /// Carries out what ``ClusterWatch`` has concluded from the state of the cluster. Returns at once.
   func perform(_ action: WatchAction)
 
+  /// Sends the alerts that are due, without waiting for their delivery.
+  ///
+  /// - Returns: Whether the caller must call again in about a second, even if the status does not change.
+  func updateAlerts(with view: ClusterView) -> Bool
+
   /// Executes an admin's command, and returns when it is complete.
   ///
   /// - Returns: A message for the admin.

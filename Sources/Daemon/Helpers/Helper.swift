@@ -170,6 +170,11 @@ extension Helper {
       let own = router.notify.filter { HelperKind(for: $0) == kind && $0.runs(on: node) }
       hooks.controlSocket = order.controlSocket
       runner.follow(order, with: own, of: router, cluster: definitions.cluster) { report(Job.Result($0)) }
+    case .alert(let digest, let message):
+      let alert = try definitions.alert(digest)
+      guard let message else { return }
+      let call = AlertCall(alert, message: message, cluster: definitions.cluster)
+      tasks[id] = Task { report(await call.perform().map(Job.Result.failed) ?? .delivered) }
     case .swarm where kind == .docker:
       tasks[id] = Task { await SwarmMembership.watch { report(.swarm($0)) } }
     case .mesh where kind == .docker:

@@ -16,10 +16,11 @@ struct JobDefinitions {
   /// The cluster's name.
   private(set) var cluster = ""
   private var labels: ClusterConfiguration.Labels?
-  // The keys of these three tables are the digests that jobs carry.
+  // The keys of these tables are the digests that jobs carry.
   private var trackers: [String: ClusterConfiguration.Tracker] = [:]
   private var verifications: [String: ClusterConfiguration.Verification] = [:]
   private var virtualRouters: [String: ClusterConfiguration.VirtualRouterEntry] = [:]
+  private var alerts: [String: ClusterConfiguration.Program] = [:]
 
   /// Reads the file, which may be readable only until the helper drops its privileges.
   init(for kind: HelperKind, in source: ClusterSource) {
@@ -49,6 +50,12 @@ struct JobDefinitions {
     guard labels?.contains(address) == true, kind == .checks else { throw fileMismatch }
     guard let check = ClusterConfiguration.OutsideCheck(label: label) else { throw fileMismatch }
     return .init(check: check, addresses: [address])
+  }
+
+  mutating func alert(_ digest: String) throws(ControlFailure) -> ClusterConfiguration.Program {
+    if alerts[digest] == nil { try read() }
+    guard let alert = alerts[digest], HelperKind(for: alert) == kind else { throw fileMismatch }
+    return alert
   }
 
   /// The virtual router whose hooks `order` is about.
@@ -86,6 +93,7 @@ struct JobDefinitions {
     trackers = Self.index(allTrackers, by: \.digest)
     verifications = Self.index(file.virtualRouters.compactMap(file.verification(of:)), by: \.digest)
     virtualRouters = Self.index(file.virtualRouters, by: \.hookDigest)
+    alerts = Self.index(file.alerts) { $0.alertDigest(inCluster: file.name) }
   }
 
   private static func index<Value>(_ values: [Value], by digest: (Value) -> String) -> [String: Value] {

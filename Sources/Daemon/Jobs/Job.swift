@@ -24,7 +24,7 @@ public enum HelperKind: String, Sendable, Codable, CaseIterable {
   case docker
   /// Programs and trackers with `root: true` or a `user`.
   case root
-  /// The HTTP requests of `notify`. It starts no programs, so no script has the user that may read their tokens.
+  /// The HTTP requests of `notify` and `alerts`. It starts no programs, so no script has the user that may read their tokens.
   case requests
 
   /// The name of its process and of its systemd unit.
@@ -71,6 +71,9 @@ enum Job: Codable, Sendable {
   /// Unless this job is replaced, end the Active role of the job with the given ID at this time, when the quorum's
   /// votes expire.
   case limit(of: String, Instant)
+  /// Deliver a message to an entry of `alerts`, once. Without a message, the job only keeps the helper running, so that
+  /// it still knows the entry after a faulty edit of the cluster file.
+  case alert(digest: String, AlertMessage?)
   /// Report the Swarm's managers every few seconds.
   case swarm
   /// Report the services in the routing mesh every few seconds.
@@ -90,6 +93,8 @@ enum Job: Codable, Sendable {
     case scriptFailed(String)
     /// Any other progress of the hooks.
     case hooks(HookProgress)
+    /// The alert was delivered.
+    case delivered
     case swarm(SwarmMembership)
     /// The services in the routing mesh; nil if the Swarm does not respond now.
     case mesh([MeshService]?)
@@ -130,7 +135,7 @@ extension Job.Result {
     case .scriptFailed(let warning): HookProgress(warning: warning)
     case .failed(let failure): HookProgress(failure: failure)
     case .hooks(let progress): progress
-    case .tracker, .attempt, .crossCheck, .swarm, .mesh, .labels: nil
+    case .tracker, .attempt, .crossCheck, .delivered, .swarm, .mesh, .labels: nil
     }
   }
 }
@@ -161,8 +166,6 @@ extension ClusterConfiguration {
   /// Whether anything in the file runs in the root helper.
   var needsRoot: Bool {
     if trackers.contains(where: { $0.user != nil }) { return true }
-    return virtualRouters.contains { router in
-      router.notify.contains { $0.user != nil }
-    }
+    return (virtualRouters.flatMap(\.notify) + alerts).contains { $0.user != nil }
   }
 }

@@ -1,8 +1,8 @@
 // Each node sends the other nodes a report: a summary of its roles, problems, and recent history. This file writes this
 // node's report, combines the received ones into a view of the cluster, and logs what changes in that view.
 //
-// The election never reads a report, so this runs on the control server's thread, and so does `DemotionRule`. It wakes
-// after each event, and once a second while anything is wrong; the VRRP thread only copies its state.
+// The election never reads a report, so this runs on the control server's thread, and so do `DemotionRule` and
+// `AlertRule`. It wakes after each event, and once a second while anything is wrong; the VRRP thread only copies its state.
 
 import ControlAPI
 import Failover
@@ -124,14 +124,15 @@ public actor ClusterWatch {
       guard isRunning else { return }
       let view = refresh(local)
       updateDemotions(in: view)
-      scheduleRefresh(in: interval(after: view.summary))
+      let isAlertPending = source.updateAlerts(with: view)
+      scheduleRefresh(in: interval(after: view.summary, isAlertPending: isAlertPending))
     }
   }
 
-  private func interval(after summary: ClusterSummary) -> TimeAmount {
+  private func interval(after summary: ClusterSummary, isAlertPending: Bool) -> TimeAmount {
     if isRefreshDue || demotionRule.isConfirming { return Self.minInterval }
     let isSettling = summary.addresses.contains(where: \.hasJustMoved)
-    let isQuiet = !isSettling && summary.problems.isEmpty
+    let isQuiet = !isSettling && !isAlertPending && summary.problems.isEmpty
     return isQuiet ? Self.quietInterval : Self.problemInterval
   }
 

@@ -31,6 +31,7 @@ struct DaemonCopy: Sendable {
   private let trackers: [String: RunningTracker]
   private let verifications: Verifications
   private let hooks: [String: HookJob]
+  private let alerts: Alerts
   private let services: [String: ServiceHealth]
   private let failedServices: [Problem]
   private let labelProblems: [Problem]
@@ -43,7 +44,7 @@ struct DaemonCopy: Sendable {
   init(
     isStopped: Bool, setup: RunningNode.Setup, context: NodeContext, clockSteps: ClockSteps,
     trackers: TrackerSupervisor,
-    hooks: HookSupervisor, labels: LabelSupervisor, reloader: Reloader
+    hooks: HookSupervisor, alerts: Alerts, labels: LabelSupervisor, reloader: Reloader
   ) {
     self.isStopped = isStopped
     self.setup = setup
@@ -61,6 +62,7 @@ struct DaemonCopy: Sendable {
     self.trackers = trackers.running
     verifications = trackers.verifications
     self.hooks = hooks.jobs
+    self.alerts = alerts
     services = labels.health
     failedServices = labels.failures
     labelProblems = labels.problems
@@ -91,7 +93,7 @@ struct DaemonCopy: Sendable {
   private var warnings: [Problem] {
     var warnings = labelProblems + missingLabelProblems
     warnings += fileProblems + [setup.exposedCredential, setup.diskProblem()].compactMap(\.self)
-    warnings += portProblems + keepalivedProblems + meshProblems
+    warnings += portProblems + keepalivedProblems + meshProblems + alerts.problems
     return warnings + (setup.connections?.status.problems ?? [])
   }
 

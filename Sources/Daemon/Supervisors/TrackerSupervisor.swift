@@ -249,7 +249,7 @@ extension TrackerReport {
       self.init(pending: tracker)
       isUp = false
       detail = cause
-    case .attempt, .crossCheck, .followed, .scriptFailed, .hooks, .swarm, .mesh, .labels: return nil
+    case .attempt, .crossCheck, .delivered, .followed, .scriptFailed, .hooks, .swarm, .mesh, .labels: return nil
     }
   }
 }

@@ -39,7 +39,7 @@ struct HookCall: Sendable {
     ]
   }
 
-  private static func isShellSafe(_ character: Character) -> Bool {
+  static func isShellSafe(_ character: Character) -> Bool {
     let isAlphanumeric = character.isLetter || character.isNumber
     if character.isASCII, isAlphanumeric { return true }
     return " .,:_".contains(character)

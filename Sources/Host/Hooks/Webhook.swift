@@ -8,7 +8,7 @@ import HookScheduling
 import HostTools
 import TextOutput
 
-/// An HTTP request of `notify`, with the values for its placeholders.
+/// An HTTP request of `notify` or `alerts`, with the values for its placeholders.
 public struct Webhook: Sendable {
   private let request: ClusterConfiguration.Request
   private let values: [String: String]

@@ -59,6 +59,7 @@ private struct Managers {
   /// Types the page's commands, with a client during the planned events. The faults come before the page's variant.
   func follow(_ page: DocumentationPage) async throws {
     try await reader.prepare()
+    let phone = try AlertReceiver(on: testbed.client)
     var landmarks = 0
     for command in page.commands {
       if command.text.hasPrefix("systemctl stop docker") {
@@ -72,15 +73,23 @@ private struct Managers {
       } else if command.text.hasPrefix("docker service update") {
         landmarks += 1
         try await expectNoLoss("Traefik is updated") { try await reader.type(command, of: page) }
+      } else if command.text.contains("https://ntfy.sh") {
+        landmarks += 1
+        var local = command
+        local.text.replace("https://ntfy.sh", with: "http://192.168.20.250:81")
+        try await reader.type(local, of: page)
       } else if command.text.hasPrefix("sed ") {
         landmarks += 1
+        try await eventually(within: .seconds(90), "the first alert arrives, not \(phone.messages)") {
+          phone.messages.contains("/my-cluster swarm-prod: OK. 192.168.20.39 is on swarm1. Reported by swarm1.")
+        }
         try await injectFaults()
         try await reader.type(command, of: page)
       } else {
         try await reader.type(command, of: page)
       }
     }
-    #expect(landmarks == 4, "the page no longer has the commands that this test looks for")
+    #expect(landmarks == 5, "the page no longer has the commands that this test looks for")
   }
 
   /// Then requests cross the overlay network, and a stop of swarm1 ends no backend.

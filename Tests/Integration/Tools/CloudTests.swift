@@ -53,12 +53,19 @@ struct CloudTests {
     Server(("", 8080), Handler).serve_forever()
     """#
 
+  private static let chatMessages = [
+    "ntfy.sh":
+      #"url: "https://ntfy.sh/my-cluster", headers: {Title: "${cluster}: ${address} is on ${node}"}, body: "${reason}""#,
+    "hooks.slack.com": #"url: "https://hooks.slack.com/services/${secret}", secret: {file: /etc/vipd/slack}, "#
+      + #"body: '{"text": "${address} is on ${node}: ${reason}"}'"#,
+  ]
+
   /// The cluster file of Clouds.md, with these entries under `notify`.
   private func file(with services: [String]) throws -> String {
     let whole = try DocumentationPage.block(of: "Clouds.md", with: "api.hetzner.cloud")
     let entries = try services.map { name in
-      let page = ["ntfy.sh", "hooks.slack.com"].contains(name) ? "Notifications.md" : "Clouds.md"
-      return try DocumentationPage.block(of: page, with: name).replacing(/(?s).*notify:\n/, with: "")
+      if let message = Self.chatMessages[name] { return "      - {http: {\(message)}, retry: false}\n" }
+      return try DocumentationPage.block(of: "Clouds.md", with: name).replacing(/(?s).*notify:\n/, with: "")
     }
     return (whole.replacing(/(?s)notify:\n.*/, with: "timeout: 20s\n    notify:\n") + entries.joined())
       .replacing(#/https://[\w.]+/#, with: "http://10.0.3.1:8080").replacing("/etc/vipd", with: "/run")
@@ -148,12 +155,12 @@ struct CloudTests {
     socketserver.TCPServer(("", 25), Handler).serve_forever()
     """#
 
-  @Test("The mail example delivers the cause of a move")
+  @Test("The mail example delivers the status")
   func mail() async throws {
     let script = try DocumentationPage.block(of: "Notifications.md", with: "smtp://")
     let hook = try DocumentationPage.block(of: "Notifications.md", with: "vipd-mail]")
-    let entry = try #require(hook.firstMatch(of: /\{.*\}/)).output.replacing("/usr/local/bin", with: "/run")
-    try await Cluster.with(ClusterFile(more: ["notify: \(entry)"]), on: .lan(nodes: 2), daemons: false) { cluster in
+    let file = ClusterFile().text(for: .lan(nodes: 2)) + "\n" + hook.replacing("/usr/local/bin", with: "/run")
+    try await Cluster.with(text: file, on: .lan(nodes: 2), daemons: false) { cluster in
       let relay = try cluster["n1"].spawn("/usr/bin/python3", ["-c", Self.relay])
       try await cluster.wait(until: "the relay listens") { try cluster["n1"].listens(on: 25) }
       for node in cluster.testbed.nodes {
@@ -163,7 +170,8 @@ struct CloudTests {
       try await cluster.holder(is: "n1")
       try cluster.command("drain", on: "n1")
       try await cluster.wait(until: "the mail has arrived, not \(relay.log)") {
-        relay.log.contains(/Subject: system-test: 10.0.10.39.24 is on n2\n.*\n\nan admin drained n1\n/)
+        relay.log.contains(
+          /Subject: system-test: WARNING\n.*\n\nsystem-test: WARNING: n1 is drained. 10.0.10.39 is on n2/)
       }
     }
   }

@@ -107,6 +107,7 @@ struct FittestDaemon: ControlSource {
   func localState() async -> LocalState { .alone(named: "n") }
   func publishReport(_ report: ReportMessage) { _ = report.encoded }
   func perform(_ action: WatchAction) {}
+  func updateAlerts(with view: ClusterView) -> Bool { false }
   func status(with watch: ClusterWatch) async -> NodeStatus {
     let text = #"""
       {"cluster": "c", "node": "n", "version": "v", "uptime_seconds": 1, "virtual_routers": [], "trackers": [], "peers": [],

@@ -112,6 +112,7 @@ extension ClusterConfiguration {
     var cluster = self
     // The keys may be on the nodes only.
     cluster.signing = nil
+    cluster.alerts = []
     for index in trackers.indices { cluster.trackers[index].user = nil }
     for index in virtualRouters.indices {
       cluster.virtualRouters[index].notify = []

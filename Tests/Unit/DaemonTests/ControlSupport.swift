@@ -47,6 +47,7 @@ final class FakeDaemon: ControlSource {
   func localState() async -> LocalState { .alone(named: "n") }
   func publishReport(_ report: ReportMessage) {}
   func perform(_ action: WatchAction) {}
+  func updateAlerts(with view: ClusterView) -> Bool { false }
 
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {

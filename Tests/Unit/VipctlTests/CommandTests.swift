@@ -285,6 +285,7 @@ private final class FakeSource: ControlSource {
   func localState() async -> LocalState { .alone(named: "n") }
   func publishReport(_ report: ReportMessage) {}
   func perform(_ action: WatchAction) {}
+  func updateAlerts(with view: ClusterView) -> Bool { false }
   func status(with watch: ClusterWatch) async -> NodeStatus {
     .failedOver.summarized
   }

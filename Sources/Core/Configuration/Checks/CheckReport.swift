@@ -47,7 +47,14 @@ private struct ConfigurationSummary {
   let cluster: ClusterConfiguration
   let style: TextStyle
 
-  var paragraphs: [String] { [nodes] + cluster.virtualRouters.map(virtualRouter) + labels + keepalivedLeftovers }
+  var paragraphs: [String] {
+    [nodes] + cluster.virtualRouters.map(virtualRouter) + labels + alerts + keepalivedLeftovers
+  }
+
+  private var alerts: [String] {
+    guard !cluster.alerts.isEmpty else { return [] }
+    return [style("alerts", .bold) + ": changes of the status go to \(cluster.alerts.map(\.destination).inWords)"]
+  }
 
   private var labels: [String] {
     guard let ranges = cluster.labels?.ranges.map(\.description) else { return [] }
@@ -137,7 +144,7 @@ private struct ConfigurationSummary {
       }
       let demoted = node.priority.demoted(by: step)
       let others = cases.filter { $0.holder != node }
-      let ahead = others.flatMap { failures(in: $0, of: router, leavingAtLeast: demoted) }
+      let ahead = others.flatMap { failures(in: $0, of: router, thatOutrank: demoted, step: step) }
       var line = "    \(node.name): \(node.priority) → \(demoted)"
       if !ahead.isEmpty {
         line += ", so it does not replace \(ahead.joined(separator: ", or "))"
@@ -149,12 +156,16 @@ private struct ConfigurationSummary {
     return lines
   }
 
-  /// The single failures after which a holder still has this priority or more: `swarm1 if only docker fails (220)`.
+  /// The single failures after which a holder keeps the addresses from a demoted node: `swarm1 if only docker fails (220)`.
   private func failures(
-    in failover: FailoverCase, of router: ClusterConfiguration.VirtualRouterEntry, leavingAtLeast priority: Priority
+    in failover: FailoverCase, of router: ClusterConfiguration.VirtualRouterEntry, thatOutrank demoted: Priority,
+    step: Int
   ) -> [String] {
     router.trackers.map(\.tracker).filter(failover.tracks).compactMap { tracker in
-      guard let remaining = failover.priority(failed: [tracker]), remaining >= priority else { return nil }
+      guard let remaining = failover.priority(failed: [tracker]) else { return nil }
+      // Without preemption, a holder stays as long as it has lost less than a demotion costs.
+      let isProtected = router.settings.preemption == .never && remaining > failover.holder.priority.demoted(by: step)
+      guard remaining >= demoted || isProtected else { return nil }
       return "\(failover.holder.name) if only \(tracker) fails (\(remaining))"
     }
   }

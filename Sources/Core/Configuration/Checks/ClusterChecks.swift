@@ -9,6 +9,9 @@ import VRRP
 /// Runs all checks of a file. The checks of trackers, of `control`, and of conflicts between virtual routers are here;
 /// the others have their own types.
 struct ClusterChecks {
+  /// All alerts are delivered at the same time, and their scripts share a helper with the health checks.
+  private static let maxAlerts = 16
+
   /// The configuration as it was read: its lists have the same order as in `root`.
   private let cluster: ClusterConfiguration
   private let root: YAMLNode
@@ -42,14 +45,22 @@ struct ClusterChecks {
     for (router, yaml) in zip(cluster.virtualRouters, routerEntries) {
       problems.add(VirtualRouterChecks.problems(of: router, at: yaml, in: cluster, root: root))
     }
+    checkAlerts()
     checkControl()
+  }
+
+  private mutating func checkAlerts() {
+    for (alert, place) in zip(cluster.alerts, root.entries(of: "alerts")) {
+      guard let request = alert.request else { continue }
+      problems.checkRequest(request, at: place["http"], senders: cluster.nodes.map(\.name))
+    }
   }
 
   /// Limits the length of the lists. A larger file is a mistake or an attack, and the checks would take long.
   private mutating func checkSize() {
     let limits = [
       ("nodes", PriorityRules.maxNodes), ("trackers", PriorityRules.maxTrackers),
-      ("virtual_routers", PriorityRules.maxVirtualRouters),
+      ("virtual_routers", PriorityRules.maxVirtualRouters), ("alerts", Self.maxAlerts),
     ]
     for (key, limit) in limits {
       let entries = root.entries(of: key)

@@ -126,19 +126,7 @@ struct VirtualRouterChecks {
       checkNodeNames(program.nodes, in: place["nodes"])
       guard let request = program.request else { continue }
       let holders = router.members.isEmpty ? cluster.defaultMembers : router.members
-      checkRequest(request, at: place["http"], senders: holders.map(\.node).filter(program.runs))
-    }
-  }
-
-  private mutating func checkRequest(_ request: ClusterConfiguration.Request, at place: YAMLNode?, senders: [NodeName])
-  {
-    for (name, values) in request.values.sorted(by: { $0.key < $1.key }) {
-      guard let lacking = senders.first(where: { values[$0] == nil }) else { continue }
-      problems.error("'\(name)' has no value for node '\(lacking)'", at: place?["values"]?[name])
-    }
-    let staysOnHost = IPAddress(request.url.service.host)?.isLoopback == true
-    if request.secret != nil, !request.url.isSecure, !staysOnHost {
-      problems.warn("the secret is sent in clear text", at: place?["url"], hint: "use https://")
+      problems.checkRequest(request, at: place["http"], senders: holders.map(\.node).filter(program.runs))
     }
   }
 
@@ -244,5 +232,19 @@ struct VirtualRouterChecks {
       "advertisements from up to \(acceptedHops) routers away are accepted",
       at: yaml["minimum_ttl"],
       hint: "255 rejects packets from other networks; use less only for peers that cannot send 255")
+  }
+}
+
+extension Problems {
+  /// Checks a request of `notify` or `alerts` that these nodes may send.
+  mutating func checkRequest(_ request: ClusterConfiguration.Request, at place: YAMLNode?, senders: [NodeName]) {
+    for (name, values) in request.values.sorted(by: { $0.key < $1.key }) {
+      guard let lacking = senders.first(where: { values[$0] == nil }) else { continue }
+      error("'\(name)' has no value for node '\(lacking)'", at: place?["values"]?[name])
+    }
+    let staysOnHost = IPAddress(request.url.service.host)?.isLoopback == true
+    if request.secret != nil, !request.url.isSecure, !staysOnHost {
+      warn("the secret is sent in clear text", at: place?["url"], hint: "use https://")
+    }
   }
 }

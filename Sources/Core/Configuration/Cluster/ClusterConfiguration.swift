@@ -20,6 +20,8 @@ public struct ClusterConfiguration: Sendable, Hashable {
   /// The addresses that Docker's services and containers may ask for; nil for none. ``LabelTable`` adds their virtual
   /// routers.
   public var labels: Labels?
+  /// The programs and requests that get the cluster's status. Their roles, nodes, and retries are not used.
+  public var alerts: [Program] = []
   /// How advertisements are signed; nil if the file has no `signing`.
   public var signing: SigningEntry?
   public var control = Control()

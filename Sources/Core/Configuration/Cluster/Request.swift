@@ -1,7 +1,7 @@
 // A hook that is an HTTP request: a call to a cloud's API, or a message.
 
 extension ClusterConfiguration {
-  /// The template of an HTTP request that a node sends when its role changes.
+  /// The template of an HTTP request that a node sends when its role changes, or as an alert.
   public struct Request: Sendable, Hashable {
     /// The server, and the path with its placeholders. The host cannot have a placeholder, so no value that vipd fills
     /// in can send the secret to another server.
@@ -22,7 +22,7 @@ extension ClusterConfiguration {
       case credential(String)
     }
 
-    /// The placeholders that vipd fills in, besides `secret`.
+    /// The placeholders that vipd fills in for `notify`, besides `secret`.
     public static let placeholders = [
       "address", "addresses", "cluster", "from", "node", "peer", "reason", "role", "virtual_router",
     ]

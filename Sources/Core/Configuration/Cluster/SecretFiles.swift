@@ -5,7 +5,7 @@ extension ClusterConfiguration {
   ///
   /// - Parameter credentials: the directory with the credentials.
   public func tokenFiles(credentials: String) -> [String] {
-    virtualRouters.flatMap(\.notify).compactMap(\.request?.secret).map { secret in
+    (virtualRouters.flatMap(\.notify) + alerts).compactMap(\.request?.secret).map { secret in
       switch secret {
       case .file(let path): path
       case .credential(let name): "\(credentials)/\(name)"

@@ -23,6 +23,7 @@ extension ClusterConfiguration {
         lines.append(indentation + line)
       }
     }
+    if !alerts.isEmpty { lines += ["alerts:"] + alerts.map { "  - \(Program.alertKeys.inline($0))" } }
     if let signing { lines += ["signing:"] + SigningEntry.keys.lines(for: signing).map { "  \($0)" } }
     let control = Control.keys.lines(for: control)
     if !control.isEmpty { lines += ["control:"] + control.map { "  \($0)" } }

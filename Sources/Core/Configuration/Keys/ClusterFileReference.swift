@@ -47,6 +47,8 @@ public struct ClusterFileReference: Sendable {
       Section(Preemption.keys),
       Section(ClusterConfiguration.Password.keys),
       Section(ClusterConfiguration.Labels.keys),
+      Section(ClusterConfiguration.Program.alertKeys),
+      Section(ClusterConfiguration.Request.alertKeys),
       Section(SigningEntry.keys),
       Section(ClusterConfiguration.Control.keys),
     ]

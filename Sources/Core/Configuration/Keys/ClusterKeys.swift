@@ -41,6 +41,12 @@ extension ClusterConfiguration {
         "The addresses that a Docker service or container can get with the label `vipd.address`. A range, a list, or a mapping."
       ),
       Key(
+        "alerts", example: #"[{http: {url: "https://ntfy.sh/my-cluster", body: "${status}"}}]"#,
+        "A list of requests and programs. One node sends the cluster's status to each, 15 s after it has changed."
+      ) { node, cluster in
+        cluster.alerts = try node.readElements(Program.alertKeys.read)
+      },
+      Key(
         "signing", example: "{keys: {1: {file: /etc/vipd/signing-key}}}",
         "Signs advertisements like keepalived's `auth_hmac`."
       ) { node, cluster in

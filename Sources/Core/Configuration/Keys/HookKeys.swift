@@ -35,14 +35,19 @@ extension ClusterConfiguration.Program {
       Key("nodes", \.nodes, .list(of: .name()), example: "[swarm1]", "The nodes on which it runs. Default: all."),
     ] + Key<Self>.forUser(\.user, of: "the program"),
     finish: { node, program in
-      try node.requireOne(of: ["run", "http"], hint: "use a list with an entry for each")
+      try requireOneKind(in: node)
       guard program.request != nil else { return }
-      if let key = node["root"] ?? node["user"] {
-        throw key.error("'\(key.key)' is only for 'run'", atKey: true)
-      }
       // By default, only the holder sends a request. Otherwise each Backup would ask the cloud for the address too.
       if node["when"] == nil { program.roles = [.active] }
     })
+
+  /// Throws unless the entry is either a program or a request.
+  static func requireOneKind(in node: YAMLNode) throws {
+    try node.requireOne(of: ["run", "http"], hint: "use a list with an entry for each")
+    if node["http"] != nil, let key = node["root"] ?? node["user"] {
+      throw key.error("'\(key.key)' is only for 'run'", atKey: true)
+    }
+  }
 
   private static let rolesFormat = Format<[ClusterConfiguration.Role]>.oneOrMore(
     .words(["active": .active, "backup": .backup, "fault": .fault, "stop": .stop]))

@@ -1,46 +1,53 @@
-// The keys of a hook that is an HTTP request.
+// The keys of a hook or an alert that is an HTTP request.
 
 extension ClusterConfiguration.Request {
-  static let keys = Mapping(
-    path: "virtual_routers.notify.http", title: "Webhook options",
-    defaults: Self(url: .init(.init(host: "", port: 80))),
-    keys: [
-      Key(
-        "url", \.url, urlFormat, isRequired: true, example: "https://ntfy.sh/my-cluster",
-        "The URL. Its path, the headers, and the body may have placeholders: \(placeholders.map { "`${\($0)}`" }.joined(separator: ", ")), "
-          + "`${secret}`, and the names in `values`."),
-      Key(
-        "method", \.method, ClusterConfiguration.HTTPCheck.methodFormat, example: "PUT",
-        "The HTTP method. Default: `POST`."),
-      Key(
-        "headers", \.headers, headersFormat, example: "{Title: failover}", "A mapping of header names to values."),
-      Key(
-        "body", \.body, .optional(.anyText), example: #"'{"text": "${node} holds ${address}"}'"#,
-        "The body. If it begins with `{` or `[`, it is sent as JSON, and placeholders are JSON-escaped."),
-      Key(
-        "secret", \.secret, .optional(Format(read: Secret.keys.read, write: Secret.keys.inline)),
-        example: "{file: /etc/vipd/token}",
-        "The source of `${secret}`. It is read for each request, and never shown."),
-      Key(
-        "values", \.values, .dictionary(of: .dictionary(of: .anyText, by: { NodeName($0) }), by: { $0 }),
-        example: "{server: {web1: 101, web2: 102}}",
-        "Custom placeholders, each with one value per node."),
-      Key(
-        "status", \.statuses, .oneOrMore(ClusterConfiguration.HTTPCheck.statusFormat), example: "[200-299, 409]",
-        "The status codes that count as success. Default: `200-299`."),
-    ],
-    finish: { node, request in
-      if let taken = request.values.keys.first(where: (placeholders + ["secret"]).contains) {
-        throw (node["values"]?[taken] ?? node).error(
-          "vipd fills in '\(taken)' itself", atKey: true, hint: "choose another name")
-      }
-      let known = placeholders + request.values.keys.sorted() + (request.secret == nil ? [] : ["secret"])
-      guard let unknown = request.usedPlaceholders.first(where: { !known.contains($0) }) else { return }
-      throw node.error(
-        "unknown placeholder '${\(unknown)}'",
-        hint: unknown == "secret"
-          ? "add 'secret: {file: PATH}'" : "there are \(known.joined(separator: ", ")); add your own to 'values'")
-    })
+  static let keys = mapping(
+    at: "virtual_routers.notify.http", title: "Webhook options", placeholders: placeholders,
+    exampleBody: #"'{"text": "${node} holds ${address}"}'"#)
+
+  /// The keys of a request in which vipd fills in these placeholders.
+  static func mapping(at path: String, title: String, placeholders: [String], exampleBody: String) -> Mapping<Self> {
+    Mapping(
+      path: path, title: title,
+      defaults: Self(url: .init(.init(host: "", port: 80))),
+      keys: [
+        Key(
+          "url", \.url, urlFormat, isRequired: true, example: "https://ntfy.sh/my-cluster",
+          "The URL. Its path, the headers, and the body may have placeholders: \(placeholders.map { "`${\($0)}`" }.joined(separator: ", ")), "
+            + "`${secret}`, and the names in `values`."),
+        Key(
+          "method", \.method, ClusterConfiguration.HTTPCheck.methodFormat, example: "PUT",
+          "The HTTP method. Default: `POST`."),
+        Key(
+          "headers", \.headers, headersFormat, example: "{Title: failover}", "A mapping of header names to values."),
+        Key(
+          "body", \.body, .optional(.anyText), example: exampleBody,
+          "The body. If it begins with `{` or `[`, it is sent as JSON, and placeholders are JSON-escaped."),
+        Key(
+          "secret", \.secret, .optional(Format(read: Secret.keys.read, write: Secret.keys.inline)),
+          example: "{file: /etc/vipd/token}",
+          "The source of `${secret}`. It is read for each request, and never shown."),
+        Key(
+          "values", \.values, .dictionary(of: .dictionary(of: .anyText, by: { NodeName($0) }), by: { $0 }),
+          example: "{server: {web1: 101, web2: 102}}",
+          "Custom placeholders, each with one value per node."),
+        Key(
+          "status", \.statuses, .oneOrMore(ClusterConfiguration.HTTPCheck.statusFormat), example: "[200-299, 409]",
+          "The status codes that count as success. Default: `200-299`."),
+      ],
+      finish: { node, request in
+        if let taken = request.values.keys.first(where: (placeholders + ["secret"]).contains) {
+          throw (node["values"]?[taken] ?? node).error(
+            "vipd fills in '\(taken)' itself", atKey: true, hint: "choose another name")
+        }
+        let known = placeholders + request.values.keys.sorted() + (request.secret == nil ? [] : ["secret"])
+        guard let unknown = request.usedPlaceholders.first(where: { !known.contains($0) }) else { return }
+        throw node.error(
+          "unknown placeholder '${\(unknown)}'",
+          hint: unknown == "secret"
+            ? "add 'secret: {file: PATH}'" : "there are \(known.joined(separator: ", ")); add your own to 'values'")
+      })
+  }
 
   private static let urlFormat = Format<ClusterConfiguration.HTTPCheck> { node in
     let url = try ClusterConfiguration.HTTPCheck.urlFormat.read(node)

@@ -48,7 +48,8 @@ struct Headline {
     kinds.lazy.compactMap { kind in problems.first { $0.kind == kind } }.first
   }
 
-  private func words(for problem: Problem) -> String {
+  /// A problem in a few words, which name all nodes that have it.
+  func words(for problem: Problem) -> String {
     problem.headline(among: summary.addresses, on: nodes(with: problem))
   }
 

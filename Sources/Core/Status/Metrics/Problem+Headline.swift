@@ -38,6 +38,7 @@ extension Problem {
     case .demoted: "\(all) \(nodes.count > 1 ? "were unreachable and are" : "was unreachable and is") demoted"
     case .tracker: "the health check \(subjectAndSpace)fails on \(all)"
     case .failedHook, .failedScript: "a hook for \(address) fails on \(node)"
+    case .failedAlert: "\(all) cannot deliver an alert"
     case .blocked: "\(node) is unable to hold \(address)"
     case .nodeAddress: "\(node) lacks its own address \(address)"
     case .firewall: "the firewall of \(node) drops its advertisements"

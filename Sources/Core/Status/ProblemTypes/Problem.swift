@@ -176,6 +176,8 @@ extension Problem.Kind {
   public static let failedHook: Self = "failed_hook"
   /// A hook that runs only once has failed.
   public static let failedScript: Self = "failed_script"
+  /// An entry of `alerts` could not be delivered, and is being retried.
+  public static let failedAlert: Self = "failed_alert"
   /// The node does not participate, or only as the last resort.
   public static let blocked: Self = "blocked"
   /// A packet filter of this host drops VRRP.

@@ -84,7 +84,12 @@ extension NodeReport {
     var report = self
     report.version = Self.short(version)
     report.digest = Self.short(digest)
-    report.health.problems = health.problems.prefix(Self.maxDetails).map(Self.shortened)
+    var problems = Array(health.problems.prefix(Self.maxDetails))
+    // The next node sends alerts in this node's place only if it learns of the failure.
+    if let failedAlert = health.problems.first(where: { $0.kind == .failedAlert }), !problems.contains(failedAlert) {
+      problems[problems.count - 1] = failedAlert
+    }
+    report.health.problems = problems.map(Self.shortened)
     for (index, role) in roles.enumerated() {
       report.roles[index].fault = role.fault.map { Fault(Self.short($0.text), $0.impact) }
       report.roles[index].reachability?.detail = role.reachability?.detail.map(Self.short)

@@ -79,7 +79,7 @@ enum KeepalivedKeywords {
       "init_file"
     ),
     (
-      .note, "vipd has no mail and no SNMP (use its alert rules, or a `notify` program)",
+      .note, "vipd has no built-in mail and no SNMP (use `alerts`, or its rules for Prometheus)",
       """
       snmp_socket enable_snmp_vrrp enable_snmp_checker enable_snmp_rfc enable_snmp_rfcv2 enable_snmp_rfcv3 enable_snmp_keepalived
       enable_traps notification_email notification_email_from email_faults no_email_faults smtp_server smtp_helo_name
@@ -99,7 +99,10 @@ enum KeepalivedKeywords {
       .warning, "not carried over, so the address may move at different times than before",
       "quorum_max param_match down_timer_adverts vrrp_down_timer_adverts dont_track_primary"
     ),
-    (.warning, "vipd has no mail (use its alert rules, or a `notify` program)", "smtp_alert smtp_alert_vrrp"),
+    (
+      .warning, "vipd sends mail through `alerts` (Packaging/Documentation/guides/Notifications.md has the script)",
+      "smtp_alert smtp_alert_vrrp"
+    ),
     (
       .note, "vipd has no such option, and does not need it",
       """

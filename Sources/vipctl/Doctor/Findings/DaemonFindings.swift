@@ -105,6 +105,7 @@ struct DaemonFindings: Sendable {
     case .exposedSecret: "a user who has the key can move the addresses"
     case .label: "a service may lack an address that it has requested"
     case .drainedNode: "it takes over only if no other node can"
+    case .failedAlert: "you may not be told of an outage"
     case .demoted: "it takes over only if no healthy node can"
     case .tracker: "a node with a failed health check takes over only if no healthy node can"
     case .unmanagedAddress: "clients may reach that host while another node is the holder"

@@ -35,7 +35,10 @@ struct ScriptFindings {
         Script(subject: router.name.rawValue, isTracker: false, command: program.command, user: program.user)
       }
     }
-    return checks + hooks.uniqued
+    let alerts = context.configuration.alerts.filter { $0.request == nil }.map { program in
+      Script(subject: "alerts", isTracker: false, command: program.command, user: program.user)
+    }
+    return checks + (hooks + alerts).uniqued
   }
 
   /// An error if vipd would refuse to run the script.
@@ -47,7 +50,7 @@ struct ScriptFindings {
       script.isTracker ? .tracker : .failedHook, .error, script.subject, seen: problem,
       why: script.isTracker
         ? "the tracker counts as failed. If that happens on all nodes, none may hold the address"
-        : "this notify program does not run",
+        : "this program does not run",
       fix: ["namei -l \(script.command[0].shellWord)"])
   }
 

@@ -1,0 +1,33 @@
+// The key `alerts`: scripts and requests that tell an admin the cluster's status. They are hooks without a role.
+
+extension ClusterConfiguration.Program {
+  static let alertKeys = Mapping<Self>(
+    path: "alerts", title: "Alert options", defaults: Self([]),
+    keys: [
+      Key(
+        "run", \.command, .command, example: "[/usr/local/bin/vipd-mail]",
+        "The program's absolute path and its arguments. It gets the message in `VIPD_STATUS`, and its parts in "
+          + "`VIPD_LEVEL`, `VIPD_HOLDERS`, `VIPD_CLUSTER`, and `VIPD_NODE`."),
+      Key(
+        "http", \.request,
+        .optional(
+          Format(
+            read: ClusterConfiguration.Request.alertKeys.read, write: ClusterConfiguration.Request.alertKeys.inline)),
+        example: #"{url: "https://ntfy.sh/my-cluster", body: "${status}"}"#, "Instead of a program: an HTTP request."),
+    ] + Key<Self>.forUser(\.user, of: "the program"),
+    finish: { node, _ in try requireOneKind(in: node) })
+
+  /// A hash that identifies an entry of `alerts` in another process that reads the same file.
+  public func alertDigest(inCluster name: String) -> String {
+    ClusterFile.digest(of: Array("\(name) \(Self.alertKeys.inline(self))".utf8))
+  }
+
+  /// The program's path or the request's host, for messages. Arguments and a URL's path may be secrets.
+  public var destination: String { request?.url.authority ?? command[0] }
+}
+
+extension ClusterConfiguration.Request {
+  static let alertKeys = mapping(
+    at: "alerts.http", title: "Alert request options", placeholders: ["status", "level", "holders", "cluster", "node"],
+    exampleBody: #"'{"text": "${status}"}'"#)
+}

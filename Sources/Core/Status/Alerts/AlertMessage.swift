@@ -1,0 +1,97 @@
+// What `alerts` compares and sends of a cluster's status, and which node sends it.
+//
+// A message is made only of the problems' headlines, which vipd words itself. The problems' texts can quote a program's
+// output, Docker's errors, or the cluster file, and so a secret.
+
+import NetworkTypes
+import ProblemTypes
+import TextOutput
+
+/// The parts of a status whose change is worth a message.
+public struct AlertState: Sendable, Equatable {
+  private struct ProblemIdentity: Sendable, Hashable {
+    var kind: Problem.Kind
+    var node: String?
+    var virtualRouter: String?
+    var subject: String?
+  }
+
+  let level: ClusterSummary.Level
+  /// The holders of each virtual router, by its name.
+  private var holders: [String: [String]] = [:]
+  private let problems: Set<ProblemIdentity>
+
+  public init(_ view: ClusterView) {
+    let summary = view.summaryForAlerts
+    level = summary.level
+    let identities = summary.problems.map { problem in
+      ProblemIdentity(
+        kind: problem.kind, node: problem.node, virtualRouter: problem.virtualRouter, subject: problem.subject)
+    }
+    problems = Set(identities)
+    for address in summary.addresses { holders[address.virtualRouter] = address.holders }
+  }
+}
+
+/// The values of an alert's placeholders. vipd sends them to a helper as JSON.
+public struct AlertMessage: Codable, Sendable, Hashable {
+  /// The most characters in the list of problems, and in the list of addresses.
+  private static let maxListLength = 400
+  /// The most characters in one item of those lists.
+  private static let maxItemLength = 200
+
+  public var node: String
+  public var level: ClusterSummary.Level
+  /// `web1`, `web1 and web2`, `no node`, or `unknown` while this node is cut off.
+  public var holders: String
+  /// The whole message on one line: `web: WARNING: web1 does not answer. 10.0.0.9 is on web2. Reported by web2.`
+  public var status: String
+
+  public init(_ view: ClusterView, cluster: String) {
+    let summary = view.summaryForAlerts
+    let allHolders = summary.addresses.flatMap(\.holders).uniqued
+    node = view.cluster.local.name
+    level = summary.level
+    holders = summary.isCutOff ? "unknown" : Self.words(forHolders: allHolders)
+
+    let problems = summary.problems.map(Headline(summary: summary).words(for:)).uniqued
+    var verdict = "\(cluster): \(level.rawValue.uppercased())"
+    if !problems.isEmpty { verdict += ": \(Self.boundedList(problems))" }
+    let places = summary.addresses.map { "\($0.title) is on \(Self.words(forHolders: $0.holders))" }
+    let whereabouts = summary.isCutOff ? "It is unknown where the addresses are" : Self.boundedList(places)
+    let sentences = [verdict, whereabouts, "Reported by \(node)."].filter { !$0.isEmpty }
+    status = printable(sentences.joined(separator: ". "))
+  }
+
+  private static func words(forHolders holders: [String]) -> String { holders.isEmpty ? "no node" : holders.inWords }
+
+  /// As many of the items as fit, and the number of the others.
+  private static func boundedList(_ items: [String]) -> String {
+    var shown: [String] = []
+    var length = 0
+    for item in items.map({ String($0.unicodeScalars.prefix(maxItemLength)) }) {
+      length += item.unicodeScalars.count + "; ".count
+      guard length <= maxListLength else { break }
+      shown.append(item)
+    }
+    if shown.count < items.count { shown.append("and \(items.count - shown.count) more") }
+    return shown.joined(separator: "; ")
+  }
+}
+
+extension ClusterView {
+  /// Whether this node sends alerts. It leaves that to any earlier node of the cluster file that is alive, has the same
+  /// file, and can deliver them.
+  public var isAlertSender: Bool {
+    let earlierNodes = cluster.liveNodes.prefix { $0.name != cluster.local.name }
+    return !earlierNodes.map(\.known.report).contains { report in
+      let canDeliver = !report.health.problems.contains { $0.kind == .failedAlert }
+      return canDeliver && report.digest == cluster.local.report.digest
+    }
+  }
+
+  /// The summary without failed alerts. Otherwise each delivery after a failure would cause another message.
+  fileprivate var summaryForAlerts: ClusterSummary {
+    ClusterSummary(problems: summary.problems.filter { $0.kind != .failedAlert }, addresses: summary.addresses)
+  }
+}

@@ -1,0 +1,104 @@
+// When a node sends its status to one entry of `alerts`. The promise is that the last message agrees with
+// `vipctl status`, and that there are few messages.
+//
+// A counter runs up while a message is due, and down to zero otherwise. At 15 s, the node sends its present status.
+// Waiting for a stable status instead would be silent throughout a crash loop.
+//
+// Nothing is saved, and the nodes do not tell each other what they have sent: duplicates are better than silence.
+
+import NetworkTypes
+
+public struct AlertRule: Sendable {
+  /// The time limit of one delivery. It is over before the next attempt is due.
+  public static let deliveryTimeout = Duration.seconds(10)
+  private static let usualWait = Duration.seconds(15)
+  /// The wait after ``maxPromptMessages`` messages within ``ratePeriod``.
+  private static let throttledWait = Duration.seconds(300)
+  private static let maxPromptMessages = 10
+  private static let ratePeriod = Duration.seconds(3600)
+  /// The most that one evaluation adds to the counter. A node that wakes from a stall has an outdated view.
+  private static let maxStep = Duration.seconds(2)
+
+  /// Why the last delivery has failed; nil once one has succeeded.
+  public private(set) var failure: String?
+  private var duty = Duty.none
+  private var counter = Duration.zero
+  private var lastEvaluation: (time: Instant, wasDue: Bool)?
+  /// When the delivery in progress began; nil if there is none.
+  private var deliveryBeganAt: Instant?
+  /// When the latest messages were delivered, the oldest first.
+  private var deliveryTimes: [Instant] = []
+
+  /// What this node owes the receiver.
+  private enum Duty {
+    /// The node has sent nothing that it must correct.
+    case none
+    /// The node has sent this state as the sender, and reports every change.
+    case everyChange(from: AlertState)
+    /// The node is no longer the sender, but its message may be the last one. It reports one more change.
+    case oneChange(from: AlertState)
+  }
+
+  public init() {}
+
+  /// Whether the caller must evaluate again in about a second, even if the status does not change.
+  public var isCounting: Bool { lastEvaluation?.wasDue == true || deliveryBeganAt != nil }
+
+  /// Compares the present state with the one that was last sent.
+  ///
+  /// - Returns: Whether the caller must send the present status now, and then call ``finishDelivery(failure:at:)``.
+  public mutating func evaluate(_ state: AlertState, isSender: Bool, at now: Instant) -> Bool {
+    if let begin = deliveryBeganAt, now - begin >= Self.usualWait {
+      finishDelivery(failure: "its helper has reported no result", at: now)
+    }
+    if !isSender, case .everyChange(let sent) = duty { duty = .oneChange(from: sent) }
+    advanceCounter(to: now)
+    let isDue = isMessageDue(about: state, isSender: isSender)
+    lastEvaluation = (now, isDue)
+    guard isDue, counter >= wait(at: now), state.level != .starting, deliveryBeganAt == nil else { return false }
+
+    duty = isSender ? .everyChange(from: state) : .none
+    counter = .zero
+    lastEvaluation = (now, false)
+    deliveryBeganAt = now
+    return true
+  }
+
+  /// Records the result of the delivery in progress.
+  ///
+  /// - Parameter failure: why the delivery has failed; nil if it has succeeded.
+  public mutating func finishDelivery(failure: String?, at now: Instant) {
+    guard let begin = deliveryBeganAt.take() else { return }
+    self.failure = failure
+    if failure == nil {
+      deliveryTimes = (deliveryTimes + [now]).suffix(Self.maxPromptMessages)
+    } else {
+      // The message has been due throughout the attempt, so a receiver that hangs does not slow the retries.
+      counter = now - begin
+      lastEvaluation = (now, true)
+    }
+  }
+
+  private func isMessageDue(about state: AlertState, isSender: Bool) -> Bool {
+    let needsRetry = failure != nil && deliveryBeganAt == nil
+    if needsRetry { return true }
+    // A new sender always sends, because it cannot know what another node has sent meanwhile.
+    return switch duty {
+    case .none: isSender
+    case .everyChange(let sent): state != sent
+    case .oneChange(let sent): isSender || state != sent
+    }
+  }
+
+  private mutating func advanceCounter(to now: Instant) {
+    guard let last = lastEvaluation else { return }
+    let elapsed = now - last.time
+    counter += last.wasDue ? min(elapsed, Self.maxStep) : .zero - elapsed
+    counter = min(max(counter, .zero), wait(at: now))
+  }
+
+  private func wait(at now: Instant) -> Duration {
+    let isThrottled = deliveryTimes.count { now - $0 < Self.ratePeriod } >= Self.maxPromptMessages
+    return isThrottled && failure == nil ? Self.throttledWait : Self.usualWait
+  }
+}

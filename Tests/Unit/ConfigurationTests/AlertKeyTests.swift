@@ -1,0 +1,22 @@
+// The key `alerts` takes the entries of `notify`, with its own placeholders, and without roles.
+
+import Configuration
+import Testing
+
+struct AlertKeyTests {
+  @Test(arguments: [
+    ("{http: {url: 'https://ntfy.sh/topic', body: '${status}'}}", "changes of the status go to ntfy.sh\n"),
+    ("{run: [/bin/mail], when: active}", "unknown key 'when'"),
+    ("{run: [/bin/mail], retry: true}", "unknown key 'retry'"),
+    ("{run: [/bin/mail], nodes: [a]}", "unknown key 'nodes'"),
+    ("{http: {url: 'https://a/', body: '${reason}'}}", "unknown placeholder '${reason}'"),
+    ("{http: {url: 'https://a/'}, root: true}", "'root' is only for 'run'"),
+    ("{http: {url: 'http://a/${secret}', secret: {file: /token}}}", "the secret is sent in clear text"),
+  ])
+  func report(entry: String, expected: String) {
+    let outcome = ClusterFile.parse(text: clusterFile() + "\nalerts: [\(entry)]", fileName: "f")
+    #expect(CheckReport(outcome).text().contains(expected))
+    guard let cluster = outcome.configuration else { return }
+    #expect(ClusterFile.parse(text: cluster.fileText, fileName: "f").configuration == cluster)
+  }
+}

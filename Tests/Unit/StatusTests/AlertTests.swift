@@ -1,0 +1,105 @@
+// When alerts are sent, in virtual time, by which node, and what they say.
+
+import NetworkTypes
+import ProblemTypes
+import Testing
+
+@testable import Status
+
+struct AlertTests {
+  /// A healthy cluster, except that swarm2 reports these problems.
+  private func view(_ problems: [Problem] = [], local: LocalState = swarm1()) -> ClusterView {
+    var second = report(priority: 150)
+    second.report.health.problems = problems
+    return clusterView(local, reports: ["swarm2": second, "swarm3": report(priority: 100)])
+  }
+
+  /// Runs the rule once a second, and returns each attempt as its state and its time.
+  ///
+  /// Each word of the timeline is a state and its seconds. The state `o` is OK, `s` is starting, and other letters are
+  /// warnings. With `-`, the node is not the sender. With `!`, deliveries fail; with `?`, they never end; and with
+  /// `z`, the node is stalled.
+  private func attempts(in timeline: String) throws -> String {
+    var rule = AlertRule()
+    var second = 0
+    var attempts: [String] = []
+    for word in timeline.split(separator: " ") {
+      let (_, name, length, flags) = try #require(word.wholeMatch(of: /(\w)(\d+)(.*)/)).output
+      let local = name == "s" ? swarm1(state: .backup, holder: nil, since: .zero) : swarm1()
+      let state = AlertState(
+        view("os".contains(name) ? [] : [Problem(.tracker, subject: "\(name)", "\(second)")], local: local))
+      for _ in 0..<(try #require(Int(length))) {
+        defer { second += 1 }
+        let now = Instant(sinceBoot: .seconds(second))
+        guard !flags.contains("z"), rule.evaluate(state, isSender: !flags.contains("-"), at: now) else { continue }
+        attempts.append("\(name)\(second)")
+        if !flags.contains("?") { rule.finishDelivery(failure: flags.contains("!") ? "refused" : nil, at: now) }
+      }
+    }
+    return attempts.joined(separator: " ")
+  }
+
+  @Test(arguments: [
+    ("a new sender sends once", "o100", "o15"),
+    ("other nodes send nothing", "o50- a50-", ""),
+    ("a lasting change", "o20 a30 o30", "o15 a35 o65"),
+    ("only the text changes", "a20 a50", "a15"),
+    ("short faults", "o20 a14 o14 a14 o30", "o15"),
+    ("a crash loop", "o20 a10 o3 a10", "o15 a41"),
+    ("the present status is sent", "o20 a10 b10", "o15 b35"),
+    ("starting is never sent", "s40 o5", "o40"),
+    ("the sender restarts, and this node stands in briefly", "o20- a5 o50-", ""),
+    ("a former sender reports one more change", "a20 a50- o30- b50-", "a15 o85"),
+    ("a node that is the sender again cannot know the last message", "a20 o14- a20", "a15 a35"),
+    ("retries have the present status", "o20 a35! b30", "o15 a35 a50 b65"),
+    ("a failed message may have arrived, and is corrected", "o20 a20! o30", "o15 a35 o50"),
+    ("a former sender retries", "a20! o50-", "a15 o30"),
+    ("a delivery without a result is retried", "o40? o40", "o15 o30 o45"),
+    ("a stall does not count", "o20 a1 a60z a2 o30", "o15"),
+  ])
+  func rule(_ name: String, timeline: String, expected: String) throws {
+    #expect(try attempts(in: timeline) == expected)
+  }
+
+  @Test("After ten messages in an hour, the wait is five minutes. Failed attempts do not count")
+  func throttle() throws {
+    let ten = String(repeating: "a20 o20 ", count: 5)
+    #expect(try attempts(in: ten + "a400").hasSuffix("o195 a500"))
+    #expect(try attempts(in: ten + "a310! a20").hasSuffix("o195 a500 a515"))
+    #expect(try attempts(in: ten + "o3600 a20").hasSuffix("o195 a3815"))
+    #expect(try attempts(in: "o200! o20 a20").hasSuffix("o210 a235"))
+  }
+
+  @Test("A node sends unless an earlier one is alive, has the same file, and can deliver")
+  func sender() {
+    var local = swarm1()
+    #expect(view(local: local).isAlertSender)
+    local.nodeNames = ["swarm2", "swarm1", "swarm3"]
+    #expect(!view([drain], local: local).isAlertSender)
+    var crowded = report(priority: 150)
+    crowded.report.health.problems = Array(repeating: drain, count: 20) + [Problem(.failedAlert, "refused")]
+    crowded.report = crowded.report.limited
+    for earlier in [crowded, report(priority: 150, digest: "b2"), report(priority: 150, age: .seconds(9))] {
+      #expect(clusterView(local, reports: ["swarm2": earlier]).isAlertSender)
+    }
+  }
+
+  @Test("A failed alert is a warning, but not in alerts")
+  func failedAlert() {
+    let failing = view([Problem(.failedAlert, "refused")])
+    #expect(failing.summary.level == .warning && AlertState(failing) == AlertState(view()))
+    #expect(AlertMessage(failing, cluster: "web").status == "web: OK. 10.0.10.39 is on swarm1. Reported by swarm1.")
+  }
+
+  @Test("A message has no text of a problem, and its length is bounded")
+  func message() {
+    var local = swarm1()
+    local.file.rejected = "unknown key 's3cret'"
+    let message = AlertMessage(view([Problem(.tracker, subject: "proxy", "s3cret")], local: local), cluster: "web")
+    #expect(
+      message.status == "web: WARNING: swarm1 does not use its latest cluster file; "
+        + "the health check proxy fails on swarm2. 10.0.10.39 is on swarm1. Reported by swarm1.")
+    let long = AlertMessage(view((1...100).map { Problem(.tracker, subject: "t\($0)", "") }), cluster: "web").status
+    #expect(long.count < 500 && long.hasSuffix(" more. 10.0.10.39 is on swarm1. Reported by swarm1."))
+  }
+}
