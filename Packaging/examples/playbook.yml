@@ -28,6 +28,12 @@
       ansible.builtin.copy: {src: key, dest: /etc/vipd/key, owner: vipd, group: vipd, mode: "0600"}
       diff: false
 
+    - name: Read the present cluster file, if there is one
+      ansible.builtin.slurp: {src: /etc/vipd/vipd.yaml}
+      register: previous
+      failed_when: false
+      no_log: true
+
     - name: Check the cluster file, and copy it
       ansible.builtin.copy: {src: vipd.yaml, dest: /etc/vipd/vipd.yaml, group: vipd, mode: "0640", validate: vipctl check %s}
 
@@ -39,3 +45,18 @@
       ansible.builtin.command: vipctl reload
       register: reload
       changed_when: "'no virtual router changed' not in reload.stdout"
+
+    # Without the rollback, the next play would find no change on this node, and break the next one.
+    - name: Roll back, and stop, if the change has broken a health check
+      when: reload.stdout is defined and ' now fails' in reload.stdout
+      block:
+        - name: Restore the previous cluster file
+          ansible.builtin.copy: {content: "{{ previous.content | b64decode }}", dest: /etc/vipd/vipd.yaml, group: vipd, mode: "0640"}
+          diff: false
+
+        - name: Apply the previous cluster file
+          ansible.builtin.command: vipctl reload
+          changed_when: true
+
+        - name: Stop the play
+          ansible.builtin.fail: {msg: "The new cluster file breaks a health check. This node has the file from before this play: {{ reload.stdout }}"}

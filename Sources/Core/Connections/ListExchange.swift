@@ -39,6 +39,9 @@ struct ListExchange: Sendable {
 
   /// The minimum age of an incoming stream before a gap makes this node request another one.
   private static let minRequestInterval = Duration.milliseconds(500)
+  /// The longest time until this node requests a list again that has arrived with a gap. It does so with the first
+  /// message after ``minRequestInterval``.
+  static let maxRepairTime = minRequestInterval + Connections.renewal
   /// The minimum time between two whole lists. They are expensive, and a host on the path can repeat a request.
   private static let minListInterval = Duration.milliseconds(100)
 

@@ -15,7 +15,10 @@ public struct NodeObserver: Sendable {
 
   /// A holder that was silent holds back its TCP resets for this time. Another node may have served meanwhile, and that
   /// node's list of connections must arrive first.
-  private static let resetPause = Duration.milliseconds(500)
+  ///
+  /// The time allows for a second copy of that list. After a silence, the sender often switches between Ethernet and UDP,
+  /// so a later message overtakes a part of the first copy, which is then discarded.
+  static let resetPause = ListExchange.maxRepairTime + .milliseconds(250)
   /// The minimum time between two pauses. Without it, a lasting split brain would keep this host from telling clients
   /// of lost connections.
   private static let minResetPauseInterval = Duration.milliseconds(2500)

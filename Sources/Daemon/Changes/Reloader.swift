@@ -10,6 +10,7 @@ import Peers
 import ProblemTypes
 import RouterTypes
 import Status
+import TextOutput
 
 final class Reloader {
   enum Cause {
@@ -165,7 +166,7 @@ final class Reloader {
     try? setReceptionFilter(adding: [])
     let message = "\(source.name): rejected, keeping the current configuration:"
     context.reporter.logger.error("\(message)\n\(reason)")
-    context.reporter.publish(.configuration, "\(message) \(reason)")
+    context.reporter.publish(.configuration, "\(message) \(ProgramOutput.quoted(reason))")
   }
 
   private func apply(_ loaded: LoadedConfiguration) -> String {
@@ -175,6 +176,7 @@ final class Reloader {
     accepted = loaded
     let keyChange = apply(loaded.key)
 
+    let checkResults = trackers.candidateResults
     trackers.promoteCandidates()
     let results = trackers.results.merging(labels.results) { _, ofLabel in ofLabel }
     driver.handle(.file(context.ownRouters, trackers: results))
@@ -185,7 +187,7 @@ final class Reloader {
     let changes = [
       routerChanges(since: oldRouters, in: oldCluster), keyChange, absence?.sentence, pendingRestart?.text,
     ]
-    let message = changes.compactMap(\.self).joined(separator: "; ")
+    let message = (changes.compactMap(\.self) + checkResults).joined(separator: "; ")
     for warning in loaded.warnings { context.reporter.logger.warning("\(warning)") }
     context.reporter.announce(.configuration, "\(source.name) applied: \(message)")
     return message

@@ -218,7 +218,10 @@ public actor ClusterWatch {
         report: known.report, age: sent.age, unchanged: now - known.lastChange,
         clockError: abs(sent.clockOffset) > Self.clockTolerance ? sent.clockOffset : nil)
     }
-    return ClusterView(local, reports: reports, history: history.log.moves, wallClock: .wallClock)
+    let log = history.log
+    return ClusterView(
+      local, reports: reports, history: log.moves, earlierTenures: log.earlierTenures(localNode: local.name),
+      wallClock: .wallClock)
   }
 
   // MARK: The log

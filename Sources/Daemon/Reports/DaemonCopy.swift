@@ -67,8 +67,11 @@ struct DaemonCopy: Sendable {
     failedServices = labels.failures
     labelProblems = labels.problems
 
+    // The errors quote the file, which may have a secret. So the TCP port hides them like a program's output.
+    let errors = reloader.lastRejection?.split(separator: "\n").map { ProgramOutput.quoted(String($0)) }
     file = ConfigurationStatus(
-      setup.source.name, digest: reloader.digest, loaded: now - context.configuredAt, rejected: reloader.lastRejection)
+      setup.source.name, digest: reloader.digest, loaded: now - context.configuredAt,
+      rejected: errors?.joined(separator: "\n"))
     absence = reloader.absence
     fileProblems = [reloader.keyProblem, reloader.unreloadedEdit, reloader.pendingRestart].compactMap(\.self)
   }
@@ -152,7 +155,8 @@ struct DaemonCopy: Sendable {
     guard let running = trackers[tracker.name.rawValue] else { return nil }
     let report = running.lastReport
     return TrackerState(
-      of: tracker, report?.result ?? .pending, since: now - running.since, detail: report?.detail ?? "not checked yet",
+      of: tracker, report?.result ?? .pending, since: now - running.since,
+      detail: report?.explanation(rise: tracker.rise) ?? "not checked yet",
       statistics: report?.statistics)
   }
 }

@@ -104,6 +104,40 @@ final class TrackerSupervisor {
     }
   }
 
+  /// The result of each tracker that a reload adds, changes, or makes stricter, for the admin:
+  /// `tracker site now fails: connection refused`.
+  ///
+  /// The example playbook stops at the words "now fails", so only a failure that this reload makes count has them.
+  var candidateResults: [String] {
+    let stricter = stricterTrackers
+    let affected = candidates.merging(running.filter { stricter.contains($0.key) }) { candidate, _ in candidate }
+    let isDrained = context.driver.node.conditions.drain != nil
+    return affected.sorted { $0.key < $1.key }.map { name, tracker in
+      let report = tracker.lastReport
+      if report?.isUp == true { return "tracker \(name) passes" }
+      let detail = report?.detail ?? "it has no result"
+      let isExpected = isDrained || tracker.check.isPrimary || report?.benignCause == .elsewhere
+      let wasUp = running[name]?.lastReport?.isUp
+      if isExpected, wasUp != true { return "tracker \(name) does not pass on this node: \(detail)" }
+      let isOldFailure = wasUp == false && !stricter.contains(name)
+      return "tracker \(name) \(isOldFailure ? "still" : "now") fails: \(detail)"
+    }
+  }
+
+  /// The trackers that the new file adds to a virtual router, or gives weight 0. The node must still have the old file.
+  private var stricterTrackers: Set<String> {
+    var names: Set<String> = []
+    for router in context.ownRouters {
+      let oldTrackers = context.driver.node.routers[router.vrid]?.configuration.trackers ?? []
+      for new in router.trackers {
+        let oldWeight = oldTrackers.first { $0.tracker == new.tracker }?.weight
+        let becomesRequired = new.weight == 0 && oldWeight != 0
+        if oldWeight == nil || becomesRequired { names.insert(new.tracker) }
+      }
+    }
+    return names
+  }
+
   /// The new file is in effect, so its trackers count from now on.
   func promoteCandidates() {
     for (name, candidate) in candidates.sorted(by: { $0.key < $1.key }) {
@@ -204,6 +238,8 @@ final class TrackerSupervisor {
     running = running.mapValues(assignToHelper)
     candidates = candidates.mapValues(assignToHelper)
     let checked = Set(running.values.compactMap(\.mesh)).sorted { $0.name < $1.name }
+    // A service that has lost its last task changes no tracker's result, so no event would update the status.
+    if checked != context.store.state.meshServices { context.reporter.statusChanged() }
     context.store.update { $0.meshServices = checked }
   }
 

@@ -135,16 +135,23 @@ public struct ServiceJudge: Sendable {
       let hint = similar.map { "; did you mean \($0)?" } ?? ""
       return ServiceHealth(.failed, "the Swarm has no service \(service)\(hint)")
     case .wanted(let error?):
-      return notRunning(because: error)
+      return notRunning(because: Self.quotation(of: error))
     case .wanted(nil), nil:
       guard let newest = containers.first else { return ServiceHealth(.failed, "\(service) has no container here") }
-      return notRunning(because: startErrors[newest.id] ?? newest.status)
+      return notRunning(because: startErrors[newest.id].map(Self.quotation) ?? newest.status)
     }
   }
 
   private func notRunning(because cause: String) -> ServiceHealth {
-    // For a port that is in use, 150 characters with the ID of an endpoint come before the cause.
-    let essence = cause.replacing(#/^.* on endpoint .*?\): /#, with: "")
-    return ServiceHealth(.failed, "\(service) is not running here: \(essence)")
+    ServiceHealth(.failed, "\(service) is not running here: \(cause)")
+  }
+
+  /// The end of an error of Docker, marked as a program's output. Each layer of Docker puts its own words in front of
+  /// the cause, and the error can quote a command or a volume's password.
+  private static func quotation(of error: String) -> String {
+    // With the names of the tracker and the service, this fits into the 200 characters of a problem's text.
+    let maxLength = 110
+    let line = oneLine(error, limit: .max)
+    return ProgramOutput.quoted(line.count > maxLength ? "…" + line.suffix(maxLength - 1) : line)
   }
 }

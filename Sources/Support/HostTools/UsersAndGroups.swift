@@ -30,6 +30,18 @@ public struct Account: Sendable {
   public let groups: [gid_t]
   public let home: String
 
+  /// The name of this process's user at the first use, or its number if it has no name. That first use may block.
+  public static let ownName: String = {
+    var entry = passwd()
+    var found: UnsafeMutablePointer<passwd>?
+    let buffer = UnsafeMutablePointer<CChar>.allocate(capacity: userEntryBytes)
+    defer { buffer.deallocate() }
+    guard getpwuid_r(geteuid(), &entry, buffer, userEntryBytes, &found) == 0, found != nil else {
+      return "\(geteuid())"
+    }
+    return String(cString: entry.pw_name)
+  }()
+
   /// Looks up a user; nil if there is no such user. May block.
   public init?(named name: String) {
     var entry = passwd()

@@ -169,5 +169,23 @@ struct ResumeCommand: AsyncParsableCommand {
 
   @OptionGroup var daemon: DaemonOptions
 
-  func run() async throws { Terminal.write(printable(try await daemon.client.resume()) + "\n") }
+  func run() async throws {
+    Terminal.write(printable(try await daemon.client.resume()) + "\n")
+    // The command has succeeded, so a failure to add a hint must not change its exit status.
+    guard let status = try? await daemon.client.status() else { return }
+    for node in status.clusterSummary.problems.compactMap(\.node).uniqued where node != status.node {
+      if let hint = status.resumeHint(for: node) { Terminal.write(hint + "\n") }
+    }
+  }
+}
+
+extension NodeStatus {
+  /// What to run on a node that is drained or demoted; nil if it is neither. Only the nodes' reports tell those states
+  /// from a failed check, so the daemon's own refusals cannot.
+  func resumeHint(for node: String) -> String? {
+    let kinds = clusterSummary.problems.filter { $0.node == node }.map(\.kind)
+    let command = "run `vipctl resume` on \(node)"
+    if kinds.contains(.demoted) { return printable("\(node) is demoted: repair it, then \(command)") }
+    return kinds.contains(.drainedNode) ? printable("\(node) is drained: to end that, \(command)") : nil
+  }
 }

@@ -129,8 +129,6 @@ struct InitCommand: AsyncParsableCommand {
 
     var text = firewallStep(await FirewallOpening(for: addresses, among: interfaces))
     if traefik != nil {
-      let opening = "This file opens TCP port \(StarterFile.monitoringPort) for monitoring, without authentication."
-      text += step("\(opening) Allow only your monitoring host to reach it.", [])
       text += step("It expects Traefik on port 443. If your clients use another port, change `verify`.", [])
     }
     if !lacking.isEmpty {

@@ -35,7 +35,14 @@ struct MoveCommand: AsyncParsableCommand {
 
   func run() async throws {
     let before = try await daemon.client.status()
-    Terminal.write(printable(try await daemon.client.move(addresses, to: node)) + "\n")
+    do {
+      Terminal.write(printable(try await daemon.client.move(addresses, to: node)) + "\n")
+    } catch {
+      guard let hint = before.resumeHint(for: node) else { throw error }
+      Terminal.report("\(error)")
+      Terminal.report(hint)
+      throw ExitCode.failure
+    }
     // To find out what has moved, use the holder in this node's elections (`activeRouter`). The cluster summary shows a
     // new holder only later, when that holder's report arrives.
     let after = try await daemon.client.status()

@@ -12,7 +12,7 @@ struct ProbeCommand: AsyncParsableCommand {
       0 OK        no problem is known; the line says what was checked
       1 WARNING   no address is known to fail, but there is a problem
       2 CRITICAL  an address fails or has two holders, or vipd does not respond
-      3 UNKNOWN   usage error, this user has no access, or the response is not vipd's
+      3 UNKNOWN   usage error, no access, not vipd's response, or a node is starting
       """)
 
   @OptionGroup var daemon: DaemonOptions
@@ -20,7 +20,7 @@ struct ProbeCommand: AsyncParsableCommand {
   func run() async throws {
     let result: ProbeResult
     do throws(ClientFailure) {
-      result = ProbeResult(try await daemon.client.status())
+      result = ProbeResult(try await daemon.settledStatus())
     } catch {
       result = ProbeResult(error)
     }

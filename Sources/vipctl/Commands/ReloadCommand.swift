@@ -10,7 +10,8 @@ struct ReloadCommand: AsyncParsableCommand {
     commandName: "reload",
     abstract: "Reload the cluster file.",
     discussion: """
-      Applies only what changed, after the first check of new trackers. A file with errors is rejected, and the current \
+      Applies only what changed, after the first check of new or changed trackers. It prints their results, and \
+      exits with 0 even if one fails. A file with errors is rejected, and the current \
       configuration stays in effect.
       """)
 

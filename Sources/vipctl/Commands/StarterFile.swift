@@ -5,8 +5,6 @@ import Configuration
 import NetworkTypes
 
 struct StarterFile {
-  static let monitoringPort = 9112
-
   let cluster: String
   let address: InterfaceAddress
   let nodes: [NodeArgument]
@@ -47,6 +45,7 @@ struct StarterFile {
       "# Health checks. A failure lowers the node's priority by the weight.",
       "trackers:",
       "  docker: {docker: {service: \(service.yaml)}, interval: 5s, weight: \(dockerWeight)}    # dockerd responds, and runs Traefik.",
+      "  swarm: {swarm: on, weight: \(dockerWeight)}    # This manager is in the Swarm, so Traefik gets its routes.",
       "  traefik: {http: \"http://127.0.0.1/ping\", weight: \(traefikWeight)}    # Start Traefik with --ping.entrypoint=web.",
     ]
     // With two nodes, a holder that blocks only its peer could lose the address to a useless standby.
@@ -55,12 +54,10 @@ struct StarterFile {
       ? "{tcp: 443, failover: true}    # The address leaves a holder that the standbys cannot reach."
       : "{tcp: 443}    # The standby tries this port, as a client does."
     return lines + virtualRouter + [
-      "    track: [docker, traefik]",
+      "    track: [docker, swarm, traefik]",
       "    verify: \(verify)",
       "    connections: keep    # Open connections survive a planned move.",
       "    interval: 300ms    # A dead host is replaced within a second.",
-      "",
-      "control: {listen: \"0.0.0.0:\(Self.monitoringPort)\"}    # Read-only status for monitoring, without authentication.",
     ]
   }
 

@@ -30,7 +30,7 @@ struct StatusCommand: AsyncParsableCommand {
       // Print the response unchanged, so that nothing is lost that a newer vipd adds.
       Terminal.write(String(decoding: try await daemon.client.statusJSON(), as: UTF8.self))
     } else {
-      let status = try await settledStatus()
+      let status = try await daemon.settledStatus()
       let lastMove = await daemon.client.lastMove()
       Terminal.write(
         OverviewPage(status: status, lastMove: lastMove, width: Terminal.outputWidth, style: color.style).text)
@@ -39,7 +39,9 @@ struct StatusCommand: AsyncParsableCommand {
       }
     }
   }
+}
 
+extension DaemonOptions {
   private static let maxSettlingTime = Duration.seconds(5)
   private static let timeForFirstReports = Duration.seconds(2)
   private static let pollInterval = Duration.milliseconds(100)
@@ -47,16 +49,16 @@ struct StatusCommand: AsyncParsableCommand {
   /// The status once vipd has finished starting, or after ``maxSettlingTime``.
   ///
   /// People ask right after they have started vipd. Its first checks, its first election, and the other nodes' first
-  /// reports take about a second.
-  private func settledStatus() async throws -> NodeStatus {
+  /// reports take about a second. Nor should a restart of vipd alarm a monitoring system.
+  func settledStatus() async throws(ClientFailure) -> NodeStatus {
     let deadline = ContinuousClock.now + Self.maxSettlingTime
     while true {
-      let status = try await daemon.client.status()
+      let status = try await client.status()
       let lacksReports = (status.nodes ?? []).contains { !$0.isAlive }
       let awaitsReports = lacksReports && status.uptime < Self.timeForFirstReports
       let isStarting = status.clusterSummary.level == .starting || awaitsReports
       guard isStarting, ContinuousClock.now < deadline else { return status }
-      try await Task.sleep(for: Self.pollInterval)
+      try? await Task.sleep(for: Self.pollInterval)
     }
   }
 }

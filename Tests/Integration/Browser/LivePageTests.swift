@@ -68,7 +68,7 @@ struct LivePageTests {
       try await dwell()
       try cluster.testbed.killHost(cluster["swarm1"])
       try await see(
-        "; 192.168.20.39 is reachable from swarm3\nswarm1 needs attention",
+        "; 192.168.20.39 is reachable from swarm3; swarm2 holds it\nswarm1 needs attention",
         "192.168.20.39: swarm1 → swarm2\nswarm1 stopped answering", in: browser)
       try await see("! no answer", "it stopped answering", on: "swarm1", in: browser)
       try await see("192.168.20.39\nholder for", on: "swarm2", in: browser)

@@ -47,6 +47,25 @@ struct PlaybookTests {
       #expect(!third.output.contains("[n2]"), "\(third.output)")
       for host in hosts { #expect(try host.must("cat", "/etc/vipd/vipd.yaml") == changed) }
       #expect(try transitions() == before)
+
+      func checking(_ path: String) -> String {
+        changed.replacing("vrid: 12", with: "vrid: 12, track: [site]")
+          + "trackers: {site: {file: \(path), weight: 0}}\n"
+      }
+      let broken = try control.play(checking("/missing"))
+      #expect(!broken.status.isSuccess && broken.output.contains("tracker site now fails"), "\(broken.output)")
+      for host in hosts { #expect(try host.must("cat", "/etc/vipd/vipd.yaml") == changed) }
+
+      // The play repairs such a file, also on a drained node.
+      try hosts[0].write(checking("/missing"), to: "/etc/vipd/vipd.yaml")
+      _ = try hosts[0].must("sh", "-c", "vipctl reload && vipctl drain")
+      let repair = try control.play(checking("/etc/passwd"))
+      #expect(repair.status.isSuccess, "\(repair.output)")
+
+      // A new check may fail on a drained node, whose service is stopped for its maintenance.
+      try hosts[1].write("", to: "/etc/serving")
+      let maintenance = try control.play(checking("/etc/serving").replacing("site", with: "proxy"))
+      #expect(maintenance.status.isSuccess, "\(maintenance.output)")
     }
   }
 }

@@ -134,6 +134,9 @@ private struct Managers {
     try await expectFailover(because: "failed on swarm1") { try testbed["swarm1"].perform("pkill -KILL -x traefik") }
     try await awaitStatus(saying: "OK", "main swarm1")
 
+    try await rejoinLate()
+    try await cutOverlay()
+
     // The Traefik beside a hung dockerd still responds to /ping, but keeps the routes to the old containers.
     try await expectFailover(because: "dockerd has not responded") {
       try await testbed["swarm1"].freeze("^dockerd$")
@@ -143,6 +146,58 @@ private struct Managers {
       try reader.require("docker service update --quiet --force web_whoami", on: "swarm2")
     }
     try testbed["swarm1"].thaw()
+  }
+
+  /// As after a power cut, swarm1 gets its tasks from another manager while its own Raft is still away. Its Traefik
+  /// then passes /ping, but cannot list the services.
+  private func rejoinLate() async throws {
+    let others = ["swarm2", "swarm3"].map { testbed[$0] }
+    let rule = "chain out { type filter hook output priority 0; ip daddr 192.168.20.31 tcp dport 2377 drop; }"
+    try reader.require("systemctl stop docker", on: "swarm1")
+    try reader.require("sed -i s/192.168.20.31/192.168.20.32/ /run/docker-data/swarm/state.json", on: "swarm1")
+    for node in others { try node.require("nft", ["table ip late { \(rule); }"]) }
+    try await expectNoLoss("a manager rejoins the Swarm late") {
+      try reader.require("systemctl start docker", on: "swarm1")
+      try await Task.sleep(for: .seconds(35))
+      print("before it has rejoined: \(try reader.require("vipctl status; curl -s 127.0.0.1; true", on: "swarm1"))")
+      #expect(!testbed["swarm1"].holds(Self.address))
+      for node in others { try node.perform("nft delete table ip late") }
+      try await awaitReturnToSwarm()
+      try await awaitStatus(saying: "OK", "main swarm1")
+    }
+  }
+
+  /// Follows the recipe in HealthChecks.md, and drops the holder's VXLAN packets.
+  private func cutOverlay() async throws {
+    let guide = "HealthChecks.md"
+    let labels = try DocumentationPage.block(of: guide, with: "routers.overlay").matches(of: /(\S+): "?([^"\n]+)/)
+    let options = labels.map { "--label-add '\($0.1)=\($0.2)'" }.joined(separator: " ")
+    try reader.require("docker service update --detach \(options) web_traefik", on: "swarm2")
+    let original = try reader.require("cat /etc/vipd/vipd.yaml", on: "swarm1")
+    let tracker = try DocumentationPage.block(of: guide, with: "check-overlay]").replacing(
+      "/usr/local/bin", with: "/run")
+    for node in testbed.nodes {
+      try node.install(DocumentationPage.block(of: guide, with: "responses=0"), as: "check-overlay")
+      try await eventually(within: .seconds(120), "the route works on \(node.name)") {
+        try node.shell("/run/check-overlay").hasPrefix("3 of 3")
+      }
+    }
+    try reload(
+      original.replacing("trackers:\n", with: "trackers:\n" + tracker).replacing("track: [", with: "track: [overlay, "))
+    try await awaitStatus(saying: "OK", "main swarm1")
+    try await expectFailover(because: "overlay fails") { try testbed["swarm1"].filterInput("udp dport 4789 drop") }
+    try testbed["swarm1"].openInput()
+    try reload(original)
+    // The failures so far have prolonged the failback delay, which a restart resets.
+    try reader.require("systemctl restart vipd", on: "swarm1")
+    try await awaitStatus(saying: "OK", "main swarm1")
+  }
+
+  private func reload(_ file: String) throws {
+    for node in testbed.nodes {
+      try node.require("sh", ["-c", "cat >/etc/vipd/vipd.yaml"], input: file)
+      try reader.require("vipctl reload", on: node.name)
+    }
   }
 
   /// - Parameter cutsOverlay: whether dockerd stops. It leaves the overlay network before it stops its containers, so

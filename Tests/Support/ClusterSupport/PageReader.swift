@@ -178,9 +178,12 @@ struct PageReader {
         cat /run/$2.log
         exit 1 ;;
       reload) vipctl reload ;;
-      restart) systemctl stop $2 && systemctl start $2 ;;
+      restart)
+        # As with the package's unit, vipd keeps its addresses during a restart.
+        [ $2 != vipd ] || export STOP_SIGNAL=USR2
+        systemctl stop $2 && systemctl start $2 ;;
       stop)
-        kill $(cat /run/$2.main)
+        kill -${STOP_SIGNAL:-TERM} $(cat /run/$2.main)
         while lives $(cat /run/$2.main); do sleep 0.05; done ;;
     esac
     """

@@ -35,7 +35,8 @@ struct CauseTests {
       try await cluster.allNodesAreHealthy()
 
       try cluster["n1"].perform("touch /run/broken")
-      try await expect("db failed on n1: exit status 1: “s3cret”", from: "n1", to: "n2")
+      let user = try cluster["n1"].shell("id -un vipd-checks 2>/dev/null || echo nobody").dropLast()
+      try await expect("db failed on n1: exit status 1 as user \(user): “s3cret”", from: "n1", to: "n2")
       try await cluster.awaitLog(of: "n2", saying: "backup → active: n1 (10.0.10.31) advertised priority")
       #expect(try !cluster.vipctl("history", on: "n1").output.contains("unhealthy:"))
       try cluster["n1"].perform("rm /run/broken")
@@ -44,6 +45,12 @@ struct CauseTests {
       try await expect("an admin moved it to n2", from: "n1", to: "n2")
       try cluster.command("drain", on: "n2")
       try await expect("an admin drained n2", from: "n2", to: "n1")
+
+      try await cluster.awaitStatus(on: "n1", saying: "n2 is drained")
+      let hint = "n2 is drained: to end that, run `vipctl resume` on n2"
+      #expect(try cluster.vipctl("resume", on: "n1").output == "n1 was not drained\n\(hint)\n")
+      let refusal = try cluster.vipctl("move", "n2", on: "n1")
+      #expect(refusal.status == .exited(1) && refusal.output.contains(hint))
     }
   }
 
@@ -58,7 +65,7 @@ struct CauseTests {
         of: "n1", saying: "tracker db: check 2 passed in", "n2 is backup, healthy, priority 150")
       try cluster["n1"].perform("touch /run/broken")
       try await cluster.awaitLog(
-        of: "n1", saying: "exit status 1: “…”", "handover step 1", "handover step 2", "n2 is active")
+        of: "n1", saying: "exit status 1 as user", ": “…”", "handover step 1", "handover step 2", "n2 is active")
       #expect(!daemon.log.contains(/(db: check|ingress: (this node|n2) is).*s3cret/))
       #expect(!quiet.log.contains("db: check") && !quiet.log.contains("n1 is active"))
     }

@@ -50,7 +50,7 @@ struct InitTests {
     let arguments = command.split { $0.isWhitespace || $0 == "\\" }.dropFirst(2).map(String.init)
     try await Testbed.with(.lan(nodes: 1)) { testbed in
       let result = try initialize(arguments, on: testbed["n1"])
-      #expect(result.output.contains("opens TCP port 9112"), "\(result)")
+      #expect(result.status.isSuccess && !result.output.contains("TCP port 9112"), "\(result)")
       let written = try Configuration.ClusterFile.parse(
         text: testbed["n1"].shell("cat /run/new/vipd.yaml"), fileName: "f")
       #expect(written.diagnostics.isEmpty)
@@ -68,7 +68,7 @@ struct InitTests {
       #expect(written.diagnostics.isEmpty)
       let router = try #require(written.get().virtualRouters.first)
       let priorities = router.members.map { Int($0.priority.rawValue) }
-      #expect(router.trackers.count { priorities[0] + $0.weight < priorities[nodeCount - 1] } == 2)
+      #expect(router.trackers.count { priorities[0] + $0.weight < priorities[nodeCount - 1] } == 3)
     }
   }
 

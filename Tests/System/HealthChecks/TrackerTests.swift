@@ -248,7 +248,7 @@ struct ScriptTests {
       try await cluster.holder(is: "n1")
       try cluster["n1"].require("rm", ["/run/ok"])
       try await cluster.holder(is: "n2")
-      #expect(try cluster.tracker("ok", on: "n1").detail == "exit status 1")
+      #expect(try cluster.tracker("ok", on: "n1").detail.hasPrefix("exit status 1 as user "))
       try cluster["n1"].write("", toRun: "ok")
       try await cluster.holder(is: "n1")
     }
@@ -276,7 +276,7 @@ struct ScriptTests {
       try #require(changes.count == 3, "\(changes)")
       // The first result counts immediately, because the tracker had no state yet.
       #expect(changes[0].contains("is up: exit status 0: “run 1”"), "\(changes[0])")
-      #expect(changes[1].contains("is down: exit status 1: “run 22”"), "\(changes[1])")
+      #expect(changes[1].contains(/is down: exit status 1 as user \S+: “run 22”/), "\(changes[1])")
       #expect(changes[2].contains("is up: exit status 0: “run 26”"), "\(changes[2])")
     }
   }

@@ -66,6 +66,21 @@ struct ScriptCommandTests {
     #expect(!checkOutput(nodeKeys: [", priority: 100", ", priority: 100"], "interval: 1s").contains("each `priority`"))
     #expect(!checkOutput("preempt: false").contains("you can remove"))
   }
+
+  @Test(
+    "A check of one node's address is a warning if several nodes run it",
+    arguments: [
+      ("http: 'http://10.0.0.1/'", true), ("tcp: 10.0.0.1:80", true), ("tcp: 10.0.0.1:80, nodes: [n1]", false),
+      ("tcp: 10.0.0.254:80", false), ("script: [/bin/ping, 10.0.0.1]", false),
+    ])
+  func nodeAddress(check: String, warns: Bool) {
+    let file = clusterFile(
+      nodes: "nodes: [{name: n1, address: 10.0.0.1}, {name: n2, address: 10.0.0.2}]",
+      trackers: "trackers: {docker: {\(check)}}")
+    let report = CheckReport(ClusterFile.parse(text: file, fileName: "f"))
+    #expect(report.text().contains("checks the address of n1") == warns)
+    #expect(report.exitCode(strict: true) == (warns ? 1 : 0))
+  }
 }
 
 /// What `vipctl check` prints for a cluster of the nodes a and b.

@@ -52,7 +52,7 @@ struct ClusterShapeTests {
   @Test(
     "The shell's part of a command is left out",
     arguments: [
-      ("|| exit 1", "says the same"), (">/dev/null 2>&1", "says the same"), ("| grep ok", "if you meant one"),
+      ("|| exit 1", "says the same"), (">/dev/null 2>&1", "says the same"), (">>/var/log/check 2>&1", "not redirected"),
     ])
   func shellSyntax(_ rest: String, finding: String) throws {
     let (cluster, findings) = try convert(tracking("/check -q \(rest)"))

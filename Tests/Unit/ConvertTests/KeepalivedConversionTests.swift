@@ -238,8 +238,8 @@ struct KeepalivedConversionTests {
         message: "notify_master_rx_lower_pri: not carried over", text: "vrid: 12"),
       Difference(
         testDescription: "a shell command", keys: "track_script {\n a\n }",
-        more: "vrrp_script a {\n script \"curl -s localhost | grep OK\"\n weight -101\n}",
-        message: "'| grep OK': left out", text: #"script: [/usr/bin/env, curl, "-s", localhost]"#),
+        more: "vrrp_script a {\n script \"curl -s localhost || exit 1\"\n weight -101\n}",
+        message: "'|| exit 1': left out", text: #"script: [/usr/bin/env, curl, "-s", localhost]"#),
       Difference(
         testDescription: "another link", keys: "track_interface {\n eth1 weight -101\n }", message: "",
         text: "interface: eth1"),
@@ -390,5 +390,17 @@ struct KeepalivedConversionTests {
     let conversion = convert((1...3).map { instance($0, keys: keys, more: script) })
     #expect(conversion.findings.map(\.severity).filter { $0 != .note } == (isFatal ? [.error] : []))
     #expect(conversion.text.contains(#", "-0""#) != isFatal)
+  }
+
+  @Test("A check with a pipe is an error, and the fix that it shows converts")
+  func pipe() throws {
+    func converted(_ script: String) -> KeepalivedConversion {
+      convert(
+        (1...3).map { instance($0, keys: "track_script { a }", more: "vrrp_script a {\n script \"\(script)\"\n}") })
+    }
+    let command = "docker ps -f name=traefik | grep -q Up"
+    let error = try #require(converted(command).findings.first { $0.severity == .error })
+    #expect(error.message.contains("write \"/bin/sh -c '\(command)'\""))
+    #expect(!converted("/bin/sh -c '\(command)'").findings.contains { $0.severity == .error })
   }
 }

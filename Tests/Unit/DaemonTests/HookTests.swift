@@ -129,7 +129,8 @@ struct HookTests {
     try await eventually("the failure is reported") {
       bench.agent.events.events(from: first, limit: 100)?.contains {
         $0.event.kind == .hook
-          && $0.event.message == "ingress: notify \(listener.program): exit status 3: “no such luck”"
+          && $0.event.message
+            == "ingress: notify \(listener.program): exit status 3 as user \(Account.ownName): “no such luck”"
       } ?? false
     }
     try await bench.endAndWait()

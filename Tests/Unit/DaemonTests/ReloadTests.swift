@@ -49,7 +49,7 @@ import VRRP
     #expect(failure.error.contains("interval"))
     let status = await bench.agent.status()
     #expect(status.virtualRouters.first?.state == .active)
-    #expect(status.configuration?.rejected == failure.error)
+    #expect(status.configuration?.rejected?.replacing(/[“”]/, with: "") == failure.error)
     #expect(status.virtualRouters.first?.transitions == 2)
     await bench.end()
   }
@@ -100,14 +100,22 @@ import VRRP
     let tracked = Bench.clusterFile(
       more: "    track: [fine]\ntrackers:\n  fine: {script: [/bin/true], interval: 30s, timeout: 30s, weight: -150}")
     bench.rewriteFile(tracked)
-    #expect(await bench.agent.reloadResult() == .success("ingress changed"))
+    #expect(await bench.agent.reloadResult() == .success("ingress changed; tracker fine passes"))
     let status = await bench.agent.status()
     #expect(status.trackers.first?.up == true)
     #expect(status.virtualRouters.first?.effectivePriority == 200)
     let advertised = bench.host.calls.contains(.sent(AdvertisedPriority(fieldValue: 50), to: IPAddress("10.0.0.2")!))
     #expect(!advertised, "the new tracker lowered the priority before its first check")
     bench.rewriteFile(tracked.replacing("interval: 30s", with: "interval: 40s"))
-    #expect(await bench.agent.reloadResult() == .success("tracker fine changed"))
+    #expect(await bench.agent.reloadResult() == .success("tracker fine changed; tracker fine passes"))
+    let edits = [
+      ("/missing", "now fails: "), ("/missing-too", "still fails: "), ("/missing-too, weight: 0", "now fails: "),
+      ("/etc/passwd", "passes"),
+    ]
+    for (path, result) in edits {
+      bench.rewriteFile(Bench.clusterFile(keys: ["track: [fine]"], more: "trackers: {fine: {file: \(path)}}"))
+      #expect(try await bench.agent.reloadResult().get().contains("; tracker fine \(result)"))
+    }
     await bench.end()
   }
 

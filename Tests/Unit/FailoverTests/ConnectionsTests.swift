@@ -21,6 +21,22 @@ struct ConnectionsTests {
     #expect(cluster.rules.allSatisfy { $0 == ConnectionRules(lease: .seconds(4)) } && cluster.tickles.isEmpty)
   }
 
+  @Test("Resets are held back until a list is repaired, even just after an earlier repair")
+  func secondGap() {
+    var cluster = ListCluster(open: 1...1)
+    cluster.takeOver(by: 1)
+    cluster.run(for: .seconds(1))
+    for (port, isLost) in [(2, true), (3, false), (4, true), (5, false)] {
+      cluster.loss = isLost ? 1 : 0
+      cluster.tell(1, .tracked(connection(port), isOpen: true))
+      cluster.run(for: .milliseconds(60))
+    }
+    var isKnown: Bool { cluster.nodes[0]?.members["1"]?.connections.contains(connection(4)) == true }
+    #expect(!isKnown)
+    cluster.run(for: NodeObserver.resetPause - .milliseconds(120))
+    #expect(isKnown)
+  }
+
   @Test func anEmptyListIsRenewedHalfAsOften() {
     var cluster = ListCluster(open: 1...1)
     func framesInTenSeconds() -> Int {

@@ -1,6 +1,7 @@
 // One run of a hook: its arguments, environment, and input, its exit status, and its timeout.
 
 import Glibc
+import HostTools
 import TestTraits
 import Testing
 
@@ -39,7 +40,8 @@ struct HookRunTests {
   @Test("A hook's failure names its cause")
   func failures() async throws {
     #expect(
-      await host.run(Invocation(["/bin/sh", "-c", "echo oh; exit 2"]), timeout: .seconds(60)) == "exit status 2: “oh”")
+      await host.run(Invocation(["/bin/sh", "-c", "echo oh; exit 2"]), timeout: .seconds(60))
+        == "exit status 2 as user \(Account.ownName): “oh”")
     #expect(
       await host.run(Invocation(["/nowhere/hook"]), timeout: .seconds(60))?.contains("no such file") ?? false)
     let slow = await host.run(Invocation(["/bin/sh", "-c", "echo waiting; sleep 1000"]), timeout: .seconds(5))

@@ -94,4 +94,17 @@ import Watches
     report.record(CheckResult(.failure, ""), of: tracker, took: .zero)
     #expect(report.successes == 0 && report.failures == 1)
   }
+
+  @Test("While `rise` counts, a successful check is not given as the cause of the failure")
+  func recovery() {
+    let tracker = processTracker("x", rise: 2, fall: 1)
+    var report = TrackerReport(pending: tracker)
+    let results = [CheckResult(.failure, "refused"), CheckResult(.success, "200"), CheckResult(.success, "200")]
+    let explanations = results.map { result in
+      report.record(result, of: tracker, took: .zero)
+      return report.explanation(rise: tracker.rise)
+    }
+    let recovering = "it is recovering, and has passed 1 of the 2 checks that `rise` requires"
+    #expect(explanations == ["refused", recovering, "200"])
+  }
 }

@@ -1,4 +1,5 @@
 import Glibc
+import HostTools
 import Synchronization
 import TestTraits
 import Testing
@@ -21,16 +22,22 @@ import Watches
     arguments: [
       Ending(line: "true", isUp: true, detail: "exit status 0"),
       Ending(line: "echo fine; echo; exit 0", isUp: true, detail: "exit status 0: “fine”"),
-      Ending(line: "exit 7", isUp: false, detail: "exit status 7"),
+      Ending(line: "exit 7", isUp: false, detail: "exit status 7 as user \(Account.ownName)"),
       Ending(
         line: "echo one; echo connection refused >&2; exit 1", isUp: false,
-        detail: "exit status 1: “connection refused”"),
-      Ending(line: "echo one >&2; echo two; exit 255", isUp: false, detail: "exit status 255: “two”"),
-      Ending(line: "printf '\\033[31mred\\033[0m\\007 \\r\\n\\n'; exit 3", isUp: false, detail: "exit status 3: “red”"),
-      Ending(line: "kill -SEGV $$", isUp: false, detail: "killed by signal 11 (SIGSEGV)"),
-      Ending(line: "echo dying; kill -KILL $$", isUp: false, detail: "killed by signal 9 (SIGKILL): “dying”"),
-      Ending(line: "kill -TERM $$", isUp: false, detail: "killed by signal 15 (SIGTERM)"),
-      Ending(line: "exec >&- 2>&-; exit 4", isUp: false, detail: "exit status 4"),
+        detail: "exit status 1 as user \(Account.ownName): “connection refused”"),
+      Ending(
+        line: "echo one >&2; echo two; exit 255", isUp: false,
+        detail: "exit status 255 as user \(Account.ownName): “two”"),
+      Ending(
+        line: "printf '\\033[31mred\\033[0m\\007 \\r\\n\\n'; exit 3", isUp: false,
+        detail: "exit status 3 as user \(Account.ownName): “red”"),
+      Ending(line: "kill -SEGV $$", isUp: false, detail: "killed by signal 11 (SIGSEGV) as user \(Account.ownName)"),
+      Ending(
+        line: "echo dying; kill -KILL $$", isUp: false,
+        detail: "killed by signal 9 (SIGKILL) as user \(Account.ownName): “dying”"),
+      Ending(line: "kill -TERM $$", isUp: false, detail: "killed by signal 15 (SIGTERM) as user \(Account.ownName)"),
+      Ending(line: "exec >&- 2>&-; exit 4", isUp: false, detail: "exit status 4 as user \(Account.ownName)"),
     ])
   func endings(ending: Ending) async throws {
     let report = try await firstReport(shell(ending.line))
@@ -45,7 +52,8 @@ import Watches
   func unknownCommandInAShell() async throws {
     let report = try await firstReport(shell("vipd-no-such-command"))
     #expect(report.isUp == false)
-    #expect(report.detail.hasPrefix("exit status 127: ") && report.detail.contains("not found"))
+    #expect(
+      report.detail.hasPrefix("exit status 127 as user \(Account.ownName): ") && report.detail.contains("not found"))
   }
 
   @Test func argumentsReachTheProgramAsTheyAre() async throws {
@@ -173,7 +181,7 @@ import Watches
   @Test func endlessOutputStaysSmall() async throws {
     let before = residentKilobytes()
     let report = try await firstReport(shell("timeout 1 yes; exit 5"))
-    #expect(report.detail == "exit status 5: “y”")
+    #expect(report.detail == "exit status 5 as user \(Account.ownName): “y”")
     #expect(residentKilobytes() - before < 100_000)
   }
 
@@ -197,7 +205,7 @@ import Watches
       }
       waiter.release.finish()
       // From now on, each run is reported as over immediately, and is then killed.
-      await log.wait(for: "a new run") { $0.detail == "killed by signal 9 (SIGKILL)" }
+      await log.wait(for: "a new run") { $0.detail == "killed by signal 9 (SIGKILL) as user \(Account.ownName)" }
     }
   }
 

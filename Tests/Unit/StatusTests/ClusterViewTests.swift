@@ -389,8 +389,36 @@ struct ClusterViewTests {
     }
     let dead = report(priority: 100, age: .seconds(60))
     #expect(line(Self.standby, Self.standby) == "OK, 10.0.10.39 is healthy")
-    #expect(line(Self.standby, dead) == "WARNING: swarm3 does not answer; 10.0.10.39 is healthy")
-    #expect(line(dead, dead) == "WARNING: swarm2 and swarm3 do not answer, so 10.0.10.39 has no standby")
+    #expect(line(Self.standby, dead) == "WARNING: swarm3 does not answer; 10.0.10.39 is healthy; swarm1 holds it")
+    #expect(
+      line(report(priority: 30, problem: "proxy fails"), dead)
+        == "WARNING: swarm3 does not answer; 10.0.10.39 is healthy; swarm1 holds it; no standby is ready")
+    #expect(
+      line(dead, dead) == "WARNING: swarm2 and swarm3 do not answer, so 10.0.10.39 has no standby; swarm1 holds it")
+
+    var booted = Self.standby
+    booted.report.roles[0].fault = .init("proxy is not checked yet", .unknown)
+    #expect(
+      line(Self.standby, booted) == "STARTING: the health checks of swarm3 have no result yet; 10.0.10.39 is healthy")
+    #expect(line(booted, dead).hasPrefix("WARNING: swarm3 does not answer"))
+  }
+
+  @Test(
+    "The time since the last move continues across the holder's restart",
+    arguments: [(StateName.initialize, 605), (.backup, 5)])
+  func sinceRestart(earlierState: StateName, seconds: Int) {
+    var log = HistoryLog()
+    _ = log.add(
+      HistoryEntry(
+        time: "2026-03-01T12:00:00.000Z", virtualRouter: "ingress", kind: .move(from: nil, to: "swarm1"), cause: ""))
+    let transition = ControlEvent(
+      time: "2026-03-01T12:10:00.000Z", kind: .transition, message: "", virtualRouter: "ingress", from: earlierState,
+      to: .active)
+    _ = log.add(HistoryEntry(transition))
+    let view = ClusterView(
+      swarm1(since: .seconds(5)), reports: [:], earlierTenures: log.earlierTenures(localNode: "swarm1"),
+      wallClock: wallClock)
+    #expect(view.summary.addresses[0].since == .seconds(seconds))
   }
 
   @Test("A standby whose host answers may lack only the key, so the successor is unknown")

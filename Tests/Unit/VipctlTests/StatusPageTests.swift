@@ -65,7 +65,7 @@ import TextOutput
     #expect(
       Self.page(.failedOver) == """
         swarm-prod: WARNING: the health check fails on swarm1; 2 addresses are in an
-        unknown state
+        unknown state; swarm2 holds them; no standby is ready
           (as swarm1 sees it)
           swarm1: docker fails: no process of the name dockerd
 

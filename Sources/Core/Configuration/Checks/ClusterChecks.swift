@@ -86,6 +86,11 @@ struct ClusterChecks {
           "'\(tracker.name)' checks the virtual address \(address), so all nodes get the holder's result, and none is better if that fails",
           at: yaml[tracker.kind.key], hint: "ask 127.0.0.1 or ::1")
       }
+      if let node = singleNode(probedBy: tracker) {
+        problems.warn(
+          "'\(tracker.name)' checks the address of \(node), so all nodes get the same result, and nothing fails over",
+          at: yaml[tracker.kind.key], hint: "ask 127.0.0.1 or ::1, or give each node a tracker of its own with 'nodes'")
+      }
       if !used.contains(tracker.name), areAllUsedNamesKnown {
         problems.warn(
           "tracker '\(tracker.name)' is not used", at: yaml.keyPosition,
@@ -99,6 +104,18 @@ struct ClusterChecks {
     let probed = Self.possibleHosts(of: tracker.kind).compactMap { IPAddress($0) }
     let routers = cluster.virtualRouters.filter { router in router.trackers.contains { $0.tracker == tracker.name } }
     return routers.flatMap(\.addresses).map(\.ip).first(where: probed.contains)
+  }
+
+  /// The node to whose own address an `http` or `tcp` tracker connects; nil unless several nodes run that tracker.
+  private func singleNode(probedBy tracker: ClusterConfiguration.Tracker) -> NodeName? {
+    // A script's arguments may name nodes for many other reasons.
+    if case .script = tracker.kind { return nil }
+    let routers = cluster.virtualRouters.filter { router in router.trackers.contains { $0.tracker == tracker.name } }
+    var runners = Set(routers.flatMap { $0.members.isEmpty ? cluster.defaultMembers : $0.members }.map(\.node))
+    if !tracker.nodes.isEmpty { runners.formIntersection(tracker.nodes) }
+    guard runners.count > 1 else { return nil }
+    let probed = Self.possibleHosts(of: tracker.kind).compactMap { IPAddress($0) }
+    return cluster.nodes.first { $0.addresses.contains(where: probed.contains) }?.name
   }
 
   /// The hosts that a check connects to. For a script, each part of an argument that could be a host.

@@ -162,6 +162,7 @@ extension Router {
       return hasWaited && hasMissedAllAnswers(since: holder.heard, at: now)
         ? "\(nodeName) no longer heard any other node" : "\(predecessor) stopped answering"
     case .released: return state?.report.cause ?? "\(predecessor) released it"
+    case .preemption where sharesFault(with: predecessor): return Self.equalFault(wonBy: nodeName)
     case .preemption(let holder):
       return state?.report.cause
         ?? Self.ranking(of: nodeName, participation.fitness.priority, over: priority(of: holder))
@@ -181,6 +182,7 @@ extension Router {
     case .superseded(let successor) where endsHandover:
       let node = name(of: successor.address)
       if isPinned(to: successor) { return Self.pin(to: node) }
+      if sharesFault(with: node) { return Self.equalFault(wonBy: node) }
       let fault = participation.fitness.isHealthy ? nil : unhealthyCause
       return fault ?? Self.ranking(of: node, priority(of: successor), over: participation.fitness.priority)
     default: return nil
@@ -217,6 +219,18 @@ extension Router {
 
   private static func ranking(of winner: String, _ priority: UInt8, over other: UInt8) -> String {
     priority > other ? "\(winner) is ready, and has the higher priority" : "\(winner) won the election"
+  }
+
+  /// Whether failed checks cost this node and another one the same. Those checks then explain no move between the two.
+  private func sharesFault(with node: String) -> Bool {
+    guard blocker == nil, let theirs = members[node]?.report, !theirs.fitness.isHealthy else { return false }
+    // A drain is not part of the raw penalty.
+    guard theirs.fitness.priority > 1 else { return false }
+    return comparison.own.failures > 0 && theirs.rawPenalty == comparison.own.penalty
+  }
+
+  private static func equalFault(wonBy winner: String) -> String {
+    "\(winner) has the higher priority, and checks fail equally on both nodes"
   }
 
   private static func pin(to node: String) -> String { "an admin moved it to \(node)" }

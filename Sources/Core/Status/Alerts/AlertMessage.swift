@@ -92,6 +92,8 @@ extension ClusterView {
 
   /// The summary without failed alerts. Otherwise each delivery after a failure would cause another message.
   fileprivate var summaryForAlerts: ClusterSummary {
-    ClusterSummary(problems: summary.problems.filter { $0.kind != .failedAlert }, addresses: summary.addresses)
+    ClusterSummary(
+      problems: summary.problems.filter { $0.kind != .failedAlert }, addresses: summary.addresses,
+      uncheckedNodes: cluster.uncheckedNodes)
   }
 }

@@ -91,6 +91,11 @@ final class ClusterReports: Sendable {
   /// All nodes, in the cluster file's order.
   var nodeNames: [String] { local.nodeNames }
 
+  /// The live nodes with a health check that has no result yet.
+  var uncheckedNodes: [String] {
+    liveNodes.filter { node in node.known.report.roles.contains { $0.impact == .unknown } }.map(\.name)
+  }
+
   /// False shortly after a change, when one of the reports may be older than the change.
   var haveReportsSettled: Bool { reports.values.allSatisfy { $0.unchanged >= PeerTiming.peerTimeout } }
 

@@ -11,7 +11,7 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   /// How the cluster is for its clients.
   public enum Level: String, Codable, Sendable, Hashable, CaseIterable {
     case ok
-    /// This vipd has just started, or still waits for a new holder's report.
+    /// This vipd has just started, or still waits for a new holder's report, or for a node's first health checks.
     case starting
     /// No address is known to fail, but the next failure may hurt.
     case warning
@@ -23,14 +23,17 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   public var level: Level
   /// The states of the addresses, in words: `10.0.10.39 is reachable from web2`.
   public var verdict: String
-  /// The main problem and its effect, in words; nil unless the level is a warning or critical.
+  /// The main problem and its effect, in words; nil unless the level is a warning or critical, or a
+  /// standby has not been checked yet.
   public var headline: String?
   /// The problems of all addresses and nodes, the worst first.
   public var problems: [Problem]
   /// One summary for each virtual router, in the cluster file's order.
   public var addresses: [AddressSummary]
 
-  public init(problems: [Problem], addresses: [AddressSummary]) {
+  /// - Parameter uncheckedNodes: the live nodes whose first health checks are not over. The cluster is not OK before that,
+  ///   or an admin would reboot the next node too early.
+  public init(problems: [Problem], addresses: [AddressSummary], uncheckedNodes: [String] = []) {
     self.problems = problems.worstFirst
     self.addresses = addresses
     verdict = Self.verdict(on: addresses)
@@ -39,6 +42,9 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
       level = .critical
     } else if addresses.contains(where: { $0.state == .starting }) || awaitsReport {
       level = .starting
+    } else if problems.isEmpty, !uncheckedNodes.isEmpty {
+      level = .starting
+      headline = "the health checks of \(uncheckedNodes.inWords) have no result yet; \(verdict)"
     } else {
       level = problems.isEmpty ? .ok : .warning
     }

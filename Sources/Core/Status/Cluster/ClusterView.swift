@@ -35,8 +35,12 @@ public struct ClusterView: Sendable {
 
   /// - Parameters:
   ///   - reports: the other nodes' reports, by node name.
+  ///   - earlierTenures: from ``HistoryLog/earlierTenures(localNode:)``.
   ///   - wallClock: the time since 1970.
-  public init(_ local: LocalState, reports: [String: KnownReport], history: [HistoryEntry] = [], wallClock: Duration) {
+  public init(
+    _ local: LocalState, reports: [String: KnownReport], history: [HistoryEntry] = [],
+    earlierTenures: [String: EarlierTenure] = [:], wallClock: Duration
+  ) {
     let cluster = ClusterReports(local, peerReports: reports, wallClock: wallClock)
     let diagnoses = local.elections.map { election in
       AddressDiagnosis(cluster: cluster, election: election, summary: AddressLocator(of: election, in: cluster).summary)
@@ -48,11 +52,15 @@ public struct ClusterView: Sendable {
       var address = diagnosis.summary
       address.state = diagnosis.state(given: problems)
       address.movesLastHour = recentMoves[address.virtualRouter]?.count ?? 0
+      if let earlier = earlierTenures[address.virtualRouter], address.holders == [earlier.holder] {
+        address.since? += earlier.length
+      }
       return address
     }
     self.cluster = cluster
     self.history = history
-    summary = ClusterSummary(problems: problems.oneForEachCause, addresses: addresses)
+    summary = ClusterSummary(
+      problems: problems.oneForEachCause, addresses: addresses, uncheckedNodes: cluster.uncheckedNodes)
   }
 
   /// Whether a node of the cluster file does not answer.

@@ -15,14 +15,30 @@ struct Headline {
 
   let summary: ClusterSummary
 
-  /// `web1 does not answer, so 10.0.0.100 has no standby`; nil if there is no problem.
+  /// `web1 does not answer, so 10.0.0.100 has no standby; web2 holds it`; nil if there is no problem.
   var text: String? {
     guard let worst = summary.problems.first else { return nil }
     if worst.severity == .critical { return text(ofOutage: worst) }
     let cause = first(of: Self.doubts + Self.nodeFaults, in: summary.problems) ?? worst
     guard !summary.addresses.isEmpty else { return words(for: cause) }
-    guard let loss = lostStandby(after: cause) else { return "\(words(for: cause)); \(summary.verdict)" }
-    return "\(words(for: cause)), so \(loss)"
+    if let loss = lostStandby(after: cause) { return "\(words(for: cause)), so \(loss)\(holderClause)" }
+    return "\(words(for: cause)); \(summary.verdict)\(holderClause)\(standbyClause)"
+  }
+
+  /// `; web2 holds it`. Empty if the addresses have no common holder: the table then shows where each one is.
+  private var holderClause: String {
+    let holders = summary.addresses.map(\.holders).uniqued
+    guard holders.count == 1, let holder = holders[0].first else { return "" }
+    return "; \(holder) holds \(summary.addresses.flatMap(\.addresses).count == 1 ? "it" : "them")"
+  }
+
+  /// `; no standby is ready`. Empty if each held address has a ready standby, or may have one.
+  private var standbyClause: String {
+    let exposed = summary.addresses.filter { !$0.holders.isEmpty && !$0.isReady && $0.isNextUnknown != true }
+    guard let first = exposed.first else { return "" }
+    if exposed.count == summary.addresses.count { return "; no standby is ready" }
+    return
+      "; no standby is ready for \(exposed.count == 1 ? first.title : "\(exposed.flatMap(\.addresses).count) addresses")"
   }
 
   private func text(ofOutage outage: Problem) -> String {

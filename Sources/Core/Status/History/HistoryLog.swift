@@ -1,5 +1,13 @@
 // The cluster's history as one node knows it: one list, in the order of time.
 
+import TextOutput
+
+/// The time from a move until the new holder's latest restart of vipd.
+public struct EarlierTenure: Sendable {
+  var holder: String
+  var length: Duration
+}
+
 /// The latest entries, each once.
 public struct HistoryLog: Sendable {
   /// The oldest entry comes first.
@@ -42,6 +50,32 @@ public struct HistoryLog: Sendable {
 
   /// All entries but the transitions.
   public var moves: [HistoryEntry] { entries.filter { $0.share == .moves || $0.share == .outages } }
+
+  /// For each virtual router whose holder has restarted vipd without a move: how long it had held the addresses by then.
+  ///
+  /// Both times are from the holder's clock, so the nodes' clocks need not agree.
+  public func earlierTenures(localNode: String) -> [String: EarlierTenure] {
+    var lastMoves: [String: HistoryEntry] = [:]
+    var restartTimes: [String: String] = [:]
+    for entry in entries {
+      let router = entry.virtualRouter
+      if entry.isMove {
+        lastMoves[router] = entry
+        restartTimes[router] = nil
+      } else if let transition = entry.transition, (transition.node ?? localNode) == lastMoves[router]?.to {
+        let isRestart = transition.from == .initialize && transition.to == .active
+        restartTimes[router] = isRestart ? entry.time : nil
+      }
+    }
+    var tenures: [String: EarlierTenure] = [:]
+    for (router, restartTime) in restartTimes {
+      guard let move = lastMoves[router], let holder = move.to, let begin = Duration(timestamp: move.time),
+        let end = Duration(timestamp: restartTime)
+      else { continue }
+      tenures[router] = EarlierTenure(holder: holder, length: end - begin)
+    }
+    return tenures
+  }
 
   /// The response of `GET /v1/history`.
   public var record: TransitionRecord {

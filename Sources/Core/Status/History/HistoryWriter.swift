@@ -63,7 +63,11 @@ public struct HistoryWriter: Sendable {
     // Only a sole holder writes, because two would contradict each other. A move has an entry of its own.
     let kept = Set(local.elections.filter { $0.holders == [local.name] && !$0.isMovePending }.map(\.name))
     return local.report.roles.filter { kept.contains($0.name) }.compactMap { role in
-      HistoryEntry(healthChangeOf: role, on: local.name, history: view.history, at: wallClock)
+      var role = role
+      // No check fails for a service in the routing mesh that has no task, but clients are not served either.
+      let meshOutage = local.report.health.problems.first { $0.kind == .swarm && $0.virtualRouter == role.name }
+      if let meshOutage, role.impact == .harmless { role.fault = NodeReport.Fault(meshOutage.text, .outage) }
+      return HistoryEntry(healthChangeOf: role, on: local.name, history: view.history, at: wallClock)
     }
   }
 

@@ -190,7 +190,9 @@ struct ScriptExecution: Sendable {
       case .exited(let code): "exit status \(code)"
       case .signaled(let signal): "killed by signal \(Self.describe(signal: signal))"
       }
-    return CheckResult(status.isSuccess ? .success : .failure, ending + output.quotation, output: output.text)
+    // A script that works in an admin's shell often fails only because vipd runs it as another user.
+    let user = status.isSuccess ? "" : " as user \(script.user ?? Account.ownName)"
+    return CheckResult(status.isSuccess ? .success : .failure, ending + user + output.quotation, output: output.text)
   }
 
   /// A signal's number, with its name if it has one: `9 (SIGKILL)`.

@@ -93,6 +93,12 @@ struct CheckResult: Sendable, Hashable {
 }
 
 extension TrackerReport {
+  /// Why the tracker is in its state. While `rise` counts, that is not the result of the last check alone.
+  public func explanation(rise: Int) -> String {
+    guard isUp == false, successes > 0 else { return detail }
+    return "it is recovering, and has passed \(successes) of the \(rise) checks that `rise` requires"
+  }
+
   /// Whether the last check has timed out, and the one before it has not failed.
   var hasUnconfirmedTimeout: Bool { verdict == .timeout && failures == 1 }
 

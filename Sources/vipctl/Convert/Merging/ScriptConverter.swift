@@ -39,7 +39,7 @@ struct ScriptConverter {
   private func program(for hook: KeepalivedSettings.Hook, arguments: [String], of host: SourceHost)
     -> ClusterConfiguration.Program
   {
-    let command = Self.absolute(withoutShell(hook.command, at: hook.place))
+    let command = Self.absolute(withoutShell(hook.command, getsArguments: hook.role == nil, at: hook.place))
     let addedArguments = hook.role == nil ? arguments + ["$STATE", "$PRIORITY"] : []
     var program = ClusterConfiguration.Program(command + addedArguments)
     program.user = user(named: hook.user ?? host.settings.scriptUser, at: hook.place)
@@ -121,7 +121,9 @@ struct ScriptConverter {
 
   /// The command up to its first shell syntax. keepalived 2 passes `|| exit 1` and the like to the program as
   /// arguments, with which most programs fail.
-  private func withoutShell(_ words: [String], at place: KeepalivedPlace) -> [String] {
+  ///
+  /// - Parameter getsArguments: whether keepalived appends arguments, which `sh -c` would not pass on.
+  private func withoutShell(_ words: [String], getsArguments: Bool = false, at place: KeepalivedPlace) -> [String] {
     let startsWithShellSyntax = words[0].wholeMatch(of: #/if|exit|\[\[|!|[<(].*|[^/].*[/=].*/#) != nil
     guard !startsWithShellSyntax else {
       log.error(
@@ -133,21 +135,30 @@ struct ScriptConverter {
     var begin = 1
     if words[0].hasSuffix("sh"), let option = words.firstIndex(of: "-c") { begin = option + 2 }
     // Matches an operator (`||`, `;`), a redirection (`2>…`), or a command substitution.
-    let syntax = /[|&;]+|[12&]?>.*|[`].*|[$][(].*/
+    let syntax = /[&;]+|[|].*|[12&]?>.*|[`].*|[$][(].*/
     guard let end = words.indices.dropFirst(begin).first(where: { words[$0].wholeMatch(of: syntax) != nil }) else {
       return words
     }
     let rest = words[end...].joined(separator: " ")
     // Discarded output, `&& exit 0`, and `|| exit 1` do not change whether the command succeeds.
     let redundantSyntax = #/([12&]?>>? ?(/dev/null|&[12]) ?)*(&& exit 0 ?)?(\|\| exit [1-9]\d*)?/#
+    let onlyRedirections = #/([12&]?>>? ?[^ |;]+ ?)+/#
     if rest.wholeMatch(of: redundantSyntax) != nil {
       log.note(
         "left out: keepalived 2 uses no shell, and the program's exit status says the same", about: "'\(rest)'",
         at: place)
-    } else {
+    } else if rest.wholeMatch(of: onlyRedirections) != nil {
       log.warning(
-        "left out, because keepalived 2 uses no shell (if you meant one: [/bin/sh, -c, \"…\"])",
-        about: "'\(rest)'", at: place)
+        "left out: keepalived 2 uses no shell, so the output is not redirected", about: "'\(rest)'", at: place)
+    } else {
+      // The quotes around the words are gone, so only a command of plain words can be shown as it was meant.
+      let isPlain = !words.joined().contains { " '\"\\".contains($0) }
+      let fix =
+        isPlain && !getsArguments
+        ? "write \"/bin/sh -c '\(words.joined(separator: " "))'\"" : "put the command into a script, and name that"
+      log.error(
+        "keepalived 2 uses no shell, and the command means something else without one (\(fix))", about: "'\(rest)'",
+        at: place)
     }
     return Array(words[..<end])
   }

@@ -33,7 +33,9 @@ struct ScriptUserTests {
       try await cluster.wait(until: "both have run") {
         try node.shell("cat /run/out/who /run/out/whonotify") == "daemon daemon /usr/sbin\ndaemon daemon /usr/sbin\n"
       }
-      try await cluster.wait(until: "pgrep fails") { try cluster.tracker("proxy", on: "n1").detail == "exit status 1" }
+      try await cluster.wait(until: "pgrep fails") {
+        try cluster.tracker("proxy", on: "n1").detail.hasPrefix("exit status 1 as user ")
+      }
       #expect(try node.shell("ip address").contains("eth0:vip"), "the address has its label")
     }
   }

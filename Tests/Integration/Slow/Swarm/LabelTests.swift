@@ -188,7 +188,7 @@ struct AddressLabelTests {
         crashing.answers["/tasks"]?.replace(#"{"State":"running"}"#, with: #"{"State":"failed","Err":"exit 1"}"#)
         try cluster[name].setEngine(crashing)
       }
-      try await cluster.awaitStatus(on: "n1", saying: "WARNING", "n2 and n3: web is not running here: exit 1")
+      try await cluster.awaitStatus(on: "n1", saying: "WARNING", "n2 and n3: web is not running here: “exit 1”")
       #expect(try !cluster.status("n2").health.isHealthy)
     }
   }

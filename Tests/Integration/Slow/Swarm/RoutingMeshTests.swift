@@ -43,6 +43,12 @@ struct RoutingMeshTests {
       try cluster["n1"].setEngine(Self.engine(modes: ["ingress"]))
       try await cluster.awaitStatus(on: "n2", saying: "OK, 10.0.10.39 is healthy")
 
+      // Docker is asked every 10 s, but a healthy node renews its report only every 30 s.
+      try cluster["n1"].setEngine(Self.engine(modes: ["ingress"], runningTasks: 0))
+      try await cluster.wait(within: .seconds(20), until: "the history of n2 has both outages") {
+        try cluster["n2"].ask("/v1/history").text.ranges(of: "unhealthy: service proxy: no task runs").count == 2
+      }
+
       try cluster["n1"].setEngine(Self.engine(modes: ["ingress", "host"]))
       try await cluster.holder(is: "n2")
       #expect(try cluster.tracker("proxy", on: "n1").detail == "proxy has no container here")

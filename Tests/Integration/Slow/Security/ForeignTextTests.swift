@@ -1,0 +1,102 @@
+// Text that vipd has not written itself can contain a secret. An admin reads it on the Unix socket, and nowhere else.
+
+import TestTraits
+import Testbed
+import Testing
+
+@testable import ClusterSupport
+
+@Suite("Foreign text", .runsClusters, .printsDaemonLogs)
+struct ForeignTextTests {
+  private static let file = """
+    cluster: marked
+    nodes: [{name: n1, address: 10.0.10.31}, {name: n2, address: 10.0.10.32}]
+    trackers:
+      start: {docker: {service: proxy}, weight: 0, nodes: [n1]}
+      task: {docker: {service: proxy}, nodes: [n2]}
+      script: {script: 'echo s3cret-script; false', shell: true, timeout: 10s, nodes: [n1]}
+      file: {file: {path: /run/weight, holds: weight}, nodes: [n2]}
+      http: {http: 'http://10.0.10.250:82/', timeout: 10s, nodes: [n2]}
+    virtual_routers:
+      - name: ingress
+        vrid: 12
+        addresses: [10.0.10.39/24]
+        track: [start, task, script, file, http]
+        notify:
+          - run: [/bin/sh, -c, '{ env; cat; } >>/run/outlet; echo s3cret-hook; false']
+    alerts:
+      - run: [/bin/sh, -c, 'env >>/run/outlet; echo s3cret-alert; false']
+      - http: {url: 'http://10.0.10.250:82/', body: '${status}'}
+    """
+
+  /// Fails each request, with a marker in the body.
+  private static let server = #"""
+    import http.server, socketserver
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def fail(self, text):
+            self.send_response(500)
+            self.send_header("Content-Length", len(text))
+            self.end_headers()
+            self.wfile.write(text)
+        def log_message(self, *_): pass
+        def do_GET(self): self.fail(b"s3cret-body")
+        def do_POST(self):
+            print(self.rfile.read(int(self.headers["Content-Length"])), flush=True)
+            self.fail(b"s3cret-response")
+    socketserver.ThreadingTCPServer(("", 82), Handler).serve_forever()
+    """#
+
+  /// Docker's errors are long, and end with their cause.
+  private static let preamble = String(repeating: "failed to create task: ", count: 12)
+
+  private var engineWithStartError: EngineState {
+    var state = EngineState(container: "created")
+    state.answers["/containers/only-container/json"] =
+      #"200 {"State":{"Pid":0,"Error":"\#(Self.preamble)s3cret-start"}}"#
+    return state
+  }
+
+  private var engineWithTaskError: EngineState {
+    var state = EngineState(container: nil)
+    state.answers["/services"] = #"200 [{"ID":"proxy","CreatedAt":"2026-01-01T00:00:00Z","Spec":{"Name":"proxy"}}]"#
+    state.answers["/tasks"] = """
+      200 [{"ID":"1","ServiceID":"proxy","NodeID":"me","CreatedAt":"2026-01-01T00:00:00Z","DesiredState":"running",\
+      "Status":{"State":"failed","Err":"\(Self.preamble)s3cret-task"}}]
+      """
+    return state
+  }
+
+  @Test("No marker reaches the TCP port, a hook, or an alert")
+  func markers() async throws {
+    try await Cluster.with(text: Self.file, on: .lan(nodes: 2), services: false, daemons: false) { cluster in
+      let nodes = cluster.testbed.nodes
+      let server = try cluster["client"].spawn("/usr/bin/python3", ["-c", Self.server])
+      for node in nodes {
+        try node.perform("install -m 666 /dev/null /run/outlet", "echo s3cret-file >/run/weight")
+        try await node.startEngine()
+      }
+      try cluster.startAll()
+      try await cluster.holder(is: "n1")
+      let events = try nodes.map { try $0.spawn("curl", ["--silent", "--no-buffer", "127.0.0.1:9112/v1/events"]) }
+      // With a weight of 0, Docker's error becomes the cause of a move.
+      try cluster["n1"].setEngine(engineWithStartError)
+      try cluster["n2"].setEngine(engineWithTaskError)
+      try await cluster.holder(is: "n2")
+      try cluster.write(text: Self.file + "\ns3cret-reload: 1")
+      _ = try cluster.vipctl("reload", on: "n1")
+
+      for kind in ["start", "task", "script", "file", "body", "hook", "alert", "response", "reload"] {
+        try await cluster.awaitStatus(on: "n1", saying: "s3cret-\(kind)")
+      }
+      var outlets = [server.log] + events.map(\.log)
+      for node in nodes {
+        outlets.append(try node.shell("cat /run/outlet"))
+        for path in ["v1/status", "v1/history", "metrics", "healthz"] {
+          outlets.append(try node.shell("curl --silent 127.0.0.1:9112/\(path)"))
+        }
+      }
+      for outlet in outlets { #expect(!outlet.isEmpty && !outlet.contains("s3cret")) }
+      #expect(try cluster["n2"].shell("cat /run/outlet").contains("proxy is not running here: “…”"))
+    }
+  }
+}
