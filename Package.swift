@@ -246,7 +246,10 @@ let package = Package(
       "Tests/Tools/compare", ["Testbed", "Simulator", "Repository", "CLinux", argumentParser] + support,
       exclude: ["run", "fetch-keepalived", "accepted-losses.txt"]),
     program("Tests/Tools/benchmark", ["Testbed", argumentParser] + support, exclude: ["run"]),
-    program("Tests/Tools/explore", ["SimulatedScenarios", "Simulator", "CLinux"], exclude: ["run"]),
+    program(
+      "Tests/Tools/explore",
+      ["SimulatedScenarios", "Simulator", "Failover", "Connections", "HostTools", "Repository", "CLinux"],
+      exclude: ["run"]),
     program("Tests/Tools/draw", ["Testbed"]),
     // For `swift build --target programs`.
     .target(name: "programs", dependencies: ["vipd", "vipctl", "rehearse", "stub"], path: "Tests/Tools/programs"),

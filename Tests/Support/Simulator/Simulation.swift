@@ -35,6 +35,10 @@ public struct Simulation: Sendable {
   /// The index of the host that receives datagrams to an address.
   var owners: [IPAddress: Int] = [:]
 
+  /// Sees each node after each event, with all directives, including those that the simulation does not perform.
+  @TaskLocal public static var observer: Observer?
+  public typealias Observer = @Sendable (Node, [Directive], Instant) -> Void
+
   /// Time from the start of vipd to the first results of its trackers.
   static let firstCheckDelay: Duration = .milliseconds(10)
 
@@ -326,6 +330,7 @@ extension Simulation {
   mutating func handle(_ event: NodeEvent, on node: Int, isRoutine: Bool = false) {
     if !isRoutine { hosts[node].isSpinning = false }
     let directives = hosts[node].vipd?.handle(event, at: now) ?? []
+    if let observer = Self.observer, let vipd = hosts[node].vipd { observer(vipd, directives, now) }
     traceState(of: node)
     let isRoutine = isRoutine && !directives.contains(where: \.isTransition)
     // As in the daemon, reports come last.

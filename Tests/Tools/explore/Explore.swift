@@ -12,9 +12,12 @@ import Simulator
   static func main() {
     let words = CommandLine.arguments.dropFirst()
     if let path = words.first, path.hasSuffix(".txt") { runFile(path) }
+    if words.first == "digest", let seeds = words.last.flatMap(range(of:)) { printDigests(of: seeds) }
     if words.count == 2, let kind = words.first, let range = words.last.flatMap(range(of:)) { runMajority(kind, range) }
     guard let range = range(of: words.first ?? "1-20000"), words.count <= 1 else {
-      fail("usage: explore [[majority | votes] FIRST-LAST | orders DEPTH | FILE.txt], for example: explore 1-20000")
+      fail(
+        "usage: explore [[majority | votes | digest] FIRST-LAST | orders DEPTH | FILE.txt], for example: explore 1-20000"
+      )
     }
     let failures = explore(range) {
       ScenarioGenerator.scenario(seed: $0).run(detail: .nothing).examination.violations.first?.rule
@@ -49,13 +52,19 @@ private func runMajority(_ kind: String, _ range: ClosedRange<UInt64>) {
 }
 
 private func runFile(_ path: String) -> Never {
+  let outcome = scenario(in: path).run()
+  print(outcome.examination.transcript.text + outcome.complaints.joined(separator: "\n"))
+  exit(outcome.complaints.isEmpty ? 0 : 1)
+}
+
+/// Reads a scenario's file, or exits with an error.
+func scenario(in path: String) -> Scenario {
   guard let file = fopen(path, "r") else { fail("\(path): \(String(cString: strerror(errno)))") }
+  defer { fclose(file) }
   var text = ""
   while let line = readLine(from: file), line != "----" { text += line + "\n" }
   do {
-    let outcome = try Scenario(text: text).run()
-    print(outcome.examination.transcript.text + outcome.complaints.joined(separator: "\n"))
-    exit(outcome.complaints.isEmpty ? 0 : 1)
+    return try Scenario(text: text)
   } catch {
     fail("\(path): \(error)")
   }
@@ -129,12 +138,12 @@ private func range(of text: String) -> ClosedRange<UInt64>? {
 }
 
 /// Shows progress on a terminal, in a line that is overwritten. Logs do not get it.
-private func show(_ line: String) {
+func show(_ line: String) {
   guard isatty(STDERR_FILENO) == 1 else { return }
   write("\r\u{1b}[K" + line)
 }
 
-private func fail(_ words: String) -> Never {
+func fail(_ words: String) -> Never {
   write(words + "\n")
   exit(2)
 }

@@ -1,0 +1,61 @@
+// `explore digest FIRST-LAST`: the proof that a refactoring has not changed what a node does.
+//
+// It hashes every directive of every node, with its time, the node's next deadline, and the resulting events for kept
+// connections. That includes each packet and each line of the log. Swift's synthesized hashes use values and the order
+// of declarations, but no names. Digests are comparable only between builds with the same compiler.
+
+import Connections
+import Failover
+import Glibc
+import HostTools
+import Repository
+import SimulatedScenarios
+import Simulator
+import Synchronization
+
+/// Prints one digest each for the named scenarios, for random clusters, and for random clusters in quorum mode.
+func printDigests(of seeds: ClosedRange<UInt64>) -> Never {
+  guard getenv("SWIFT_DETERMINISTIC_HASHING") != nil else { fail("a digest needs SWIFT_DETERMINISTIC_HASHING=1") }
+  let directory = Repository.root + "/Tests/Simulation/Scenarios"
+  let files = SmallFile.names(in: directory).filter { $0.hasSuffix(".txt") }.sorted()
+  printDigest(of: "scenarios", files) { _ = scenario(in: "\(directory)/\($0)").run(detail: .nothing) }
+  printDigest(of: "random clusters", seeds) { _ = ScenarioGenerator.scenario(seed: $0).run(detail: .nothing) }
+  printDigest(of: "clusters in quorum mode", seeds) { _ = MajorityCluster.drawn(seed: $0) }
+  exit(0)
+}
+
+private final class Digest: Sendable {
+  struct State {
+    var hasher = Hasher()
+    var directiveCount = 0
+    /// The observer of each node in the present run, by the node's name.
+    var connectionObservers: [String: NodeObserver] = [:]
+  }
+
+  let state = Mutex(State())
+}
+
+private func printDigest<Input>(of title: String, _ inputs: some Collection<Input>, run: (Input) -> Void) {
+  let digest = Digest()
+  let record: Simulation.Observer = { node, directives, now in
+    digest.state.withLock { state in
+      let name = node.conditions.name
+      let events = state.connectionObservers[name, default: NodeObserver()].events(for: directives, of: node, at: now)
+      state.hasher.combine(name)
+      state.hasher.combine(now)
+      state.hasher.combine(directives)
+      state.hasher.combine(node.nextDeadline)
+      state.hasher.combine(events)
+      state.directiveCount += directives.count
+    }
+  }
+  for (index, input) in inputs.enumerated() {
+    show("\(index) of \(inputs.count) \(title)")
+    digest.state.withLock { $0.connectionObservers = [:] }
+    Simulation.$observer.withValue(record) { run(input) }
+  }
+  show("")
+  let result = digest.state.withLock { $0 }
+  let hash = String(UInt(bitPattern: result.hasher.finalize()), radix: 16)
+  print("\(hash)  \(inputs.count) \(title), \(result.directiveCount) directives")
+}
