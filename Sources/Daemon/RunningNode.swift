@@ -122,15 +122,16 @@ actor RunningNode {
       nodeHasStopped: { self.endIfHooksHaveRun() })
     let interfaces = try driver.start(delegate: delegate)
     watchdog?.feedIfDue(at: .now())
-    drains.restore(at: .now())
-    trackers.applyConfiguration()
-    labels.updateWatch()
-    driver.handle(.start(interfaces))
-    hooks.start()
-    alerts.apply(context.cluster, helper: context.helper)
-    reporter.logger.notice("vipd \(setup.version) started as \(setup.node)")
-    reporter.publish(.daemon, "vipd \(setup.version) started as \(setup.node) of \(context.cluster.name)")
-    driver.finishBatch()
+    driver.batch {
+      drains.restore(at: .now())
+      trackers.applyConfiguration()
+      labels.updateWatch()
+      driver.submit(.start(interfaces))
+      hooks.start()
+      alerts.apply(context.cluster, helper: context.helper)
+      reporter.logger.notice("vipd \(setup.version) started as \(setup.node)")
+      reporter.publish(.daemon, "vipd \(setup.version) started as \(setup.node) of \(context.cluster.name)")
+    }
   }
 
   /// Leaves all elections: asks other nodes to take over, keeps the addresses until they do, and then ends the loop.
@@ -140,9 +141,10 @@ actor RunningNode {
     reporter.logger.notice("stopping: \(reason)")
     reporter.publish(.daemon, "vipd is stopping: \(reason)")
     trackers.stopAll()
-    driver.handle(.stop)
-    hooks.stopFaulted()
-    driver.finishBatch()
+    driver.batch {
+      driver.submit(.stop)
+      hooks.stopFaulted()
+    }
   }
 
   private func endIfHooksHaveRun() {
@@ -150,7 +152,7 @@ actor RunningNode {
     ending = .stop
     // A last report tells the other nodes that vipd was stopped, and did not die.
     let message = ReportMessage(makeCopy().snapshot.report, history: history.log, wallClock: .wallClock)
-    driver.handle(.status(message.encoded))
+    driver.submit(.status(message.encoded))
     driver.end()
   }
 
@@ -165,7 +167,7 @@ actor RunningNode {
     }
     guard !context.isStopping else { return }
     reporter.logger.notice("exiting for a restart; the addresses stay until their lease expires")
-    driver.handle(.refresh)
+    driver.renewLeasesForRestart()
     hooks.saveRolesForRestart()
     context.beginStopping()
     trackers.stopAll()

@@ -174,14 +174,16 @@ final class Reloader {
     let oldRouters = driver.node.configurations
     labels.use(loaded.cluster)
     accepted = loaded
-    let keyChange = apply(loaded.key)
 
     let checkResults = trackers.candidateResults
-    trackers.promoteCandidates()
-    let results = trackers.results.merging(labels.results) { _, ofLabel in ofLabel }
-    driver.handle(.file(context.ownRouters, trackers: results))
-    hooks.applyConfiguration(because: "the cluster file has changed")
-    driver.finishBatch()
+    let keyChange = driver.batch { () -> String? in
+      let change = apply(loaded.key)
+      trackers.promoteCandidates()
+      let results = trackers.results.merging(labels.results) { _, ofLabel in ofLabel }
+      driver.submit(.file(context.ownRouters, trackers: results))
+      hooks.applyConfiguration(because: "the cluster file has changed")
+      return change
+    }
     alerts.apply(context.cluster, helper: context.helper)
 
     let changes = [
@@ -196,7 +198,7 @@ final class Reloader {
   /// - Returns: What has changed, for the admin; nil if the key is the same.
   private func apply(_ key: KeyFile.Reading) -> String? {
     guard key.keys != driver.node.members.keys else { return nil }
-    driver.handle(.keys(key.keys))
+    driver.submit(.keys(key.keys))
     guard let keys = key.keys else { return "the cluster key is gone" }
     let others = keys.alsoAccepted.map { key in ", and also accepts \(key.fingerprint)" }
     return "this node now uses the cluster key \(keys.sealing.fingerprint)" + others.joined()

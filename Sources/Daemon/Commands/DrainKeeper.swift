@@ -83,8 +83,7 @@ final class DrainKeeper {
     context.store.update { $0.drain = order }
     guard let order else { return }
     context.reporter.logger.notice("still drained by an admin, as before the restart")
-    // Unlike `submit`, `handle` does not finish the driver's batch of events.
-    context.driver.handle(.drain(order.drain(at: now)), at: now)
+    context.driver.submit(.drain(order.drain(at: now)), at: now)
   }
 
   /// The saved drain, with its times corrected for this start; nil if there is none, or if it has ended meanwhile.
@@ -115,7 +114,7 @@ final class DrainKeeper {
       order.until = until + step / .seconds(1)
     } else if step != nil {
       // The drain is from before the boot, so its expiry is computed again from `until` and the corrected clock.
-      context.driver.handle(.drain(order.drain(at: now)), at: now)
+      context.driver.submit(.drain(order.drain(at: now)), at: now)
     }
     if order != current { context.store.update { $0.drain = order } }
   }

@@ -4,6 +4,8 @@
 // everything that may have to wait for the kernel, on its own thread.
 //
 // A batch is all events of one wake-up, such as the packets that wait on one socket. The timer is set once per batch.
+// The rest of the daemon passes its events to `submit`, which works both inside and outside a batch.
+//
 // Three kinds of packets arrive: VRRP advertisements, envelopes (the encrypted messages between vipd nodes), and frames
 // in which another host claims a virtual address.
 
@@ -64,6 +66,8 @@ final class NodeDriver {
   private var nextHousekeeping = Instant(sinceBoot: .zero)
   /// Whether advertisements are signed. A signature has the time, so the node then needs the clock with each event.
   private var isSigning = false
+  /// Whether a call of ``batch(_:)`` is in progress.
+  private var isInBatch = false
   /// The commands that wait for the next batch of events.
   private var waiters: [(continuation: CheckedContinuation<Void, Never>, deadline: Instant)] = []
 
@@ -92,15 +96,15 @@ final class NodeDriver {
   func start(delegate: Delegate) throws -> [NetworkInterface] {
     self.delegate = delegate
     for descriptor in host.receptionDescriptors {
-      try loop.watch(descriptor) { self.advertisementsArrived(on: descriptor) }
+      try loop.watch(descriptor) { self.batch { self.advertisementsArrived(on: descriptor) } }
     }
     for descriptor in host.frameDescriptors {
-      try loop.watch(descriptor) { self.framesArrived() }
+      try loop.watch(descriptor) { self.batch { self.receiveFrames() } }
     }
     for descriptor in host.envelopeDescriptors {
-      try loop.watch(descriptor) { self.envelopesArrived(on: descriptor) }
+      try loop.watch(descriptor) { self.batch { self.envelopesArrived(on: descriptor) } }
     }
-    loop.onDeadline { self.timerFired() }
+    loop.onDeadline { self.batch { self.timerFired() } }
     try host.setReceptionFilter(ReceptionFilter(for: node.configurations))
 
     interfaces = try host.interfaces()
@@ -115,6 +119,10 @@ final class NodeDriver {
     self.isSigning = isSigning
   }
 
+  /// Renews the leases just before ``end()``, so that the next vipd has as long as possible to start. This needs no
+  /// batch of its own, because `end()` finishes with one.
+  func renewLeasesForRestart() { handle(.refresh) }
+
   /// Ends the loop as soon as the worker has changed the last addresses.
   func end() {
     let close = callback { (_: Void) in
@@ -126,21 +134,32 @@ final class NodeDriver {
 
   // MARK: Events from the rest of the daemon
 
-  /// Passes an event that comes from outside the loop's handlers, such as a command.
+  /// Passes an event to the node, and performs its directives before returning. The event joins the current batch, or
+  /// forms a batch of its own if none is in progress.
   func submit(_ event: NodeEvent, at now: Instant = .now()) {
-    loop.checkIsolated()
-    handle(event, at: now)
-    finishBatch()
+    if !isInBatch { loop.checkIsolated() }
+    batch { handle(event, at: now) }
   }
 
-  /// Makes a function that any thread can call. It runs `body` on the VRRP thread, in the order of the calls.
+  /// Runs `body` as one batch: hook results, waiting commands, and the timer are dealt with once, after `body` returns.
+  /// A nested call joins the outer batch.
+  func batch<Value>(_ body: () -> Value) -> Value {
+    if isInBatch { return body() }
+    isInBatch = true
+    let value = body()
+    // The batch stays open while it finishes, because the delegate may submit a last event when the node has stopped.
+    finishBatch()
+    isInBatch = false
+    return value
+  }
+
+  /// Makes a function that any thread can call. Each call runs `body` as one batch on the VRRP thread, in order.
   func callback<Value: Sendable>(_ body: @escaping (Value) -> Void) -> @Sendable (Value) -> Void {
     // Other threads only carry this closure. It runs on the thread that has made it.
-    nonisolated(unsafe) let batch = { (value: Value) in
-      body(value)
-      self.finishBatch()
+    nonisolated(unsafe) let run = { (value: Value) in
+      self.batch { body(value) }
     }
-    return { [loop] value in loop.execute { batch(value) } }
+    return { [loop] value in loop.execute { run(value) } }
   }
 
   /// Returns after the next batch of events, and at the deadline at the latest.
@@ -158,7 +177,7 @@ final class NodeDriver {
   }
 
   /// Ends a batch of events: passes its results to the node, wakes the commands that wait, and sets the timer.
-  func finishBatch() {
+  private func finishBatch() {
     while let events = delegate?.takeEvents(), !events.isEmpty {
       for event in events { handle(event) }
     }
@@ -186,18 +205,11 @@ final class NodeDriver {
     receiveAdvertisements(from: descriptor)
     doHousekeepingIfDue(at: .now())
     delegate?.advertisementsArrived()
-    finishBatch()
   }
 
   private func envelopesArrived(on descriptor: CInt) {
     receiveEnvelopes(from: descriptor)
     doHousekeepingIfDue(at: .now())
-    finishBatch()
-  }
-
-  private func framesArrived() {
-    receiveFrames()
-    finishBatch()
   }
 
   private func workerReported(_ event: NodeEvent) {
@@ -223,7 +235,6 @@ final class NodeDriver {
     handle(.deadline, at: isLate ? .now() : now)
     delegate?.timerFired(now)
     doHousekeepingIfDue(at: now)
-    finishBatch()
   }
 
   /// - Parameter descriptor: the socket that is readable. Default: all are read.
@@ -295,7 +306,7 @@ final class NodeDriver {
   }
 
   /// Passes one event of a batch to the node, and performs its directives.
-  func handle(_ event: NodeEvent, at now: Instant = .now()) {
+  private func handle(_ event: NodeEvent, at now: Instant = .now()) {
     if isSigning { updateBootTime() }
     let directives = node.handle(event, at: now)
     guard !directives.isEmpty else { return }

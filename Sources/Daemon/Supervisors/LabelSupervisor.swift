@@ -128,7 +128,7 @@ final class LabelSupervisor {
       for (service, last) in health where last.state == .working { health[service] = .unknown(service) }
     }
     for (name, result) in results.sorted(by: { $0.key < $1.key }) where result != oldResults[name] {
-      context.driver.handle(.tracker(name, result))
+      context.driver.submit(.tracker(name, result))
     }
     context.reporter.statusChanged()
   }
@@ -151,7 +151,7 @@ final class LabelSupervisor {
     let before = context.driver.node.configurations
     context.use(table.cluster)
     trackers.applyConfiguration()
-    context.driver.handle(.file(context.ownRouters, trackers: results))
+    context.driver.submit(.file(context.ownRouters, trackers: results))
     let changes = context.driver.node.configurations.changes(since: before)
     context.reporter.announce(.configuration, "the services' labels have changed: \(changes)")
   }

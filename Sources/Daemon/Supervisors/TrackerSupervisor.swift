@@ -216,7 +216,7 @@ final class TrackerSupervisor {
     if let begin = result.poll?.begin { _ = running[report.name]?.recheckRequest.takeIfDue(at: begin) }
     if hasFlipped { running[report.name]?.since = .now() }
     // The node gets the result before it is logged, so that logging does not delay a failover.
-    context.driver.handle(.tracker(report.name, result))
+    context.driver.submit(.tracker(report.name, result))
     if hasFlipped { announce(report) }
   }
 
