@@ -1,4 +1,4 @@
-// Judges the addresses of one virtual router for the status: what is wrong with them, and which state they are in.
+// Diagnoses the addresses of one virtual router for the status: what is wrong with them, and which state they are in.
 
 import Failover
 import NetworkTypes
@@ -8,7 +8,8 @@ import TextOutput
 import VRRP
 
 struct AddressDiagnosis {
-  /// An election may take this many advertisement intervals plus the margin, and at least the minimum time.
+  /// A missing holder is reported only after this many advertisement intervals plus `electionMargin`, and never before
+  /// `minElectionTime`. Until then, the election may still be running.
   private static let electionIntervals = 4
   private static let electionMargin = Duration.milliseconds(500)
   private static let minElectionTime = Duration.seconds(2)
@@ -16,26 +17,27 @@ struct AddressDiagnosis {
   let cluster: ClusterReports
   let election: ElectionState
   /// Where the addresses are, according to ``AddressLocator``.
-  let summary: AddressSummary
+  let location: AddressLocation
 
-  private var router: String { summary.virtualRouter }
+  private var router: String { location.virtualRouter }
   private var members: [ReportedRole] { cluster.members(of: router) }
 
   /// The problems of the addresses. A missing or failing holder hides all lesser problems.
   var problems: [Problem] {
-    guard let holder = summary.holders.first else {
+    guard let holder = location.holders.first else {
       if cluster.isCutOff || isElecting { return [] }
       return [noHolder]
     }
     if let failure = splitBrain ?? missingAddress(on: holder) { return [failure] }
     if let failure = severalPrimaries(besides: holder) ?? unhealthyHolder(holder) { return [failure] }
-    // An orphaned address comes first, because a standby with another file verifies other addresses.
+    // Prefer reporting an orphaned address: a standby with a different configuration verifies different addresses, so
+    // its failed verification would only be a symptom.
     let unreachable = orphanedAddress(unknownTo: holder) ?? failedVerification(of: holder)
     return [unreachable, unreadyStandby].compactMap(\.self)
   }
 
   private func failedVerification(of holder: String) -> Problem? {
-    var problem = summary.outsideView?.problem(of: summary, on: holder)
+    var problem = location.outsideView?.problem(of: location, on: holder)
     guard let evidence = cluster.demotionEvidence(in: election),
       case .withheld(let reason) = DemotionRule.verdict(on: evidence)
     else { return problem }
@@ -54,13 +56,13 @@ struct AddressDiagnosis {
   /// - Parameter problems: all problems of the cluster, including those of its nodes.
   func state(given problems: [Problem]) -> AddressSummary.State {
     if let failure = failureState(given: problems) { return failure }
-    guard let holder = summary.holders.first else { return cluster.isCutOff ? .unknown : .starting }
+    guard let holder = location.holders.first else { return cluster.isCutOff ? .unknown : .starting }
     if problems.contains(where: { divertsClients($0, from: holder) }) { return .inDoubt }
 
-    // The holder may be a worker, which cannot see that its service has no task.
+    // Accept a Swarm problem from any node: the holder may be a worker, which cannot see that its service has no task.
     if problems.contains(where: { $0.kind == .swarm && $0.virtualRouter == router }) { return .inDoubt }
 
-    if let seenFromOutside = summary.outsideView?.state { return seenFromOutside }
+    if let seenFromOutside = location.outsideView?.state { return seenFromOutside }
     guard let member = cluster.member(holder, in: router), member.state == .active, member.role.isInstalled else {
       return .unknown
     }
@@ -85,7 +87,7 @@ struct AddressDiagnosis {
   ///
   /// Such a problem stays a warning, because any host on the network can cause it with a few packets.
   private func divertsClients(_ problem: Problem, from holder: String) -> Bool {
-    var concernsAddress: Bool { summary.addresses.contains { $0 == problem.address } }
+    var concernsAddress: Bool { location.addresses.contains { $0 == problem.address } }
     return switch problem.kind {
     case .splitBrain: problem.virtualRouter == router
     case .addressConflict: concernsAddress
@@ -110,14 +112,14 @@ struct AddressDiagnosis {
     if let quorum = election.quorum, let obstacle = quorum.obstacle, mayHaveCandidate {
       let hasSilentVoter = quorum.votes.contains { $0.state == .silent }
       let nobody = hasSilentVoter ? "no node that \(cluster.local.name) reaches" : "no node"
-      return summary.problem(.noHolder, .critical, "\(nobody) holds it: \(obstacle)")
+      return location.problem(.noHolder, .critical, "\(nobody) holds it: \(obstacle)")
     }
     if cluster.liveNodes.allSatisfy(\.known.report.isDrained) {
       let text = "no node holds it: every node is drained"
-      return summary.problem(.noHolder, .critical, text, advice: "`vipctl resume` on one of them")
+      return location.problem(.noHolder, .critical, text, advice: "`vipctl resume` on one of them")
     }
-    guard let causes = causesOfAllNodes else { return summary.problem(.noHolder, .critical, "no node holds it now") }
-    return summary.problem(.noHolder, .critical, "no node holds it (\(causes))")
+    guard let causes = causesOfAllNodes else { return location.problem(.noHolder, .critical, "no node holds it now") }
+    return location.problem(.noHolder, .critical, "no node holds it (\(causes))")
   }
 
   /// Whether some node is a Backup, or is silent and so may be one.
@@ -137,9 +139,9 @@ struct AddressDiagnosis {
   // MARK: Problems of the holder
 
   private var splitBrain: Problem? {
-    guard summary.holders.count > 1 else { return nil }
-    return summary.problem(
-      .severalHolders, .critical, "\(summary.holders.inWords) hold it at the same time",
+    guard location.holders.count > 1 else { return nil }
+    return location.problem(
+      .severalHolders, .critical, "\(location.holders.inWords) hold it at the same time",
       advice: "`vipctl doctor` on each shows what it receives")
   }
 
@@ -148,7 +150,7 @@ struct AddressDiagnosis {
     guard holder == cluster.local.name, let missing = election.missing else { return nil }
     var text = "\(holder) holds it, but \(missing.address) is not on the host"
     if let cause = missing.cause { text += ": \(cause)" }
-    var problem = summary.problem(.missingAddress, .critical, text)
+    var problem = location.problem(.missingAddress, .critical, text)
     problem.address = missing.address.ip.description
     return problem
   }
@@ -162,7 +164,7 @@ struct AddressDiagnosis {
     guard !others.isEmpty else { return nil }
     let verb = others.count == 1 ? "is" : "are"
     let text = "\(holder) holds it, but \(others.inWords) \(verb) the primary too"
-    return summary.problem(.severalPrimaries, .critical, text, advice: "check the database's replication now")
+    return location.problem(.severalPrimaries, .critical, text, advice: "check the database's replication now")
   }
 
   private func unhealthyHolder(_ holder: String) -> Problem? {
@@ -172,23 +174,24 @@ struct AddressDiagnosis {
     let drained = members.first { member in
       member.node != holder && member.known.report.isDrained && member.role.checks != .failing
     }
-    guard let drained, !summary.isReady else {
-      return summary.problem(.unhealthyHolder, .critical, "\(text); \(reasonToStay(of: role))")
+    guard let drained, !location.successor.isReady else {
+      return location.problem(.unhealthyHolder, .critical, "\(text); \(reasonToStay(of: role))")
     }
-    return summary.problem(
+    return location.problem(
       .unhealthyHolder, .critical, "\(text); \(drained.node) passes its checks, but is drained",
       advice: "if its maintenance is over, run `vipctl resume` there")
   }
 
   /// Why an unhealthy holder still has the addresses.
   private func reasonToStay(of holder: NodeReport.Role) -> String {
-    guard summary.isReady, summary.next != nil else { return "no other node is better" }
+    guard case .ready = location.successor else { return "no other node is better" }
     let standbys = members.filter { $0.state == .backup }.map(\.role)
     let isOutranked = standbys.contains { $0.effectivePriority > holder.effectivePriority }
     return isOutranked ? "it has not handed over yet" : "its weight is too small to move it"
   }
 
-  /// The problem that an address is only in a standby's file. Clients may still use that address, or use it already.
+  /// Reports an address that a standby's configuration has, but no node holds. Clients may still be using that address,
+  /// or may already have started to.
   private func orphanedAddress(unknownTo holder: String) -> Problem? {
     guard let held = cluster.member(holder, in: router)?.role.addresses, !held.isEmpty else { return nil }
     for member in members {
@@ -205,20 +208,20 @@ struct AddressDiagnosis {
   // MARK: Problems of the successor
 
   private var unreadyStandby: Problem? {
-    guard let reason = summary.reason else { return nil }
-    if onlyHolderHasLabel { return summary.problem(.unreadyStandby, .warning, "it has no standby (\(reason))") }
-    guard let next = summary.next, !summary.isReady else { return nil }
-    // A node's own problems are listed with the node.
+    guard let reason = location.successor.reason else { return nil }
+    if onlyHolderHasLabel { return location.problem(.unreadyStandby, .warning, "it has no standby (\(reason))") }
+    guard case .notReady(let next, _) = location.successor else { return nil }
+    // Skip a successor that has a fault, because that fault is already listed among the node's problems.
     guard cluster.member(next, in: router)?.role.fault == nil else { return nil }
-    var problem = summary.problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")
+    var problem = location.problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")
     problem.subject = next
     return problem
   }
 
-  /// Whether other nodes answer, but none of them has this address from a label.
+  /// Whether the address comes from a service's label, and there are live peers, but none of them has that label.
   private var onlyHolderHasLabel: Bool {
-    guard summary.service != nil else { return false }
-    let others = cluster.nodeNames.filter { !summary.holders.contains($0) && !cluster.isSilent($0) }
+    guard location.service != nil else { return false }
+    let others = cluster.nodeNames.filter { !location.holders.contains($0) && !cluster.isSilent($0) }
     return !others.isEmpty && others.allSatisfy { cluster.member($0, in: router) == nil }
   }
 }

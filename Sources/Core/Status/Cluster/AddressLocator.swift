@@ -1,10 +1,34 @@
-// Adds the details from the nodes' reports to the holder and the successor that the election names.
+// Finds where a virtual router's addresses are. The election names the holder and the successor, and the nodes' reports
+// add the details.
 
 import NetworkTypes
 import Peers
 import ProblemTypes
 import TextOutput
 import VRRP
+
+/// Where one virtual router's addresses are. This is the input of ``AddressDiagnosis``. ``AddressSummary`` combines it
+/// with the diagnosis's result, and documents the properties.
+struct AddressLocation {
+  let virtualRouter: String
+  let addresses: [String]
+  let service: String?
+  let holders: [String]
+  /// How long the holder has been Active, not counting the time before a restart of its vipd.
+  let since: Duration?
+  let successor: SuccessorStatus
+  let checks: CheckSummary?
+  let outsideView: OutsideView?
+  let isPinned: Bool
+
+  /// Creates a problem whose text begins with the address.
+  func problem(_ kind: Problem.Kind, _ severity: Problem.Severity, _ text: String, advice: String? = nil) -> Problem {
+    let title = AddressSummary.title(of: virtualRouter, addresses: addresses, service: service)
+    return Problem(
+      kind, severity: severity, virtualRouter: virtualRouter, address: addresses.first, "\(title): \(text)",
+      advice: advice)
+  }
+}
 
 struct AddressLocator {
   private let cluster: ClusterReports
@@ -19,22 +43,15 @@ struct AddressLocator {
 
   private var router: String { election.name }
 
-  /// The virtual router's summary, except for its `state`, which ``AddressDiagnosis`` judges.
-  var summary: AddressSummary {
-    // While this node is cut off, all that it has heard is out of date.
+  var location: AddressLocation {
+    // Name no holder while this node is cut off, because everything that it has heard is out of date.
     let holders = cluster.isCutOff ? [] : election.holders
     let since = members.first { $0.node == holders.first && $0.state == .active }?.since
-    var summary = AddressSummary(
-      virtualRouter: router, addresses: shownAddresses, holders: holders, since: since, next: nil, isReady: false)
-    summary.service = election.service
-    summary.outsideView = outsideView(of: summary)
-    guard let holder = holders.first else { return summary }
-    if let role = cluster.member(holder, in: router)?.role {
-      summary.checks = role.checks
-      summary.isPinned = role.isPinned
-    }
-    addSuccessor(of: holder, to: &summary)
-    return summary
+    let holderRole = holders.first.flatMap { cluster.member($0, in: router)?.role }
+    return AddressLocation(
+      virtualRouter: router, addresses: shownAddresses, service: election.service, holders: holders, since: since,
+      successor: successorStatus(holders: holders), checks: holderRole?.checks,
+      outsideView: outsideView(holders: holders, tenure: since), isPinned: holderRole?.isPinned ?? false)
   }
 
   /// The addresses without prefix lengths. Link-local ones are shown only if there are no others.
@@ -46,12 +63,14 @@ struct AddressLocator {
   // MARK: The outside view
 
   /// What the standbys see of the addresses; nil without `verify`.
-  private func outsideView(of summary: AddressSummary) -> OutsideView? {
+  private func outsideView(holders: [String], tenure: Duration?) -> OutsideView? {
     let results = members.compactMap(\.role.reachability)
     guard !results.isEmpty else { return nil }
     var view = OutsideView(nodes: [:], hasSucceeded: results.contains(where: \.hasSucceeded))
-    guard !summary.holders.isEmpty, !summary.hasJustMoved else { return view }
-    let observers = members.filter { !summary.holders.contains($0.node) && isReliableObserver($0) }
+    guard !holders.isEmpty else { return view }
+    // Right after a move, the results may still describe the previous holder.
+    if let tenure, tenure < OutsideView.settlingTime { return view }
+    let observers = members.filter { !holders.contains($0.node) && isReliableObserver($0) }
     let isReached = observers.contains { $0.role.reachability?.result == .reachable }
     for observer in observers {
       // A demoted node's network may still be broken, so its failure casts no doubt on another node's success.
@@ -69,36 +88,37 @@ struct AddressLocator {
 
   // MARK: The successor
 
-  /// Fills in which node is next, whether it is ready, and why not.
-  private func addSuccessor(of holder: String, to summary: inout AddressSummary) {
-    if cluster.lacksKey {
-      summary.isNextUnknown = true
-      summary.reason = "no cluster key"
-    } else if election.followsPrimary {
-      summary.isReady = members.contains { $0.node != holder }
-      summary.reason = summary.isReady ? nil : reasonForNoSuccessor(of: holder)
-    } else if let next = namedSuccessor(besides: summary.holders) {
-      summary.next = next.node
-      summary.reason = obstacle(for: next, toReplacing: holder, isSplitBrain: summary.holders.count > 1)
-      summary.isReady = summary.reason == nil
-    } else if cluster.local.peers.isEmpty {
-      summary.reason = "this is the only node"
-    } else {
-      // A node without this cluster key takes over by plain VRRP, but reports nothing.
-      let others = cluster.nodeNames.filter { $0 != holder }
-      // And a holder that receives nothing names no successor, although there are standbys.
-      let hasStandby = members.contains { member in
-        member.node != holder && member.state == .backup && member.role.fault == nil
-      }
-      let mayStandbyTakeOver = hasStandby && election.quorum == nil
-      if others.contains(where: cluster.mayBePlainRouter) || mayStandbyTakeOver {
-        summary.isNextUnknown = true
-      }
-      summary.reason = reasonForNoSuccessor(of: holder)
+  private func successorStatus(holders: [String]) -> SuccessorStatus {
+    guard let holder = holders.first else { return .noHolder }
+    if cluster.lacksKey { return .unknown(reason: "no cluster key") }
+    if election.followsPrimary {
+      let hasOtherCandidate = members.contains { $0.node != holder }
+      return hasOtherCandidate ? .nextPrimary : .nobody(reason: reasonForNoSuccessor(of: holder))
     }
+    if let next = namedSuccessor(besides: holders) {
+      guard let reason = obstacle(for: next, toReplacing: holder, isSplitBrain: holders.count > 1) else {
+        return .ready(node: next.node)
+      }
+      return .notReady(node: next.node, reason: reason)
+    }
+    if cluster.local.peers.isEmpty { return .nobody(reason: "this is the only node") }
+    let reason = reasonForNoSuccessor(of: holder)
+    return mayUnnamedNodeTakeOver(from: holder) ? .unknown(reason: reason) : .nobody(reason: reason)
   }
 
-  /// The successor that the election names; nil unless it is a Backup that answers.
+  /// Whether some node may take over although the election names no successor.
+  private func mayUnnamedNodeTakeOver(from holder: String) -> Bool {
+    // A node without this cluster key takes over by plain VRRP, but reports nothing.
+    let others = cluster.nodeNames.filter { $0 != holder }
+    if others.contains(where: cluster.mayBePlainRouter) { return true }
+    // A holder that receives nothing names no successor, even if there are healthy standbys.
+    let hasStandby = members.contains { member in
+      member.node != holder && member.state == .backup && member.role.fault == nil
+    }
+    return hasStandby && election.quorum == nil
+  }
+
+  /// The successor that the election names; nil unless it is a live Backup.
   private func namedSuccessor(besides holders: [String]) -> ReportedRole? {
     guard let name = election.successor, !holders.contains(name) else { return nil }
     return members.first { $0.node == name && $0.state == .backup }
@@ -112,9 +132,10 @@ struct AddressLocator {
     return quorumNeedsHolder ? "it has no majority if \(holder) fails" : nil
   }
 
-  /// What the successor and the holder report differently; nil if they agree.
+  /// Why the successor's report conflicts with the holder's: it misses the advertisements, or lacks an address. Nil if
+  /// the reports agree, or are too recent to compare.
   private func mismatch(of next: ReportedRole, with holder: String) -> String? {
-    // A new holder's advertisement arrives before any node has reported the move.
+    // Do not compare the reports right after a move: the new holder's advertisement arrives before they are updated.
     let isMoveUnreported = cluster.member(holder, in: router)?.role.state == .backup
     guard cluster.haveReportsSettled, !isMoveUnreported else { return nil }
     guard receivesAdvertisements(next, holder: holder) else {
@@ -126,8 +147,8 @@ struct AddressLocator {
     return lacking.map { "its \(source) lacks \($0)" }
   }
 
-  /// Whether a standby receives the advertisements of the holder, or of another node with a live report. That other
-  /// node has held the addresses while the holder was paused, or the status shows it as a second holder.
+  /// Whether a standby receives the advertisements of the holder, or of another live node. Following another node is
+  /// not a reception problem: that node either took over while the holder was stalled, or is shown as a second holder.
   private func receivesAdvertisements(_ standby: ReportedRole, holder: String) -> Bool {
     guard let followed = standby.role.activeNode else { return false }
     return followed == holder || cluster.member(followed, in: router) != nil

@@ -1,5 +1,5 @@
-// What a person reads first: whether something is wrong, and where each address is. Made in one place
-// (``ClusterView``), for `vipctl status`, `watch` and `probe`, the live page, `doctor`, and the metrics.
+// The top of the status: whether something is wrong, and where each address is. ``ClusterView`` builds it for `vipctl
+// status`, `watch` and `probe`, the live page, `doctor`, and the metrics.
 
 import ProblemTypes
 import TextOutput
@@ -8,12 +8,12 @@ import TextOutput
 public struct ClusterSummary: Codable, Sendable, Hashable {
   private static let maxListedAddresses = 4
 
-  /// How the cluster is for its clients.
+  /// The cluster's overall health, from its clients' point of view.
   public enum Level: String, Codable, Sendable, Hashable, CaseIterable {
     case ok
     /// This vipd has just started, or still waits for a new holder's report, or for a node's first health checks.
     case starting
-    /// No address is known to fail, but the next failure may hurt.
+    /// No address is known to fail, but the next failure may cause an outage.
     case warning
     /// At least one address fails, or may fail.
     case critical
@@ -31,8 +31,8 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   /// One summary for each virtual router, in the cluster file's order.
   public var addresses: [AddressSummary]
 
-  /// - Parameter uncheckedNodes: the live nodes whose first health checks are not over. The cluster is not OK before that,
-  ///   or an admin would reboot the next node too early.
+  /// - Parameter uncheckedNodes: the live nodes whose first health checks have not finished. The cluster is not
+  ///   reported as OK until they have, or an admin would reboot the next node too early.
   public init(problems: [Problem], addresses: [AddressSummary], uncheckedNodes: [String] = []) {
     self.problems = problems.worstFirst
     self.addresses = addresses
@@ -69,7 +69,7 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
     return "\(node) holds \(held.isEmpty ? "no address" : list); \(firstLine)"
   }
 
-  /// A clause for each state that addresses are in. Addresses that work are left out while any other one does not.
+  /// Describes the addresses with one clause per state. Working addresses are mentioned only if all addresses work.
   private static func verdict(on addresses: [AddressSummary]) -> String {
     guard !addresses.isEmpty else { return "there is no virtual address" }
     let doubtful = addresses.filter { $0.state < .held }
@@ -94,27 +94,27 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
 }
 
 /// Where the addresses of one virtual router are, and which node takes over next.
-public struct AddressSummary: Codable, Sendable, Hashable {
+public struct AddressSummary: Sendable, Hashable {
   /// How well the addresses work, as far as the evidence shows. A worse state compares as less.
   public enum State: String, Codable, Sendable, Hashable, CaseIterable, Comparable {
     /// No host has one of the addresses.
     case notHeld = "not_held"
     /// The holder's checks fail.
     case unhealthy
-    /// No node that tries gets an answer.
+    /// Every standby that runs `verify` fails to reach the addresses.
     case unreachable
-    /// Two hosts have the addresses, a program that brings clients to the holder fails, or only some attempts get an
-    /// answer.
+    /// Two hosts have the addresses, a hook or service that directs clients to the holder fails, or only some `verify`
+    /// attempts succeed.
     case inDoubt = "in_doubt"
     /// This node is cut off, or has no report of the holder.
     case unknown
-    /// The first election or the first health check is not over.
+    /// The first election or the first health check has not finished.
     case starting
-    /// A kernel has confirmed the addresses.
+    /// The holder's kernel has confirmed the addresses.
     case held
     /// The addresses are held, and the holder's checks pass.
     case healthy
-    /// Another node has just got an answer from the addresses.
+    /// A standby has just reached the addresses with `verify`.
     case reachable
 
     /// Whether there is evidence that clients are not served, or may not be.
@@ -131,41 +131,31 @@ public struct AddressSummary: Codable, Sendable, Hashable {
   public var addresses: [String]
   /// The nodes that hold the addresses: usually one, and none if no holder is known.
   public var holders: [String]
-  /// How long the holder has had the addresses; nil (null in JSON) if this is not known.
-  @OptionalSeconds public var since: Duration?
-  /// The successor; nil (null in JSON) if no other node can take over.
-  @ExplicitNull public var next: String?
-  /// Whether another node is ready to take over.
-  public var isReady: Bool
-  /// Why the next node is not ready, or why there is none.
-  public var reason: String?
+  /// How long the holder has had the addresses, across restarts of its vipd; nil if this is not known.
+  public var since: Duration?
+  public var successor: SuccessorStatus
   /// The service whose label has asked for the address.
   public var service: String?
-  public var state = State.unknown
+  public var state: State
   /// The result of the holder's health checks; nil if it is not known.
   public var checks: CheckSummary?
   /// What the standbys see of the addresses; nil without `verify`.
   public var outsideView: OutsideView?
   /// Whether `vipctl move` keeps the addresses on the holder.
-  public var isPinned = false
-  public var movesLastHour = 0
-  /// Set if this node cannot know whether another one would take over.
-  public var isNextUnknown: Bool?
+  public var isPinned: Bool
+  public var movesLastHour: Int
 
-  enum CodingKeys: String, CodingKey {
-    case addresses, holders, next, reason, service, state, checks
-    case outsideView = "outside_view"
-    case isNextUnknown = "next_unknown"
-    case isPinned = "pinned"
-    case movesLastHour = "moves_last_hour"
-    case virtualRouter = "virtual_router"
-    case since = "since_seconds"
-    case isReady = "ready"
-  }
+  /// The successor's name; nil if no particular node is known to be next.
+  public var next: String? { successor.node }
+
+  /// Whether another node is ready to take over.
+  public var isReady: Bool { successor.isReady }
 
   /// The name in messages: `10.0.10.39` or `10.0.10.53 (dns)`, or the virtual router's name if its addresses are not
   /// known.
-  public var title: String {
+  public var title: String { Self.title(of: virtualRouter, addresses: addresses, service: service) }
+
+  static func title(of virtualRouter: String, addresses: [String], service: String?) -> String {
     guard let address = addresses.first else { return virtualRouter }
     guard let service else { return address }
     return "\(address) (\(service))"
@@ -193,22 +183,81 @@ public struct AddressSummary: Codable, Sendable, Hashable {
     return since < OutsideView.settlingTime
   }
 
-  /// Whether the successor is whichever node becomes the database's primary. Only then is a node ready, but none named.
-  private var followsPrimary: Bool { next == nil && isReady }
-
   /// A sentence about the successor: `web2 is next, and ready`.
   public var successorSentence: String {
-    if isNextUnknown == true { return "it is unknown which node is next" }
-    if followsPrimary { return "it follows the primary" }
-    guard let next else { return "no other node can take over: \(reason ?? "none participates")" }
-    return isReady ? "\(next) is next, and ready" : "\(next) is next, but not ready: \(reason ?? "it is unhealthy")"
+    switch successor {
+    case .ready(let node): "\(node) is next, and ready"
+    case .notReady(let node, let reason): "\(node) is next, but not ready: \(reason ?? "it is unhealthy")"
+    case .nextPrimary: "it follows the primary"
+    case .nobody(let reason): "no other node can take over: \(reason)"
+    case .unknown: "it is unknown which node is next"
+    case .noHolder: "no other node can take over: none participates"
+    }
   }
 
   /// The successor as a table cell: `web2, ready`.
   public var nextInWords: String {
-    if isNextUnknown == true { return "unknown" }
-    if followsPrimary { return "the next primary" }
-    guard let next else { return reason.map { "none: \($0)" } ?? "none" }
-    return isReady ? "\(next), ready" : "\(next), not ready: \(reason ?? "it is unhealthy")"
+    switch successor {
+    case .ready(let node): "\(node), ready"
+    case .notReady(let node, let reason): "\(node), not ready: \(reason ?? "it is unhealthy")"
+    case .nextPrimary: "the next primary"
+    case .nobody(let reason): "none: \(reason)"
+    case .unknown: "unknown"
+    case .noHolder: "none"
+    }
+  }
+}
+
+extension AddressSummary {
+  /// - Parameter earlierTenure: how long a node had held the addresses before its vipd restarted. It is added to
+  ///   `since` if that node is still the only holder.
+  init(_ location: AddressLocation, state: State, movesLastHour: Int, earlierTenure: EarlierTenure?) {
+    var tenure = location.since
+    if let earlierTenure, location.holders == [earlierTenure.holder] { tenure? += earlierTenure.length }
+    self.init(
+      virtualRouter: location.virtualRouter, addresses: location.addresses, holders: location.holders, since: tenure,
+      successor: location.successor, service: location.service, state: state, checks: location.checks,
+      outsideView: location.outsideView, isPinned: location.isPinned, movesLastHour: movesLastHour)
+  }
+}
+
+/// Which node takes over if the holder fails, and whether that node is ready.
+public enum SuccessorStatus: Sendable, Hashable {
+  case ready(node: String)
+  case notReady(node: String, reason: String?)
+  /// The addresses go to whichever node becomes the database's primary.
+  case nextPrimary
+  /// No other node can take over.
+  case nobody(reason: String)
+  /// This node cannot know whether another node would take over.
+  case unknown(reason: String?)
+  /// No holder is known, so there is no successor either.
+  case noHolder
+
+  var node: String? {
+    switch self {
+    case .ready(let node), .notReady(let node, _): node
+    case .nextPrimary, .nobody, .unknown, .noHolder: nil
+    }
+  }
+
+  var isReady: Bool {
+    switch self {
+    case .ready, .nextPrimary: true
+    case .notReady, .nobody, .unknown, .noHolder: false
+    }
+  }
+
+  var isUnknown: Bool {
+    if case .unknown = self { true } else { false }
+  }
+
+  /// Why the successor is not ready, or why none is known.
+  var reason: String? {
+    switch self {
+    case .notReady(_, let reason), .unknown(let reason): return reason
+    case .nobody(let reason): return reason
+    case .ready, .nextPrimary, .noHolder: return nil
+    }
   }
 }

@@ -43,19 +43,17 @@ public struct ClusterView: Sendable {
   ) {
     let cluster = ClusterReports(local, peerReports: reports, wallClock: wallClock)
     let diagnoses = local.elections.map { election in
-      AddressDiagnosis(cluster: cluster, election: election, summary: AddressLocator(of: election, in: cluster).summary)
+      AddressDiagnosis(
+        cluster: cluster, election: election, location: AddressLocator(of: election, in: cluster).location)
     }
     let problems = diagnoses.flatMap(\.problems) + NodeDiagnosis(cluster: cluster).problems
     let anHourAgo = (wallClock - .seconds(3600)).timestamp()
     let recentMoves = Dictionary(grouping: history.filter { $0.isMove && $0.time >= anHourAgo }, by: \.virtualRouter)
-    let addresses = diagnoses.map { diagnosis in
-      var address = diagnosis.summary
-      address.state = diagnosis.state(given: problems)
-      address.movesLastHour = recentMoves[address.virtualRouter]?.count ?? 0
-      if let earlier = earlierTenures[address.virtualRouter], address.holders == [earlier.holder] {
-        address.since? += earlier.length
-      }
-      return address
+    let addresses = diagnoses.map { diagnosis -> AddressSummary in
+      let router = diagnosis.location.virtualRouter
+      return AddressSummary(
+        diagnosis.location, state: diagnosis.state(given: problems), movesLastHour: recentMoves[router]?.count ?? 0,
+        earlierTenure: earlierTenures[router])
     }
     self.cluster = cluster
     self.history = history

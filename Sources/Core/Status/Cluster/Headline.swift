@@ -8,7 +8,7 @@ struct Headline {
   private static let nodeFaults: [Problem.Kind] = [
     .silentNode, .stoppedNode, .firewall, .nodeAddress, .blocked, .tracker, .demoted, .drainedNode,
   ]
-  /// The problems for which an address is in doubt.
+  /// The problems that put an address in doubt.
   private static let doubts: [Problem.Kind] = [
     .splitBrain, .addressConflict, .unmanagedAddress, .partlyReachable, .neverReached,
   ]
@@ -34,7 +34,7 @@ struct Headline {
 
   /// `; no standby is ready`. Empty if each held address has a ready standby, or may have one.
   private var standbyClause: String {
-    let exposed = summary.addresses.filter { !$0.holders.isEmpty && !$0.isReady && $0.isNextUnknown != true }
+    let exposed = summary.addresses.filter { !$0.holders.isEmpty && !$0.isReady && !$0.successor.isUnknown }
     guard let first = exposed.first else { return "" }
     if exposed.count == summary.addresses.count { return "; no standby is ready" }
     return
@@ -44,11 +44,11 @@ struct Headline {
   private func text(ofOutage outage: Problem) -> String {
     switch outage.kind {
     case .unhealthyHolder, .noHolder:
-      // The cause is named only if it cannot be that of another virtual router.
+      // Name a cause only if all addresses fail. Otherwise the cause might belong to another virtual router.
       guard summary.addresses.allSatisfy(\.state.isFailure) else { return summary.verdict }
       let holders = summary.addresses.flatMap(\.holders)
       let suspects = summary.problems.filter { problem in holders.isEmpty || holders.contains { $0 == problem.node } }
-      // A silent node may have been gone for days.
+      // Prefer other causes to a silent node, which may have been down for days and be unrelated to this outage.
       let causes = [.blocked, .tracker, .drainedNode] + Self.nodeFaults
       guard let cause = first(of: causes, in: suspects) else { return summary.verdict }
       return "\(summary.verdict): \(words(for: cause))"
@@ -79,7 +79,7 @@ struct Headline {
       let isServedElsewhere = address.state >= .held && !address.holders.contains(node)
       let isConcerned = cause.virtualRouter == nil || cause.virtualRouter == address.virtualRouter
       let isAboutSuccessor = address.next == nil || nodes(with: cause).contains { $0 == address.next }
-      return isServedElsewhere && isConcerned && isAboutSuccessor && !address.isReady && address.isNextUnknown != true
+      return isServedElsewhere && isConcerned && isAboutSuccessor && !address.isReady && !address.successor.isUnknown
     }
     guard let first = exposed.first else { return nil }
     let subject = exposed.count == 1 ? "\(first.title) has" : "\(exposed.flatMap(\.addresses).count) addresses have"

@@ -1,4 +1,4 @@
-// What all nodes but the holder see of one virtual router's addresses, and what follows from that.
+// Combines the standbys' results of `verify` for one virtual router into a state and, if they fail, a problem.
 //
 // With the key `verify` in the cluster file, each standby regularly tries to connect to the addresses, as a client
 // would. Each such try is an *attempt*.
@@ -14,7 +14,7 @@ public struct OutsideView: Codable, Sendable, Hashable {
 
   /// Each standby's result, by the node's name. Empty while there is no holder, and for a moment after a move.
   public var nodes: [String: Reachability]
-  /// Whether any node has had an answer since its vipd started.
+  /// Whether any node has reached the addresses since its vipd started.
   public var hasSucceeded: Bool
 
   enum CodingKeys: String, CodingKey {
@@ -22,10 +22,10 @@ public struct OutsideView: Codable, Sendable, Hashable {
     case hasSucceeded = "has_succeeded"
   }
 
-  /// The nodes that get answers.
+  /// The nodes that reach the addresses reliably.
   public var reachers: [String] { nodes.filter { $0.value.result == .reachable }.keys.sorted() }
 
-  /// Whether any node gets answers, even if not reliably.
+  /// Whether any node reaches the addresses, even if not reliably.
   public var hasResponse: Bool { nodes.values.contains { [.reachable, .unreliable].contains($0.result) } }
 
   /// The state that the results show; nil if no node has a result.
@@ -49,33 +49,24 @@ public struct OutsideView: Codable, Sendable, Hashable {
     return parts.isEmpty ? "no other node has verified it" : parts.sorted().joined(separator: "; ")
   }
 
-  /// The problem that attempts fail, or that no node could ever make one; otherwise nil.
-  func problem(of summary: AddressSummary, on holder: String) -> Problem? {
+  /// Returns a problem if attempts fail, or if no node has ever been able to make one.
+  func problem(of location: AddressLocation, on holder: String) -> Problem? {
     let noNodeCanTry = state == nil && !nodes.isEmpty && nodes.values.allSatisfy { $0.detail != nil }
     let wasNeverPossible = noNodeCanTry && !hasSucceeded
     guard state?.isFailure == true || wasNeverPossible else { return nil }
-    let holderClause = summary.checks == .passing ? "\(holder) holds it and its checks pass" : "\(holder) holds it"
+    let holderClause = location.checks == .passing ? "\(holder) holds it and its checks pass" : "\(holder) holds it"
     guard hasSucceeded else {
-      return summary.problem(
+      return location.problem(
         .neverReached, .warning, "\(holderClause), but `verify` has never succeeded: \(sentence)",
         advice:
           "if clients get answers, give `verify` their port in the cluster file, or let the nodes through the firewall")
     }
     guard state == .unreachable else {
       let doubt = reachers.isEmpty ? sentence : "the other nodes disagree: \(sentence)"
-      return summary.problem(.partlyReachable, .warning, "\(holderClause), but \(doubt)")
+      return location.problem(.partlyReachable, .warning, "\(holderClause), but \(doubt)")
     }
-    return summary.problem(
+    return location.problem(
       .unreachable, .critical, "\(holderClause), but \(sentence)",
       advice: "check the service and the firewall on \(holder); `vipctl drain` there moves the address")
-  }
-}
-
-extension AddressSummary {
-  /// A problem whose text begins with the address.
-  func problem(_ kind: Problem.Kind, _ severity: Problem.Severity, _ text: String, advice: String? = nil) -> Problem {
-    Problem(
-      kind, severity: severity, virtualRouter: virtualRouter, address: addresses.first, "\(title): \(text)",
-      advice: advice)
   }
 }

@@ -1,0 +1,58 @@
+// Converts an `AddressSummary` to and from JSON, where the successor is spread over four keys: `next`, `ready`,
+// `reason`, and `next_unknown`.
+
+extension AddressSummary: Codable {
+  private struct Fields: Codable {
+    var virtualRouter: String
+    var addresses: [String]
+    var holders: [String]
+    @OptionalSeconds var since: Duration?
+    @ExplicitNull var next: String?
+    var isReady: Bool
+    var reason: String?
+    var isNextUnknown: Bool?
+    var service: String?
+    var state: AddressSummary.State
+    var checks: CheckSummary?
+    var outsideView: OutsideView?
+    var isPinned: Bool
+    var movesLastHour: Int
+
+    enum CodingKeys: String, CodingKey {
+      case addresses, holders, next, reason, service, state, checks
+      case outsideView = "outside_view"
+      case isNextUnknown = "next_unknown"
+      case isPinned = "pinned"
+      case movesLastHour = "moves_last_hour"
+      case virtualRouter = "virtual_router"
+      case since = "since_seconds"
+      case isReady = "ready"
+    }
+
+    var successor: SuccessorStatus {
+      if isNextUnknown == true { return .unknown(reason: reason) }
+      if let node = next { return isReady ? .ready(node: node) : .notReady(node: node, reason: reason) }
+      if isReady { return .nextPrimary }
+      guard let reason else { return .noHolder }
+      return .nobody(reason: reason)
+    }
+  }
+
+  /// - Throws: `DecodingError` if a required key is missing, or a value is invalid.
+  public init(from decoder: any Decoder) throws {
+    let fields = try Fields(from: decoder)
+    self.init(
+      virtualRouter: fields.virtualRouter, addresses: fields.addresses, holders: fields.holders, since: fields.since,
+      successor: fields.successor, service: fields.service, state: fields.state, checks: fields.checks,
+      outsideView: fields.outsideView, isPinned: fields.isPinned, movesLastHour: fields.movesLastHour)
+  }
+
+  public func encode(to encoder: any Encoder) throws {
+    let fields = Fields(
+      virtualRouter: virtualRouter, addresses: addresses, holders: holders, since: since, next: successor.node,
+      isReady: successor.isReady, reason: successor.reason, isNextUnknown: successor.isUnknown.nilIfFalse,
+      service: service, state: state, checks: checks, outsideView: outsideView, isPinned: isPinned,
+      movesLastHour: movesLastHour)
+    try fields.encode(to: encoder)
+  }
+}
