@@ -1,5 +1,5 @@
-// The only link between the election and `connections: keep`. It watches what a node does, and makes events for
-// `Connections` of that. Nothing flows back.
+// The only link between the election and `connections: keep`. It turns a node's directives into events for
+// `Connections`. No information flows back to the election.
 
 import Failover
 import NetworkTypes
@@ -13,14 +13,14 @@ public struct NodeObserver: Sendable {
   /// When each virtual router last began to hold back its resets.
   private var lastResetPauses: [VRID: Instant] = [:]
 
-  /// A holder that was silent holds back its TCP resets for this time. Another node may have served meanwhile, and that
-  /// node's list of connections must arrive first.
+  /// How long a holder suppresses TCP resets after its peers could not hear it. Another node may have accepted
+  /// connections in the meantime, and that node's list must arrive before any packet is refused.
   ///
-  /// The time allows for a second copy of that list. After a silence, the sender often switches between Ethernet and UDP,
-  /// so a later message overtakes a part of the first copy, which is then discarded.
+  /// The duration allows for one retransmission of the list. After an outage, the sender often switches between
+  /// Ethernet and UDP, which reorders its messages and leaves a gap in the first transmission.
   static let resetPause = ListExchange.maxRepairTime + .milliseconds(250)
-  /// The minimum time between two pauses. Without it, a lasting split brain would keep this host from telling clients
-  /// of lost connections.
+  /// The minimum time between the starts of two reset pauses. Without it, a lasting split brain would prevent this host
+  /// from ever resetting lost connections.
   private static let minResetPauseInterval = Duration.milliseconds(2500)
 
   public init() {}
@@ -50,14 +50,15 @@ public struct NodeObserver: Sendable {
     if transition.to == .active, let predecessor = transition.reason.otherRouter {
       return inheritance(from: router.node(at: predecessor.address), of: router)
     }
-    // A successor that does not receive this node would not forward its connections.
+    // Do not treat the move as a handover if the successor cannot hear this node, because it would not forward packets
+    // here.
     if case .unheard = transition.reason { return [] }
-    let hasSuccessor = transition.from == .active && router.statistics.lastYield != nil
+    let hasSuccessor = transition.from == .active && router.roleHistory.yieldedAt != nil
     return hasSuccessor ? [.willHandOver(addresses(of: router))] : []
   }
 
-  /// The events for a takeover. A predecessor may still serve its connections, even a silent one. This host's kernel
-  /// must not refuse their packets.
+  /// Returns the events that tell ``Connections`` from which node the addresses are taken over. Even a silent
+  /// predecessor may still serve connections, so their packets must be forwarded instead of refused.
   private func inheritance(from predecessor: String?, of router: Router) -> [Connections.Event] {
     router.binding.places.map { place in
       let family = place.address.family
@@ -67,8 +68,8 @@ public struct NodeObserver: Sendable {
     }
   }
 
-  /// The event that holds back resets; nil if none is due. Connections that began on another node come here after the
-  /// next announcement, perhaps before that node's list.
+  /// Returns the event that suppresses TCP resets; nil if connections are not kept, or the last pause was too recent.
+  /// After this node announces its addresses, packets of another node's connections may arrive before that node's list.
   private mutating func pauseResets(of router: Router, at now: Instant) -> Connections.Event? {
     guard router.configuration.keepsConnections else { return nil }
     if let last = lastResetPauses[router.vrid], now - last < Self.minResetPauseInterval { return nil }

@@ -11,8 +11,8 @@ public enum Timing {
   /// The minimum time between hellos that are not urgent. Hundreds of virtual routers may change together, each in an
   /// event of its own.
   static let minHelloDistance = Duration.milliseconds(10)
-  /// After a change of roles, hellos are repeated once, in case the first ones were lost. Longer than ``answerTime``,
-  /// so that the repetition shows whether an answer has arrived.
+  /// The delay before hellos are repeated after a role change, in case the first ones were lost. It is longer than
+  /// ``answerTime``, so that the repeated hellos can report whether any member has responded.
   static let helloRepetition = Duration.milliseconds(200)
   /// How long to wait so that a member's next regular hello has arrived.
   static let nextHelloWait = PeerTiming.helloInterval * 3 / 2
@@ -32,9 +32,10 @@ public enum Timing {
 
   /// The time within which a member replies to a request, also on a busy host.
   static let answerTime = Duration.milliseconds(150)
-  /// A request to take over that has waited longer in a queue is out of date: the holder repeats it with each hello.
+  /// The maximum age of a hello whose request to take over, or to pin, is still obeyed. Older requests may be outdated,
+  /// and the sender repeats a valid one in each hello.
   static let maxRequestAge = PeerTiming.helloInterval
-  /// How long a node that has yielded tells a member so, if the member does not confirm it.
+  /// How long a former holder keeps reporting in its hellos that it has yielded, if a member does not confirm that.
   static let maxFarewell = Duration.seconds(10)
 
   /// The minimum time between two replies to other Active Routers, so that forged advertisements cannot make this node
@@ -45,23 +46,27 @@ public enum Timing {
 
   // MARK: The handover
 
-  /// The time for the successor's reply in steps 1 and 2. A successor whose kernel hangs gives up by itself before
-  /// that.
+  /// How long the holder waits for its successor in the prepare step, and again in the transfer step. It is longer than
+  /// ``maxInstallationTime``, so that a successor whose kernel hangs gives up first.
   static let handoverStepTimeout = maxInstallationTime + .milliseconds(500)
-  /// Two nodes are Active for a moment in each handover. For people, a longer time than this is a split brain.
+  /// How long two nodes may both be Active before the status and the history show a split brain. A shorter overlap is
+  /// part of every handover.
   static let maxOverlap = Duration.seconds(1)
-  /// The timeout of step 1 if the holder must leave: time for a hello, its repetition, and the reply.
+  /// The timeout of the prepare step if the holder must leave. It allows for a hello, its repetition, and the response.
   static let urgentReadinessTimeout = Duration.milliseconds(500)
-  /// A holder waits at most this long after it has sent priority 0. Docker kills a container after 10 s.
+  /// The longest that a holder waits for a successor after advertising priority 0. It is less than the 10 s after which
+  /// Docker kills a stopping container.
   static let maxReleaseTime = Duration.seconds(8)
-  /// With `connections: keep`, an old holder serves for at least this time: an intercontinental handshake and a
-  /// request.
+  /// With `connections: keep`, the minimum time for which a former holder keeps serving. It is long enough for an
+  /// intercontinental TCP handshake and a request.
   public static let connectionOverlap = Duration.seconds(1)
 
   /// How long any VRRP router may need to take over, with 20 ms for its advertisement to arrive. RFC 9568 §6.4.2
-  static func plainTakeoverTimeout(_ parameters: VirtualRouter.Parameters, afterPriority priority: UInt8) -> Duration {
+  ///
+  /// - Parameter afterRelease: whether the holder has advertised priority 0, and not just a lower priority.
+  static func plainTakeoverTimeout(_ parameters: VirtualRouter.Parameters, afterRelease: Bool) -> Duration {
     let skewTime = parameters.version.maxSkewTime(at: parameters.interval) + .milliseconds(20)
-    return priority == 0 ? min(skewTime, maxReleaseTime) : parameters.interval.duration * 3 + skewTime + answerTime
+    return afterRelease ? min(skewTime, maxReleaseTime) : parameters.interval.duration * 3 + skewTime + answerTime
   }
 
   /// The wait after a failed transfer. It doubles, because each attempt may disturb clients.
@@ -71,14 +76,16 @@ public enum Timing {
 
   // MARK: Fitness
 
-  /// How long a node passes on an admin's `vipctl move`. By then, the member is Active, or cannot be.
+  /// How long a node repeats a `vipctl move` request in its hellos. A target that can take over has done so by then.
   static let pinRequestLifetime = Duration.seconds(3)
-  /// When a shared backend recovers, the checks that wait for it on two nodes pass within this time of each other.
+  /// How long ``CheckComparison`` waits for this node's check after the rival's has passed. When a shared backend
+  /// recovers, the pending checks of both nodes pass within this time of each other.
   static let recheckMargin = Duration.milliseconds(50)
-  /// A holder waits at least this long for the host's own address, which DHCP clients remove and add again. Hellos
-  /// bridge the gap.
+  /// The minimum time that a holder waits for the host's own address, which DHCP clients remove and add again. In the
+  /// meantime, the holder's hellos keep the members from taking over.
   static let ownAddressGap = Duration.milliseconds(300)
-  /// After this time on VRRP's network, a member that answers for its address has had the time to send a hello too.
+  /// How long VRRP's network must be up before this node knows which peers run vipd. A peer that replies to probes, but
+  /// has sent no hello by then, is persisted as a plain peer.
   static let acquaintance = PeerTiming.peerTimeout
 
   // MARK: Leases
@@ -90,22 +97,24 @@ public enum Timing {
   static let maxInstallationTime = Duration.seconds(2)
   /// The least time between two renewals. Each one makes the kernel check all addresses that have a lease.
   static let renewal = Duration.milliseconds(500)
-  /// A renewal that is performed within this time gets the whole lease. The kernel counts whole seconds.
+  /// How late the reconciler may perform a renewal and still get the full lease. Without this slack, any delay would
+  /// cost a second, because leases are rounded down to whole seconds.
   static let renewalSlack = Duration.milliseconds(900)
   /// How long the kernel may keep an address after its lifetime, if another address changed shortly before (measured
   /// for both families; `ADDRCONF_TIMER_FUZZ_MAX` in the kernel's net/ipv4/devinet.c).
   static let kernelTardiness = Duration.seconds(1)
   /// The kernel has at least this time to confirm a renewal, also if the lease ends sooner.
   static let minConfirmationTime = Duration.seconds(1)
-  /// The time between two probes of a silent holder's kernel while its lease may end. Each moment after that end is an
-  /// outage.
+  /// The time between two probes of a silent holder's kernel while its lease is about to expire. It is short, because
+  /// clients have an outage from the expiry until a standby notices it.
   static let leaseProbe = Duration.milliseconds(10)
-  /// A kernel that has answered for the addresses may lose several answers within this time.
+  /// The minimum time after a holder's last probe reply before its addresses count as gone. It spans several probes, so
+  /// that a few lost replies do not cause a takeover.
   static let minProbeSilence = Duration.milliseconds(120)
   /// An address is free if no host has answered for it for this time.
   static let freeAddressProof = Duration.milliseconds(500)
-  /// The time without a reply after which an address that another host has had is free. That host may sleep, or be
-  /// slow.
+  /// How long probes must go unanswered before an address that another host has used counts as free. It is long,
+  /// because that host may be asleep or slow.
   static let vacancyProof = Duration.seconds(10)
 
   /// The lease of an address. If possible, it has ended before the peer with the highest priority takes over. At
@@ -131,10 +140,11 @@ public enum Timing {
   static let announcementRefresh = Duration.seconds(60)
   /// Another Active Router may advertise every 10 ms, but neighbors do not need announcements that often.
   static let minAnnouncementDistance = Duration.milliseconds(50)
-  /// Claims within this time are one burst: keepalived announces five times in a row. A predecessor's last one may be
-  /// as late.
+  /// Claims within this time count as one burst, because keepalived sends five announcements in a row. A new holder
+  /// also ignores claims for this long, because the previous holder's last announcement may arrive late.
   static let claimBurst = Duration.milliseconds(200)
-  /// DEFEND_INTERVAL of RFC 5227 §2.4
+  /// The period in which a holder defends its addresses only a limited number of times. DEFEND_INTERVAL of
+  /// RFC 5227 §2.4
   static let defenseMemory = Duration.seconds(10)
 }
 
@@ -142,7 +152,8 @@ extension VirtualRouterConfiguration {
   /// How long the kernel keeps a virtual address that is not renewed; nil for no limit.
   public var lease: Duration? { settings.isLeased ? Timing.lease(settings.version, at: interval) : nil }
 
-  /// After this time without an advertisement, the lease has ended, and the best peer may have taken over.
+  /// The longest stall after which a holder may continue. After a longer time without an advertisement, its lease has
+  /// ended, and the best peer may have taken over.
   var maxAbsence: Duration {
     let bestPeer = families[0].peers.lazy.compactMap(\.healthyPriority).max() ?? .addressOwner
     return max(settings.version.activeDownInterval(of: bestPeer, at: interval), lease ?? .zero)
@@ -150,7 +161,7 @@ extension VirtualRouterConfiguration {
 
   /// The time within which a handover to one successor has succeeded or failed.
   public var maxHandoverTime: Duration {
-    let steps = Timing.handoverStepTimeout * 2 + Timing.plainTakeoverTimeout(parameters, afterPriority: 1)
+    let steps = Timing.handoverStepTimeout * 2 + Timing.plainTakeoverTimeout(parameters, afterRelease: false)
     return steps + (quorumRule?.term ?? .zero)
   }
 }

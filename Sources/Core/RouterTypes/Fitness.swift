@@ -1,5 +1,5 @@
-// All that the election knows about a node. The file, trackers, links, drains, moves, and flap damping end in
-// this one value, and hellos carry it. `Succession.swift` in the module `Failover` compares two of them.
+// Summarizes a node's configuration, trackers, links, drain, pin, and flap damping in one value, by which the election
+// ranks the nodes. Hellos carry it, and `Succession.swift` in the module `Failover` compares it.
 
 import VRRP
 
@@ -13,8 +13,8 @@ public struct Fitness: Sendable, Hashable {
   /// How much lower the priority is than in good health. It ranks nodes that are all unhealthy.
   public var penalty: UInt8
   public var failback: Failback
-  /// False while the node could not hold the addresses if it were asked to: it cannot get a quorum, or a member's file
-  /// lacks it.
+  /// Whether the node could hold the addresses if it were asked to. False if it cannot get a quorum, or is missing from
+  /// a member's configuration.
   public var isEligible: Bool
 
   /// When a node takes the addresses from a holder that has a lower priority, but is as healthy.
@@ -39,6 +39,12 @@ public struct Fitness: Sendable, Hashable {
     self.init(priority: priority.rawValue, penalty: penalty, failback: failback)
   }
 
+  /// Whether the node takes part in the election. Priority 0 means that it must not hold the addresses. RFC 9568 §5.2.4
+  @inlinable public var participates: Bool { priority > 0 }
+
+  /// Whether the node has the lowest priority, as after a drain, and so holds the addresses only if no other node can.
+  @inlinable public var isLastResort: Bool { priority == 1 }
+
   /// The fitness of a node that does not participate. Every node that does is better.
   public static let absent = Fitness(priority: 0, penalty: .max, failback: .never)
 }
@@ -55,13 +61,13 @@ public enum Obstacle: UInt8, Sendable, Hashable {
   case delay
   /// Another node is a better successor.
   case betterNode
-  /// The two cluster files give the node different priorities, so a new file is being rolled out.
+  /// The node's configuration and the holder's disagree on the node's priority, as during a rollout.
   case otherFile
   /// The node does not receive the holder's hellos.
   case oneWayLink
-  /// A handover has failed in step 1: the node did not become ready.
+  /// A handover has failed in the prepare step: the node did not become ready.
   case notReady
-  /// A handover has failed in step 2: the node did not confirm that its kernel has the addresses.
+  /// A handover has failed in the transfer step: the node did not confirm that its kernel has the addresses.
   case noTakeover = 9
 
   /// Whether a handover was tried, and aborted.

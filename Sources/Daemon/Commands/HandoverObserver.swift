@@ -60,7 +60,7 @@ struct HandoverObserver {
       return nil
     }
     let awaitsVotes = !router.isActive && !hasSuccessor(configuration)
-    let end = router.statistics.since + term
+    let end = router.roleHistory.since + term
     return awaitsVotes && .now() < end ? end : nil
   }
 }

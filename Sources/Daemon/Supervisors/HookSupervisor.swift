@@ -141,7 +141,7 @@ final class HookSupervisor {
   private func takeInheritedRole(of router: VirtualRouterConfiguration) -> ClusterConfiguration.Role? {
     guard let end = inherited?.time, let role = inherited?.roles.removeValue(forKey: router.name) else { return nil }
     let wasRestartQuick = context.startedAt - end < Timing.minLease - .milliseconds(500)
-    let hasResumed = routers[router.vrid]?.statistics.lastTransition?.reason == .resumption
+    let hasResumed = routers[router.vrid]?.roleHistory.lastTransition?.reason == .resumption
     let hasTakenOverAnew = routers.isActive(router.vrid) && !hasResumed
     return wasRestartQuick && !hasTakenOverAnew ? role : nil
   }

@@ -1,4 +1,5 @@
-// `verify: {failover: true}` in virtual time. Connections and status reports are modeled, and `DemotionRule` is the real one.
+// `verify: {failover: true}` in virtual time. Connections and status reports are modeled, and `DemotionRule` is the
+// real one.
 
 import Failover
 import NetworkTypes
@@ -68,7 +69,7 @@ extension Simulation {
   private func evidence(in router: Router, of vipd: Node, on holder: Int) -> DemotionRule.Evidence {
     let standbys = router.members.states.filter { $0.isAlive(at: now) }
     let liveNodes = [holder] + standbys.map { networks.number(of: $0.node) }
-    var evidence = DemotionRule.Evidence(tenure: now - router.statistics.since)
+    var evidence = DemotionRule.Evidence(tenure: now - router.roleHistory.since)
     evidence.isDemoted = router.participation.demotion != nil
     evidence.isAddressOwner = router.configuration.priority == .addressOwner
     evidence.hasFailedCheck = !vipd.conditions.failedTrackers(of: router.configuration).isEmpty

@@ -214,7 +214,7 @@ import VRRP
   @Test("Changing to multicast and back: the node joins or leaves the group, and stays the holder")
   func transport() async throws {
     let bench = try await activeBench()
-    let transitions = await bench.agent.node.routers[0].statistics.transitions
+    let transitions = await bench.agent.node.routers[0].transitionCount
     bench.host.clearCalls()
     bench.rewriteFile(Bench.clusterFile(keys: ["transport: multicast"]))
     _ = await bench.agent.reloadResult()
@@ -228,7 +228,7 @@ import VRRP
     _ = await bench.agent.reloadResult()
     try await eventually("advertises to its peers") { bench.host.checksumForms[IPAddress("10.0.0.3")!] != nil }
     #expect(bench.host.memberships.isEmpty)
-    #expect(await bench.agent.node.routers[0].statistics.transitions == transitions)
+    #expect(await bench.agent.node.routers[0].transitionCount == transitions)
     await bench.end()
   }
 }

@@ -21,7 +21,7 @@ struct CheckComparisonTests {
     bench.run(for: .milliseconds(500))
     bench.poll(0, passes: true, isUp: !hasHysteresis)
     bench.run(for: .seconds(3))
-    #expect(bench.holders == [0] && bench.hosts[1].node?.routers[0].statistics.takeover == nil)
+    #expect(bench.holders == [0] && bench.hosts[1].node?.routers[0].roleHistory.takeoverReason == nil)
   }
 
   @Test("The holder's own failure moves the address to the best node whose check passes", arguments: [1, 2])

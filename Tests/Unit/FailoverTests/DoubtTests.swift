@@ -41,6 +41,6 @@ struct DoubtTests {
     _ = node.pass(.deadline, at: at(.milliseconds(470)))
     #expect(node.states == [.backup])
     while node.states == [.backup], let due = node.node.nextDeadline { _ = node.handle(.deadline, at: due) }
-    #expect(node.node.routers[0].statistics.since < at(.milliseconds(700)), "without an answer, after an interval")
+    #expect(node.node.routers[0].roleHistory.since < at(.milliseconds(700)), "without an answer, after an interval")
   }
 }

@@ -59,10 +59,11 @@ struct ElectionTests {
   func helloCounts() {
     var bench = Bench(as: .backup)
     _ = bench.hello(200, at: 2000) { ($0.report.isHolder, $0.report.silence) = (true, .milliseconds(400)) }
-    #expect(bench.election.router.deadline == at(.microseconds(5_209_375)))
+    #expect(bench.election.stateMachine.deadline == at(.microseconds(5_209_375)))
     _ = bench.hear(200, at: 2600)
     _ = bench.hello(200, at: 2700) { ($0.report.isHolder, $0.report.silence) = (true, .milliseconds(1100)) }
-    #expect(bench.election.router.deadline == at(.microseconds(6_209_375)), "an older one does not shorten the timer")
+    #expect(
+      bench.election.stateMachine.deadline == at(.microseconds(6_209_375)), "an older one does not shorten the timer")
   }
 
   @Test("Rule 1: a node that yields to a holder's first hello after a stall waits a whole Active_Down_Interval")
@@ -191,10 +192,10 @@ struct ElectionTests {
     var bench = Bench(as: .backup)
     _ = bench.hear(200, at: 1000)
     _ = bench.hear(0, from: "low", at: 1100)
-    #expect(bench.election.router.deadline == at(.microseconds(4_609_375)))
+    #expect(bench.election.stateMachine.deadline == at(.microseconds(4_609_375)))
     _ = bench.hear(0, at: 1200)
     _ = bench.hear(0, at: 1500)
-    #expect(bench.election.router.deadline == at(.microseconds(1_809_375)))
+    #expect(bench.election.stateMachine.deadline == at(.microseconds(1_809_375)))
   }
 
   @Test(

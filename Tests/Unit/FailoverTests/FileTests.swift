@@ -16,16 +16,16 @@ struct FileTests {
   func unchanged() {
     let own = [configuration(vrid: first, priority: 255), configuration(vrid: second)]
     var node = TestNode.started(own)
-    let before = node.node.routers.map(\.election.router)
+    let before = node.node.routers.map(\.election.stateMachine)
     let directives = node.handle(.file(own), at: at(.milliseconds(100)))
     #expect(directives.withoutHellos.allSatisfy { if case .sockets(.filter) = $0 { true } else { false } })
-    #expect(node.node.routers.map(\.election.router) == before)
+    #expect(node.node.routers.map(\.election.stateMachine) == before)
   }
 
   @Test("A new virtual router starts, a removed one leaves, and the others are not touched")
   func addedAndRemoved() {
     var node = TestNode.started([configuration(vrid: first, priority: 255), configuration(vrid: second, priority: 255)])
-    let kept = node.node.routers[second]?.election.router
+    let kept = node.node.routers[second]?.election.stateMachine
     let third = vrid(14)
     let file = [configuration(name: "third", vrid: third), configuration(vrid: second, priority: 255)]
     let directives = node.handle(.file(file), at: at(.milliseconds(990)))
@@ -33,7 +33,7 @@ struct FileTests {
     #expect(sent(directives) == [0])
     #expect(wanted(directives) == [second, first], "another node may still take over")
     #expect(node.node.routers.map(\.vrid) == [third, second, first], "in the new file's order")
-    #expect(node.node.routers[second]?.election.router == kept)
+    #expect(node.node.routers[second]?.election.stateMachine == kept)
     #expect(
       node.node.routers[first]?.blocker == .removed
         && node.node.routers.contains(where: { $0.election.phase.handover != nil }))

@@ -24,7 +24,8 @@ struct ParticipationTests {
       node.node.nextDeadline == at(.milliseconds(200)),
       "the earlier one asks for a holder an interval before it takes over")
     #expect(
-      node.node.routers[second]?.election.router.deadline == at(.microseconds(321_875)), "300 ms + 56/256 × 100 ms")
+      node.node.routers[second]?.election.stateMachine.deadline == at(.microseconds(321_875)),
+      "300 ms + 56/256 × 100 ms")
 
     _ = node.hear(advertisement(250, vrid: first), at: at(.milliseconds(100)))
     #expect(node.node.routers[second]?.election.holder == nil)
@@ -35,9 +36,9 @@ struct ParticipationTests {
   @Test("A deadline that fires early has no effect")
   func earlyDeadline() {
     var node = TestNode.started([configuration(vrid: first), configuration(vrid: second)])
-    let before = node.node.routers.map(\.election.router)
+    let before = node.node.routers.map(\.election.stateMachine)
     #expect(node.handle(.deadline, at: at(.seconds(1))).withoutHellos == [])
-    #expect(node.node.routers.map(\.election.router) == before)
+    #expect(node.node.routers.map(\.election.stateMachine) == before)
   }
 
   @Test("Stopping a node stops all its virtual routers, and a holder waits for a successor")
@@ -91,7 +92,7 @@ struct ParticipationTests {
     let left = node.handle(.tracker("docker", isUp: false), at: at(.seconds(5)))
     #expect(sent(left) == [0])
     #expect(transitions(node.handle(.deadline, at: at(.milliseconds(6020)))) == ["12 active → initialize"])
-    #expect(node.node.routers[first]?.statistics.lastTransition?.reason == .blocker(.trackerDown("docker")))
+    #expect(node.node.routers[first]?.roleHistory.lastTransition?.reason == .blocker(.trackerDown("docker")))
   }
 
   @Test("Trackers: if a holder resumes a virtual router, its unchecked trackers count as up")
@@ -124,7 +125,8 @@ struct ParticipationTests {
         trackers: [TrackerWeight(tracker: "docker", weight: -128), TrackerWeight(tracker: "gate", weight: 0)])
     ])
     _ = node.handle(.tracker("gate", isUp: true), at: at(.zero))
-    #expect(node.node.routers.first?.election.router.deadline == at(.microseconds(3_609_375)), "as with priority 100")
+    #expect(
+      node.node.routers.first?.election.stateMachine.deadline == at(.microseconds(3_609_375)), "as with priority 100")
   }
 
   @Test("Links: one virtual router leaves and returns by itself; a tracker can block it longer")
@@ -236,13 +238,13 @@ struct ParticipationTests {
     var node = TestNode.started([configuration(priority: 200)])
     for time in [1000, 3300] {
       _ = node.handle(.deadline, at: at(.milliseconds(time)))
-      let before = node.node.routers.map(\.election.router)
+      let before = node.node.routers.map(\.election.stateMachine)
       _ = node.hear(advertisement(250, vrid: vrid(99)), at: at(.milliseconds(time)))
       var elsewhere = TestNode.datagram(advertisement(250))
       elsewhere.interfaceIndex = 2
       _ = node.handle(.datagram(elsewhere), at: at(.milliseconds(time)))
       _ = node.handle(.rejected(TestNode.datagram(advertisement(250))), at: at(.milliseconds(time)))
-      #expect(node.node.routers.map(\.election.router) == before)
+      #expect(node.node.routers.map(\.election.stateMachine) == before)
     }
     #expect(node.node.reception.strays == [.vrid: 2])
     #expect(node.node.routers[first]?.advertiser[.ipv4].discarded == [.vrid: 2])

@@ -61,7 +61,7 @@ public struct FailoverCase: Sendable, Hashable {
   public func canMove(_ tracker: TrackerName) -> Bool {
     if moves(failed: [tracker]) { return true }
     // Nothing ranks below priority 1, and trackers do not change the priority of an address owner.
-    guard let next, next.priority.rawValue > 1, holder.base != .addressOwner else { return false }
+    guard let next, next.priority > .least, holder.base != .addressOwner else { return false }
     // The holder's priority must fall by this much to be below that of the next node.
     let needed = Int(holder.base.rawValue) + router.trackers.bonus - Int(next.priority.rawValue) + 1
     var ownPenalty = 0

@@ -54,8 +54,8 @@ public struct AddressClaims: Sendable {
     /// Number of frames that were read. During a flood only a sample is read.
     public var count: Int
 
-    /// When the claim is forgotten: 10 s after the host should have answered the next probe. The first probe follows a
-    /// new claim soon. A host that lost an election no longer answers it.
+    /// When the claim expires: 10 s after the next probe, to which the host replies if it still has the address. A new
+    /// claim is probed after only a second, so the claim of a host that has just lost an election expires quickly.
     var end: Instant {
       let isConfirmed = last - first >= AddressClaims.confirmationDelay
       let timeToNextProbe = isConfirmed ? AddressClaims.probeInterval : AddressClaims.confirmationDelay
@@ -65,7 +65,8 @@ public struct AddressClaims: Sendable {
 
   /// The current claims. The keys have no ``AddressClaim/node``, because a member may be recognized only later.
   private(set) var known: [AddressClaim: Sightings] = [:]
-  /// When to log the claims whose host may be a member that this node has not met yet.
+  /// When to log each delayed claim. A claim that may come from a member is delayed, because the member's next hello
+  /// may explain it.
   private var unreported: [AddressClaim: Instant] = [:]
   /// The addresses for which to receive claims: ``own``, ``probedAsBackup``, and the members' addresses.
   private var watched: Set<WatchedAddress> = []
@@ -74,9 +75,10 @@ public struct AddressClaims: Sendable {
   /// The virtual addresses for which this node probes as a Backup, each with its virtual router.
   private var probedAsBackup: [WatchedAddress: VRID] = [:]
   private var conflictLimit = RateLimit(perSecond: Self.maxPerSecond)
-  /// The limit for all frames. Hundreds of virtual routers may each ask for a holder, and get answers, several times.
+  /// Limits how many frames are decoded. The limit is high, because hundreds of virtual routers may each probe for
+  /// their holder several times a second, and every probe gets a reply.
   private var frameLimit = RateLimit(perSecond: 4000)
-  /// Members are asked about claims at most this often.
+  /// Limits how often a conflict makes this node request hellos from the members.
   private var requestLimit = RateLimit(perSecond: 5)
   /// When reception resumes; nil if it is not paused.
   private var pauseEnd: Instant?
@@ -90,16 +92,16 @@ public struct AddressClaims: Sendable {
   static let capacity = 16
   /// Maximum number of claims per second. If there are more, reception pauses for a second.
   public static let maxPerSecond = 64
-  /// When this node probes after a new claim.
+  /// The time from a new claim to the probe that checks whether the other host still has the address.
   static let confirmationDelay = Duration.seconds(1)
   static let probeInterval = Duration.seconds(60)
   /// How long a claim is kept after the probe that its host should have answered.
   private static let replyTimeout = Duration.seconds(10)
   private static let floodPause = Duration.seconds(1)
 
-  /// What a frame means.
+  /// How a received claim is classified, which decides the part of the node that handles it.
   enum Finding {
-    /// A member's host has answered for its own address.
+    /// A member's host has claimed its own address, so that host is up. The `Int` is an index into `Members`.
     case member(Int, MACAddress)
     /// A host has replied to the probe of a Backup. `router` is an index into ``Routers``.
     case probeReply(router: Int)
@@ -121,7 +123,7 @@ public struct AddressClaims: Sendable {
       .sorted { ($0.sightings.first, $0.claim.text) < ($1.sightings.first, $1.claim.text) }
   }
 
-  /// Counts a sighting of a claim. A new claim is dropped if ``capacity`` is reached.
+  /// Records that a claim was received. A new claim is dropped if ``capacity`` is reached.
   ///
   /// - Returns: Whether the claim is new.
   public mutating func record(_ claim: AddressClaim, at now: Instant) -> Bool {
@@ -152,7 +154,8 @@ public struct AddressClaims: Sendable {
 
   // MARK: Listening
 
-  /// Receives other hosts' claims to this node's own addresses, and to the virtual addresses.
+  /// Updates the set of addresses for which the sockets receive claims. If the addresses that this node has have
+  /// changed, also probes for other hosts that have them.
   mutating func watch(
     _ routers: Routers, _ members: Members, _ host: HostInterfaces, _ outbox: inout Outbox, at now: Instant
   ) {
@@ -200,7 +203,8 @@ public struct AddressClaims: Sendable {
     if let nextProbe, nextProbe <= now { probeOwn(routers, members, host, &outbox, at: now) }
   }
 
-  /// Reads an ARP message or a neighbor advertisement of another host.
+  /// Decodes an ARP message or a neighbor advertisement. Returns nil if the frame is malformed, contains no claim,
+  /// comes from this host, or arrives during a flood.
   mutating func read(_ frame: ReceivedFrame, _ host: HostInterfaces, _ outbox: inout Outbox, at now: Instant)
     -> NeighborClaim?
   {
@@ -256,16 +260,19 @@ public struct AddressClaims: Sendable {
         routers[index].binding.has(claim.address, on: interface) && routers[index].isActive
       }
       guard let index else { return }
-      // This node may have stalled, and the claim is its successor's.
+      // Let the election check its timers first. If this node has stalled, the claim may come from its rightful
+      // successor, and this node must step down instead of defending the address.
       routers[index].handle(.wakeUp, &outbox, at: now)
       let router = routers[index]
-      // Right after a takeover, it may be the predecessor's last announcement.
-      guard router.isActive, now - router.statistics.since > Timing.claimBurst else { return }
-      // The successor's announcement may overtake its advertisement. If the handover fails, this node announces again.
+      // Ignore claims right after a takeover, because the previous holder's last announcement may arrive late.
+      guard router.isActive, now - router.roleHistory.since > Timing.claimBurst else { return }
+      // Ignore claims during the transfer step, because the successor's announcement may arrive before its
+      // advertisement. If the handover fails, this node announces the addresses again.
       if router.election.phase.handover?.isTransferring == true { return }
       routers[index].handle(.addressConflict, &outbox, at: now)
       let member = Self.aliveMember(with: claim.hardwareAddress, in: router, among: members, at: now)
-      // The member's vipd is Active too, which is reported as a split brain.
+      // Do not report a conflict with a member that is Active too, or was a moment ago. Split-brain detection covers
+      // that case.
       if let member, member.isActive || member.report.hasYielded || router.splitBrain.present != nil { return }
       claim.virtualRouter = router.configuration.name
     }
@@ -275,7 +282,7 @@ public struct AddressClaims: Sendable {
     let isAnyMemberSilent = members.contains { $0.isConfigured && !$0.isAlive(at: now) }
     let mayBeMember = isFromMember || isAnyMemberSilent
     if claim.virtualRouter != nil, mayBeMember {
-      // The member's next hello may explain the claim.
+      // Delay the warning until the member's next hello, which may show that the member has given up the address.
       unreported[claim] = now + Timing.nextHelloWait
       return
     }
@@ -319,13 +326,14 @@ public struct AddressClaims: Sendable {
 
   /// The probe for an address; nil if it needs a source address, and the interface has none.
   ///
-  /// A member's own address is asked for with an ordinary request. If the member is booting, it would take an anonymous
-  /// one for a conflict, and give up its address.
+  /// An anonymous probe has no source address, like those of duplicate address detection. It is never used for a
+  /// member's own address: a member that is booting would mistake it for a conflict, and give up its address.
   private static func request(for watched: WatchedAddress, isOfMember: Bool, _ routers: Routers, _ host: HostInterfaces)
     -> AddressProbe?
   {
     let anonymous = AddressProbe(anonymouslyFor: watched.address, hardwareAddress: watched.hardwareAddress)
-    // Proxy ARP answers ordinary requests for an address that no host has.
+    // Prefer an anonymous probe in IPv4, because proxy ARP replies to ordinary requests even if no host has the
+    // address.
     if watched.address.family == .ipv4, !isOfMember { return anonymous }
     let sources = (host.interface(watched.interfaceIndex)?.addresses ?? []).filter { held in
       guard held.isUsable, held.ip.family == watched.address.family else { return false }
@@ -333,7 +341,8 @@ public struct AddressClaims: Sendable {
     }
     let ordinary = AddressProbe(
       for: watched.address, from: sources.map(\.address), hardwareAddress: watched.hardwareAddress)
-    // No node checks a virtual address for duplicates.
+    // Without a source address, fall back to an anonymous probe only for a virtual address. That is safe, because no
+    // node runs duplicate address detection on virtual addresses.
     let isVirtual = !isOfMember && !routers.ownAddresses.contains(watched.address)
     return ordinary ?? (isVirtual ? anonymous : nil)
   }

@@ -1,20 +1,28 @@
-// One virtual router on one node: the state machine of RFC 9568, and the rules that vipd adds. No other code starts or
-// ends a role. It is a value without a clock or I/O. Architecture.md names the scenario that fails without each rule.
+// Decides whether this node holds the addresses of one virtual router. It wraps the state machine of RFC 9568 in the
+// rules that vipd adds, and no other code starts or ends a role. It is a value without a clock or I/O.
 //
-// A member is another vipd that sends hellos on the channel. A plain peer speaks only VRRP. A node's `Fitness` says
-// how well it would serve. A failed check lowers its priority. A drain makes it 1.
-// A stop, a lost link, or a failed check with weight 0 makes it 0.
+// A member is a peer that runs vipd, and sends its state in hellos on the encrypted channel. A plain peer speaks only
+// VRRP. A node's `Fitness` says how well it would serve: a failed check lowers its priority, and a drain lowers it to
+// 1. A stop, a lost link, or a failed check with weight 0 lowers it to 0.
 //
-// 1. A member's hello that says "I hold the addresses" counts as its advertisement.
-// 2. A holder that receives nothing is ignored, because it serves no client.
-// 3. The holder hands over, in the three steps below. So a standby preempts only a holder that cannot ask it.
-// 4. A holder yields to another one that does not receive it, if that one can serve as well.
-//    The other one would never yield.
-// 5. A standby does not take over while a silent holder's kernel still answers for the addresses.
-// 6. Standbys that know no holder count the silence from the same moment, so that the best one wins.
-// 7. A holder that has stalled for longer than its lease becomes a standby.
-// 8. A vipd that finds its addresses in the kernel at its start continues as the holder.
-// 9. In quorum mode, a node holds the addresses only while it has the votes.
+// Comments cite the rules by these names. Architecture.md names the test that fails without each rule.
+//
+// - Hello-as-advertisement rule: a hello in which a member says that it is the holder counts as its advertisement, so a
+//   firewall that drops VRRP does not cause two holders.
+// - Deaf-holder rule: the other nodes ignore a holder that receives no packets, because it cannot serve clients.
+// - Handover rule: the holder picks its successor, and keeps serving until that node has the addresses. So a standby
+//   preempts only a holder that cannot hand over to it. A handover has three steps: in the prepare step, the successor
+//   confirms that it is ready; in the transfer step, it installs the addresses; in the release step, the old holder
+//   removes them.
+// - One-way-link rule: if a second holder does not receive this holder's packets, it will never yield. So this holder
+//   yields, provided that the other one can serve equally well.
+// - Lease-wait rule: a standby delays its takeover while a silent holder's kernel still replies for the addresses.
+// - Shared-silence rule: standbys that know no holder start their timers from the same moment, so that the best one
+//   wins, and not the one that started first.
+// - Stall rule: a holder that was stalled for longer than its lease becomes a standby, because another node may have
+//   taken over.
+// - Restart rule: if vipd starts and finds its addresses still in the kernel, it continues as the holder.
+// - Quorum rule: in quorum mode, a node holds the addresses only while a quorum of the nodes votes for it.
 
 import NetworkTypes
 import Peers
@@ -23,28 +31,35 @@ import VRRP
 
 public struct Election: Sendable {
   public enum Event: Sendable {
-    /// Only the conditions may have changed.
+    /// Reevaluates the election under the ``ElectionConditions`` that are passed with the event.
     case conditions
-    /// ``Election/deadline(_:)`` may be due. All packets that have arrived were handled before.
+    /// ``Election/deadline(_:)`` may be due. The caller must handle all waiting packets first, or a stall of this node
+    /// would look like a silent holder.
     case timer(HolderProbe.Permission)
     /// An advertisement that has passed all receive checks.
     case advertisement(Sighting)
     /// A member's hello has arrived. The conditions of this event already include the member's new state.
     indirect case hello(MemberState)
-    /// vipd has started, and the kernel still has the addresses.
-    case resume
-    /// The parameters of a new file. A holder advertises at once.
+    /// vipd has started, and the kernel still has the addresses from its previous run (restart rule).
+    case restartedAsHolder
+    /// Applies the VRRP parameters of a configuration. A holder advertises immediately, even if they are unchanged.
     case parameters(VirtualRouter.Parameters)
-    /// Leave now, without a handover. The next event starts afresh.
+    /// Ends the present role immediately, without a handover. The node may rejoin the election at the next event.
     case interrupt(Blocker)
+
+    var isRestartAsHolder: Bool {
+      if case .restartedAsHolder = self { true } else { false }
+    }
   }
 
   public enum Action: Sendable, Hashable {
     case advertise(AdvertisedPriority)
-    /// After this node has yielded: one more advertisement, to the winner, which then announces the addresses again.
+    /// Send one last advertisement to the router to which this node has just yielded. It makes that router announce the
+    /// addresses again, so that clients stop sending to this host.
     case farewell(Priority, to: IPAddress)
+    /// Send a gratuitous ARP or an unsolicited neighbor advertisement for each address.
     case announce
-    /// Another Active Router may have announced the addresses.
+    /// Repeat the announcement, because another Active Router may have drawn clients to its own host.
     case announceAgain
     /// A handover was aborted, and this node stays the holder.
     case aborted(Successor, Obstacle)
@@ -60,7 +75,7 @@ public struct Election: Sendable {
   public struct Sighting: Sendable {
     public var router: ActiveRouter
     public var interval: AdvertisementInterval
-    /// Its priority while all its trackers are up.
+    /// The priority that the router has while all its trackers are up. A lower one shows that it is unhealthy.
     public var healthyPriority: Priority
 
     public init(_ router: ActiveRouter, interval: AdvertisementInterval, healthyPriority: Priority) {
@@ -72,15 +87,16 @@ public struct Election: Sendable {
 
   public private(set) var phase = Phase.inactive(.stopped, successor: nil)
   /// The RFC's state machine.
-  public private(set) var router: VirtualRouter
+  public private(set) var stateMachine: VirtualRouter
   /// The conditions of the latest event.
   public private(set) var conditions = ElectionConditions()
 
-  /// What the present event has caused: the actions, and the reason if it ends in another role.
+  /// The actions collected while handling the current event.
   private var actions: [Action] = []
+  /// The reason to report in the transition if the current event changes the role.
   private var reason = Transition.Reason.startup
 
-  public init(_ router: VirtualRouter) { self.router = router }
+  public init(_ stateMachine: VirtualRouter) { self.stateMachine = stateMachine }
 
   /// Handles an event that happened at `now`. Returns what the caller must do, in order.
   public mutating func handle(_ event: Event, under conditions: ElectionConditions, at now: Instant) -> [Action] {
@@ -94,7 +110,7 @@ public struct Election: Sendable {
     case .timer(let permission): fireTimers(permission, at: now)
     case .advertisement(let sighting): receive(sighting, at: now)
     case .hello(let member): receive(member, at: now)
-    case .resume: if phase.role == .backup { takeOver(because: .resumption, at: now) }
+    case .restartedAsHolder: if phase.role == .backup { takeOver(because: .resumption, at: now) }
     case .parameters(let parameters): adopt(parameters, at: now)
     case .interrupt(let blocker): becomeInactive(because: blocker, at: now)
     }
@@ -110,23 +126,23 @@ public struct Election: Sendable {
   public func deadline(_ permission: HolderProbe.Permission) -> Instant? {
     switch phase {
     case .inactive: nil
-    case .standby: permission == .wait ? nil : router.deadline
-    case .awaitingQuorum(_, let known): known.router == nil ? nil : router.deadline
-    case .holding(let tenure): earliest(router.deadline, tenure.backoff?.end)
-    case .handingOver(_, let handover): earliest(router.deadline, handover.deadline)
+    case .standby: permission == .wait ? nil : stateMachine.deadline
+    case .awaitingQuorum(_, let known): known.router == nil ? nil : stateMachine.deadline
+    case .holding(let tenure): earliest(stateMachine.deadline, tenure.backoff?.end)
+    case .handingOver(_, let handover): earliest(stateMachine.deadline, handover.deadline)
     }
   }
 
   private mutating func fireTimers(_ permission: HolderProbe.Permission, at now: Instant) {
     if let known = phase.knownHolder {
-      // Rule 5
-      let hasExpired = permission == .byTimer && router.deadline.isDue(at: now)
+      // Lease-wait rule: an expired timer is not enough for a takeover. `HolderProbe` must permit it too.
+      let hasExpired = permission == .byTimer && stateMachine.deadline.isDue(at: now)
       guard hasExpired || permission == .atOnce else { return }
       if !phase.awaitsQuorum { takeOver(because: reasonToReplace(known), at: now) }
       phase.learn(.nobody)
       return
     }
-    if router.deadline.isDue(at: now) { run(.timer, at: now) }
+    if stateMachine.deadline.isDue(at: now) { run(.timer, at: now) }
     if phase.isBackingOff { phase.updateTenure { tenure in _ = tenure.backoff?.end.takeIfDue(at: now) } }
     if let handover = phase.handover, handover.deadline <= now {
       fail(handover, because: handover.isTransferring ? .noTakeover : .notReady, at: now)
@@ -137,18 +153,19 @@ public struct Election: Sendable {
 // MARK: - Beginning and ending a role
 
 extension Election {
-  /// A node participates while its priority is above 0. A holder leaves through a handover instead.
+  /// Makes an inactive node a standby when its priority rises above 0, and the reverse when it falls to 0. This does
+  /// not apply to a holder, which leaves through a handover.
   private mutating func joinOrLeave(at now: Instant) {
     guard phase.tenure == nil else { return }
     guard let priority = Priority(rawValue: conditions.fitness.priority) else {
       if phase.role == .backup { becomeInactive(because: blocker, at: now) }
       return
     }
-    router.priority = priority
+    stateMachine.priority = priority
     if case .inactive = phase { becomeStandby(.nobody, because: .startup, at: now) }
   }
 
-  /// Becomes the holder or, by rule 9, waits for a quorum.
+  /// Makes this node the holder, or makes it wait if it still lacks the votes (quorum rule).
   private mutating func takeOver(because reason: Transition.Reason, at now: Instant) {
     guard conditions.hasQuorum else {
       phase = .awaitingQuorum(reason, phase.knownHolder ?? .nobody)
@@ -156,21 +173,22 @@ extension Election {
     }
     self.reason = reason
     phase = .holding(Tenure(since: now, publishedFitness: conditions.fitness, lastAdvertisement: now))
-    router.priority = Priority(rawValue: advertisedFitness.priority) ?? router.priority
+    stateMachine.priority = Priority(rawValue: advertisedFitness.priority) ?? stateMachine.priority
     run(.takeOver, at: now)
   }
 
-  /// Steps down after a standstill (rule 7), or without a quorum (rule 9).
+  /// Makes a holder step down if it has lost its quorum (quorum rule), or has not advertised for so long that another
+  /// node may have taken over (stall rule).
   private mutating func giveUpIfOverdue(at now: Instant) {
     guard let tenure = phase.tenure else { return }
     let absence = now - tenure.lastAdvertisement
     if !conditions.hasQuorum {
-      run(.shutdown, at: now)
+      stopAdvertising(at: now)
       stepDown(for: nil, because: .noQuorum, at: now)
     } else if isAdvertising, absence >= conditions.maxAbsence {
       if let wakeUp = tenure.lastWakeUp, now - wakeUp < Timing.answerTime { return }
       stepDown(for: nil, because: .absence(absence), at: now)
-    } else if router.deadline.isDue(at: now) {
+    } else if stateMachine.deadline.isDue(at: now) {
       phase.updateTenure { $0.lastWakeUp = now }
     }
   }
@@ -182,12 +200,27 @@ extension Election {
       becomeInactive(because: blocker, successor: successor, at: now)
       return
     }
-    router.priority = priority
+    stateMachine.priority = priority
     // Active_Down_Timer starts now. After a stall, the successor's next hello may describe the same old advertisement
     // again. If that set the timer back, this node would take over a second time.
     var followed = successor
     followed?.heard = now
     becomeStandby(followed.map(KnownHolder.following) ?? .nobody, because: reason, at: now)
+  }
+
+  /// Ends this node's time as the holder although no other node has taken over.
+  ///
+  /// Usually the node cannot participate, and becomes inactive. If it has recovered since it dropped the addresses, it
+  /// joins the election again as after a start, which is then the reason of its transition.
+  private mutating func releaseWithoutSuccessor(at now: Instant) {
+    stopAdvertising(at: now)
+    stepDown(for: nil, because: .startup, at: now)
+  }
+
+  /// Makes a standby forget the holder, and wait for one as after a start.
+  private mutating func rejoinAsStandby(at now: Instant) {
+    run(.shutdown, at: now)
+    becomeStandby(.nobody, because: .startup, at: now)
   }
 
   private mutating func becomeStandby(_ known: KnownHolder, because reason: Transition.Reason, at now: Instant) {
@@ -205,16 +238,16 @@ extension Election {
   }
 
   private mutating func adopt(_ new: VirtualRouter.Parameters, at now: Instant) {
-    let old = exchange(&router.parameters, with: new)
-    // Firing the timer early makes a holder advertise now.
-    if isAdvertising { run(.timer, at: now) }
+    let old = exchange(&stateMachine.parameters, with: new)
+    if isAdvertising { advertiseNow(at: now) }
 
-    // Version 2 discards advertisements with another interval (RX-11). Version 3 counts in the holder's interval.
+    // A standby restarts its timer if the version has changed, or the interval that the timer is based on. In version
+    // 3, the timer uses the holder's interval once a holder is known. In version 2, it always uses this node's, because
+    // advertisements with another interval are discarded (RX-11).
     let countsInOwnInterval = holder == nil || new.version == .v2
     let hasNewInterval = countsInOwnInterval && new.interval != old.interval
     guard phase.role == .backup, hasNewInterval || new.version != old.version else { return }
-    run(.shutdown, at: now)
-    becomeStandby(.nobody, because: .startup, at: now)
+    rejoinAsStandby(at: now)
   }
 
   private func reasonToReplace(_ known: KnownHolder) -> Transition.Reason {
@@ -229,15 +262,17 @@ extension Election {
   private var blocker: Blocker { conditions.blocker ?? .stopped }
 }
 
-// MARK: - The handover (rule 3)
+// MARK: - The handover rule
 //
-// There is one handover, for a drain, a move, a stop, a failback, and each fault that the holder knows of:
+// A drain, a move, a stop, a failback, and every fault that the holder detects all use the same three steps:
 //
-// 1. The successor answers that it is ready.
-// 2. The holder advertises its present priority. The successor takes over, and its kernel confirms the addresses.
-// 3. The holder releases the addresses.
+// - Prepare step: the holder asks the successor to prepare, and waits until it responds that it is ready.
+// - Transfer step: the holder advertises its real priority, and asks the successor to take over. The successor reports
+//   when its kernel has the addresses.
+// - Release step: the holder removes the addresses.
 //
-// A plain peer cannot answer. It skips step 1, and its advertisement counts as the confirmation. No step waits for a hook.
+// A plain peer cannot respond to requests, so the prepare step is skipped, and its advertisement counts as proof that
+// it has the addresses. No step waits for a hook.
 
 extension Election {
   /// Begins a handover if there is a successor, and takes each step whose condition is met.
@@ -250,7 +285,7 @@ extension Election {
     }
     while let handover = phase.handover {
       takeStep(of: handover, at: now)
-      let isWaiting = phase.handover?.step == handover.step && phase.handover?.successor == handover.successor
+      let isWaiting = phase.handover?.progress == handover.progress
       if isWaiting { return }
     }
   }
@@ -263,7 +298,8 @@ extension Election {
   }
 
   private mutating func takeStep(of handover: Handover, at now: Instant) {
-    // Until the successor is told to take over, the holder can change its mind.
+    // Until the transfer step, the holder still switches to a better successor, or cancels a handover that is no longer
+    // needed.
     if !handover.isTransferring {
       let best = chooseSuccessor(for: leavingFitness, except: handover.passedOver, at: now)
       guard best == handover.successor else {
@@ -281,7 +317,8 @@ extension Election {
     }
   }
 
-  /// Step 1. A holder that has had to drop the addresses has no service left to protect, and does not wait.
+  /// The prepare step: begins the transfer once the successor has reported that it is ready. The holder does not wait
+  /// for a plain peer, or if it has already dropped the addresses and so has no service left to protect.
   private mutating func awaitReadiness(in handover: Handover, since: Instant, at now: Instant) {
     if let member = conditions.state(of: handover.successor, at: now), handover.keepsAddresses {
       guard member.report.isReady, member.hasConfirmed(since) else { return }
@@ -294,18 +331,19 @@ extension Election {
     publishFitness(at: now)
   }
 
-  /// Step 2, as long as no other holder has been seen. ``meetInTransfer(_:from:at:)`` completes it.
+  /// The transfer step: checks whether the holder should stop waiting for the successor to take over. The usual end of
+  /// this step, in which the successor appears as the new holder, is in ``meetInTransfer(_:from:at:)``.
   private mutating func awaitTakeover(in handover: Handover, since: Instant, at now: Instant) {
     let member = conditions.state(of: handover.successor, at: now)
     let knowsOfRequest = member?.hasConfirmed(since) == true
 
-    // Rule 9: a successor gets the votes only after this node has released the addresses.
+    // Quorum rule: a successor gets the votes only after this node has released the addresses, so step down first.
     let electable = conditions.electable.first { address in
       let isInformedSuccessor = address == member?.address && knowsOfRequest
       return isInformedSuccessor || !isAdvertising
     }
     if let electable {
-      let priority = conditions.members.current(electable, at: now)?.report.fitness.priority ?? 1
+      let priority = conditions.members.current(electable, at: now)?.report.fitness.priority ?? Priority.least.rawValue
       let successor = ActiveRouter(address: electable, priority: AdvertisedPriority(fieldValue: priority), heard: now)
       stepDown(for: successor, because: .superseded(successor), at: now)
       return
@@ -316,18 +354,22 @@ extension Election {
       return
     }
 
-    // A member that was told to take over may have the addresses already, so a holder that serves waits for its answer.
-    let hasRecovered = conditions.fitness.priority > phase.tenure?.publishedFitness.priority ?? 0
+    // Cancel the handover if this node has recovered. But a member that was asked to take over may already have the
+    // addresses, so a holder that is still serving waits for that member's response.
+    let hasRecovered = conditions.fitness.priority > publishedPriority
     let awaitsMember = handover.successor != .plainVRRP && handover.keepsAddresses
     if hasRecovered, !awaitsMember { endWithoutSuccessor(at: now) }
   }
 
-  /// Step 3. A member's advertisement does not show that its kernel has the addresses, but its hello does.
+  /// The release step: handles another Active Router that appears during the transfer, and steps down if it is the
+  /// successor or wins the election. For a member, this waits for a hello that confirms that its kernel has the
+  /// addresses, because it starts advertising before they are installed.
   private mutating func meetInTransfer(_ sighting: Sighting, from member: MemberState?, at now: Instant) {
     let other = sighting.router
     guard other.priority != .releasing else { return }
-    // The sender's last hello is out of date if its vipd has just stopped, and keepalived runs there now.
-    let isReplaced = phase.handover?.successor == .plainVRRP && member?.report.fitness.priority == 0
+    // Do not wait for a hello from a member whose vipd has left the election: the advertisement may come from a
+    // keepalived that has replaced vipd on that host.
+    let isReplaced = phase.handover?.successor == .plainVRRP && member?.report.fitness.participates == false
     if let member, !isReplaced, !member.isActive || member.report.isInstalling { return }
 
     if !isAdvertising || phase.handover?.successor == .member(other.address) {
@@ -338,8 +380,10 @@ extension Election {
     }
   }
 
-  /// The successor has failed in step 1 or 2. A holder that must leave goes on with the next candidate. So does each
-  /// holder after plain VRRP, which was only a guess. A drain, a move, or a failback is aborted.
+  /// Handles a successor that has failed in the prepare step or the transfer step.
+  ///
+  /// The holder tries the next candidate if it must leave, or if it was only guessing that a plain peer would take
+  /// over. Otherwise (in a drain, a move, or a failback), or if no candidate is left, it aborts the handover.
   private mutating func fail(_ handover: Handover, because obstacle: Obstacle, at now: Instant) {
     let passedOver = handover.passedOver.union([handover.successor])
     let goesOn = handover.successor == .plainVRRP || mustLeave(for: handover.successor, at: now)
@@ -351,7 +395,8 @@ extension Election {
     }
   }
 
-  /// The same handover is tried again after a backoff, if its motive lasts. `vipctl` takes back a drain or a move.
+  /// Ends a failed handover. If this node remains the holder, it retries after a backoff, provided that the reason for
+  /// the handover still exists. A drain or a move is not undone here; the command that started it does that.
   private mutating func abort(_ handover: Handover, because obstacle: Obstacle, at now: Instant) {
     endWithoutSuccessor(at: now)
     guard let tenure = phase.tenure else { return }
@@ -365,11 +410,11 @@ extension Election {
     actions.append(.aborted(handover.successor, obstacle))
   }
 
-  /// A holder stays, unless it has priority 0 or has dropped the addresses.
+  /// Ends a handover in which no node took over. This node remains the holder, unless it has priority 0 or has already
+  /// dropped the addresses.
   private mutating func endWithoutSuccessor(at now: Instant) {
-    guard let tenure = phase.tenure, leavingFitness.priority > 0 else {
-      run(.shutdown, at: now)
-      stepDown(for: nil, because: .startup, at: now)
+    guard let tenure = phase.tenure, leavingFitness.participates else {
+      releaseWithoutSuccessor(at: now)
       return
     }
     if phase.handover?.isTransferring == true { actions.append(.announceAgain) }
@@ -391,39 +436,48 @@ extension Election {
 
   private func takeoverTimeout(of successor: Successor) -> Duration {
     guard successor == .plainVRRP else { return Timing.handoverStepTimeout }
-    return Timing.plainTakeoverTimeout(router.parameters, afterPriority: leavingFitness.priority)
+    return Timing.plainTakeoverTimeout(stateMachine.parameters, afterRelease: !leavingFitness.participates)
   }
 
-  /// True for a stop, a forced drain, and a fault. False for a drain, a move, and a failback.
+  /// Whether the handover is urgent, as after a stop, a forced drain, or a fault. An ordinary drain, a move, and a
+  /// failback are not urgent: they give the successor more time to prepare, and are aborted if it fails.
   private func mustLeave(for successor: Successor, at now: Instant) -> Bool {
-    if leavingFitness.priority == 0 { return true }
+    if !leavingFitness.participates { return true }
     if conditions.blocker == .drained(isForced: false) { return false }
-    guard let member = conditions.state(of: successor, at: now), member.report.fitness.priority > 0 else {
+    guard let member = conditions.state(of: successor, at: now), member.report.fitness.participates else {
       return !conditions.fitness.isHealthy
     }
     return member.report.fitness.isHealthier(than: conditions.fitness)
   }
 
-  /// A holder that has dropped the addresses accepts any successor.
+  /// The fitness that a successor must beat. Once the holder has dropped the addresses, it is the worst possible one,
+  /// so that any successor will do.
   private var leavingFitness: Fitness { phase.handover?.keepsAddresses == false ? .absent : conditions.fitness }
 
-  /// To whom this holder would hand over if it had this fitness; nil if it would stay.
+  /// Returns the successor that this holder would pick if it had the given fitness; nil if it would keep the addresses.
   func chooseSuccessor(for fitness: Fitness, except passedOver: Set<Successor> = [], at now: Instant) -> Successor? {
     var candidates = conditions.candidates(at: now)
     candidates.removeAll { passedOver.contains(.member($0.address)) }
     if fitness == conditions.fitness { candidates.removeAll { conditions.withheld.contains($0.address) } }
     let bestMember = successor(of: fitness, among: candidates)
-
-    // A plain peer learns of a handover only from a priority that falls.
-    let priorityFalls = fitness.priority < phase.tenure?.publishedFitness.priority ?? 0
-    let isPlainPeerBest = priorityFalls && conditions.bestPlainPeer > (bestMember?.fitness ?? fitness).priority
-    let isLastResort = priorityFalls && fitness.priority == 1 && conditions.withheld.isEmpty
-    let mayDrainToSilentPeer = isLastResort && conditions.hasSilentPeer
-    let acceptsAnyRouter = fitness.priority == 0 || mayDrainToSilentPeer
-    let isLastChance = bestMember == nil && acceptsAnyRouter
-    if isPlainPeerBest || isLastChance, !passedOver.contains(.plainVRRP) { return .plainVRRP }
+    if !passedOver.contains(.plainVRRP), prefersPlainVRRP(with: fitness, over: bestMember) { return .plainVRRP }
     return bestMember.map { .member($0.address) }
   }
+
+  /// Whether a holder with this fitness should just advertise its lower priority, and let any VRRP router take over.
+  private func prefersPlainVRRP(with fitness: Fitness, over bestMember: Candidate?) -> Bool {
+    // A holder that must leave, and has no member to ask, has no other choice.
+    if bestMember == nil, !fitness.participates { return true }
+    // Otherwise the priority must be falling, because a plain peer has already ignored the present one.
+    guard fitness.priority < publishedPriority else { return false }
+    if let bestMember { return conditions.bestPlainPeer > bestMember.fitness.priority }
+    if conditions.bestPlainPeer > fitness.priority { return true }
+    // A drained holder also tries a host whose vipd is silent, because keepalived may have replaced vipd there.
+    return fitness.isLastResort && conditions.withheld.isEmpty && conditions.hasSilentPeer
+  }
+
+  /// The priority that this holder has told the other nodes; 0 on any other node.
+  private var publishedPriority: UInt8 { (phase.tenure?.publishedFitness ?? .absent).priority }
 
   private func motive(at now: Instant) -> HandoverBackoff.Motive? {
     guard let successor = chooseSuccessor(for: conditions.fitness, at: now) else { return nil }
@@ -432,38 +486,39 @@ extension Election {
       successorsPriority: conditions.state(of: successor, at: now)?.report.fitness.priority)
   }
 
-  /// Brings a holder's advertisements up to date. In a handover, the priority falls only with step 2, and never rises.
+  /// Updates the fitness that a holder reports to other nodes, and advertises immediately if the priority has changed.
+  /// During a handover, the priority never rises, and a lower one is held back until the transfer step, so that no
+  /// router takes over before the successor is ready.
   private mutating func publishFitness(at now: Instant) {
     guard var fitness = phase.tenure?.publishedFitness else { return }
     if let handover = phase.handover {
       if handover.isTransferring, leavingFitness.priority <= fitness.priority { fitness = leavingFitness }
-      // Without the addresses, it must not win against a node that has them.
-      if !handover.keepsAddresses { fitness.priority = min(fitness.priority, 1) }
+      // A node that has dropped the addresses advertises at most priority 1, so that it loses to one that has them.
+      if !handover.keepsAddresses { fitness.priority = min(fitness.priority, Priority.least.rawValue) }
     } else {
       fitness = conditions.fitness
     }
     phase.updateTenure { $0.publishedFitness = fitness }
 
     guard let priority = Priority(rawValue: advertisedFitness.priority) else {
-      run(.shutdown, at: now)
+      stopAdvertising(at: now)
       return
     }
-    let oldPriority = exchange(&router.priority, with: priority)
+    let oldPriority = exchange(&stateMachine.priority, with: priority)
     if !isAdvertising {
-      run(.startup, at: now)
-      run(.takeOver, at: now)
+      resumeAdvertising(at: now)
     } else if priority != oldPriority {
-      run(.timer, at: now)
+      advertiseNow(at: now)
     }
   }
 }
 
-// MARK: - What other nodes say
+// MARK: - Receiving advertisements and hellos
 
 extension Election {
   private mutating func receive(_ sighting: Sighting, at now: Instant) {
     let wasAdvertising = isAdvertising
-    let losingPriority = router.priority
+    let losingPriority = stateMachine.priority
     consider(sighting, from: conditions.members.current(sighting.router.address, at: now), at: now)
     if wasAdvertising, phase.role == .backup { actions.append(.farewell(losingPriority, to: sighting.router.address)) }
   }
@@ -477,7 +532,8 @@ extension Election {
     if isAdvertising, member.report.hasYielded { actions.append(.announceAgain) }
   }
 
-  /// Handles the hello of a holder, by rules 1, 3, and 4.
+  /// Handles the hello of a member that is a holder. The hello may make this node yield (one-way-link rule), otherwise
+  /// counts as an advertisement (hello-as-advertisement rule), and may ask this node to take over (handover rule).
   private mutating func receive(fromHolder member: MemberState, at now: Instant) {
     let sighting = member.sighting(at: now)
     if let tenure = phase.tenure, isAdvertising {
@@ -504,33 +560,37 @@ extension Election {
     }
   }
 
-  /// The known holder says that it is a standby now, for example when its link is back. Within two intervals of silence
-  /// (rule 6), it may win again and keep its connections. Later, its hello counts as the advertisement with priority 0
-  /// that it could not send.
+  /// Handles a hello in which the known holder says that it is no longer the holder, for example after losing its link.
+  ///
+  /// If it was silent for less than two intervals, this node leaves its timer unchanged, so that the former holder can
+  /// win again (shared-silence rule) and keep its connections. Otherwise the hello counts as the advertisement with
+  /// priority 0 that the holder could not send, which speeds up the takeover.
   private mutating func acceptResignation(of holder: ActiveRouter, at now: Instant) {
     guard let silence, now - silence.since >= silence.interval.duration * 2 else {
       phase.learn(.resigned(holder))
       return
     }
-    run(.advertisement(.releasing, silence.interval, sender: holder.address, preemptMode: false), at: now)
+    shortenTimerToSkewTime(after: holder, interval: silence.interval, at: now)
     phase.learn(.releasing(ActiveRouter(address: holder.address, priority: .releasing, heard: now)))
   }
 
-  /// Rule 6. Otherwise a worse node that has started a moment earlier would win, and a failback would follow.
+  /// Shared-silence rule: backdates this standby's timer to when a standby with a lower priority began to wait.
+  /// Otherwise that node would win just because it started a moment earlier, and a failback would follow.
   ///
-  /// After two intervals, that node is about to take over, and this one would have no time left for rule 5. A node
-  /// whose link flaps should not win at all.
+  /// The timer stays unchanged if that node has already waited for two intervals, because too little time would remain
+  /// for the probes of the lease-wait rule. It also stays unchanged if this node is flapping, and so should not win.
   private mutating func shareSilence(of member: MemberState, at now: Instant) {
     let isBetter = conditions.fitness.priority > member.report.fitness.priority && !conditions.isFlapping
-    guard isBetter, router.priority != .addressOwner, member.report.silence > .zero, let own = silence else { return }
+    guard isBetter, stateMachine.priority != .addressOwner, member.report.silence > .zero, let own = silence else {
+      return
+    }
     let begin = member.time - member.report.silence
     guard begin < own.since, now - begin < own.interval.duration * 2 else { return }
-    // Restarts Active_Down_Timer as if this node had begun to wait together with the member.
-    run(.shutdown, at: now)
-    run(.startup, at: begin)
+    restartActiveDownTimer(from: begin)
   }
 
-  /// Step 2 of a handover, on the successor. Beside a second holder, this node would only be a third one.
+  /// Whether this standby obeys a holder's request to take over, in the transfer step of a handover. It declines if
+  /// another node is already Active too, because there would then be three holders.
   private func acceptsRequest(of holder: MemberState, at now: Instant) -> Bool {
     guard holder.report.request == .takeOver, now - holder.time < Timing.maxRequestAge else { return false }
     let others = conditions.members.filter { $0.address != holder.address && $0.isAlive(at: now) }
@@ -538,25 +598,27 @@ extension Election {
     return !isContested && !followsPlainPeer && conditions.fitness.shouldReplace(holder.report.fitness)
   }
 
-  /// Whether a plain peer has taken over already, which a holder behind a firewall cannot hear.
+  /// Whether this standby follows a plain peer as the holder. A member whose firewall drops VRRP does not notice that
+  /// peer's takeover, and may still ask this node to take over.
   private var followsPlainPeer: Bool {
-    guard conditions.bestPlainPeer > 0, case .following(let holder) = phase.knownHolder else { return false }
+    guard conditions.hasPlainPeer, case .following(let holder) = phase.knownHolder else { return false }
     return !conditions.members.contains { $0.address == holder.address }
   }
 
-  /// Rule 4. A member with a higher priority needs no rule: it wins by the RFC.
+  /// One-way-link rule: whether this holder must yield to a second holder that does not receive it, or does not have it
+  /// in its configuration. False if that member has a higher priority, because it then wins by the RFC anyway.
   private func mustYield(to member: MemberState, holdingSince since: Instant) -> Bool {
     let theirs = member.report.fitness
-    let wouldLose = member.isActive && theirs.priority <= router.priority.rawValue
-    guard wouldLose, router.priority != .addressOwner else { return false }
+    let wouldLose = member.isActive && theirs.priority <= stateMachine.priority.rawValue
+    guard wouldLose, stateMachine.priority != .addressOwner else { return false }
     let missesThisNode = !member.report.namesReceiver || member.hasMissedAll(since: max(since, member.roleSince))
     let servesAsWell = member.hearing == .members && !conditions.fitness.rescues(from: theirs)
     return missesThisNode && servesAsWell
   }
 
   private mutating func consider(_ sighting: Sighting, from member: MemberState?, at now: Instant) {
-    // Rule 2. A holder needs less evidence than a standby: the holder merely keeps the addresses, but a standby would
-    // take them.
+    // Deaf-holder rule: ignore a holder that receives nothing. A standby needs stronger evidence for that than a
+    // holder, because the standby would go on to take the addresses, whereas the holder merely keeps them.
     let isDeaf = isAdvertising ? member?.seemsDeaf : member?.isDeaf
     if isDeaf == true, sighting.router.priority != .releasing {
       if isAdvertising { actions.append(.announceAgain) }
@@ -568,29 +630,30 @@ extension Election {
     case .handingOver(_, let handover) where handover.isTransferring || !isAdvertising:
       meetInTransfer(sighting, from: member, at: now)
     case .holding, .handingOver:
-      // The predecessor advertises until it has this node's confirmation.
+      // Do not contest a node that is handing over to this one: it advertises until this node confirms the takeover.
       if member?.report.request != .takeOver { contest(sighting, at: now) }
     }
   }
 
-  /// A standby receives an Active Router. RFC 9568 §6.4.2
+  /// Updates a standby's timer and its known holder after an Active Router's advertisement or hello. RFC 9568 §6.4.2
   private mutating func follow(_ sighting: Sighting, from member: MemberState?, after known: KnownHolder) {
-    guard case .backup(let oldTimer, let interval) = router.state else { return }
+    guard case .backup(let oldTimer, let interval) = stateMachine.state else { return }
     let other = sighting.router
     let preemptMode = preempts(sighting, member)
-    let isPreempted = preemptMode && other.priority.fieldValue < router.priority.rawValue
+    let isPreempted = preemptMode && other.priority.fieldValue < stateMachine.priority.rawValue
     guard known.isSuperseded(by: other, isPreempted: isPreempted, memory: interval.duration * 3) else { return }
 
-    var updated = router
+    var updated = stateMachine
     _ = updated.handle(sighting.event(preemptMode: preemptMode), at: other.heard)
     if other.priority == .releasing {
-      router = updated
+      stateMachine = updated
       phase.learn(.releasing(other))
     } else if isPreempted {
       phase.learn(.preempting(other))
     } else {
-      // A hello tells of an advertisement in the past. That must not shorten the timer of a node that has just started.
-      if known.router != nil || !updated.deadline.isDue(at: oldTimer) { router = updated }
+      // A hello describes an advertisement in the past, so it could shorten the timer of a node that has just started.
+      // If no holder was known before, accept the new timer only if it expires later.
+      if known.router != nil || !updated.deadline.isDue(at: oldTimer) { stateMachine = updated }
       let isAsked = member?.report.request == .takeOver
       if isAsked {
         phase.learn(.following(other))
@@ -600,29 +663,31 @@ extension Election {
     }
   }
 
-  /// Preempt_Mode, for one holder. By rule 3, a member is preempted only if it is unhealthy and cannot hear this node.
+  /// Whether this standby preempts the given holder (the RFC's Preempt_Mode). A member normally hands over by itself
+  /// (handover rule), so it is preempted only if it is less healthy than this node and does not receive its hellos.
   private func preempts(_ sighting: Sighting, _ member: MemberState?) -> Bool {
     guard case .contending(let priority) = sighting.router.priority else { return false }
     guard let member else { return conditions.fitness.shouldReplace(Fitness(priority, of: sighting.healthyPriority)) }
     return !member.receivesThisNode && conditions.fitness.rescues(from: member.report.fitness)
   }
 
-  /// Two Active Routers meet, and the higher priority wins. RFC 9568 §6.4.3
+  /// Resolves a conflict between this holder and another Active Router. If the other one wins by priority or address,
+  /// this node steps down. Otherwise it announces again, and advertises so that the other one yields. RFC 9568 §6.4.3
   private mutating func contest(_ sighting: Sighting, at now: Instant) {
-    let reply = router.handle(sighting.event(preemptMode: false), at: now)
+    let reply = stateMachine.handle(sighting.event(preemptMode: false), at: now)
     guard isAdvertising else {
       stepDown(for: sighting.router, because: .superseded(sighting.router), at: now)
       return
     }
     actions.append(.announceAgain)
-    let minDistance = Timing.minReplyDistance(at: router.parameters.interval)
+    let minDistance = Timing.minReplyDistance(at: stateMachine.parameters.interval)
     if let lastReply = phase.tenure?.lastReply, now - lastReply < minDistance { return }
     phase.updateTenure { $0.lastReply = now }
     perform(reply, at: now)
   }
 }
 
-// MARK: - What others read
+// MARK: - Queries
 
 extension Election {
   /// The other holder that this node follows, preempts, or has handed over to.
@@ -631,26 +696,41 @@ extension Election {
     return phase.knownHolder?.router
   }
 
-  /// What this node advertises, and tells the members.
+  /// The fitness that this node sends in its hellos. A holder's advertisements carry the same priority.
   public var advertisedFitness: Fitness {
     guard var fitness = phase.tenure?.publishedFitness else { return conditions.fitness }
     fitness.priority = min(fitness.priority, conditions.maxAdvertisedPriority)
     return fitness
   }
 
-  /// What this holder asks of a member.
+  /// The order of succession that this node sends in its hellos; empty unless it is the holder.
+  func publishedSuccession(at now: Instant) -> Succession {
+    phase.role == .active ? Succession(ofHolderIn: self, at: now) : Succession()
+  }
+
+  /// Whether this node or the member is in the transfer step of a handover, in which two nodes are Active on purpose.
+  func isTransferring(with member: MemberState) -> Bool {
+    member.report.request == .takeOver || phase.handover?.isTransferring == true
+  }
+
+  /// The handover request to put in a hello to this member; `.none` unless the member is the successor.
   public func request(to member: IPAddress) -> Hello.Request {
     guard let handover = phase.handover, handover.successor == .member(member) else { return .none }
     return handover.isTransferring ? .takeOver : .prepare
   }
 
-  /// Since when a standby has heard no holder; nil if its timer runs for another reason.
+  /// When this standby began to wait for an advertisement, and the interval that its timer is based on. Nil if the node
+  /// is not a standby, is preempting the holder, or has received priority 0.
   var silence: (since: Instant, interval: AdvertisementInterval)? {
-    guard case .standby(let known) = phase, case .backup(let timer, let interval) = router.state else { return nil }
+    guard case .standby(let known) = phase, case .backup(let timer, let interval) = stateMachine.state else {
+      return nil
+    }
     switch known {
     case .preempting, .releasing: return nil
     case .nobody, .following, .resigned:
-      return (timer - router.parameters.version.activeDownInterval(of: router.priority, at: interval), interval)
+      return (
+        timer - stateMachine.parameters.version.activeDownInterval(of: stateMachine.priority, at: interval), interval
+      )
     }
   }
 }
@@ -658,11 +738,39 @@ extension Election {
 // MARK: - The RFC's state machine
 
 extension Election {
-  /// False on a holder that has sent priority 0, and waits for a successor.
-  private var isAdvertising: Bool { router.state.name == .active }
+  /// Whether the RFC's state machine is Active. That is false on a holder that has already sent priority 0, and only
+  /// keeps the addresses until a successor has them.
+  private var isAdvertising: Bool { stateMachine.state.name == .active }
+
+  // The RFC has no events for the following operations, so each is composed of the events that have the same effect.
+
+  /// Makes a holder advertise before Adver_Timer expires.
+  private mutating func advertiseNow(at now: Instant) { run(.timer, at: now) }
+
+  /// Makes a holder send priority 0, and then nothing more. It keeps the addresses until its phase changes.
+  private mutating func stopAdvertising(at now: Instant) { run(.shutdown, at: now) }
+
+  /// Makes a holder advertise and announce again after ``stopAdvertising(at:)``.
+  private mutating func resumeAdvertising(at now: Instant) {
+    run(.startup, at: now)
+    run(.takeOver, at: now)
+  }
+
+  /// Sets a standby's Active_Down_Timer as if it had begun to wait at this time.
+  private mutating func restartActiveDownTimer(from begin: Instant) {
+    run(.shutdown, at: begin)
+    run(.startup, at: begin)
+  }
+
+  /// Makes a standby wait only for Skew_Time, as if the holder had advertised priority 0.
+  private mutating func shortenTimerToSkewTime(
+    after holder: ActiveRouter, interval: AdvertisementInterval, at now: Instant
+  ) {
+    run(.advertisement(.releasing, interval, sender: holder.address, preemptMode: false), at: now)
+  }
 
   private mutating func run(_ event: VirtualRouter.Event, at now: Instant) {
-    perform(router.handle(event, at: now), at: now)
+    perform(stateMachine.handle(event, at: now), at: now)
   }
 
   private mutating func perform(_ new: [VirtualRouter.Action], at now: Instant) {
@@ -684,7 +792,7 @@ extension Election.Sighting {
 }
 
 extension KnownHolder {
-  /// Whether a sighting replaces what a standby knows.
+  /// Whether a standby should replace its known holder with the router that it has just observed.
   ///
   /// - Parameters:
   ///   - isPreempted: whether the standby would preempt `other`.

@@ -1,5 +1,5 @@
-// All that an election needs to know from the rest of the node. It gets a new value with each event, and never asks
-// why.
+// The inputs that an election needs from the rest of the node. `RouterHealth` computes them for each event, so the
+// election does not have to know about trackers, links, or ballots.
 
 import NetworkTypes
 import RouterTypes
@@ -9,41 +9,46 @@ public struct ElectionConditions: Sendable {
   public var fitness = Fitness.absent
   /// Why the priority is 0, or why this node is the last resort.
   public var blocker: Blocker?
-  /// The most that this node advertises. See ``PortProbation``.
+  /// The highest priority that this node may advertise. See ``PortProbation``.
   public var maxAdvertisedPriority = UInt8.max
-  /// Whether `vipctl move` has pinned the addresses here. Only for the reason of a transition.
+  /// Whether `vipctl move` has pinned the addresses to this node. This affects only the reason reported for a takeover.
   public var isPinned = false
   /// Whether this node has failed more than once lately.
   public var isFlapping = false
 
-  /// The other nodes that run vipd, and have said something on the channel.
+  /// The latest state of each peer that has sent a hello about this virtual router.
   public var members: [MemberState] = []
-  /// The members to which this holder does not hand over for now. See ``CheckComparison``.
+  /// The members to which this holder must not hand over yet, because they may share its failed check. See
+  /// ``CheckComparison``.
   public var withheld: [IPAddress] = []
-  /// The highest priority that the file gives to a peer that sends no hellos (keepalived, or a vipd without the key); 0
-  /// if there is no such peer.
+  /// The highest configured priority among the plain peers (keepalived, or a vipd without the key); 0 if there are
+  /// none.
   public var bestPlainPeer: UInt8 = 0
-  /// Whether a host that once ran vipd may run another VRRP implementation now. A Backup sends nothing that shows it.
+  /// Whether a peer's vipd has fallen silent, so that another VRRP implementation may have replaced it. This node
+  /// cannot know for sure, because a VRRP Backup sends no packets.
   public var hasSilentPeer = false
 
-  /// False if the file requires a quorum, and this node has none.
+  /// False if the configuration requires a quorum, and this node does not have one.
   public var hasQuorum = true
-  /// The members that can get a quorum as soon as this node has released its own.
+  /// The members that can get a quorum as soon as this node has released its votes.
   public var electable: [IPAddress] = []
-  /// After this time without an advertisement, the lease has ended, and another node may have taken over.
+  /// How long a holder may go without advertising before it must assume that another node took over (stall rule).
   public var maxAbsence = Duration.seconds(3)
 
   public init() {}
 
-  /// Whether the addresses are of any use here until a successor has them.
-  var canServe: Bool { fitness.priority > 0 || blocker?.allowsHandover != false }
+  var hasPlainPeer: Bool { bestPlainPeer > 0 }
 
-  /// The members that a holder can ask to take over. A node that the file no longer names is better than no holder.
+  /// Whether this node can still serve clients, and so should keep the addresses until a successor has them.
+  var canServe: Bool { fitness.participates || blocker?.allowsHandover != false }
+
+  /// The members that this holder can ask to take over. Members that were removed from the configuration are included
+  /// only if this node has priority 0, because the addresses might otherwise have no holder.
   func candidates(at now: Instant) -> [Candidate] {
     var candidates: [Candidate] = []
     candidates.reserveCapacity(members.count)
     for member in members where member.isStandby(at: now) && member.receivesThisNode {
-      if member.isConfigured || fitness.priority == 0 { candidates.append(member.candidate) }
+      if member.isConfigured || !fitness.participates { candidates.append(member.candidate) }
     }
     return candidates
   }

@@ -1,4 +1,4 @@
-// The data of a handover: who takes over, and how far that is. `Election` has the steps and their rules.
+// The state of a handover in progress: the successor, and the current step. The logic is in `Election`.
 
 import NetworkTypes
 import RouterTypes
@@ -6,10 +6,16 @@ import VRRP
 
 public struct Handover: Sendable {
   public enum Step: Sendable, Equatable {
-    /// Step 1: the successor must answer that it is ready.
+    /// The prepare step: the holder waits for the successor to respond that it is ready.
     case asking(since: Instant, until: Instant)
-    /// Step 2: the successor's kernel must confirm the addresses.
+    /// The transfer step: the holder waits for the successor to report that its kernel has the addresses.
     case transferring(since: Instant, until: Instant)
+  }
+
+  /// The successor and the step together. `Election` compares two of these to see whether a handover has advanced.
+  struct Progress: Equatable {
+    var successor: Successor
+    var step: Step
   }
 
   public var successor: Successor
@@ -18,10 +24,12 @@ public struct Handover: Sendable {
   var passedOver: Set<Successor> = []
   /// Whether any candidate was told to take over, which may have disturbed clients.
   var hasBegunTransfer = false
-  /// False from the moment at which the holder cannot serve, for example without its link.
+  /// Whether the holder keeps the addresses during the handover. False once it cannot serve, as after losing its link.
   var keepsAddresses = true
 
-  /// When the present step has failed.
+  var progress: Progress { Progress(successor: successor, step: step) }
+
+  /// When the present step times out.
   var deadline: Instant {
     switch step {
     case .asking(_, let end), .transferring(_, let end): end
@@ -34,15 +42,15 @@ public struct Handover: Sendable {
 }
 
 public enum Successor: Sendable, Hashable {
-  /// A vipd that answers on the channel, by its primary address.
+  /// A peer that runs vipd and sends hellos, identified by its primary address.
   case member(IPAddress)
   /// Whichever router takes over when the holder advertises a lower priority.
   case plainVRRP
 }
 
-/// Keeps a holder from repeating a handover that was aborted. Each attempt may disturb clients.
+/// Delays the retry of an aborted handover, because each attempt may disturb clients.
 struct HandoverBackoff: Sendable {
-  /// Why a holder would hand over. If any of it changes, that is another handover, which does not wait.
+  /// The facts that led to the handover. If any of them changes, the backoff is canceled.
   struct Motive: Sendable, Equatable {
     var ownPriority: UInt8
     var successor: Successor
@@ -53,6 +61,6 @@ struct HandoverBackoff: Sendable {
   var failed: Successor
   var obstacle: Obstacle
   var length: Duration
-  /// When the backoff ends; nil once it is over. The next backoff is then twice as long.
+  /// When the backoff ends; nil once it is over. The other fields are kept, so that the next backoff can be longer.
   var end: Instant?
 }

@@ -1,60 +1,78 @@
-// Before a Backup takes over from a silent holder, it asks whether that holder still serves.
+// Before a standby takes over from a silent holder, it checks whether that holder still serves clients. This is the
+// lease-wait rule of `Election`.
 //
-// If advertisements stop, VRRP assumes that the holder is dead (FSM-4). But they may only be lost: then its vipd
-// answers with a hello. If its vipd was killed, only its kernel answers, and serves clients until the lease ends. So
-// there are two rules:
-// - A Backup takes over only after its probes have had no answer for a while. For a dead host, that is when the RFC
-//   requires it.
-// - If the host answers, but no longer for the addresses, the lease has ended, and the Backup does not wait for its
-//   timer.
+// If advertisements stop, VRRP assumes that the holder is dead (FSM-4). But they may only be lost, in which case its
+// vipd responds to a request for a hello. Or only its vipd was killed, in which case its kernel serves clients until
+// the lease ends. So the standby also sends probes (ARP or neighbor solicitations) for the virtual addresses, and for
+// the holder's own address. With the default interval of 1 s:
 //
-// Any host can answer for an address. So an answer counts only if the holder's own address is answered for too, and
-// only during one lease. Addresses that must be free are the exception: while no holder is known, each answer counts.
+//   0 s          2 s          2.5 s        3 s + Skew_Time                5 s
+//   ├────────────┼────────────┼────────────┼──────────────────────────────┤
+//   last         first probe  the lease    Active_Down_Timer              the lease has
+//   advertisement             may end      expires                        certainly ended
+//                ├── regular probes and hello requests, four in each interval ──▶
+//                             ├── fast probes, for as long as the host replies ─┤
+//
+// - If the host is dead, nothing replies. That is established after half an interval, so the standby takes over when
+//   Active_Down_Timer expires, as the RFC says.
+// - If only vipd is dead, the standby waits while the virtual addresses reply. When only the host's own address still
+//   replies, the lease has ended, and the standby takes over without regard to its timer.
+//
+// Any host can reply for an address, so replies delay a takeover only until the lease has certainly ended. The
+// exception is an address that must be free: while no holder is known, it is not taken for as long as any host replies.
 
 import NetworkTypes
 import Peers
+import RouterTypes
 import VRRP
 
 public struct HolderProbe: Sendable {
   /// Whether a standby may take over from a silent holder.
   public enum Permission: Sendable {
-    /// The holder's kernel still answers for the addresses, or has not been asked yet.
+    /// The holder's kernel still replies for the addresses, or has not been probed for long enough.
     case wait
-    /// Nothing answers, so Active_Down_Timer decides.
+    /// Nothing replies, so the standby takes over when Active_Down_Timer expires.
     case byTimer
-    /// The holder's host answers, but its lease has ended.
+    /// The holder's host replies, but its lease has ended, so the standby takes over now.
     case atOnce
   }
 
-  /// When the holder last advertised, or when this node began to wait for one.
+  /// The number of regular probes in each advertisement interval.
+  private static let regularProbesPerInterval = 4
+  /// The number of ``misses`` that proves the end of the lease. Fewer could be lost packets.
+  private static let neededMisses = 4
+  /// After the lease has ended, a standby waits this many fast probes for each better standby, so that the best one
+  /// wins.
+  private static let headStartInProbes = 3
+  /// Fast probes stop when the host has not replied to this many, because a dead host has no lease to watch.
+  private static let maxUnansweredFastProbes = 5
+
+  /// When the holder last advertised, or when this node began to wait for a holder.
   let since: Instant
   private let interval: AdvertisementInterval
   /// The earliest and the latest time at which the holder's kernel removes the addresses.
   private let leaseEnd: ClosedRange<Instant>
-  /// Whether the end of the lease is worth watching: the holder is known, and its addresses have one.
+  /// Whether fast probes look for the end of the lease. That needs a known holder whose addresses have one.
   private let watchesLease: Bool
-  /// Whether the addresses may be taken only if no host at all answers for them, as for an address from a label.
+  /// Whether the addresses may be taken only if no host at all replies for them, as for an address from a label.
   let mustBeFree: Bool
 
-  private(set) var nextProbe: Instant
-  private var lastProbe: Instant?
-  /// When this node next asks the members for a hello.
-  private var nextHello: Instant
-  /// The first probe after the last answer.
+  /// When the next probe is due, whether regular or fast.
+  private(set) var nextProbeAt: Instant
+  private var nextRegularProbeAt: Instant
+  private var lastProbeAt: Instant?
+  /// When a host last replied for the virtual addresses.
+  private var lastReplyAt: Instant?
+  /// When the first regular probe after ``lastReplyAt`` was sent; nil if there has been none.
   private var unansweredSince: Instant?
-  private var lastAnswer: Instant?
-  /// How often in a row the kernel has answered only for its own address.
+  /// The number of probes in a row to which the holder's host replied only for its own address.
   private var misses = 0
-  /// When this node takes over without waiting for its timer; nil until the probes show that the holder's lease has
-  /// ended.
-  private var earlyTakeover: Instant?
-  /// Whether a host has answered for longer than a lease lasts.
+  /// When this node takes over regardless of its timer; nil until the probes show that the lease has ended.
+  private var earlyTakeoverAt: Instant?
+  /// Whether a host has replied for longer than any lease lasts, so the addresses belong to something other than vipd.
   private(set) var isOccupied = false
 
-  /// The number of ``misses`` that shows the end of the lease. One or two answers may be lost.
-  private static let neededMisses = 4
-
-  /// - Parameter isLeased: whether the holder is known, and the kernel removes its addresses.
+  /// - Parameter isLeased: whether the holder is known, and its kernel removes the addresses by itself.
   init(since: Instant, interval: AdvertisementInterval, version: VRRPVersion, isLeased: Bool, mustBeFree: Bool = false)
   {
     self.mustBeFree = mustBeFree
@@ -63,97 +81,117 @@ public struct HolderProbe: Sendable {
     self.interval = interval
     watchesLease = isLeased
     leaseEnd = since + end.lowerBound...since + end.upperBound
-    nextHello = Self.firstHello(after: since, interval)
-    nextProbe = isLeased ? min(nextHello, leaseEnd.lowerBound) : nextHello
+    nextRegularProbeAt = Self.firstHelloRequest(after: since, interval)
+    nextProbeAt = isLeased ? min(nextRegularProbeAt, leaseEnd.lowerBound) : nextRegularProbeAt
   }
 
-  /// Whether this probe is about that silence. Hellos tell the time of an advertisement in whole milliseconds.
+  /// Whether these probes belong to the silence that began at this time. A difference below 2 ms is ignored, because
+  /// hellos give the time of an advertisement in whole milliseconds.
   func concerns(silenceSince begin: Instant?) -> Bool {
     guard let begin else { return false }
     return since <= begin && begin - since < .milliseconds(2)
   }
 
-  /// No probe is due before this time.
+  /// When the first probe of a silence is due. With a long interval, the lease can end before the first regular probe.
+  /// Probing then starts earlier, but not before an advertisement is half an interval overdue.
   static func earliestProbe(after since: Instant, _ interval: AdvertisementInterval) -> Instant {
-    min(
-      firstHello(after: since, interval), since + max(Timing.minLease - Timing.renewal, interval.duration * 3 / 2))
+    let earliestLeaseEnd = since + (Timing.minLease - Timing.renewal)
+    let advertisementOverdue = since + interval.duration * 3 / 2
+    return min(firstHelloRequest(after: since, interval), max(earliestLeaseEnd, advertisementOverdue))
   }
 
-  /// All Backups ask in the last interval before the first one could take over.
-  private static func firstHello(after since: Instant, _ interval: AdvertisementInterval) -> Instant {
+  /// When standbys send their first regular probe, and request a hello. That is after two missed advertisements, which
+  /// leaves one interval before any of them could take over.
+  static func firstHelloRequest(after since: Instant, _ interval: AdvertisementInterval) -> Instant {
     since + interval.duration * 2
   }
 
-  /// - Parameter skewTime: this node's, which orders the Backups as always.
+  /// For how long a reply for the holder's own address shows that its host is alive. It is a little longer than two
+  /// regular probes, so one may be lost.
+  var hostTimeout: Duration { max(interval.duration * 3 / 5, Timing.leaseProbe * 2) }
+
+  // MARK: The verdict
+
+  /// - Parameter skewTime: this node's Skew_Time. It is added to each wait, so that the best standby still goes first.
   func permission(skewTime: Duration, at now: Instant) -> Permission {
-    if let earlyTakeover { return earlyTakeover <= now ? .atOnce : .wait }
-    guard let silenceProofEnd, silenceProofEnd + skewTime <= now else { return .wait }
+    if let earlyTakeoverAt { return earlyTakeoverAt <= now ? .atOnce : .wait }
+    guard let vacancyProvenAt, vacancyProvenAt + skewTime <= now else { return .wait }
     return .byTimer
   }
 
-  /// When a probe is due, or the permission changes.
+  /// When the next probe is due, or the permission changes.
   func deadline(skewTime: Duration, at now: Instant) -> Instant {
-    if let earlyTakeover { return earlyTakeover }
-    guard let end = silenceProofEnd.map({ $0 + skewTime }), end > now else { return nextProbe }
-    return min(end, nextProbe)
+    if let earlyTakeoverAt { return earlyTakeoverAt }
+    guard let end = vacancyProvenAt.map({ $0 + skewTime }), end > now else { return nextProbeAt }
+    return min(end, nextProbeAt)
   }
 
-  /// For how long no host may reply before the addresses count as free.
-  private var proofTime: Duration {
+  /// When the probes will have had no reply for long enough that no host has the addresses; nil if the last one had a
+  /// reply.
+  private var vacancyProvenAt: Instant? {
+    guard let unansweredSince else { return nil }
+    let twoRegularProbes = interval.duration / 2
+    let afterProbes = unansweredSince + max(twoRegularProbes, minVacancyProof)
+    let afterLastReply = lastReplyAt.map { $0 + max(twoRegularProbes, Timing.minProbeSilence) } ?? since
+    return max(afterProbes, afterLastReply)
+  }
+
+  /// The longer wait for addresses that may belong to a foreign host, which can be slow to reply.
+  private var minVacancyProof: Duration {
     if isOccupied { return Timing.vacancyProof }
     return mustBeFree ? Timing.freeAddressProof : .zero
   }
 
-  /// When the probes have been unanswered for long enough, without Skew_Time; nil if none is unanswered.
-  private var silenceProofEnd: Instant? {
-    let afterAnswer = lastAnswer.map { $0 + max(interval.duration / 2, Timing.minProbeSilence) } ?? since
-    return unansweredSince.map { max($0 + max(interval.duration / 2, proofTime), afterAnswer) }
-  }
+  // MARK: Probes and replies
 
-  /// Records the probe that the node sends at ``nextProbe``, and schedules the next one.
+  /// Records the probe that the node sends at ``nextProbeAt``, and schedules the next one.
   ///
   /// - Parameters:
-  ///   - hostAnswer: when the holder's host last answered for its own address.
-  ///   - pause: between two probes while the lease ends.
-  ///   - rank: the number of better Backups.
-  /// - Returns: Whether to ask the members too.
-  mutating func ask(hostAnswer: Instant?, pause: Duration, rank: Int, at now: Instant) -> Bool {
-    if let lastProbe, watchesLease, leaseEnd.contains(lastProbe) {
-      let hostAnswered = if let hostAnswer { hostAnswer > lastProbe } else { false }
-      let addressAnswered = if let lastAnswer { lastAnswer > lastProbe } else { false }
-      misses = hostAnswered && !addressAnswered ? misses + 1 : 0
-      // Each better Backup gets a head start of three probes.
-      if misses == Self.neededMisses { earlyTakeover = now + pause * 3 * rank }
+  ///   - hostRepliedAt: when the holder's host last replied for its own address.
+  ///   - spacing: the time between two fast probes.
+  ///   - rank: the number of better standbys.
+  /// - Returns: Whether the node must also request hellos from the members.
+  mutating func recordProbe(hostRepliedAt: Instant?, spacing: Duration, rank: Int, at now: Instant) -> Bool {
+    if let lastProbeAt, watchesLease, leaseEnd.contains(lastProbeAt) {
+      let hasHostReplied = if let hostRepliedAt { hostRepliedAt > lastProbeAt } else { false }
+      let hasAddressReplied = if let lastReplyAt { lastReplyAt > lastProbeAt } else { false }
+      misses = hasHostReplied && !hasAddressReplied ? misses + 1 : 0
+      if misses == Self.neededMisses { earlyTakeoverAt = now + spacing * Self.headStartInProbes * rank }
     }
-    lastProbe = now
-    let asksMembers = nextHello <= now
-    if asksMembers {
-      nextHello = now + (isOccupied ? PeerTiming.helloInterval : interval.duration / 4)
+    lastProbeAt = now
+    let isRegular = nextRegularProbeAt <= now
+    if isRegular {
+      let wait = isOccupied ? PeerTiming.helloInterval : interval.duration / Self.regularProbesPerInterval
+      nextRegularProbeAt = now + wait
       unansweredSince = unansweredSince ?? now
     }
-    let due = exchange(&nextProbe, with: nextHello)
-    let watchBegin = max(leaseEnd.lowerBound, Self.earliestProbe(after: since, interval))
-    // If this node is late, the host has had no probe to answer meanwhile.
-    let isHostAlive = due - max(hostAnswer ?? since, watchBegin) < pause * 5
-    if watchesLease, isHostAlive, now < leaseEnd.upperBound {
-      nextProbe = min(nextHello, max(now + pause, leaseEnd.lowerBound))
-    }
-    return asksMembers && !isOccupied
+    scheduleNextProbe(hostRepliedAt: hostRepliedAt, spacing: spacing, at: now)
+    return isRegular && !isOccupied
   }
 
-  /// For how long an answer for the holder's own address shows that its host is alive: two probes.
-  var hostMemory: Duration { max(interval.duration * 3 / 5, Timing.leaseProbe * 2) }
+  /// Schedules a fast probe while the lease of a live host may end, and otherwise the next regular one.
+  private mutating func scheduleNextProbe(hostRepliedAt: Instant?, spacing: Duration, at now: Instant) {
+    let fastProbesBeginAt = max(leaseEnd.lowerBound, Self.earliestProbe(after: since, interval))
+    // Measure up to the time at which this probe was due. If this node is late, the host has had nothing to reply to
+    // since.
+    let hostSilence = nextProbeAt - max(hostRepliedAt ?? since, fastProbesBeginAt)
+    let isHostAlive = hostSilence < spacing * Self.maxUnansweredFastProbes
+    nextProbeAt = nextRegularProbeAt
+    if watchesLease, isHostAlive, now < leaseEnd.upperBound {
+      nextProbeAt = min(nextRegularProbeAt, max(now + spacing, leaseEnd.lowerBound))
+    }
+  }
 
-  /// The holder's kernel has answered for the addresses.
+  /// Records that a host has replied for the virtual addresses, which postpones the takeover.
   ///
-  /// - Parameter isAssumed: true if no answer was seen, but one may have been missed while reception was paused.
+  /// - Parameter isAssumed: true if no reply was seen, but one may have been missed while a flood paused reception.
   mutating func recordReply(isAssumed: Bool = false, at now: Instant) {
     let isCredible = !isAssumed || isOccupied
     let countsAfterLease = mustBeFree && isCredible
     guard now < leaseEnd.upperBound || countsAfterLease else { return }
     isOccupied = now >= leaseEnd.upperBound
-    lastAnswer = now
+    lastReplyAt = now
     unansweredSince = nil
-    earlyTakeover = nil
+    earlyTakeoverAt = nil
   }
 }

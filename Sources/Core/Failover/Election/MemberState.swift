@@ -10,20 +10,22 @@ public struct MemberState: Sendable {
   /// The member's primary address in this virtual router.
   public var address: IPAddress
   public var report: Hello.RouterReport
-  /// When the member made the report, or somewhat earlier.
+  /// When the member created the report, on this node's clock. The estimate may be somewhat too early.
   public var time: Instant
-  /// Since when this node has heard the member without a gap, and so could have answered it.
+  /// When this node began to receive the member's hellos without interruption. The member cannot be expected to have
+  /// received responses before that.
   public var since: Instant
-  /// Since when this node has heard the member in its present role, without a gap.
+  /// Like ``since``, but also reset whenever the member becomes or stops being the holder.
   public var roleSince: Instant
-  /// When this node sent the latest hello that the member had received by then; nil if there was none.
+  /// The send time of the latest hello from this node that the member has acknowledged; nil if there is none.
   public var confirmed: Instant?
   /// When the member last said that it lacks an address family.
   public var lackedFamily: Instant?
   public var hearing = Hello.Hearing.members
-  /// Whether this node's file has it in the virtual router. Otherwise it was removed lately, and may not know that yet.
+  /// Whether this node's configuration lists the member in the virtual router. A member that was recently removed may
+  /// still be sending hellos.
   public var isConfigured = true
-  /// Whether this node's file and the member's own file give the member the same priority.
+  /// Whether this node's configuration and the member's agree on the member's priority. Nothing else is compared.
   public var hasSameFile = true
 
   public init(
@@ -40,50 +42,50 @@ public struct MemberState: Sendable {
 
   public func isAlive(at now: Instant) -> Bool { now - time < PeerTiming.peerTimeout }
 
-  /// Whether the member is alive, and not the holder. One that has last said that it is the holder may have died since.
+  /// Whether the member is alive, and its latest hello says that it is not the holder.
   func isStandby(at now: Instant) -> Bool { isAlive(at: now) && !report.isHolder }
 
-  /// Whether the member is the holder, and does not leave.
-  var isActive: Bool { report.isHolder && report.fitness.priority > 0 }
+  /// Whether the member is the holder, and has not announced with priority 0 that it is leaving.
+  var isActive: Bool { report.isHolder && report.fitness.participates }
 
   public var role: StateName {
-    guard report.fitness.priority > 0 else { return .initialize }
+    guard report.fitness.participates else { return .initialize }
     return report.isHolder ? .active : .backup
   }
 
-  /// When the member entered its role. vipd 0.3 does not say, so it is at least as long ago as ``roleSince``.
+  /// When the member entered its role. vipd 0.3 does not report that, so ``roleSince`` is the fallback.
   public var roleBegin: Instant { report.roleAge.map { time - $0 } ?? roleSince }
 
-  /// The advertisement that a holder's hello stands for.
+  /// Converts a holder's hello into the equivalent advertisement (hello-as-advertisement rule).
   func sighting(at now: Instant) -> Election.Sighting {
     let priority = AdvertisedPriority(fieldValue: report.fitness.priority)
     let router = ActiveRouter(address: address, priority: priority, heard: isActive ? time - report.silence : now)
     return Election.Sighting(router, interval: report.interval, healthyPriority: report.healthyPriority)
   }
 
-  /// Whether the member has received what this node sent at this time, or something later. Envelopes have their times
-  /// in microseconds.
+  /// Whether the member has acknowledged a hello that this node sent at `time` or later. The comparison allows for
+  /// envelopes rounding times down to microseconds.
   func hasConfirmed(_ time: Instant) -> Bool {
     guard let confirmed else { return false }
     return confirmed + .microseconds(1) > time
   }
 
-  /// Whether the member has had the time to confirm what this node has sent since then, and has not.
+  /// Whether the member has acknowledged none of the hellos sent since `begin`, although it has had enough time.
   func hasMissedAll(since begin: Instant) -> Bool {
     time - max(begin, since) >= Timing.answerTime && !hasConfirmed(begin)
   }
 
-  /// Whether the member confirms this node's hellos. One that has just appeared gets a moment to show it.
+  /// Whether the member acknowledges this node's hellos. A member that has only just appeared is assumed to do so.
   var receivesThisNode: Bool { !hasMissedAll(since: time - PeerTiming.peerTimeout) }
 
-  /// Whether nothing arrives there, not even this node's replies to its requests.
+  /// Whether the member reports that it receives no packets at all, although this node has had time to respond to it.
   var seemsDeaf: Bool { hearing == .nothing && time - since >= Timing.answerTime }
 
   /// Whether the member has seemed deaf for so long that no loss of a few packets explains it.
   var isDeaf: Bool { seemsDeaf && !receivesThisNode }
 
-  /// The member as a possible successor. While a new file reaches one node after another, failbacks wait: the addresses
-  /// would move several times.
+  /// The member as a possible successor. Its failback is disabled while the two configurations differ, unless it is
+  /// pinned. Otherwise the addresses could move several times while a new configuration is rolled out.
   var candidate: Candidate {
     var fitness = report.fitness
     if !hasSameFile, fitness.priority < Priority.pinned.rawValue { fitness.failback = .never }
@@ -92,7 +94,7 @@ public struct MemberState: Sendable {
 }
 
 extension [MemberState] {
-  /// The member with this primary address, if what it has said still counts.
+  /// The member with this primary address; nil if there is none, or if its last hello has timed out.
   public func current(_ address: IPAddress, at now: Instant) -> MemberState? {
     first { member in member.address == address && member.isAlive(at: now) }
   }

@@ -1,26 +1,39 @@
-// A failure that all nodes share should move nothing. But nodes poll at different times. When their database fails, the
-// holder compares its new failure with a standby's old success, and at the recovery its old failure with a new success.
+// Prevents a failover when a health check fails on all nodes, for example because their shared database is down.
 //
-// So before a polled check costs a node its addresses or its kept connections, the nodes run their checks again. A
-// member counts as healthier only if its raw results, which ignore `rise` and `fall`, are still better then.
+// Nodes poll at different times. So the holder may see the failure before a standby does, or see the recovery later. In
+// both cases the standby looks healthier for a moment, although moving the addresses would not help.
+//
+// Before a polled check costs this node its addresses or its kept connections, the nodes therefore compare raw results:
+// those of each check's latest run, before `rise` and `fall` are applied. A "rival" is a member that looks healthier.
+//
+// 1. Every rival starts as unproven, which keeps this node from giving way to it.
+// 2. If the best rival's raw results are better too, this node begins a round: it runs its checks again, and puts a
+//    numbered request in its hellos.
+// 3. Each member runs its checks again, and then returns that number in its hellos.
+// 4. When this node and the best rival have new results, or the round times out, the rivals whose raw results are still
+//    better are no longer unproven.
+//
+// There is no comparison if a failed tracker is not polled, or if a rival does not report raw results.
 
 import NetworkTypes
 import Peers
 import RouterTypes
 
+/// Confirms with fresh check results that a member is healthier than this node, in one virtual router.
 struct CheckComparison: Sendable {
-  /// The members that seem healthier than this node, but have not shown it.
+  /// The members that report better health than this node, but for which no round has confirmed that yet.
   private(set) var unproven: [IPAddress] = []
   private(set) var own = RawHealth()
-  /// This node's request. It lasts while the best rival has better raw results.
+  /// The round that this node has requested. It is kept, even after it has finished, for as long as the best rival has
+  /// better raw results.
   private var round: Round?
-  /// The members' requests, by name.
+  /// The members' requests that this node run its checks again, by node name.
   private var requests: [String: Request] = [:]
 
   private struct Round {
     let number: UInt32
     let begin: Instant
-    /// Whether this node's own failure is the news, so that it needs no confirmation.
+    /// Whether the round began because a tracker on this node had just gone down, so that its result is already recent.
     let isOwnFailureNew: Bool
     /// When the node stops waiting for results; nil once it has.
     var deadline: Instant?
@@ -31,17 +44,20 @@ struct CheckComparison: Sendable {
     let arrival: Instant
   }
 
-  /// When ``update(_:rivals:members:at:)`` would give another result.
+  /// When the current round times out. The caller must then call ``update(_:rivals:members:at:)`` again.
   var deadline: Instant? { round?.deadline }
   /// The number of this node's request, for its hellos; 0 for none.
   var request: UInt32 { round?.number ?? 0 }
 
-  /// The numbers of the members' requests for which the checks have run, by name.
+  /// The request number to return to each member, by node name. A member is included once all polled checks have run
+  /// again since its request arrived.
   var responses: [String: UInt32] {
     requests.compactMapValues { request in own.isFresh(since: request.arrival) ? request.number : nil }
   }
 
-  /// - Parameter rivals: the healthier members to which this node would lose something.
+  /// Accepts the members' requests, begins or advances this node's round, and recomputes ``unproven``.
+  ///
+  /// - Parameter rivals: the healthier members to which this node would lose its addresses or its kept connections.
   /// - Returns: Whether this node must run its polled checks now.
   mutating func update(_ health: RawHealth, rivals: [MemberState], members: [MemberState], at now: Instant) -> Bool {
     let isOwnFailureNew = health.failures > own.failures
@@ -52,7 +68,8 @@ struct CheckComparison: Sendable {
     let compared = canCompare ? rivals : []
     let better = compared.filter { rival in rival.report.rawPenalty ?? 0 < own.penalty }
     unproven = compared.map(\.address)
-    // Only the best rival decides. If another one took over, a failback to the best one would follow.
+    // Base the decision on the best rival: the holder, or else the one with the highest rank. If a lesser rival took
+    // over because it responded first, the addresses would move again to the best one.
     let best = compared.first(where: \.isActive) ?? compared.max { $1.candidate.outranks($0.candidate) }
     guard let best, better.contains(where: { $0.node == best.node }) else {
       round = nil
@@ -68,23 +85,25 @@ struct CheckComparison: Sendable {
   }
 
   private mutating func beginRound(isOwnFailureNew: Bool, at now: Instant) {
-    // The time also tells this request from those of an earlier vipd.
+    // Derive the number from the clock, so that it differs from those used before a restart. Zero means "no request".
     let number = max(1, UInt32(truncatingIfNeeded: Int(now.sinceBoot / .microseconds(1))))
     let deadline = now + own.timeout + Timing.answerTime
     round = Round(number: number, begin: now, isOwnFailureNew: isOwnFailureNew, deadline: deadline)
   }
 
+  /// Stops waiting once this node and the rival both have new results, or the round has timed out.
   private mutating func advanceRound(awaiting rival: MemberState, at now: Instant) {
     guard let current = round, var end = current.deadline else { return }
     if rival.report.recheckResponse == current.number {
-      // A service that hangs must not cost one more timeout. If it has recovered too, it answers about as soon.
+      // Wait only `recheckMargin` for this node's check: a recovered service replies by then, and a hung one would
+      // delay the failover by another full timeout.
       if current.isOwnFailureNew { end = min(end, now + Timing.recheckMargin) }
       if own.isFresh(since: current.begin) { end = now }
     }
     round?.deadline = now < end ? end : nil
   }
 
-  /// - Returns: Whether any request is new.
+  /// Records the members' current requests and when each first arrived. Returns whether any request is new.
   private mutating func acceptRequests(of members: [MemberState], at now: Instant) -> Bool {
     let known = exchange(&requests, with: [:])
     var isAnyNew = false
@@ -111,7 +130,7 @@ struct RawHealth: Sendable {
   private var polledFailures = 0
   private var oldestPoll: Instant?
 
-  /// - Parameter demotionStep: what a demotion costs this node; nil unless it is demoted.
+  /// - Parameter demotionStep: the amount by which a demotion lowers this node's priority; nil unless it is demoted.
   init(of trackers: [TrackerWeight] = [], results: [String: TrackerResult] = [:], demotionStep: Int? = nil) {
     penalty = UInt32(clamping: demotionStep ?? 0)
     for tracked in trackers {
@@ -130,5 +149,8 @@ struct RawHealth: Sendable {
   var areAllFailuresPolled: Bool { failures > 0 && failures == polledFailures }
 
   /// Whether the latest run of each polled check began at this time or later.
-  func isFresh(since begin: Instant) -> Bool { oldestPoll ?? begin >= begin }
+  func isFresh(since begin: Instant) -> Bool {
+    guard let oldestPoll else { return true }
+    return oldestPoll >= begin
+  }
 }

@@ -1,5 +1,5 @@
-// Finds advertisements that are lost: hellos tell that a node advertises, but nothing arrives. `vipctl doctor` finds
-// out where they are lost.
+// Detects one-way links: a node's hellos say that it is the holder, but another node does not receive its
+// advertisements. `vipctl doctor` finds out where they are lost.
 
 import NetworkTypes
 import Peers
@@ -18,9 +18,9 @@ public struct OneWayLink: Sendable, Hashable {
   public enum Cause: Sendable, Hashable {
     /// A firewall or the network drops the advertisements.
     case unknown
-    /// The cluster file of this node does not name the other one.
+    /// The configuration of the named node does not list the other node.
     case file(of: String)
-    /// The nodes' files have different VRIDs. The value is the sender's.
+    /// The two nodes are configured with different VRIDs. The value is the sender's.
     case vrid(VRID)
   }
 }
@@ -34,8 +34,9 @@ extension Router {
       links.append(OneWayLink(from: all[index].node, to: nodeName, cause: .file(of: nodeName)))
     }
     for member in members.states
-    where member.isConfigured && member.isAlive(at: now) && member.report.fitness.priority > 0 {
-      // Its hellos confirm nothing because of its key, which has a problem of its own.
+    where member.isConfigured && member.isAlive(at: now) && member.report.fitness.participates {
+      // Skip a member with a different cluster key. It cannot confirm this node's hellos, and the mismatch is reported
+      // separately.
       if all.contains(where: { $0.node == member.node && $0.hasKeyMismatch(at: now) }) { continue }
       guard member.report.namesReceiver else {
         links.append(OneWayLink(from: nodeName, to: member.node, cause: .file(of: member.node)))
@@ -62,31 +63,22 @@ extension Router {
     guard now - member.roleSince > maxSilence + margin else { return false }
     let last = advertiser.senders.lazy.filter { node(at: $0.address) == member.node }.compactMap(\.heard?.last).max()
     guard let last else { return true }
-    // Counted until the member's last hello: a host that dies sends neither hellos nor advertisements.
+    // Measure the silence up to the member's last hello, not up to now. Otherwise a host that has just died would look
+    // like a one-way link.
     return member.time - last > maxSilence
   }
 
   /// A member that would take over from this node after each failback, because it receives others, but not this one.
-  @inline(__always) public func memberThatMissesThisNode(at now: Instant) -> String? {
-    for member in members.states where member.isAlive(at: now) && member.report.fitness.priority > 0 {
-      if member.hearing == .members, isUnheard(by: member) { return member.node }
-    }
-    return nil
+  public func memberThatMissesThisNode(at now: Instant) -> String? {
+    roleHistory.memberThatMissesThisNode(among: members, at: now)
   }
 
   /// Whether a member does not receive this node's hellos.
-  @inline(__always) public func isUnheard(by member: MemberState) -> Bool {
-    !member.receivesThisNode || hasYielded(to: member)
-  }
-
-  /// Whether this node has left the addresses to a holder that did not receive it, and still does not.
-  @inline(__always) func hasYielded(to member: MemberState) -> Bool {
-    guard case .unheard(let other)? = statistics.lastTransition?.reason else { return false }
-    return other.address == member.address && !member.hasConfirmed(statistics.since)
-  }
+  public func isUnheard(by member: MemberState) -> Bool { roleHistory.isUnheard(by: member) }
 }
 
-/// Logs each one-way link once. For a moment after a pause, any link may look like one.
+/// Logs each one-way link once. A link without a known cause is logged only if it outlasts the next hello, because any
+/// link can look one-way right after a stall.
 struct LinkReports: Sendable {
   /// When each link is due to be logged; nil if it has been logged.
   private var due: [OneWayLink: Instant?] = [:]

@@ -1,7 +1,7 @@
 // The election's lines for `--log-level debug`: what the members say, and the steps of a handover.
 //
-// This only observes a node, so it costs nothing unless the daemon has made one. It quotes no text of a member, because
-// that may contain a check's output.
+// `DebugLog` only reads the node, so it costs nothing unless debug logging is on. It never logs text received from a
+// member, because that text may contain a check's output.
 
 import NetworkTypes
 import Peers
@@ -26,9 +26,9 @@ public struct DebugLog: Sendable {
   private static func ownState(in router: Router) -> String {
     var parts = ["this node is \(router.role.rawValue)", words(for: router.participation.fitness)]
     if router.election.phase.awaitsQuorum { parts.append("waits for a quorum") }
-    if router.comparison.request != 0 { parts.append("has asked all nodes to repeat their checks") }
-    if router.kernel == .ready { parts.append("is ready to take over") }
-    if router.kernel == .installing { parts.append("is installing the addresses") }
+    if router.health.comparison.request != 0 { parts.append("has asked all nodes to repeat their checks") }
+    if router.heldAddresses.kernel == .ready { parts.append("is ready to take over") }
+    if router.heldAddresses.kernel == .installing { parts.append("is installing the addresses") }
     if let handover = router.election.phase.handover { parts.append(words(for: handover, in: router)) }
     return parts.joined(separator: ", ")
   }

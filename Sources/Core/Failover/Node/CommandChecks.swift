@@ -1,4 +1,4 @@
-// What an admin's command needs to know of a node: why it should be refused, and whether it has had its effect.
+// Read-only queries for `vipctl` commands: whether a command should be refused, and whether it has taken effect.
 
 import NetworkTypes
 import Peers
@@ -17,8 +17,9 @@ public struct CommandChecks {
 
   // MARK: reload
 
-  /// Why the file would take addresses from a healthy node; nil if it would not. A misspelled interface, for example,
-  /// would take them from every node that reads the file.
+  /// Why a reload must be refused; nil if it is safe. A new configuration is refused if it moves an address to another
+  /// virtual router, or would take addresses from a healthy node. A misspelled interface, for example, would take them
+  /// from every node that loads it.
   public func rejection(of configurations: [VirtualRouterConfiguration]) -> String? {
     for configuration in configurations {
       if let (address, old) = addressOfAnotherRouter(in: configuration, file: configurations) {
@@ -45,8 +46,8 @@ public struct CommandChecks {
     return nil
   }
 
-  /// An address that belongs to another virtual router now, and the name of that one. The nodes read a file one after
-  /// another, so for a while two elections would decide about the address.
+  /// Finds an address of `new` that currently belongs to another virtual router, and returns it with that router's
+  /// name. Moving it is unsafe: the nodes reload one after another, so two elections could each give it a holder.
   private func addressOfAnotherRouter(
     in new: VirtualRouterConfiguration, file: [VirtualRouterConfiguration]
   ) -> (IPAddress, String)? {
@@ -92,7 +93,7 @@ public struct CommandChecks {
   /// Why a handover has been aborted since `begin`; nil if none has.
   public func handoverFailure(in vrid: VRID, since begin: Instant) -> String? {
     guard let router = node.routers[vrid] else { return nil }
-    guard let abort = router.statistics.lastAbort, abort.time >= begin else { return nil }
+    guard let abort = router.reporter.lastAbort, abort.time >= begin else { return nil }
     return router.sentence(for: abort.obstacle, of: abort.successor)
   }
 
@@ -132,19 +133,20 @@ public struct CommandChecks {
     return weakness(of: member, in: router)
   }
 
-  /// Whether a label has made this virtual router, and a node says that it does not participate.
+  /// Whether this virtual router comes from a Docker service's label, and the named node has no running container of
+  /// that service. For a member, that is inferred from its not taking part in the election.
   public func lacksContainer(_ name: String, in vrid: VRID) -> Bool {
     guard let router = node.routers[vrid], router.configuration.service != nil else { return false }
     if name == router.nodeName { return router.lacksContainer }
-    if let state = router.members[name], state.isAlive(at: now) { return state.report.fitness.priority == 0 }
-    // Its hellos lack this virtual router, so it does not see the label.
+    if let state = router.members[name], state.isAlive(at: now) { return !state.report.fitness.participates }
+    // A live member whose hellos omit this virtual router does not see the label, so it counts as having no container.
     return node.members.contains { $0.node == name && $0.isAlive(at: now) }
   }
 
   /// Whether a node holds the addresses, as far as this node knows.
   public func isHolder(_ name: String, of vrid: VRID) -> Bool {
     guard let router = node.routers[vrid] else { return false }
-    if name == router.nodeName { return router.kernel == .installed }
+    if name == router.nodeName { return router.heldAddresses.kernel == .installed }
     guard !router.isActive, let member = router.members[name], member.isAlive(at: now) else { return false }
     return member.isActive && !member.report.isInstalling
   }
@@ -168,7 +170,8 @@ public struct CommandChecks {
         ? "it is still in the cluster file (remove it, and run `vipctl reload` first)"
         : "no vote is waiting for a node with that name"
     }
-    // An older list may have its name with another address.
+    // A node that has changed its address is in an older list under the same name. Allow forgetting the old address,
+    // but not the one with which the running node votes.
     let running = node.members.first { member in member.isConfigured && member.node == name && member.isAlive(at: now) }
     let current = running.map { member in quorums.compactMap { $0.voter(member) } } ?? []
     let isGone = awaited.contains { vote in vote.state == .silent && !current.contains(vote.voter.address) }
@@ -186,7 +189,8 @@ public struct CommandChecks {
     return state.report.fitness.isHealthy ? nil : "\(member.node) is drained or unhealthy"
   }
 
-  /// Whether the file lets a member hold the addresses. A witness has no priority.
+  /// Whether the configuration lets a member hold the addresses. A witness, which is recognized by having no priority,
+  /// only votes.
   private func mayHold(_ member: Member, in router: Router) -> Bool {
     guard member.isConfigured else { return false }
     return router.configuration.families[0].peers.contains { peer in

@@ -1,23 +1,33 @@
 // One node's part in the vote on a virtual router with `when_cut_off: release`. VRRP decides which node wants the
 // addresses, and the vote decides whether that node may have them. A value without a clock or I/O.
 //
-// Voters exchange ballots: requests and their replies. A request may be an "ask", which asks for a promise. A promise
-// is a vote: "I support no other node for a certain time". That time is the "term" (a duration, unlike Raft's term).
-// Each ballot has a stamp, which is its time by the sender's clock, and an echo, which repeats a stamp of the receiver.
+// Voters exchange ballots, which are requests or responses. An "ask" is a request for a promise. A promise is a vote:
+// "I support no other node for a certain time". That time is the "term" (a duration, unlike Raft's term). Each ballot
+// has a stamp, which is its time by the sender's clock, and an echo, which repeats a stamp of the receiver. The echo
+// proves that the ballot was made after that stamp, without synchronized clocks.
+//
+// Normally the holder asks twice a second (`startRoundIfDue`), each voter renews its promise and responds with a yes
+// (`receive`), and a quorum of those responses extends the lease (`countYes`). If the holder is cut off, its lease
+// expires first, and the promises later. Only then can another node collect a quorum.
 //
 // The rules, numbered as in Voting.md:
-// 1. A voter has a promise to at most one node at a time.
-// 2. A candidate first promises to itself, and then asks all other voters. A holder keeps asking.
-// 3. Only the promises of a quorum (a majority) start or renew the kernel's lease, which ends before those promises do.
-// 4. A node whose addresses are gone and whose hooks have stopped sends a release, which ends the promises to it early.
-// 5. A ballot counts only if it is certainly newer than the sender's previous one, so late copies change nothing.
-// 6. Promises are not saved. A vipd that starts assumes for one term that it has made one to every voter, and so can
-//    make no new one. If its kernel still has the addresses, its promise can only have been to itself.
-// 7. After the list of voters has changed, a quorum is a majority of each list, old and new, until all voters have
-//    confirmed the newest list.
+// 1. One-promise rule: a voter has a promise to at most one node at a time.
+// 2. Self-promise rule: a candidate first promises to itself, and then asks all other voters. A holder keeps asking.
+// 3. Lease rule: only the promises of a quorum (more than half of the voters) start or renew the kernel's lease, which
+//    ends before those promises do.
+// 4. Release rule: a node whose addresses are gone and whose hooks have stopped sends a release, which ends the
+//    promises to it early.
+// 5. Freshness rule: a ballot counts only if it is certainly newer than the sender's previous one, so late copies
+//    change nothing.
+// 6. Assumed-promise rule: promises are not persisted. A vipd that starts assumes for one term that it has made one to
+//    every voter, and so can make no new one. If its kernel still has the addresses, its promise can only have been to
+//    itself.
+// 7. List-change rule: after the list of voters has changed, a node needs a quorum of each list, old and new, until all
+//    voters have confirmed the newest list.
 //
 // So there are never two holders: their quorums would share a voter, and that voter would have two promises at once.
-// Rule 6 keeps a restarted voter from making the second promise. Rule 7 makes quorums share a voter while files differ.
+// The assumed-promise rule keeps a restarted voter from making the second promise. The list-change rule makes quorums
+// share a voter even while configurations differ.
 
 import NetworkTypes
 import Peers
@@ -30,7 +40,8 @@ public struct Voting: Sendable {
   public enum Stance: Sendable, Hashable {
     case voter
     case candidate(Priority)
-    /// Only a quorum makes a node the holder. Without a new one, it must release the addresses at this time.
+    /// This node may hold the addresses until the given time. It must then release them, unless a quorum has extended
+    /// it.
     case holder(until: Instant)
   }
 
@@ -43,12 +54,13 @@ public struct Voting: Sendable {
   /// When ``startRoundIfDue(at:)`` is due.
   public private(set) var nextRound: Instant
 
-  /// A seat for each voter, including this node.
+  /// The state of each voter, including this node.
   private(set) var seats: [Seat] = []
   let start: Instant
   /// How long a promise to this node must last: until its lease has ended, and its hooks have had time to stop.
   private var term: Duration
-  /// The longest term that this node's files have had. No ballot gets a longer promise.
+  /// The longest term that this node has been configured with since it started. It caps the term that an ask can
+  /// request.
   private var maxTerm = Duration.zero
   /// The stamp of the last ballot that this node made.
   private var stamp: Ballot.Stamp
@@ -56,26 +68,29 @@ public struct Voting: Sendable {
   private var asking = Asking.no
   /// Set while the addresses or their hooks may be on this host. This node sends no release during that time.
   private var presence: Presence?
-  /// The last stamp before the list changed. Replies to ballots up to that one do not confirm the newest list.
+  /// This node's last stamp before the list of voters changed. Only a ballot that echoes a later stamp can confirm the
+  /// new list.
   private var stampAtListChange: UInt64 = 0
-  /// Until when an earlier vipd's promise may last, if it went to a node that this vipd does not know.
+  /// When a promise expires that an earlier vipd may have made to a node that is not in ``seats``. This node makes no
+  /// promise before then.
   private var unknownPromiseEnd: Instant?
   /// When a candidate may begin to ask; nil if it need not wait. See ``candidacyDelay``.
   private var candidacyDelayEnd: Instant?
-  /// What the last round said about this node. A change starts the next round at once.
+  /// The flags and the priority that this node sent in its last round. If they change, the next round starts at once.
   private var lastSentState: (flags: Ballot.Flags, priority: Priority?) = ([], nil)
 
   private enum Asking: Equatable {
     case no
-    /// `afterStamp` is this node's last stamp before it began to ask. Only replies to later ballots count, because this
-    /// node may have released the earlier promises (rule 4).
+    /// `afterStamp` is this node's last stamp before it began to ask. Only responses to later ballots count, because
+    /// this node may have ended the earlier promises with a release.
     case yes(afterStamp: UInt64)
   }
 
   private struct Presence {
     /// When the addresses are certainly gone, and the hooks have had their time to stop.
     var end: Instant
-    /// The digest of the newest list whose majority has allowed the addresses here, or ``Voting/noList``.
+    /// The digest of the list of voters under which this node last won a quorum; ``Voting/noList`` if it has won none
+    /// since it started.
     var list: UInt64
   }
 
@@ -103,7 +118,7 @@ public struct Voting: Sendable {
   /// The time within which a reply counts. The lease ends 2.3 s after the ask, and the kernel accepts only whole
   /// seconds. So a reply must come early enough to leave a lease of 2 s.
   private static let maxReplyTime = Duration.milliseconds(250)
-  /// For how long a reply shows that its voter is there: two rounds, and the time for a reply.
+  /// How long a voter counts as reachable after its last response: two rounds, plus the time for a response.
   public static let answerValidity = round * 2 + maxReplyTime
   /// For how long a quorum makes this node the holder, counted from the oldest ask.
   private static let holdingTime = Duration.seconds(2)
@@ -112,9 +127,9 @@ public struct Voting: Sendable {
   /// How long a candidate waits before it asks, once it is electable. If several nodes become electable together, as at
   /// their start, the best one needs this time to tell the others.
   private static let candidacyDelay = retry * 3
-  /// For how long a ballot describes its sender: until the sender's next round, plus a margin.
+  /// How long the state that a ballot reports counts as current: until the sender's next round, plus a margin.
   private static let ballotLifetime = round + retry * 2
-  /// Stands in for a list's digest while a node may have the addresses without a majority of its newest list.
+  /// Sent instead of a list's digest while a node may have the addresses without a quorum of its newest list.
   private static let noList: UInt64 = 0
   /// The echo for a voter from which no ballot has been accepted yet.
   private static let noEcho = Ballot.Stamp(incarnation: 0, microseconds: 0)
@@ -137,26 +152,28 @@ public struct Voting: Sendable {
     if hasAddresses {
       stance = .holder(until: now + QuorumRule.resumption)
     } else if !lists.isConfirmed {
-      // Without confirmed lists, the earlier vipd may have had voters that have no seat here.
+      // Without confirmed lists, the earlier vipd may have promised to a voter that this one does not know. Wait one
+      // term for that promise to expire.
       unknownPromiseEnd = now + rule.term
     }
     apply(rule, at: now)
     stampAtListChange = stamp.microseconds
-    // Rule 6: an earlier vipd that was the holder has promised to itself. Any other may have promised to any voter.
+    // Assumed-promise rule: if the earlier vipd was the holder, it promised to itself. Otherwise it may have promised
+    // to any voter.
     for index in seats.indices {
       let mayHavePromise = hasAddresses ? seats[index].voter.address == own : true
       if mayHavePromise { seats[index].promiseEnd = now + term }
     }
   }
 
-  /// Makes a node that is not Active a candidate or a mere voter.
+  /// Sets whether a node that is not Active seeks the addresses as a candidate, or only votes.
   ///
   /// - Parameters:
   ///   - priority: nil unless the node wants the addresses.
   ///   - isVacant: whether the addresses are gone from this host, and the hooks have stopped.
   public mutating func stand(with priority: Priority?, isVacant: Bool) {
-    // The stance is still `holder` if the node has only just left the Active role. Its old promises must not count
-    // again.
+    // The stance is still `holder` if the node has only just left the Active role. Discard the promises that it has
+    // collected, so that they cannot make it the holder again.
     if isHolder || priority == nil { stopAsking() }
     stance = priority.map(Stance.candidate) ?? .voter
     leaseEnd = nil
@@ -169,9 +186,10 @@ public struct Voting: Sendable {
   public mutating func startRoundIfDue(at now: Instant) -> [(ballot: Ballot, voter: IPAddress)] {
     if let end = presence?.end, end <= now { presence = nil }
     let priority = candidacy(at: now)
-    // A candidate has no priority while it is not electable. Until it is, its delay keeps starting again.
+    // Keep restarting the delay while the candidate is not electable (its priority is nil then), so that the delay
+    // counts from the moment at which it becomes electable.
     if case .candidate = stance, priority == nil { candidacyDelayEnd = now + Self.candidacyDelay }
-    // If there is a holder, candidates do not compete: the holder has chosen its successor.
+    // Skip the delay if there is a holder. The holder selects its successor, so candidates do not compete.
     if candidacyDelayEnd != nil, hasHolder(at: now) { candidacyDelayEnd = nil }
     let isDelayOver = candidacyDelayEnd == nil || candidacyDelayEnd.isDue(at: now)
     let isCandidate = priority != nil && isDelayOver
@@ -188,9 +206,10 @@ public struct Voting: Sendable {
     let state = (flags(at: now).union(asks ? .ask : []), priority)
     guard nextRound <= now || state != lastSentState else { return [] }
     lastSentState = state
-    // A holder also retries soon, unless a quorum replies: `countYes` then postpones the next round.
+    // Candidates and holders schedule a quick retry. If a quorum responds, `countYes` postpones it to the normal
+    // interval.
     nextRound = now + (stance == .voter ? Self.round : Self.retry)
-    // Rule 2: a node promises to itself before it asks the others.
+    // Self-promise rule: a node promises to itself before it asks the others.
     if asks, let ownSeat {
       promise(to: ownSeat, for: term, at: now)
       seats[ownSeat].grantedAskTime = now
@@ -220,7 +239,7 @@ public struct Voting: Sendable {
     if isLatest(received, of: index) {
       seats[index].latest = (received, now, stamp.microseconds)
       if now - received.echo.time < Self.maxReplyTime { seats[index].answered = now }
-      if received.flags.contains(.release) { seats[index].promiseEnd = nil }  // Rule 4
+      if received.flags.contains(.release) { seats[index].promiseEnd = nil }  // Release rule
       endAssumedPromises(after: received, of: index)
       if received.flags.contains(.ask),
         mayPromise(to: voter, received.priority, isHolder: received.flags.contains(.holder), at: now)
@@ -231,7 +250,7 @@ public struct Voting: Sendable {
       if received.flags.contains(.yes) { countYes(of: index, to: received.echo, at: now) }
       settleLists(at: now)
     } else if seats[index].latest?.ballot.stamp.incarnation == received.stamp.incarnation {
-      // A late or repeated ballot of a vipd with which this node already exchanges stamps.
+      // The sender has not restarted, so this ballot is late or a duplicate. Ignore it.
       return nil
     }
     // After a restart of either node, the first request does not count, because it lacks a fresh echo. It still gets a
@@ -244,7 +263,8 @@ public struct Voting: Sendable {
     return true
   }
 
-  /// Whether this node's ballots end the promises to it.
+  /// Whether this node has stopped asking, and its addresses and hooks are gone. Its ballots then carry a release,
+  /// which frees the voters from their promises to it.
   public var hasReleased: Bool { asking == .no && presence == nil }
 
   private func seat(of voter: IPAddress) -> Int? { seats.indices.first { seats[$0].voter.address == voter } }
@@ -256,7 +276,8 @@ extension Voting {
   /// Advances ``stamp``, and returns a ballot with that stamp and this node's present state.
   private mutating func makeBallot(_ kind: Ballot.Flags, echo: Ballot.Stamp, at now: Instant) -> Ballot {
     stamp.microseconds = max(stamp.microseconds + 1, now.stampMicroseconds)
-    // Rule 7: sending the digest confirms the newest list. A holder does that only when it has a majority of that list.
+    // List-change rule: sending the digest confirms the newest list, and lets the others drop the older ones. So a node
+    // that may have the addresses sends it only after winning a quorum of the newest list.
     let holdsByOlderList = presence != nil && presence?.list != lists.digest
     return Ballot(
       stamp: stamp, echo: echo, flags: flags(at: now).union(kind), priority: candidacy(at: now),
@@ -273,7 +294,8 @@ extension Voting {
     return flags
   }
 
-  /// Rule 5: whether a ballot was certainly made after the voter's latest one, and after the start of this vipd.
+  /// Whether a ballot was certainly made after the voter's latest one, and after the start of this vipd. This is the
+  /// freshness rule.
   private func isLatest(_ ballot: Ballot, of index: Int) -> Bool {
     guard ballot.echo.incarnation == stamp.incarnation, ballot.echo.microseconds <= stamp.microseconds else {
       return false
@@ -306,9 +328,11 @@ extension Voting {
 // MARK: - Promises
 
 extension Voting {
-  /// Rule 1: one promise at a time.
+  /// Whether this node may promise its vote to `voter`. It must have no promise to another node (the one-promise rule),
+  /// and `voter` must be the holder or the best candidate.
   private func mayPromise(to voter: IPAddress, _ priority: Priority?, isHolder: Bool, at now: Instant) -> Bool {
-    // A removed node has no list to check. It keeps voting, because the others still need a majority of the old list.
+    // Promise only to configured voters. A node that was itself removed has no list to check, but keeps voting, because
+    // the others still need a quorum of the old list.
     guard !mayHaveUnknownPromise(at: now), lists.isInFile(voter) || lists.isNodeRemoved else { return false }
     let isPromisedToOther = seats.indices.contains { index in
       isPromised(to: index, at: now) && seats[index].voter.address != voter
@@ -319,8 +343,8 @@ extension Voting {
     return !isOutranked(voter, priority, at: now)
   }
 
-  /// Voters prefer the holder, and then the best candidate. Otherwise two candidates could keep half of the promises
-  /// each.
+  /// Whether another voter is the holder or a better candidate. Voters refuse an outranked candidate, because two
+  /// candidates could otherwise keep half of the promises each, and neither would win.
   private func isOutranked(_ candidate: IPAddress, _ priority: Priority, at now: Instant) -> Bool {
     seats.indices.contains { index in
       let other = seats[index].voter.address
@@ -338,9 +362,9 @@ extension Voting {
     seats[index].promiseEnd = max(seats[index].promiseEnd ?? now, now + term)
   }
 
-  /// Ends the wait of rule 6 early if the ballot shows that its sender has a quorum. Then no other node has a quorum,
-  /// and the previous vipd's replies are too old to complete one. So the promises assumed to other nodes protect
-  /// nothing.
+  /// Drops the promises that were assumed at the start, if the ballot shows that its sender has a quorum. That is safe:
+  /// no other node can have a quorum at the same time, and the previous vipd's responses are by now too old to complete
+  /// one.
   private mutating func endAssumedPromises(after ballot: Ballot, of holder: Int) {
     guard ballot.flags.contains(.holder), ballot.list != Self.noList,
       ballot.echo.time - start > Self.earlierRepliesLifetime
@@ -361,9 +385,10 @@ extension Voting {
     return now < unknownPromiseEnd
   }
 
-  /// Whether an earlier vipd's promise may still last, and this one does not know to whom it was made.
+  /// Whether this node cannot vote yet, because a promise from before its restart may still be valid, and it does not
+  /// know who received that promise.
   func isStarting(at now: Instant) -> Bool {
-    // Rule 1 allows only one real promise, so several promises must be the assumed ones of rule 6.
+    // A node makes only one real promise at a time, so several promises must be those that were assumed at the start.
     mayHaveUnknownPromise(at: now) || seats.indices.count { isPromised(to: $0, at: now) } > 1
   }
 
@@ -409,8 +434,9 @@ extension Voting {
     for index in seats.indices { seats[index].grantedAskTime = nil }
   }
 
-  /// Records a voter's yes. If that completes a quorum, this node becomes or stays the holder, with a new lease. By
-  /// rule 3, the lease counts from the oldest granted ask, because each promise began after its ask.
+  /// Records a voter's yes. If that completes a quorum, this node becomes or stays the holder, with a new lease. The
+  /// lease counts from the oldest granted ask. Each promise began after its ask, so the lease ends before any of the
+  /// promises does, as the lease rule requires.
   private mutating func countYes(of index: Int, to ask: Ballot.Stamp, at now: Instant) {
     guard case .yes(let afterStamp) = asking, ask.microseconds > afterStamp else { return }
     seats[index].grantedAskTime = ask.time
@@ -434,15 +460,16 @@ extension Voting {
   }
 }
 
-// MARK: - Rule 7: changing the list of voters
+// MARK: - Changing the list of voters
 //
 // The lists are "confirmed" once this node knows that no voter uses a list that this node lacks. Before that, as at its
 // first start, it has no quorum. They are "settled" if they are confirmed, and only the newest list is left.
 
 extension Voting {
-  /// Adopts the voters and the term of a cluster file.
+  /// Adopts the voters and the term of a new configuration.
   ///
-  /// - Parameter rule: nil if the cluster file no longer has this node in the virtual router. It then only answers.
+  /// - Parameter rule: nil if this node was removed from the virtual router. It then still responds, but sends no
+  ///   requests.
   public mutating func apply(_ rule: QuorumRule?, at now: Instant) {
     term = rule?.term ?? term
     maxTerm = max(maxTerm, term)
@@ -461,7 +488,8 @@ extension Voting {
     }
   }
 
-  /// An admin declares that a voter will not run with an older list again.
+  /// Stops waiting for a voter to confirm the newest list. With `vipctl forget`, an admin has declared that the voter
+  /// will never run with an older list again.
   public mutating func forget(_ voter: IPAddress, at now: Instant) {
     if let index = seat(of: voter) { seats[index].isForgotten = true }
     settleLists(at: now)
@@ -475,8 +503,8 @@ extension Voting {
     return !lists.isConfirmation(ballot, from: voter)
   }
 
-  /// Drops the older lists once no voter is awaited. A former voter keeps its seat until this node's promise to it
-  /// ends.
+  /// Drops the older lists once all voters have confirmed the newest one. A former voter stays in ``seats`` until this
+  /// node's promise to it ends, so that the promise still prevents a second one.
   private mutating func settleLists(at now: Instant) {
     while !lists.isSettled, !lists.isNodeRemoved, !seats.contains(where: isAwaited) { lists.advance() }
     if lists.isConfirmed { unknownPromiseEnd = nil }

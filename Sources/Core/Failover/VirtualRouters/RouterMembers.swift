@@ -11,7 +11,7 @@ public struct RouterMembers: Sendable {
   /// The source of each member's advertisements over IPv6 multicast, which the cluster file does not have.
   private var linkLocals: [String: IPAddress] = [:]
 
-  /// What a hello shows beside the state of one virtual router.
+  /// The sender of a hello, and the parts of the hello that apply to all virtual routers.
   struct Origin {
     var member: Member
     /// When the hello was made.
@@ -21,17 +21,33 @@ public struct RouterMembers: Sendable {
 
   public subscript(node: String) -> MemberState? { states.first { $0.node == node } }
 
-  /// Whether the files of all members that participate name this node. Otherwise some would not follow it.
+  /// Whether every participating member has this node in its configuration. A member that does not would ignore this
+  /// node as the holder.
   func allNameThisNode(at now: Instant) -> Bool {
     for index in states.indices where !states[index].report.namesReceiver {
-      let participates = states[index].report.fitness.priority > 0 && states[index].isAlive(at: now)
+      let participates = states[index].report.fitness.participates && states[index].isAlive(at: now)
       if participates { return false }
     }
     return true
   }
 
-  /// Whether another node holds the addresses with a priority as low as a demotion would make it. Hellos do not say why
-  /// a priority is low, so failed checks that cost at least one step count too.
+  /// Whether any member would take over if this node fell silent.
+  func hasStandby(at now: Instant) -> Bool {
+    states.contains { $0.isStandby(at: now) && $0.report.fitness.shouldReplace(.absent) }
+  }
+
+  /// Whether a holder is asking this node to prepare for a handover.
+  func isAskedToPrepare(at now: Instant) -> Bool {
+    states.contains { $0.report.request == .prepare && $0.isAlive(at: now) }
+  }
+
+  /// Whether a member has recently reported that its hooks for the Active role were still running.
+  func hadUnfinishedHooks(at now: Instant) -> Bool {
+    states.contains { $0.report.isUnfinished && now - $0.time < Timing.maxFarewell }
+  }
+
+  /// Whether another node holds the addresses, and appears to be demoted. Hellos do not say why a priority is low, so
+  /// this is also true if failed checks have lowered it at least as much as a demotion would.
   func isHolderDemoted(in configuration: VirtualRouterConfiguration, at now: Instant) -> Bool {
     guard let step = configuration.demotionStep else { return false }
     return states.contains { member in
@@ -42,7 +58,8 @@ public struct RouterMembers: Sendable {
 
   /// Stores what a member's hello says about this virtual router.
   ///
-  /// - Parameter isLeaving: whether this node waits for a successor, which its new file may no longer name.
+  /// - Parameter isLeaving: whether this node is handing over with priority 0. It then also accepts members that its
+  ///   new configuration no longer lists in this virtual router, because one of them may be the successor.
   /// - Returns: The member's new state; nil if it has no part in this virtual router.
   mutating func record(
     _ said: Hello.RouterReport, from origin: Origin, in configuration: VirtualRouterConfiguration, isLeaving: Bool,
@@ -61,7 +78,8 @@ public struct RouterMembers: Sendable {
     var state = MemberState(
       node: member.node, address: linkLocal ?? usual,
       report: said.limited(to: configuration.interval), time: origin.time, since: now, confirmed: member.received)
-    // A hello that has waited in a queue shows that this node has stalled.
+    // Keep the start times only if reception was uninterrupted. A hello that is already old has waited in a queue while
+    // this node was stalled, which counts as an interruption.
     if let known, known.isAlive(at: origin.time), now - origin.time < Timing.maxRequestAge {
       state.since = known.since
       if known.isActive == state.isActive { state.roleSince = known.roleSince }
@@ -79,7 +97,7 @@ public struct RouterMembers: Sendable {
     return state
   }
 
-  /// Removes the members that have long been silent, and compares the others with the file.
+  /// Removes the members that have long been silent, and checks the others against the current configuration.
   mutating func refresh(for configuration: VirtualRouterConfiguration, at now: Instant) {
     states.removeAll { now - $0.time > PeerTiming.maxRollout }
     let peers = configuration.families.first?.peers ?? []
@@ -99,8 +117,9 @@ public struct RouterMembers: Sendable {
       ?? linkLocals.first { $0.value == address }?.key
   }
 
-  /// Whether a sender is a node in the file: the only ones whose advertisements count. Over IPv6 multicast, it may be
-  /// any node whose link-local address is not known.
+  /// Whether an advertisement comes from a configured peer; the election ignores all others. Over IPv6 multicast, an
+  /// unknown link-local source is accepted if it advertises this virtual router's addresses, and some peer's link-local
+  /// address is not known yet.
   func isPeer(_ source: IPAddress, _ advertisement: Advertisement, in configuration: VirtualRouterConfiguration) -> Bool
   {
     guard configuration.transport == .multicast, configuration.peer(at: source) == nil else { return true }
@@ -110,8 +129,9 @@ public struct RouterMembers: Sendable {
     return family.peers.contains { peer in linkLocals[peer.node] == nil || linkLocals[peer.node] == source }
   }
 
-  /// An advertisement as the election needs it. Both families count as one router, which its address in the first one
-  /// identifies: otherwise two routers could each yield to the other.
+  /// Converts an advertisement into the observed router that the election takes. The sender is identified by its
+  /// address in the first family, whichever family the packet used. Otherwise IPv4 and IPv6 could break a tie
+  /// differently, and two routers could each yield to the other.
   ///
   /// - Parameter holder: the router that this node follows.
   func sighting(
@@ -124,7 +144,8 @@ public struct RouterMembers: Sendable {
     var router = ActiveRouter(address: received.source, priority: priority, heard: now)
     let peers = configuration.families[0].peers
     guard let node = node(at: received.source, in: configuration) else {
-      // Over IPv6 multicast, only the priority tells who another implementation is.
+      // A plain peer's link-local address is unknown, so attribute its IPv6 multicast advertisement to the known holder
+      // if it has the holder's priority, or priority 0.
       if received.family != configuration.families[0].family, let holder,
         [holder.priority, .releasing].contains(priority)
       {
@@ -154,14 +175,14 @@ public struct RouterMembers: Sendable {
 }
 
 extension Hello.RouterReport {
-  /// Whether the sender has the healthy priority that this node's file gives it. True if the file gives none.
+  /// Whether the sender reports the healthy priority that this node has configured for it, or none is configured.
   fileprivate func agrees(withConfigured priority: Priority?) -> Bool { priority == nil || priority == healthyPriority }
 
   /// This report, with an interval of at most `own`.
   ///
-  /// A member's word never sets a timer longer than this node's file allows. If its own file has a longer interval,
-  /// this node asks for a hello when an advertisement would be due, and the member counts as silent only for as long as
-  /// it is late.
+  /// This keeps a member from setting a longer timer than this node's configuration allows. If the member advertises
+  /// less often, this node requests hellos in between. The reported silence is reduced to the time by which the
+  /// member's advertisement is overdue, so that its normal gaps do not cause a takeover.
   fileprivate func limited(to own: AdvertisementInterval) -> Hello.RouterReport {
     guard interval > own else { return self }
     var report = self

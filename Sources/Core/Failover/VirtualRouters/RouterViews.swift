@@ -1,7 +1,7 @@
-// What the node, the members, and the reconciler read of one virtual router. Nothing here changes it.
+// The queries with which the node, the status, and the commands read one virtual router. Nothing here changes it.
 //
-// Swift copies the whole router, 3 kB, to call a getter from a mutating method. So those that each advertisement calls
-// are inlined.
+// To call a getter from a mutating method, Swift copies the whole router, which has 3 kB. The getters that run for each
+// advertisement are inlined to avoid that.
 
 import NetworkTypes
 import Peers
@@ -9,18 +9,29 @@ import RouterTypes
 import VRRP
 
 extension Router {
+  @inline(__always) public var configuration: VirtualRouterConfiguration { inputs.configuration }
+  @inline(__always) public var isRemoved: Bool { inputs.isRemoved }
+  @inline(__always) public var binding: InterfaceBinding { inputs.binding }
+  @inline(__always) public var members: RouterMembers { inputs.members }
+  @inline(__always) public var participation: Participation { health.participation }
+  public var isFailureShared: Bool { health.isFailureShared }
+  public var addressFailures: AddressFailures { heldAddresses.failures }
+  public var splitBrain: SplitBrain { reporter.splitBrain }
+  public var transitionCount: Int { reporter.transitionCount }
+  var unhealthyCause: String? { participation.unhealthyCause(inputs) }
+
   public var vrid: VRID { configuration.vrid }
   @inline(__always) public var role: StateName { election.phase.role }
   @inline(__always) public var isActive: Bool { role == .active }
   public var blocker: Blocker? { participation.blocker }
-  public var isWitness: Bool { configuration.quorumRule?.isWitness == true }
-  /// Whether the virtual router was removed from the file and has released its addresses. It may still serve
+  public var isWitness: Bool { inputs.isWitness }
+  /// Whether the virtual router was removed from the configuration and has released its addresses. It may still serve
   /// connections.
   public var hasLeft: Bool { isRemoved && role == .initialize }
-  var conditions: NodeConditions { nodeFacts.conditions }
-  var lacksFamily: Bool { binding.placement?.familyFailure != nil }
-  var nodeName: String { nodeFacts.conditions.name }
-  public var primaryAddress: IPAddress { election.router.parameters.primaryAddress }
+  @inline(__always) var conditions: NodeConditions { inputs.conditions }
+  var lacksFamily: Bool { inputs.lacksFamily }
+  var nodeName: String { inputs.nodeName }
+  public var primaryAddress: IPAddress { election.stateMachine.parameters.primaryAddress }
   var setup: RouterSetup { RouterSetup(configuration: configuration, isRemoved: isRemoved, binding: binding) }
 
   /// Whether the virtual router neither participates nor has a move to finish.
@@ -30,16 +41,14 @@ extension Router {
   }
 
   /// The name of the node that sends from this address; nil if it is not known.
-  public func node(at address: IPAddress) -> String? { members.node(at: address, in: configuration) }
+  public func node(at address: IPAddress) -> String? { inputs.node(at: address) }
 
   func name(of address: IPAddress) -> String {
     if address == primaryAddress { return nodeName }
-    return node(at: address) ?? address.description
+    return inputs.name(of: address)
   }
 
-  func isPeer(_ node: String) -> Bool { configuration.families[0].peers.contains { $0.node == node } }
-
-  /// How an advertisement differs from this node's file.
+  /// How an advertisement differs from this node's configuration.
   public func mismatches(of source: IPAddress, _ advertisement: Advertisement) -> [ConfigMismatch] {
     guard !members.isPeer(source, advertisement, in: configuration) else {
       return configuration.mismatches(with: advertisement)
@@ -49,22 +58,20 @@ extension Router {
     ]
   }
 
-  /// Whether `vipctl move` has pinned the addresses to another holder. Only its hellos show that: any VRRP router may
-  /// advertise the same priority.
-  public func isPinned(to holder: ActiveRouter) -> Bool {
-    holder.priority == .contending(.pinned) && members[name(of: holder.address)]?.report.isPinned == true
-  }
+  /// Whether `vipctl move` has pinned the addresses to another holder.
+  public func isPinned(to holder: ActiveRouter) -> Bool { inputs.isPinned(to: holder) }
 }
 
 // MARK: - Who holds the addresses
 
 extension Router {
-  /// The names of the holders, as hellos and advertisements show them: the node that took over last, and each one that
-  /// has still been Active well after that. An older hello proves no split brain, because its sender may have died.
+  /// The names of the nodes that hold the addresses; more than one means a split brain. The node that took over last
+  /// always counts. An earlier holder counts only if it was still Active well after that takeover, because it may have
+  /// died since its last hello.
   public func holders(at now: Instant) -> [String] {
     let active = members.states.filter { $0.isActive && $0.isAlive(at: now) }
     var claims = active.map { member in (node: member.node, begin: member.roleBegin, lastSign: member.time) }
-    if isActive { claims.append((nodeName, statistics.since, now)) }
+    if isActive { claims.append((nodeName, roleHistory.since, now)) }
     guard let newest = claims.max(by: { $0.begin < $1.begin }) else {
       return advertisingHolder(at: now).map { [name(of: $0.address)] } ?? []
     }
@@ -72,7 +79,8 @@ extension Router {
       .sorted()
   }
 
-  /// The router that this node follows. A node that stays out follows none, but still receives a plain peer.
+  /// The other router that currently advertises as the holder; nil if there is none. An inactive node's election does
+  /// not track the holder, so such a node looks for a recent advertisement from a plain peer.
   public func advertisingHolder(at now: Instant) -> ActiveRouter? {
     guard role == .initialize else { return election.holder?.priority == .releasing ? nil : election.holder }
     for peer in configuration.families[0].peers where members[peer.node]?.isAlive(at: now) != true {
@@ -91,10 +99,10 @@ extension Router {
 extension Router {
   var ownCandidate: Candidate { Candidate(address: primaryAddress, fitness: participation.fitness) }
 
-  /// Who is next, as the holder publishes it. A plain peer publishes nothing, so this node then computes it in that
-  /// peer's place.
+  /// The order of succession that the holder has published. If the holder is a plain peer, or there is none, this node
+  /// computes the order itself.
   public func succession(at now: Instant) -> Succession {
-    if isActive { return publishedSuccession(at: now) }
+    if isActive { return election.publishedSuccession(at: now) }
     let holders = members.states.filter { $0.isActive && $0.isAlive(at: now) }
     if let holder = holders.max(by: { $0.time < $1.time }) { return holder.report.succession }
 
@@ -112,26 +120,10 @@ extension Router {
     return addresses.first { AddressDigest($0) == next }.map(name)
   }
 
-  func publishedSuccession(at now: Instant) -> Succession {
-    isActive ? Succession(ofHolderIn: election, at: now) : Succession()
-  }
-
   /// Whether this holder is handing over, or is comparing its failed checks with those of a healthier node.
-  public var isMovePending: Bool { election.phase.handover != nil || comparison.deadline != nil }
+  public var isMovePending: Bool { election.phase.handover != nil || health.comparison.deadline != nil }
 
-  /// Whether any member would take over if this node fell silent.
-  func hasStandby(at now: Instant) -> Bool {
-    members.states.contains { $0.isStandby(at: now) && $0.report.fitness.shouldReplace(.absent) }
-  }
-
-  /// Whether another node holds the addresses, and has not shown that it is healthier than this one.
-  func isHolderNoHealthier(at now: Instant) -> Bool {
-    guard let holder = members.states.first(where: { $0.isActive && $0.isAlive(at: now) }) else { return false }
-    return !holder.report.fitness.isHealthier(than: participation.fitness)
-      || comparison.unproven.contains(holder.address)
-  }
-
-  /// Why a handover has failed, for an admin.
+  /// Describes for an admin why a handover has failed.
   public func sentence(for obstacle: Obstacle, of successor: Successor) -> String {
     guard case .member(let address) = successor else { return "no other node took over" }
     let failure = obstacle == .notReady ? "did not confirm that it is ready" : "did not install the addresses"
@@ -142,7 +134,7 @@ extension Router {
 // MARK: - For the members
 
 extension Router {
-  /// What this node tells a member.
+  /// Builds this virtual router's part of a hello to the given member.
   func report(to member: Member, at now: Instant) -> Hello.RouterReport {
     var report = Hello.RouterReport(
       vrid: vrid, fitness: election.advertisedFitness, healthyPriority: configuration.healthyPriority,
@@ -153,20 +145,20 @@ extension Router {
     } else if election.holder == nil, let silence = election.silence {
       report.silence = now - silence.since
     }
-    report.succession = publishedSuccession(at: now)
-    report.isReady = kernel == .ready
-    report.isInstalling = kernel == .installing
+    report.succession = election.publishedSuccession(at: now)
+    report.isReady = heldAddresses.kernel == .ready
+    report.isInstalling = heldAddresses.kernel == .installing
     report.isUDPRefused = conditions.isUDPRefused
     report.lacksFamily = lacksFamily
-    if !configuration.trackers.isEmpty { report.rawPenalty = comparison.own.penalty }
-    report.recheckRequest = comparison.request
-    report.recheckResponse = comparison.responses[member.node] ?? 0
-    report.roleAge = now - statistics.since
+    if !configuration.trackers.isEmpty { report.rawPenalty = health.comparison.own.penalty }
+    report.recheckRequest = health.comparison.request
+    report.recheckResponse = health.comparison.responses[member.node] ?? 0
+    report.roleAge = now - roleHistory.since
     report.isMulticast = configuration.transport == .multicast
     report.isUnfinished = hooks.areUnfinished
     report.addresses = configuration.addresses.map(\.ip).filter { !$0.isLinkLocal }.map(AddressDigest.init)
-    // Only a predecessor's cause is ever read.
-    let isPredecessor = report.isHolder || statistics.lastTransition?.from == .active
+    // Only a current or former holder says why it is unhealthy, which its successor records as the cause of the move.
+    let isPredecessor = report.isHolder || roleHistory.lastTransition?.from == .active
     if isPredecessor, !participation.fitness.isHealthy { report.cause = unhealthyCause }
 
     let state = members[member.node]
@@ -174,42 +166,42 @@ extension Router {
       report.request = election.request(to: state.address)
       report.lacksAdvertisements = lacksAdvertisements(of: state, at: now)
     }
-    if let lastYield = statistics.lastYield, now - lastYield < Timing.maxFarewell {
+    if let lastYield = roleHistory.yieldedAt, now - lastYield < Timing.maxFarewell {
       report.hasYielded = state?.hasConfirmed(lastYield) != true
     }
-    if let pinRequest { report.isPinRequest = pinRequest.node == member.node && now < pinRequest.end }
-    let isConfiguredPeer = member.isConfigured && isPeer(member.node)
-    // A node that leaves this virtual router no longer has to know its members.
+    if let pinRequest = health.pinRequest {
+      report.isPinRequest = pinRequest.node == member.node && now < pinRequest.end
+    }
+    let isConfiguredPeer = member.isConfigured && inputs.isPeer(member.node)
+    // A node that was removed from the virtual router claims to know every member. Otherwise the members would consider
+    // themselves ineligible, and it could not hand over.
     report.namesReceiver = isRemoved || isConfiguredPeer
     return report
   }
 }
 
 extension Hello.RouterReport {
-  /// Whether `vipctl move` has pinned the addresses to the sender: its priority is higher than in its file.
+  /// Whether `vipctl move` has pinned the addresses to the sender: it reports the pinned priority, although its
+  /// configured one is lower.
   var isPinned: Bool { fitness.priority == Priority.pinned.rawValue && healthyPriority < .pinned }
 }
 
 // MARK: - For the probes of a silent holder
 
 extension Router {
-  /// Whether this node would take over if another host did not have the addresses.
-  public var isOccupied: Bool { probe?.isOccupied == true }
+  /// Whether this node is holding back its takeover because another host replies for the addresses.
+  public var isOccupied: Bool { silenceWatch.probe?.isOccupied == true }
 
-  /// Whether a probe is due.
-  @inline(__always) func isProbeDue(at now: Instant) -> Bool {
-    guard let silence = election.silence else { return false }
-    return (probe?.nextProbe ?? HolderProbe.earliestProbe(after: silence.since, silence.interval)) <= now
-  }
+  @inline(__always) func isProbeDue(at now: Instant) -> Bool { silenceWatch.isProbeDue(in: election, at: now) }
 
-  /// The members that may have left the addresses in their kernels: the one that held them last or, if that is not
-  /// known, all that have said nothing lately. Other VRRP implementations do not use leases.
+  /// The members whose kernels may still have the addresses on a lease: the last holder or, if that is unknown, all
+  /// members that have been silent lately. Plain peers are left out, because they do not use leases.
   func suspects(among all: Members, at now: Instant) -> [Member] {
     if let holder = election.holder {
       let node = node(at: holder.address)
       return all.filter { $0.node == node && $0.runsVipd }
     }
-    let lately = now - (probe?.hostMemory ?? .zero)
+    let lately = now - (silenceWatch.probe?.hostTimeout ?? .zero)
     return all.filter { member in member.isConfigured && member.runsVipd && !member.hasSpoken(since: lately) }
   }
 }
@@ -218,26 +210,23 @@ extension Router {
 
 extension Router {
   /// Whether this virtual router waits for the reconciler's next report.
-  var awaitsKernel: Bool { kernel == .checking || kernel == .installing }
+  var awaitsKernel: Bool { heldAddresses.awaitsKernel }
 
-  var isLeftToLease: Bool {
-    if case .leftToLease = kernel { true } else { false }
-  }
-
-  /// What this virtual router wants of the kernel; nil if nothing.
+  /// The addresses, routes, and lease that the kernel should have for this virtual router; nil if it should have none.
   func holding(renewedAt renewal: Instant) -> DesiredState.Holding? {
-    guard isActive || isLeftToLease, !binding.places.isEmpty else { return nil }
+    guard isActive || heldAddresses.isLeftToLease, !binding.places.isEmpty else { return nil }
     let end = configuration.lease.map { renewal + $0 + Timing.renewalSlack }
     var holding = DesiredState.Holding(vrid: vrid, places: binding.places, end: end)
     holding.routes = configuration.routes
-    // Anyone who deploys a service can mistype an address of a range. An owner's addresses are its host's own.
+    // Do not adopt an address that the host already has if it comes from a label's range, where it may be a typo, or if
+    // this node is the address owner, whose addresses belong to the host.
     holding.adopts = !configuration.takesOnlyFreeAddresses && configuration.priority != .addressOwner
     if let quorum {
-      // A vipd that was started again keeps the addresses without a quorum, but does not renew them.
+      // After a restart, vipd briefly keeps the addresses without a quorum. An end in the past prevents their renewal.
       let alreadyOver = Instant(sinceBoot: .zero)
       holding.end = quorum.voting.leaseEnd ?? alreadyOver
       holding.isStrict = true
-    } else if case .leftToLease(let end) = kernel {
+    } else if case .leftToLease(let end) = heldAddresses.kernel {
       holding.end = end
       holding.routes.removeAll { !$0.ends(with: binding.places.map(\.ip)) }
     }

@@ -1,26 +1,26 @@
 // What this node knows about another one: how to reach it, whether it is alive, and what it has said. ``Members`` has
 // all of them.
 //
-// A node's *first address* is the first one that the cluster file gives it; nodes talk to each other there. A *carrier*
-// is the way in which an envelope travels: in a UDP datagram, or in a raw Ethernet frame.
+// A node's *first address* is the first one that the cluster file gives it; nodes talk to each other there. A
+// *transport* is the way in which an envelope travels: in a UDP datagram, or in a raw Ethernet frame.
 
 import NetworkTypes
 
-/// Another node that the cluster file names. Or a host with the cluster key whose own file names this node: it gets
-/// answers, but what it says does not count.
+/// A peer on the encrypted channel. It can also be an unknown host, which has the cluster key but is not in this node's
+/// configuration. Such a host gets responses, but its reports are ignored unless it was removed only recently.
 public struct Member: Sendable {
-  /// The member's name in the file, or its address if the file does not name it.
+  /// The member's configured name, or its address if it was never configured.
   public let node: String
-  /// The member's first address in the file, and this node's.
+  /// The member's first address in the configuration, and this node's.
   public let address: IPAddress
   public let ownAddress: IPAddress
-  /// Whether the file names the member.
+  /// Whether the member is in this node's current configuration.
   public private(set) var isConfigured: Bool
-  /// When the file stopped naming the member; nil if it still does, or never did.
+  /// When the member was removed from the configuration; nil if it is still configured, or never was.
   public private(set) var removed: Instant?
   /// When this node learned of the member.
   public let appeared: Instant
-  /// Whether this node has last talked to a vipd at its address. Otherwise it may run another VRRP implementation.
+  /// Whether the member is known to run vipd. If not, it may run another VRRP implementation.
   public internal(set) var runsVipd = false
 
   // MARK: The channel
@@ -30,7 +30,7 @@ public struct Member: Sendable {
   var clock = MemberClock()
   public internal(set) var paths = MemberPaths()
   public internal(set) var status = MemberStatus()
-  /// Its last authentic envelope.
+  /// The last authentic envelope from the member, which is stored to recognize duplicates without decrypting them.
   var lastEnvelope: (bytes: [UInt8], stamp: PeerMessage.Stamp)?
   /// When this node sent the latest hello that the member has received.
   public internal(set) var received: Instant?
@@ -45,7 +45,7 @@ public struct Member: Sendable {
 
   /// The cluster key that has opened the member's latest hello.
   var clusterKey: ClusterKey?
-  /// When an envelope that names the member as its sender last had a key that this node lacks. Any host can forge such
+  /// When an envelope that claimed to be from the member last arrived with an unknown key ID. Any host can forge such
   /// an envelope.
   var usedUnknownKey: Instant?
   /// When the member last said that it lacks this node's key.
@@ -53,10 +53,10 @@ public struct Member: Sendable {
 
   // MARK: What it says
 
-  /// By how many seconds its wall clock is ahead of this host's.
+  /// How many seconds the member's wall clock is ahead of this host's.
   public private(set) var clockOffset = 0
-  /// What its wall clock showed when this host booted, as time since 1970. Setting this host's clock does not change
-  /// that.
+  /// The member's wall clock time at this host's boot, since 1970. Tickets for the member are calculated from it, so
+  /// they stay valid if this host's clock is changed.
   private(set) var clockAtOwnBoot: Duration?
   /// Whether the member was removed, and its hellos show that it has left all virtual routers.
   public private(set) var hasLeft = false
@@ -64,10 +64,10 @@ public struct Member: Sendable {
   public private(set) var linkLocal: IPAddress?
   /// The networks on which the member would have virtual addresses.
   public private(set) var networks: [AddressDigest] = []
-  /// The ID of the key with which it signs advertisements; nil if it does not.
+  /// The ID of the key with which the member signs advertisements; nil if it does not sign them.
   public private(set) var signingKey: UInt8?
 
-  /// - Parameter node: nil if the file does not name it.
+  /// - Parameter node: the member's configured name; nil for an unknown host.
   init(node: String?, address: IPAddress, ownAddress: IPAddress, at now: Instant) {
     self.node = node ?? address.description
     self.address = address
@@ -95,13 +95,14 @@ public struct Member: Sendable {
   /// The fingerprint of the cluster key with which the member seals; nil before the first contact.
   public var fingerprint: String? { clusterKey?.fingerprint }
 
-  /// The carriers by which its envelopes arrive on the network of the first addresses.
+  /// The transports over which the member's envelopes currently arrive on the network of the first addresses.
   public func carriers(at now: Instant) -> [EnvelopeCarrier] {
     EnvelopeCarrier.allCases.filter(paths.incoming(at: now).contains)
   }
 
-  /// Whether what the member says about virtual routers counts. A node that was removed from the file holds the
-  /// addresses until it has read the file too. The others wait for that, but not for long.
+  /// Whether the member's reports about virtual routers should be used. They are still used for
+  /// ``PeerTiming/maxRollout`` after its removal from the configuration, because it may hold addresses until it has
+  /// reloaded too.
   public func counts(at now: Instant) -> Bool {
     guard let removed else { return isConfigured }
     return now - removed < PeerTiming.maxRollout
@@ -130,7 +131,7 @@ public struct Member: Sendable {
     runsVipd = true
     clockOffset = Int(hello.clock) - wallClock
     clockAtOwnBoot = .seconds(hello.clock) - made.sinceBoot
-    hasLeft = removed != nil && hello.routers.allSatisfy { $0.fitness.priority == 0 }
+    hasLeft = removed != nil && hello.routers.allSatisfy { !$0.fitness.participates }
     linkLocal = hello.linkLocal
     signingKey = hello.signingKey
     paths.outgoing = hello.carriers
@@ -138,7 +139,7 @@ public struct Member: Sendable {
     if isConfigured { networks = hello.networks }
   }
 
-  /// This member as it is after the file has stopped naming it.
+  /// Returns a copy of this member that is marked as removed from the configuration.
   func asUnknownHost(at now: Instant) -> Member {
     var unknownHost = self
     if isConfigured { unknownHost.removed = now }

@@ -34,7 +34,7 @@ public struct DaemonStatistics: Sendable {
 }
 
 extension StatusSnapshot {
-  /// - Parameter view: the view that was made of this snapshot's ``localState``.
+  /// - Parameter view: the view that was built from this snapshot's ``localState``.
   public func status(with view: ClusterView, statistics: DaemonStatistics) -> NodeStatus {
     let local = view.cluster.local
     return NodeStatus(
@@ -115,7 +115,7 @@ extension StatusSnapshot {
     for entry in configuration.virtualRouters {
       trackerNames[entry.name.rawValue] = entry.trackers.map(\.tracker.rawValue)
     }
-    // The roles and the elections were made of the same virtual routers, in the same order.
+    // One index fits all three arrays, because the roles and the elections were built from `routers`, in order.
     return routers.enumerated().flatMap { index, router in
       let role = local.report.roles[index]
       return router.configuration.families.map { family in
@@ -145,7 +145,7 @@ extension StatusSnapshot {
       reason: MessageFormatter(configuration: configuration, now: now).standing(of: router),
       activeRouter: activeRouter(of: router, family),
       addresses: family.addresses.map { status(of: $0, router) },
-      transitions: router.statistics.transitions,
+      transitions: router.transitionCount,
       advertisementsSent: traffic.sent,
       advertisementsReceived: traffic.received,
       discarded: counts(traffic.discarded),
@@ -171,7 +171,7 @@ extension StatusSnapshot {
       holders: election.holders)
   }
 
-  /// The interface that VRRP uses, or the one in the file while the router does not participate.
+  /// The interface that VRRP uses, or the configured one while the router does not participate.
   private func interface(of router: Router, _ family: FamilyConfiguration) -> String? {
     if let blocker = router.blocker, !blocker.isLastResort { return family.interface }
     return router.binding.placement?.vrrpInterfaces[family.family]?.name ?? family.interface
@@ -194,7 +194,7 @@ extension StatusSnapshot {
         return nil
       }
       let node = router.node(at: heard.address)
-      // A peer that advertises in one family is alive in the other too.
+      // Show the holder's address in this family, even if its advertisement arrived in the other family.
       let address = family.peers.first { $0.node == node }?.address ?? heard.address
       return HolderStatus(node: node, address: address.description, priority: Int(priority.rawValue))
     }

@@ -1,4 +1,4 @@
-// Reads from the election what the cluster's summary needs besides the nodes' reports.
+// Builds the `LocalState`: the facts from the election that the cluster's summary needs in addition to the reports.
 
 import Configuration
 import Failover
@@ -14,7 +14,7 @@ extension StatusSnapshot {
     let peers = peerStates
     let inFile = configuration.nodes.map(\.name.rawValue)
     let related = [name] + peers.map(\.name)
-    // A node that was removed from the file no longer speaks for the cluster.
+    // A node that was removed from the configuration reports only on itself.
     let nodeNames = inFile.contains(name) ? inFile.filter(related.contains) : [name]
     let withFailover = Set(configuration.virtualRouters.filter { $0.verify?.failsOver == true }.map(\.vrid))
     let elections = routers.map { election(of: $0, failsOver: withFailover.contains($0.vrid)) }
@@ -35,7 +35,7 @@ extension StatusSnapshot {
       service: configuration.service,
       followsPrimary: configuration.trackers.contains(where: \.isPrimary),
       failsOver: failsOver,
-      since: now - router.statistics.since,
+      since: now - router.roleHistory.since,
       holders: router.holders(at: now),
       successor: router.nextHolder(at: now),
       memberRoles: memberRoles(in: router),
@@ -71,7 +71,7 @@ extension StatusSnapshot {
 
   // MARK: Peers
 
-  /// Each address of each peer, once.
+  /// The addresses of all peers, without duplicates.
   var peerAddresses: [Peer] {
     var seen: Set<IPAddress> = []
     let all = node.routers.flatMap(\.configuration.families).flatMap(\.peers)
@@ -90,7 +90,7 @@ extension StatusSnapshot {
   private func state(ofPeer name: String, at addresses: [IPAddress]) -> PeerState {
     let member = member(named: name)
     let contact = member.map(contact(with:)) ?? .unknown
-    // Any host can send junk in a dead node's name.
+    // Ignore a key mismatch while the peer's host is down, because any host can send junk in a dead node's name.
     let hasKeyMismatch = member?.hasKeyMismatch(at: now) == true && contact != .hostDown
     let lastHeard = addresses.compactMap { diagnosis.heard(from: $0)?.last }.max()
     return PeerState(

@@ -31,8 +31,8 @@ extension MessageFormatter {
         return "an admin has moved the addresses here (until `vipctl resume`)\(problem)"
       }
       // Times in the message are relative to the transition.
-      let then = MessageFormatter(configuration: configuration, now: router.statistics.since)
-      return "became Active: \(then.cause(of: router.statistics.takeover ?? .startup))\(problem)"
+      let then = MessageFormatter(configuration: configuration, now: router.roleHistory.since)
+      return "became Active: \(then.cause(of: router.roleHistory.takeoverReason ?? .startup))\(problem)"
     }
   }
 
@@ -50,7 +50,7 @@ extension MessageFormatter {
     }
     if router.isOccupied { return "another host answers for the address" }
     guard let active = router.election.holder else {
-      let rest = max(.zero, (router.election.router.deadline ?? now) - now)
+      let rest = max(.zero, (router.election.stateMachine.deadline ?? now) - now)
       return "no advertisement yet; becomes Active in \(rest.inWords) unless one arrives"
     }
     let holder = name(of: active.address)
@@ -62,7 +62,8 @@ extension MessageFormatter {
     return "\(holder) is Active with priority \(theirs); \(ours)\(prospect)"
   }
 
-  /// When a Backup takes over from a holder of lower priority, or why it does not, as the holder says.
+  /// A clause that says when this Backup will take over from a holder of lower priority, or why it will not. Nil if
+  /// this node does not outrank the holder.
   private func prospect(_ router: Router, beside holder: ActiveRouter) -> String? {
     guard router.participation.fitness.priority > holder.priority.fieldValue else { return nil }
     let member = router.members.states.current(holder.address, at: now)

@@ -44,7 +44,7 @@ extension StatusSnapshot {
     var text = "drained by an admin"
     if let end = drain.end {
       let remaining = end - now
-      // In whole minutes, so that the report rarely changes.
+      // Round up to whole minutes, so that the report does not change every second.
       let minutes = remaining.components.seconds / 60 + 1
       text += " for another \(Duration.seconds(minutes * 60).inWords), until \((wallClock + remaining).clockTime)"
     }
@@ -63,7 +63,7 @@ extension StatusSnapshot {
   private func role(in router: Router) -> NodeReport.Role {
     let configuration = router.configuration
     let participation = router.participation
-    let began = wallClock - (now - router.statistics.since)
+    let began = wallClock - (now - router.roleHistory.since)
     let followed = router.advertisingHolder(at: now).flatMap { router.node(at: $0.address) }
     return NodeReport.Role(
       name: configuration.name,
@@ -87,7 +87,8 @@ extension StatusSnapshot {
 
   private func fault(in router: Router) -> NodeReport.Fault? {
     var fault = electionFault(in: router)
-    // A demotion is about the past. Only `verify` shows whether clients reach the node now.
+    // A demotion counts as harmless, because it records a past failure. Only `verify` shows whether clients reach the
+    // node now.
     if fault == nil, router.participation.demotion != nil { fault = .init("it is demoted", .harmless) }
     if let fault, fault.impact != .harmless { return fault }
     return container(of: router)?.fault ?? fault
@@ -105,7 +106,8 @@ extension StatusSnapshot {
       if let tracker = helpers.trackers.first(where: { $0.name == name }) { text += ": \(tracker.detail)" }
       return .init(text, .outage)
     }
-    // The election lets a holder keep its rank until its first check is over.
+    // Look for pending checks separately, because the election treats a holder as healthy until its first check
+    // finishes.
     let isUnchecked = failed.contains { $0.result == .pending }
     let mayBeUnhealthy = !router.participation.fitness.isHealthy || isUnchecked
     guard mayBeUnhealthy, !failed.isEmpty else { return router.blocker.map { .init($0.sentence, .outage) } }
@@ -115,7 +117,7 @@ extension StatusSnapshot {
     return .init(faults.map(\.text).joined(separator: ", "), worst)
   }
 
-  /// A failed tracker matters only to the virtual routers that use it.
+  /// The trackers that this virtual router uses and that are not up, including those without a result yet.
   private func failedTrackers(of router: Router) -> [TrackerState] {
     let tracked = router.configuration.trackers.map(\.tracker)
     return helpers.trackers.filter { tracked.contains($0.name) && $0.result != .up }
@@ -127,7 +129,7 @@ extension StatusSnapshot {
 }
 
 extension Problem {
-  /// What the other nodes learn of a rejected reload. The errors stay on the node, because they quote its file.
+  /// The problem that peers see after a rejected reload. It omits the errors, because they quote the cluster file.
   static let rejectedReload = Problem(
     .notReloaded, "the last reload was rejected", advice: "`vipctl status` there shows why")
 }

@@ -1,0 +1,67 @@
+// Hellos are sent once a second. This file finds the changes of one virtual router that the members must learn sooner.
+
+import NetworkTypes
+import Peers
+import RouterTypes
+import VRRP
+
+/// The parts of a virtual router's state whose change causes an early hello.
+struct AnnouncedState: Equatable {
+  let fitness: Fitness
+  let isHolder: Bool
+  let isPinned: Bool
+  let lacksFamily: Bool
+  let areHooksUnfinished: Bool
+  let kernel: HeldAddresses.KernelState
+  let handover: Handover.Progress?
+  let succession: Succession
+  let rawPenalty: UInt32
+  let recheckRequest: UInt32
+  let recheckResponses: [String: UInt32]
+
+  /// The parts are borrowed, because an initializer would otherwise get a copy of each for every advertisement.
+  init(
+    _ inputs: borrowing RouterInputs, _ health: borrowing RouterHealth, _ election: borrowing Election,
+    _ addresses: borrowing HeldAddresses, _ hooks: borrowing HookState,
+    at now: Instant
+  ) {
+    fitness = election.advertisedFitness
+    isHolder = election.phase.tenure != nil
+    isPinned = health.participation.isPinned
+    lacksFamily = inputs.lacksFamily
+    areHooksUnfinished = hooks.areUnfinished
+    kernel = addresses.kernel
+    handover = election.phase.handover?.progress
+    succession = election.publishedSuccession(at: now)
+    rawPenalty = health.comparison.own.penalty
+    recheckRequest = health.comparison.request
+    recheckResponses = health.comparison.responses
+  }
+}
+
+struct HelloTrigger: Sendable {
+  private var last: AnnouncedState?
+
+  /// Requests hellos if the state has changed, and urgent ones if another node is waiting for the change.
+  mutating func update(to new: AnnouncedState, _ outbox: inout Outbox) {
+    guard new != last else { return }
+    let old = exchange(&last, with: new)
+
+    outbox.request(.hellos)
+    // Repeat a change of holder in case it is lost: if a firewall blocks VRRP, only hellos show it.
+    if new.isHolder != (old?.isHolder ?? false) { outbox.request(.repeatedHellos) }
+    // A pin must also be saved for a restart.
+    if new.isPinned != old?.isPinned { outbox.request(.settings) }
+
+    // Each step of a handover waits for a hello: first the holder's request, and then the successor's confirmation.
+    if case .member = new.handover?.successor, new.handover != old?.handover {
+      outbox.request([.urgentHellos, .replyRequests])
+    }
+    if new.kernel != old?.kernel, [.ready, .installed].contains(new.kernel) { outbox.request(.urgentHellos) }
+
+    // A comparison of checks delays a failover until its request and its response have arrived.
+    let hasNewRequest = new.recheckRequest != 0 && new.recheckRequest != old?.recheckRequest
+    let hasNewResponse = !new.recheckResponses.isEmpty && new.recheckResponses != old?.recheckResponses
+    if hasNewRequest || hasNewResponse { outbox.request(.urgentHellos) }
+  }
+}
