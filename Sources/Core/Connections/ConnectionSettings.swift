@@ -1,5 +1,5 @@
-// What `Connections`, which runs on another thread, knows of the node: who the members are, and whose connections it
-// may keep.
+// A snapshot of the node's state for `Connections`, which runs on another thread: the members, the interfaces, and the
+// addresses whose connections may be kept.
 
 import Failover
 import NetworkTypes
@@ -25,18 +25,18 @@ public struct ConnectionSettings: Sendable, Hashable {
   /// How long this node serves old connections after a move.
   enum Keeping: Sendable, Hashable {
     case untilTheyEnd
-    /// Only for the overlap: clients must not stay with a service that has failed.
+    /// Keep connections only during the overlap, so that clients do not stay with a service that has failed.
     case briefly
-    /// The file does not ask to keep connections, or has no other node.
+    /// `connections: keep` is not configured, or the cluster has no other node.
     case never
   }
 
   /// Why this host cannot keep the connections to an address.
   public enum Obstacle: Sendable, Hashable {
-    /// Other nodes have no address to which they could forward packets.
+    /// This host has no address of its own on the interface, so peers cannot forward packets to it.
     case noOwnAddress(beside: IPAddress)
-    /// An admin has the address on this other interface too, as for LVS. Keeping would change that address or its
-    /// route.
+    /// The address is also configured on another interface, as is usual for LVS. Keeping connections would modify that
+    /// address or its route.
     case foreignCopy(of: IPAddress, interface: String)
     /// The routing rule for kept addresses does not apply in a VRF.
     case vrf(IPAddress, interface: String)
@@ -60,7 +60,8 @@ public struct ConnectionSettings: Sendable, Hashable {
 extension ConnectionSettings {
   init(of node: Node, at now: Instant) {
     self.init(partners: node.members.listLinks(at: now), interfaces: node.host.interfaces)
-    // Virtual routers that the file no longer has come last. Their addresses may belong to others now.
+    // Removed virtual routers are at the end of `routers`. Iterate in reverse, so that a current virtual router
+    // overwrites their entries if it has taken over one of their addresses.
     for router in node.routers.reversed() {
       let keeping = node.members.isEmpty ? .never : Self.keeping(for: router, node.conditions)
       for address in router.configuration.addresses where !address.ip.isLinkLocal {
@@ -75,7 +76,7 @@ extension ConnectionSettings {
   private static func keeping(for router: Router, _ conditions: NodeConditions) -> Keeping {
     let configuration = router.configuration
     guard configuration.keepsConnections else { return .never }
-    // A service that is being stopped may still finish its transfers.
+    // Ignore failed health checks during maintenance: a service that is shutting down may still finish its transfers.
     let hasFailed =
       !conditions.failedTrackers(of: configuration).isEmpty && !conditions.isInMaintenance(for: configuration)
     return hasFailed && !router.isFailureShared ? .briefly : .untilTheyEnd

@@ -1,6 +1,6 @@
-// Derives the kernel's rules, and the numbers for the status, from the nodes' lists of connections. `Connections.swift`
-// defines the terms. In this file, a *carrier* is the interface of a virtual address, and a connection is *nearby* if
-// its client is on this host or reaches it without passing the holder.
+// Derives the kernel's rules and the status counters from the nodes' connection lists. `Connections.swift` defines the
+// terms. In addition, a connection is *nearby* if its client reaches this host without going through the holder, as
+// local programs and containers do.
 
 import Failover
 import NetworkTypes
@@ -36,7 +36,7 @@ extension Connections {
     rules.here = Set(own.keys.filter { connection in known.contains(connection.address) && isNearby(connection) })
   }
 
-  /// Adds the next hop for segments that belong to no known connection.
+  /// Forwards TCP segments that belong to no known connection to the previous holder of their address.
   private func addPredecessors(to rules: inout ConnectionRules) {
     for (address, predecessor) in predecessors {
       if let node = predecessor.node, let standing = members[node]?.standings[address] {
@@ -48,7 +48,8 @@ extension Connections {
     rules.keepers = rules.predecessors
   }
 
-  /// Adds the connections that members keep. If several members keep an address, the longest list wins.
+  /// Adds forwarding rules for the connections that members keep. An address has only one entry in `keepers`, so if
+  /// several members keep it, the member with the most connections is used.
   private func addForwarding(to rules: inout ConnectionRules) {
     let shortestListFirst = members.sorted { $0.value.connections.count < $1.value.connections.count }
     for (node, member) in shortestListFirst {
@@ -71,8 +72,8 @@ extension Connections {
     }
   }
 
-  /// Whether a connection's rule can wait until the move is over. Thousands of rules would delay the move, and the rule
-  /// for unknown segments does their work meanwhile.
+  /// Whether a connection's forwarding rule can be added after the move. Adding thousands of rules would delay the
+  /// move, and in the meantime all unknown segments are forwarded to the previous holder anyway.
   private func canWait(_ connection: ClientConnection, on node: String) -> Bool {
     services[connection.address]?.isInstalling == true && predecessors[connection.address]?.node == node
       && !isNearby(connection)
@@ -123,11 +124,11 @@ extension Connections {
   /// The cluster file's addresses whose connections are not tracked.
   public var ignored: Set<IPAddress> { Set(settings.addresses.keys.filter { !isTracked($0) }) }
 
-  /// The marks with which the members' envelopes begin, for the kernel's filter; empty during a flood.
+  /// The key IDs with which the members' envelopes begin, for the kernel's filter; empty during a flood.
   public var marks: [UInt32] { floodEnd == nil ? Set(settings.partners.flatMap(\.marks)).sorted() : [] }
 
-  /// A packet without any effect, which this host's firewall treats like forwarded ones; nil if there is no member to
-  /// send it to.
+  /// A harmless packet for testing whether this host's firewall would block forwarded packets; nil if there is no
+  /// member to send it to.
   public var firewallProbe: Tickle? {
     guard let partner = settings.partners.first else { return nil }
     let discardPort: UInt16 = 9  // RFC 863
@@ -148,9 +149,9 @@ extension Connections {
     public var abandoned: Int
     /// The number of lost connections that this node has reset as the holder since its start.
     public var resets: Int
-    /// Why this host cannot keep connections that the file asks for; nil if it can.
+    /// Why this host cannot keep connections although it is configured to; nil if it can.
     public var obstacle: ConnectionSettings.Obstacle?
-    /// The addresses for which the file does not ask to keep connections.
+    /// The addresses for which the configuration does not ask to keep connections.
     public var ignored: [IPAddress]
   }
 

@@ -1,16 +1,18 @@
-// Decides what becomes of clients' TCP connections when an address moves. Connections.md explains it with a picture.
+// Decides what happens to clients' TCP connections when an address moves. Connections.md has a diagram.
 //
-// Each node sends the others a list of the connections that it serves. Three rules follow from the lists:
-// - A node that loses an address *keeps* its connections, until the last one has ended.
-// - The holder *forwards* the packets of connections that another node keeps. That includes a silent predecessor, which
-//   may only be paused.
-// - If a list expires or is abandoned, the holder *resets* what was in it.
+// Each node sends its peers a list of the connections that it serves. When an address moves from node A to node B:
+// - A *keeps* its existing connections: it continues to serve them until the last one has ended. A is then a *keeper*.
+// - B, the new holder, receives all packets for the address, and *forwards* those of A's connections to A. It does so
+//   even if A is silent, because A may only be stalled.
+// - If A's list expires, or A abandons the address, the connections are *lost*. B *resets* them, so that the clients
+//   reconnect instead of waiting for a timeout. A ``Tickle`` is the packet that triggers such a reset.
 //
-// A value without a clock or I/O, like `Node`. It has a thread of its own, and no influence on any election.
+// Like `Node`, this is a value without a clock or I/O. The caller passes events to `handle`, then calls `work` and
+// performs the result. It runs on its own thread, and never influences an election.
 //
-// A *keeper* is a node that keeps connections. The *overlap* is the short time after a move in which the old holder
-// serves even without a known connection. A node's *standing* says whether it holds an address or only keeps it. A
-// *dump* is the kernel's list of all open connections. A ``Tickle`` is the packet that leads to a reset.
+// The *overlap* is the short time after a move in which A accepts packets even if it knows of no connection, so that
+// handshakes in progress can finish. A node's *address role* says whether it is the holder or a keeper of an address. A
+// *dump* reads all open connections from the kernel's connection tracking.
 
 import Failover
 import NetworkTypes
@@ -21,30 +23,30 @@ import VRRP
 public struct Connections: Sendable {
   public enum Event: Sendable, Hashable {
     case settings(ConnectionSettings)
-    /// The next installation replaces a holder that may still serve. If that holder has sent no list, its address in
-    /// the file is used.
+    /// This node is about to take the address over from a holder that may still serve connections. `from` is that
+    /// holder's name. `at` is its configured address, to which packets are forwarded if it has sent no list.
     case willInherit(IPAddress, from: String?, at: IPAddress?)
-    /// Until the given time, another node may serve connections to these addresses that this host does not know. This
-    /// host must not refuse them.
+    /// Suppress TCP resets for these addresses until the given time, because another node may be serving connections
+    /// that this host does not know about yet.
     case holdBackResets([IPAddress], until: Instant)
-    /// The next removal is a planned move.
+    /// The next removal of these addresses is part of a planned handover.
     case willHandOver([IPAddress])
     case willInstall([IPAddress])
     case willRemove([IPAddress])
     /// The kernel has the new addresses, and they are announced.
     case installed
-    /// The previous vipd on this host has kept connections to these addresses.
+    /// vipd has restarted, and the previous process was keeping connections to these addresses.
     case resumed([IPAddress])
     /// vipd is about to end or to be replaced. Connections continue if the next one starts within
     /// ``Connections/restartValidity``.
     case suspended
-    /// An envelope has arrived in the lane for connections.
+    /// An envelope that may contain a member's connection list has arrived. It is not authenticated yet.
     case envelope([UInt8])
     /// The kernel reports that one connection has begun or ended.
     case tracked(ClientConnection, isOpen: Bool)
     /// The kernel has listed all open connections; nil if that has failed.
     case dumped(Set<ClientConnection>?)
-    /// Whether this host can keep and forward connections.
+    /// The result of testing whether this host can keep and forward connections.
     case checked(works: Bool)
   }
 
@@ -53,7 +55,7 @@ public struct Connections: Sendable {
     public var envelopes: [OutgoingEnvelope] = []
     /// The rules for the kernel; nil if they need neither a change nor a renewal.
     public var rules: ConnectionRules?
-    /// For how long the kernel should refuse no connection to each address; nil if that has not changed.
+    /// How long the kernel should suppress TCP resets for each address; nil if nothing has changed.
     public var resetPauses: [IPAddress: Duration]?
     public var tickles: [Tickle] = []
     /// The tickles for the abandoned connections of this host's programs and containers, which the holder cannot
@@ -65,9 +67,11 @@ public struct Connections: Sendable {
 
   /// The maximum number of connections in one node's list. Others are not kept, and not reset.
   public static let capacity = 65_536
-  /// How long an old holder serves in any case: enough for an intercontinental handshake and a short request.
+  /// How long a previous holder accepts packets even if it knows of no connection. That is enough for an
+  /// intercontinental handshake and a short request.
   static let overlap = Timing.connectionOverlap
-  /// Time between two readings of the kernel's reports. A node that dies has not listed younger connections.
+  /// How often the kernel's connection events are read. If a node dies, connections newer than this may be missing from
+  /// its list.
   public static let tick = Duration.milliseconds(50)
   /// The time between two renewals of this node's list and rules.
   static let renewal = Duration.milliseconds(500)
@@ -78,31 +82,33 @@ public struct Connections: Sendable {
   static let maxGap = renewal + validity
   /// The validity of the list and the rules while vipd restarts.
   static let restartValidity = Duration.seconds(15)
-  /// How long the kernel drops all lists after a flood of copied envelopes. That is shorter than their validity.
+  /// How long the kernel drops all connection lists after a flood of forged or replayed envelopes. It is shorter than
+  /// ``validity``, so that a single flood does not make the lists expire.
   private static let floodBackoff = Duration.seconds(2)
   /// The longer overlap that allows for an election, or for a slow handshake.
   private static let extendedOverlap = overlap * 5
-  /// How long lost connections and interruptions stay relevant.
+  /// The minimum time for which this node remembers lost connections, and its last stall or link failure.
   private static let retention = validity * 2
   /// How much longer the kernel's rules last than the list.
   private static let leaseMargin = Duration.seconds(1)
   private static let minDumpDelayAfterTakeover = Duration.seconds(10)
-  /// The number of unsent changes that are searched for the beginning of a connection that has ended.
+  /// When a connection ends, this many of the latest unsent changes are searched for its `began` entry. If the entry is
+  /// found, neither change needs to be sent.
   private static let maxChangesSearched = 16
-  /// The distance between the first stream numbers of two members.
+  /// The offset between the initial stream numbers of any two members, which keeps their numbers from colliding.
   private static let streamNumberSpacing: UInt64 = 1 << 32
 
-  /// An address that this node holds, or whose old connections it keeps.
+  /// The state of an address that this node holds, or whose old connections it keeps.
   struct Service: Sendable {
     var isHolder: Bool
     /// When this node began to hold the address, or to keep its connections.
     var since: Instant
-    /// When keeping was last of use to clients: the service was healthy, and a holder could forward their packets or
-    /// this host's link was down.
+    /// The last time at which keeping the connections was worthwhile: the service was healthy, and either a holder
+    /// could forward packets here, or this host was waiting for its link to return.
     var lastUseful: Instant
     /// The takeover that is in progress; nil once the kernel has the address.
     var takeover: Takeover?
-    /// The standing that was last sent to the members.
+    /// The address role that this node last sent to the members.
     var published: ListMessage.Standing?
 
     /// Whether this node has taken over, and its kernel does not have the address yet.
@@ -137,7 +143,8 @@ public struct Connections: Sendable {
   /// The number of old connections that this node has given up.
   private(set) var abandoned = 0
 
-  /// The addresses that the kernel has, including those that are not tracked: a new file may change that.
+  /// The virtual addresses that this node holds. Untracked addresses are included, because a reload may turn on
+  /// connection tracking for them.
   private var held: Set<IPAddress> = []
   /// The addresses whose next removal is a planned move.
   private var handovers: Set<IPAddress> = []
@@ -159,10 +166,10 @@ public struct Connections: Sendable {
   private var suspensionEnd: Instant?
   private var streamNumber: UInt64
   private var uselessEnvelopes = RateLimit(perSecond: 500)
-  /// When the kernel may pass lists again; nil unless there is a flood.
+  /// When the kernel's filter may accept connection lists again after a flood; nil if there is no flood.
   private(set) var floodEnd: Instant?
 
-  /// - Parameter seed: a random number.
+  /// - Parameter seed: a random number, from which the stream numbers are derived.
   public init(seed: UInt64, at now: Instant) {
     streamNumber = seed
     start = now
@@ -210,8 +217,8 @@ public struct Connections: Sendable {
     nextRenewal = now
   }
 
-  /// The effects of all events since the last call, and of the time that has passed. Work is due after each batch of
-  /// events, and at ``nextDeadline``.
+  /// Returns what the caller must do as a result of the events and the time that has passed since the last call. Call
+  /// it after each batch of events, and at ``nextDeadline``.
   public mutating func work(at now: Instant) -> Work {
     var work = Work(resetPauses: resetPauses.pendingUpdate(at: now))
     _ = floodEnd.takeIfDue(at: now)
@@ -256,22 +263,23 @@ public struct Connections: Sendable {
       resetPauses.deadline, floodEnd)
   }
 
-  /// How long an idle node postpones its next renewal. A wake-up costs more than the renewal itself, and with the
-  /// default file there is nothing to renew.
+  /// How long an idle node postpones its next renewal, to save the CPU time of a wake-up. The delay is longest if no
+  /// address is tracked, as in the default configuration, because then there is nothing to renew.
   private var wantedSlack: Duration {
     guard isIdle else { return .zero }
     let isUnused = services.isEmpty && !settings.addresses.values.contains(where: \.isTracked)
     return isUnused ? Self.renewal * 5 : Self.renewal
   }
 
-  /// Whether no node has a connection, or keeps an address.
+  /// Whether the cluster has no tracked connections, no keeper, and no recent takeover by this node.
   private var isIdle: Bool {
     own.isEmpty && predecessors.isEmpty && services.values.allSatisfy(\.isHolder)
       && members.values.allSatisfy { $0.connections.isEmpty && $0.standings.values.allSatisfy(\.isHolder) }
   }
 
-  /// Whether ``Event/dumped(_:)`` is due. The kernel reports nothing about connections that began while no program
-  /// listened.
+  /// Whether the caller should read all open connections from the kernel, and pass them in ``Event/dumped(_:)``. The
+  /// kernel's events are not enough, because they omit connections that began while no program was listening for
+  /// events.
   public func needsDump(at now: Instant) -> Bool {
     guard let nextDump else { return true }
     return !services.isEmpty && nextDump <= now
@@ -286,7 +294,8 @@ extension Connections {
   private mutating func apply(_ new: ConnectionSettings, at now: Instant) {
     let old = settings.addresses
     settings = new
-    // A file may have taken this node out of a virtual router.
+    // A reload may have removed this node from a virtual router. Retain the old settings of the addresses that it still
+    // serves, so that their connections can finish.
     for address in services.keys where new.addresses[address] == nil { settings.addresses[address] = old[address] }
     for address in held where isTracked(address) && services[address] == nil {
       services[address] = Service(isHolder: true, since: now, lastUseful: now)
@@ -306,7 +315,8 @@ extension Connections {
     guard services[address]?.isHolder != true else { return }
     let takeover: Takeover = services[address] == nil ? .asNewcomer : .asKeeper
     services[address] = Service(isHolder: true, since: now, lastUseful: now, takeover: takeover)
-    // A dump would delay the move, and find the connections of this host's programs to the old holder.
+    // Postpone the next dump. It would slow down the move, and would list connections from local programs to the
+    // previous holder as if this node served them.
     nextDump = nextDump.map { max($0, now + Self.minDumpDelayAfterTakeover) }
   }
 
@@ -353,7 +363,8 @@ extension Connections {
     }
   }
 
-  /// Abandons the addresses that this node no longer serves, and publishes its standing in the others.
+  /// Abandons the addresses that this node no longer serves. For the others, queues any change of the address role for
+  /// the members.
   private mutating func updateServices(isSuspended: Bool, at now: Instant) {
     if services.keys.contains(where: isLinkDown) { interruption = now }
     let isKeeping = services.values.contains { !$0.isHolder }
@@ -377,19 +388,20 @@ extension Connections {
 
   private func isLinkDown(for address: IPAddress) -> Bool { interface(of: address)?.isUp == false }
 
-  /// Renews ``Service/lastUseful`` if old connections can still get their packets, and answers from a service that
-  /// works.
+  /// Updates ``Service/lastUseful`` if the service is healthy, and packets of the old connections can still reach it.
   ///
   /// - Returns: Whether this node may go on keeping the address's connections.
   private mutating func renewKeeping(_ address: IPAddress, at now: Instant) -> Bool {
-    // After a longer stall, the holder has reset the connections.
+    // Give up if keeping does not work on this host, or if this node was stalled for so long that the holder has
+    // already reset the connections.
     guard works, now - lastWork < Self.maxGap else { return false }
     let holders = members.values.compactMap { $0.standings[address] }.filter(\.isHolder)
     let isHealthy = settings.addresses[address]?.keeping != .briefly
     let isForwarded = carrier(of: address) != nil && holders.contains { $0.nextHop != nil }
-    // If a switch has failed, no node holds the address, and this one may continue later.
+    // Keep the connections while the link is down, too. If the switch has failed, no other node can take over, and this
+    // node may hold the address again when the link returns.
     if isHealthy, isForwarded || isLinkDown(for: address) { services[address]?.lastUseful = now }
-    // An election may take longer than the overlap.
+    // Wait longer while there is no holder, because an election may take longer than the overlap.
     let limit = isHealthy && holders.isEmpty ? Self.extendedOverlap : Self.overlap
     guard let service = services[address] else { return false }
     return now - service.lastUseful < limit
@@ -399,12 +411,12 @@ extension Connections {
 // MARK: - This node's list
 
 extension Connections {
-  /// Adds a connection to this node's list if this node serves it. The kernel also tracks connections of this host's
-  /// programs to another holder.
+  /// Adds a connection to this node's list if this node serves it. Not every reported connection qualifies: the kernel
+  /// also reports outgoing connections from local programs to a virtual address on another node.
   private mutating func add(_ connection: ClientConnection, isResumed: Bool = false, at now: Instant) {
     guard let service = services[connection.address], own[connection] == nil, own.count < Self.capacity else { return }
     if !service.isHolder, !isResumed {
-      // A handshake that began before the move may end seconds later.
+      // A keeper lists a new connection only shortly after the move, when its handshake may have begun before the move.
       let mayBeLateHandshake = !isNearby(connection) && now - service.since < Self.extendedOverlap
       guard mayBeLateHandshake else { return }
     }
@@ -425,8 +437,8 @@ extension Connections {
     }
   }
 
-  /// The time between two dumps. A busy holder needs a quarter of a second for one. On a drained node, an admin waits
-  /// for the last connection.
+  /// The time between two dumps. It is long on a holder, where a dump can take 250 ms under load. It is short on a node
+  /// that holds nothing, because an admin may be waiting for a drain to finish.
   private var dumpInterval: Duration {
     if services.values.allSatisfy(\.isHolder) { return .seconds(180) }
     return held.isEmpty ? .seconds(5) : .seconds(60)
@@ -441,7 +453,7 @@ extension Connections {
     for connection in ended { remove(connection) }
     for connection in open where !isListedByMember(connection) { add(connection, isResumed: isFirst, at: now) }
     if isFirst {
-      // A vipd that was killed has left these connections behind.
+      // Delete the kernel's entries for addresses that this node does not serve. A killed vipd has left them behind.
       forgotten += open.filter { connection in services[connection.address] == nil && !isNearby(connection) }
     }
   }
@@ -483,7 +495,9 @@ extension Connections {
     if !uselessEnvelopes.tryAcquire(at: now) { floodEnd = now + Self.floodBackoff }
   }
 
-  /// - Returns: Whether the envelope has continued a member's list.
+  /// Applies an envelope to the list of the member that sent it.
+  ///
+  /// - Returns: False if the envelope is not authentic, or is not a new message of that member's current stream.
   private mutating func accept(_ envelope: Envelope, at now: Instant) -> Bool {
     for node in Array(members.keys) {
       guard let message = members[node]?.link?.open(envelope), let abandoned = members[node]?.receive(message, at: now)
@@ -495,8 +509,8 @@ extension Connections {
     return false
   }
 
-  /// Reacts to an entry of a member's list. Changes that let packets pass cannot wait for the next renewal of the
-  /// rules.
+  /// Reacts to an entry of a member's list. If the entry affects forwarding, the kernel's rules are updated immediately
+  /// instead of at the next periodic renewal.
   private mutating func react(to entry: ListMessage.Entry, of node: String, at now: Instant) {
     switch entry {
     case .ended: return
@@ -513,8 +527,11 @@ extension Connections {
     nextRenewal = now
   }
 
-  /// Drops the connections that a member has reset because it took this node for dead. This host's kernel has not seen
-  /// those resets. After a mere partition, nothing is dropped: the connections on this node's side are still alive.
+  /// Drops the connections that a member has reset because it considered this node dead. This host's kernel never saw
+  /// those resets, so it still lists the connections as open.
+  ///
+  /// This applies only if this node recently stalled or lost its link. After a network partition, the connections on
+  /// this node's side are still alive.
   private mutating func forgetInterrupted(_ address: IPAddress, at now: Instant) {
     guard let interruption, now - interruption < Self.retention, let service = services[address] else { return }
     guard service.isHolder else {

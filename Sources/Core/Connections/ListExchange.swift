@@ -1,28 +1,28 @@
-// The lists between this node and one member: a copy of the member's list, and the stream in which it gets this node's.
+// Exchanges connection lists with one member: maintains a copy of the member's list, and sends this node's list to it.
 //
-// There are no acknowledgements. A node that misses a message asks for a new stream, which starts with the whole list.
-// Until then, it uses what it has.
-//
-// A *stream* is a numbered series of messages: the whole list of a node's connections, and then its changes.
+// Each direction is a *stream*: a numbered series of messages that contains the whole list, followed by its changes.
+// There are no acknowledgments. A node that misses a message requests a new stream, and uses its existing copy until
+// that arrives.
 
 import NetworkTypes
 import Peers
 import VRRP
 
 struct ListExchange: Sendable {
-  /// The addresses in the member's list.
+  /// The member's role for each address that it holds or keeps.
   private(set) var standings: [IPAddress: ListMessage.Standing] = [:]
   /// The connections in the member's list.
   private(set) var connections: Set<ClientConnection> = []
   /// When the member's list expires; nil if it has expired, or none has arrived.
   private(set) var end: Instant?
 
-  /// The way to the member; nil while it cannot be reached.
+  /// The keys and the route for sending lists to the member; nil while it cannot be reached.
   private(set) var link: ListLink?
 
   private var incoming: Stream
-  /// The entries of the old copy that a new stream has not repeated yet. They are removed when the whole list has
-  /// arrived. Nil after that, and after a lost message, which may have had any of them.
+  /// The entries of the previous copy that the new stream has not confirmed yet. Those that remain when the whole list
+  /// has arrived are stale, and are removed. Nil after that, and also after a lost message, which might have confirmed
+  /// them.
   private var unconfirmed: (addresses: Set<IPAddress>, connections: Set<ClientConnection>)?
   /// Whether a message of the incoming stream was lost.
   private var hasGap = false
@@ -39,10 +39,10 @@ struct ListExchange: Sendable {
 
   /// The minimum age of an incoming stream before a gap makes this node request another one.
   private static let minRequestInterval = Duration.milliseconds(500)
-  /// The longest time until this node requests a list again that has arrived with a gap. It does so with the first
-  /// message after ``minRequestInterval``.
+  /// The maximum time until this node requests a list again after a message was lost. The request is triggered by the
+  /// first message that arrives after ``minRequestInterval``.
   static let maxRepairTime = minRequestInterval + Connections.renewal
-  /// The minimum time between two whole lists. They are expensive, and a host on the path can repeat a request.
+  /// The minimum time between sending two whole lists. They are expensive, and an attacker could replay a request.
   private static let minListInterval = Duration.milliseconds(100)
 
   /// The stream number that means that no stream has been requested yet.
@@ -75,7 +75,10 @@ struct ListExchange: Sendable {
 // MARK: - Receiving
 
 extension ListExchange {
-  /// - Returns: The connections that the member has abandoned; nil if the message does not count.
+  /// Applies a message to the copy of the member's list, and requests a new stream if messages were lost.
+  ///
+  /// - Returns: The connections that the member has abandoned; nil if the message is late, a duplicate, or from another
+  ///   stream.
   mutating func receive(_ message: ListMessage, at now: Instant) -> [ClientConnection]? {
     let isFirst = incoming.sequence == 0
     guard message.stream == incoming.number, message.sequence >= incoming.sequence else {
@@ -93,7 +96,7 @@ extension ListExchange {
     }
     wantedStream = message.wantedStream
     incoming.sequence = message.sequence &+ 1
-    // The member's silence begins when its next message is due.
+    // The list's validity counts from the time when the member's next message is due.
     end = now + Connections.renewal + min(message.validity, Connections.restartValidity)
     resets += wasResetAfterExpiry.filter(\.value).map { .reset($0.key) }
     wasResetAfterExpiry = [:]
@@ -111,16 +114,17 @@ extension ListExchange {
     return removed
   }
 
-  /// Records that this node, as the holder of these addresses, resets the connections that were given up.
+  /// Records that this node holds these addresses, and therefore resets their connections from the member's expired
+  /// list. The member is notified when it returns.
   mutating func recordResets(of held: some Sequence<IPAddress>) {
     for address in held where wasResetAfterExpiry[address] != nil { wasResetAfterExpiry[address] = true }
   }
 
-  /// - Returns: The connections of a member that has stopped sending.
+  /// Clears the member's list if it has expired, and returns the connections that are lost as a result.
   mutating func expire(at now: Instant) -> [ClientConnection] {
     guard let end, end <= now else { return [] }
     self.end = nil
-    // A node that serves nothing sends nothing.
+    // A member with an empty list sends no renewals, so its silence is normal.
     guard !standings.isEmpty || !connections.isEmpty else { return [] }
     return giveUp(Set(standings.keys).union(connections.map(\.address)), at: now)
   }
@@ -159,7 +163,7 @@ extension ListExchange {
 
   private mutating func requestList(at now: Instant) {
     mustReply = true
-    // If nothing of the incoming stream has arrived, the last request is still unanswered.
+    // If no message of the requested stream has arrived yet, repeat that request instead of starting another stream.
     guard incoming.sequence > 0 else { return }
     incoming = Stream(number: incoming.number &+ 1, began: now)
     unconfirmed = (Set(standings.keys), connections)
@@ -198,7 +202,7 @@ extension ListExchange {
     guard var stream = outgoing else { return [] }
     entries += resets
     resets = []
-    // The member has not asked for a list yet.
+    // Send no entries until the member has requested a stream. The empty message still carries this node's request.
     if stream.number == Self.noStream { entries = [] }
     let isMessageDue = !entries.isEmpty || isRenewal || mustReply || stream.sequence == 0
     guard isMessageDue else { return [] }

@@ -5,19 +5,20 @@ import NetworkTypes
 import VRRP
 
 struct LostConnections: Sendable {
-  /// The lost connections of each address, which wait until a node holds it.
+  /// The lost connections of each address. They are reset as soon as this node holds the address.
   private var waiting: [IPAddress: (connections: Set<ClientConnection>, since: Instant)] = [:]
   /// The rounds of tickles that are still to be sent, the earliest first.
   private var rounds: [(due: Instant, flags: Tickle.Flags, connections: ArraySlice<ClientConnection>)] = []
   /// The number of connections that this node has reset.
   private(set) var resets = 0
 
-  /// The delay and the flags of each round. Linux answers one tickle in 500 ms for each connection. The last round is
-  /// for lost packets and slow neighbors.
+  /// The delay and the TCP flags of each round of tickles. The second round waits 600 ms, because Linux replies to only
+  /// one tickle per connection in 500 ms. The last round covers packet loss and neighbors that are slow to notice the
+  /// move.
   private static let schedule: [(Duration, Tickle.Flags)] = [
     (.zero, .ack), (.milliseconds(600), .synAck), (.seconds(3), .synAck),
   ]
-  /// The maximum number of tickles at a time. Lists and leases are renewed between two batches.
+  /// The maximum number of tickles in one batch, so that sending them cannot delay the renewal of lists and leases.
   private static let maxBatchSize = 2048
 
   var nextDeadline: Instant? { rounds.first?.due }
@@ -30,20 +31,20 @@ struct LostConnections: Sendable {
     }
   }
 
-  /// Forgets the connections that were lost before this time, if another node holds their address and so has told their
-  /// clients.
+  /// Forgets the connections that were lost before `time` if another node holds their address, because that node has
+  /// reset them.
   mutating func forget(before time: Instant, isHeldElsewhere: (IPAddress) -> Bool) {
     waiting = waiting.filter { address, lost in lost.since > time || !isHeldElsewhere(address) }
   }
 
-  /// The packets to send now.
+  /// Returns the tickles that are due, and removes them from the schedule.
   ///
-  /// - Parameter isAlive: whether any node serves a connection after all. Its client may also have used the same port
-  ///   again.
+  /// - Parameter isAlive: whether some node currently serves a connection, which must then not be reset. Its node may
+  ///   have returned, or the client may have reconnected from the same port.
   mutating func tickles(
     isHeld: (IPAddress) -> Bool, isAlive: (ClientConnection) -> Bool, at now: Instant
   ) -> [Tickle] {
-    // One list's worth at a time, which limits the rate.
+    // To limit the packet rate, schedule more tickles only while the backlog is smaller than one full list.
     for (address, lost) in waiting where isHeld(address) && backlog < Connections.capacity {
       waiting[address] = nil
       let connections = Array(lost.connections).filter { !isAlive($0) }

@@ -1,5 +1,7 @@
-// A kernel answers a packet of an unknown TCP connection with a reset, which cannot be undone. But another node may
-// still serve that connection. This type has the addresses for which this host holds such resets back, and until when.
+// Tracks the addresses for which this host temporarily suppresses TCP resets.
+//
+// The kernel normally answers a packet of an unknown connection with a reset. That would destroy a connection that
+// another node still serves, but whose list has not arrived yet.
 
 import NetworkTypes
 

@@ -11,11 +11,11 @@ public struct Tickle: Sendable, Hashable {
 
   /// The TCP flags of the segment.
   public enum Flags: UInt8, Sendable {
-    /// NAT routers drop three of four such segments.
+    /// A plain ACK. NAT routers drop three out of four of these tickles.
     case ack = 0x10
-    /// Passes NAT routers, but older clients answer only 100 or 1,000 a second.
+    /// A SYN-ACK. It passes NAT routers, but older clients reply to only 100 or 1,000 of them per second.
     case synAck = 0x12
-    /// Gets no answer.
+    /// A RST. Receivers never reply to it, so it serves as a harmless firewall probe.
     case reset = 0x04
   }
 

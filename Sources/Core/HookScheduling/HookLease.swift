@@ -1,5 +1,11 @@
-// Which role the hooks should have. That is vipd's order, unless another node may have taken the addresses while vipd
-// could not say so: vipd has been silent for longer than their lease, or the quorum's votes have expired.
+// Decides which role the hooks of one virtual router should be in, even if vipd hangs or has exited.
+//
+// Hooks run in a helper process, and normally follow the target role that vipd sends. But if vipd fails while it is the
+// holder, another node takes over, and vipd cannot tell the hooks. So the Active role is a lease:
+// - Each heartbeat from vipd renews it. In quorum mode, it lasts as long as the votes instead.
+// - When it expires, the helper switches to a *substitute* role: `fault` if vipd hangs, and `stop` if vipd has exited
+//   or in quorum mode.
+// - The substitute ends when vipd sends a new target role, or when regular heartbeats (in quorum mode, votes) return.
 
 import Configuration
 import NetworkTypes
@@ -7,17 +13,18 @@ import RouterTypes
 import VRRP
 
 struct HookLease: Sendable {
-  /// How long after the end of the addresses' lease the Active role ends.
+  /// The hooks stay in the Active role for this long after the addresses' lease has expired.
   private static let margin = Duration.milliseconds(500)
-  /// vipd runs steadily if its heartbeats are closer than this. It sends two a second.
+  /// vipd is considered responsive if its heartbeats are less than this far apart. It sends two per second.
   private static let maxHeartbeatGap = Duration.seconds(1)
 
-  /// What vipd has last asked for.
+  /// The latest target role that vipd has sent.
   private var order: HookOrder?
   private(set) var needsQuorum = false
-  /// The order that is in effect instead, since the Active role has expired.
+  /// The target role that replaces vipd's after the Active role has expired; otherwise nil.
   private(set) var substitute: HookOrder?
-  /// False once vipd has given a newer order that could not be followed.
+  /// Whether an expired Active role may be restored. False if vipd has since sent a target role that the helper
+  /// refused, because the stored one is then out of date.
   private var mayResume = true
   private var hasDaemonExited = false
   private var lastHeard = Instant(sinceBoot: .zero)
@@ -26,13 +33,14 @@ struct HookLease: Sendable {
 
   var effectiveOrder: HookOrder? { substitute ?? order }
 
-  /// When the role changes unless vipd is heard; nil if it stays.
+  /// When the hooks switch to the substitute role unless the lease is renewed; nil if no switch is pending.
   var deadline: Instant? {
     guard order?.isHolding == true, substitute?.role != substituteRole else { return nil }
     return needsQuorum ? votesEnd : leaseEnd
   }
 
-  /// A vipd that hangs may resume, so `stop` would be wrong. In quorum mode, the hooks that guard data run for `stop`.
+  /// The role that follows an expired Active role. A hung vipd may recover, so it causes `fault` rather than `stop`.
+  /// Quorum mode always uses `stop`, because that role runs the hooks that protect data.
   private var substituteRole: ClusterConfiguration.Role { hasDaemonExited || needsQuorum ? .stop : .fault }
 
   // MARK: What vipd does
@@ -47,7 +55,8 @@ struct HookLease: Sendable {
 
   mutating func refuseOrder() { mayResume = false }
 
-  /// The first heartbeat after a silence resumes nothing: if vipd has lost the addresses, it says so before the next one.
+  /// Renews the lease. Outside quorum mode, the second heartbeat after a stall also restores an expired Active role.
+  /// The first one does not, because vipd may be about to report that it has lost the addresses.
   mutating func receiveHeartbeat(at now: Instant) {
     if !needsQuorum, now - lastHeard < Self.maxHeartbeatGap { resume() }
     renew(at: now)
@@ -60,13 +69,15 @@ struct HookLease: Sendable {
 
   mutating func daemonExited(at now: Instant) {
     hasDaemonExited = true
-    // A watchdog has probably killed the vipd that hung. The next one gets time to start before `stop` runs.
+    // If the role has already expired, a watchdog has probably killed the hung vipd. Renew the lease, so that a new
+    // vipd has time to start before the `stop` hooks run.
     if substitute != nil { renew(at: now) }
   }
 
   // MARK: Time
 
-  /// If the whole host was paused, vipd could not send heartbeats either.
+  /// Gives vipd time to send a heartbeat after the helper itself has stalled. The whole host may have been paused, in
+  /// which case the missing heartbeats do not mean that vipd hangs.
   mutating func excusePause(at now: Instant) {
     leaseEnd = leaseEnd.map { end in max(end, now + Self.maxHeartbeatGap) }
   }

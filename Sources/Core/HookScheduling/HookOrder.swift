@@ -1,12 +1,13 @@
-// What vipd asks of the scripts and requests of one virtual router.
+// The message that tells a helper process which role's hooks to run.
 //
-// These hooks run in helper processes. vipd sends a helper an order when the virtual router's role changes.
+// Hooks are the scripts and HTTP requests of a virtual router. They run in helper processes, and vipd sends each helper
+// the new target role whenever the virtual router's role changes.
 
 import Configuration
 import RouterTypes
 import VRRP
 
-/// The role to which the hooks of one virtual router must be brought.
+/// The target role for the hooks of one virtual router, with details of the transition that led to it.
 public struct HookOrder: Codable, Sendable {
   public var virtualRouter: String
   /// The digest by which the helper finds the virtual router's definition.
@@ -20,17 +21,18 @@ public struct HookOrder: Codable, Sendable {
   public var reason: String
   /// The other node that was involved: its name, or its address.
   public var peer: String?
-  /// Whether an earlier helper has completed this order.
+  /// Whether a previous helper process has already completed all hooks for this target role.
   public var isDone = false
-  /// True if the scripts that run once have run for this role, in an earlier helper. Nil counts as false.
+  /// Whether a previous helper process has already run the scripts without `retry` for this role. Nil counts as false.
   public var haveScriptsRun: Bool?
   /// How often the addresses were installed again in this role. Each time, all scripts run again. Nil counts as 0.
   public var reinstallations: Int?
-  /// The time after which the addresses are gone if vipd ends or hangs; nil if they stay.
+  /// How long the addresses stay in the kernel if vipd exits or hangs; nil if they do not expire.
   public var lease: Duration?
-  /// The path of vipd's control socket. When the lease is over, it shows whether another vipd has been started.
+  /// The path of vipd's control socket. When the lease expires, the helper uses it to check whether a new vipd has
+  /// started.
   public var controlSocket: String
-  /// Unused, but a helper of version 0.3 refuses an order without it.
+  /// Unused, but a version 0.3 helper cannot decode the message without this field.
   private var isLeaving: Bool? = false
 
   public init(
@@ -52,10 +54,10 @@ public struct HookOrder: Codable, Sendable {
 
   public var isHolding: Bool { role == .active }
 
-  /// False for a repetition, and after a restart of vipd.
+  /// Whether the node has just become the holder. False if the hooks are only being repeated, or vipd has restarted.
   var isTakeover: Bool { isHolding && from != .active && haveScriptsRun != true }
 
-  /// The order that runs the Active role's hooks again.
+  /// Returns a copy of this target role that makes the helper run the Active role's hooks again.
   public func repeated(includingAllScripts: Bool, reason: String) -> HookOrder {
     var order = self
     order.from = .active

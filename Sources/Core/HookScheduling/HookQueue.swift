@@ -32,14 +32,17 @@ struct HookQueue: Sendable {
 
   var isInFirstRound: Bool { !pending.isEmpty && causes.isEmpty }
 
-  /// The hook whose turn it is. It stays the same until ``finishTurn(with:at:)``.
+  /// Returns the next hook to run; nil if there is none, or during a backoff. The same hook is returned until
+  /// ``finishTurn(with:at:)`` is called.
   mutating func dueHook(at now: Instant) -> Hook? {
     if let nextRound, now < nextRound { return nil }
     nextRound = nil
     return pending.first
   }
 
-  /// - Parameter failure: nil unless the hook must be tried again.
+  /// Records the result of the current hook. After the last hook of a round, schedules a retry of those that failed.
+  ///
+  /// - Parameter failure: nil unless the hook must be retried.
   mutating func finishTurn(with failure: HookFailure?, at now: Instant) {
     let hook = pending.removeFirst()
     if let failure { failed.append((hook, failure)) }

@@ -1,13 +1,15 @@
-// Decides when the hooks of one virtual router run in one helper. It is a value without a clock or I/O: the helpers and
-// the simulator both pass it events, and perform its actions.
+// Decides when the hooks (scripts and HTTP requests) of one virtual router run in one helper process. It is a value
+// without a clock or I/O: the helpers and the simulator both pass it events, and perform its actions.
 //
-// - A script without `retry` runs once for each role, and again if the addresses were reinstalled. No change of role
-//   kills it: it may be between the stop and the start of a service. A request with `retry: false` is treated alike.
-// - Other requests and scripts with `retry` are repeated until they succeed. Gaining or losing the addresses kills one
-//   that runs. They have a lane of their own, so that a script that hangs cannot delay the move of a cloud's address.
-// - In quorum mode, the next holder waits only for a limited time. So all hooks share one lane, and all can be killed.
+// - The uninterruptible queue has the scripts without `retry` and the requests with `retry: false`. They run once per
+//   role, and again if the addresses were reinstalled. A role change never kills them, because a script may be halfway
+//   through restarting a service.
+// - The interruptible queue has all other hooks. They are retried until they succeed, and killed if the node gains or
+//   loses the addresses. The queue is separate so that a hung script cannot delay the move of a cloud address.
+// - In quorum mode, all hooks use the interruptible queue, because the next holder waits only for a limited time.
 //
-// In each lane, hooks run one after another, and roles in between are skipped.
+// Each queue runs one hook at a time. If the role changes several times while a hook runs, only the hooks of the latest
+// role run afterward.
 
 import Configuration
 import NetworkTypes
@@ -20,22 +22,24 @@ public struct HookSchedule: Sendable {
   }
 
   public enum Event: Sendable {
-    /// `hooks` are those of the virtual router that this helper runs on this node, for any role.
+    /// vipd has sent a target role. `hooks` lists all of the virtual router's hooks that this helper is responsible for
+    /// on this node, regardless of their roles.
     case order(HookOrder, hooks: [Hook], needsQuorum: Bool)
-    /// vipd has given an order that the helper cannot find in the cluster file.
+    /// vipd has sent a target role for a virtual router whose definition the helper cannot find in the cluster file.
     case refusedOrder
-    /// The quorum's votes last until then.
+    /// A quorum has voted for this node as the holder until the given time.
     case votes(until: Instant)
-    /// vipd's VRRP thread runs.
+    /// A periodic message that shows that vipd's VRRP thread is still running.
     case heartbeat
     case daemonExited
-    /// The helper itself has not run for a while.
+    /// The helper process itself was stalled, for example because the host was paused.
     case pause
-    /// ``HookSchedule/deadline`` may be due. All messages that vipd has sent were handled before.
+    /// ``HookSchedule/deadline`` may have passed. The caller must deliver all pending messages from vipd first, because
+    /// they may renew the lease.
     case timer
-    /// The hook that runs in a lane has ended, also if it was killed.
+    /// The running hook of a queue has finished, or was killed.
     case finished(Lane, HookFailure?)
-    /// Kills what runs, and starts nothing more.
+    /// Kill all running hooks, and discard the queued ones.
     case cancel
   }
 
@@ -48,7 +52,8 @@ public struct HookSchedule: Sendable {
     let hook: Hook
     let order: HookOrder
     let isFirstAttempt: Bool
-    /// False once its lane has the queue of a newer order.
+    /// False if the queue was rebuilt for a newer target role after this hook started. The hook's result must then not
+    /// advance the queue.
     var isInQueue = true
   }
 
@@ -56,9 +61,10 @@ public struct HookSchedule: Sendable {
   private var hooks: [Hook] = []
   private var queues: [Lane: HookQueue] = [:]
   private var runs: [Lane: Run] = [:]
-  /// What the uninterruptible lane works for. A repetition does not replace it while scripts wait for their first run.
+  /// The target role that is passed to the hooks of the uninterruptible queue. If vipd repeats a role while that queue
+  /// is busy, this stays unchanged, so that the waiting scripts still see the original transition.
   private var scriptOrder: HookOrder?
-  /// The scripts without `retry` that have started for the present role, and why some have failed.
+  /// The scripts without `retry` that have started for the current role, and why some have failed.
   private var startedScripts: Set<Hook> = []
   private var scriptFailures: [Hook: String] = [:]
   /// The failed requests, and when their `Retry-After` ends. That delay outlasts a change of the role.
@@ -75,7 +81,7 @@ public struct HookSchedule: Sendable {
       self.hooks = hooks
       isOrderNew = true
       lease.receive(order, needsQuorum: needsQuorum, at: now)
-      // The votes may have expired while the order waited.
+      // Check for expiry right away, because the votes may have run out before the helper read this message.
       lease.expireIfDue(at: now)
     case .refusedOrder: lease.refuseOrder()
     case .votes(let end): lease.receiveVotes(until: end, at: now)
@@ -108,7 +114,7 @@ public struct HookSchedule: Sendable {
   /// When ``Event/timer`` is due.
   public var deadline: Instant? { earliest(lease.deadline, queues[.interruptible]?.nextRound) }
 
-  /// How far the hooks are with vipd's order; nil while they do not follow one.
+  /// The hooks' progress toward vipd's target role; nil if there is no target role, or its lease has expired.
   public var progress: HookProgress? {
     guard let order = lease.effectiveOrder, lease.substitute == nil else { return nil }
     var progress = HookProgress(
@@ -153,17 +159,19 @@ public struct HookSchedule: Sendable {
   private func lane(of hook: Hook) -> Lane { hook.runsOnce && !needsQuorum ? .uninterruptible : .interruptible }
 
   private func mustInterrupt(_ lane: Lane, for order: HookOrder) -> Bool {
-    // A reload may have turned quorum mode on while a script runs.
+    // In quorum mode, even the uninterruptible queue's script is killed. It may have started before a reload turned
+    // quorum mode on.
     guard lane == .interruptible || needsQuorum else { return false }
     guard let run = runs[lane], run.order.isHolding != order.isHolding else { return false }
-    // In quorum mode, a standby's script may finish if the takeover has nothing to run.
+    // In quorum mode, let a run-once script from the standby role finish if no hook of the Active role is waiting for
+    // it.
     let isIdleTakeover = order.isHolding && queues[.interruptible]?.isInFirstRound != true
     return !run.hook.runsOnce || !isIdleTakeover
   }
 
   // MARK: - Runs
 
-  /// - Returns: The hook to start; nil if the lane is busy, or nothing is due.
+  /// - Returns: The hook to start; nil if the queue is busy, or nothing is due.
   private mutating func startRun(in lane: Lane, for order: HookOrder, at now: Instant) -> Hook? {
     let isBusy = needsQuorum ? isRunningHook : runs[lane] != nil
     guard !isBusy else { return nil }
@@ -189,7 +197,7 @@ public struct HookSchedule: Sendable {
     if run.isInQueue { queues[lane]?.finishTurn(with: run.hook.runsOnce ? nil : failure, at: now) }
   }
 
-  /// The earlier failure of a request, as long as its `Retry-After` lasts.
+  /// Returns a request's previous failure while its `Retry-After` delay forbids another attempt; otherwise nil.
   private func deferral(of hook: Hook, at now: Instant) -> HookFailure? {
     guard let deferred = deferredRequests[hook], now < deferred.until else { return nil }
     var failure = HookFailure(deferred.cause)

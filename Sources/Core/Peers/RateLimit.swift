@@ -10,7 +10,7 @@ public struct RateLimit: Sendable {
 
   public init(perSecond: Int) { self.perSecond = perSecond }
 
-  /// Whether the present window is still open. Afterward, the limit can be dropped without any effect.
+  /// Whether the current window is still open. Afterward, the limit can be dropped without any effect.
   func isCounting(at now: Instant) -> Bool { now < windowStart + .seconds(1) }
 
   /// Counts one packet, and returns whether it may be handled.

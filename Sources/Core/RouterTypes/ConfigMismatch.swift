@@ -6,14 +6,14 @@
 import NetworkTypes
 import VRRP
 
-/// One setting that another router of the same virtual router has differently.
+/// A setting in which another router's configuration of the same virtual router differs from this node's.
 public enum ConfigMismatch: Sendable, Hashable {
   /// Version 3: the other router's Advertisement_Interval. Backups adopt it (FSM-6), so the failover time changes when
   /// another node takes over.
   case interval(AdvertisementInterval)
   /// Virtual addresses that only one of the routers has: the other one does not take them over. Sorted.
   case addresses(missingThere: [IPAddress], missingHere: [IPAddress])
-  /// A router in a multicast group that the file does not name.
+  /// The sender uses the same VRID over multicast, but is not a configured peer.
   case anotherCluster(usesAddresses: Bool)
   /// This node is the address owner, but another router is Active, with this priority. RFC 9568 erratum 8298
   case activeDespiteOwner(Priority)
@@ -27,7 +27,7 @@ extension VirtualRouterConfiguration {
   public func mismatches(with theirs: Advertisement) -> [ConfigMismatch] {
     var found: [ConfigMismatch] = []
     if theirs.interval != interval { found.append(.interval(theirs.interval)) }
-    // Only the first IPv6 address has a fixed place in the list (RX-9).
+    // Compare the addresses as sets, because routers may list them in different orders (RX-9).
     let ours = theirs.addresses.first.flatMap { family($0.family) }
     let here = Set(ours?.addresses.map(\.ip) ?? [])
     let there = Set(theirs.addresses)

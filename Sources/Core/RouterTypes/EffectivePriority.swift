@@ -7,10 +7,10 @@ import VRRP
 public struct EffectivePriority: Sendable, Hashable {
   /// The configured priority plus all adjustments, limited to 1–254. An address owner always has 255.
   public var priority: Priority
-  /// The trackers that change the priority now, and by how much. In the file's order.
+  /// The trackers that currently change the priority, and by how much, in configuration order.
   public var adjustments: [TrackerWeight]
-  /// The first tracker of weight 0 that is not up, or, with `releasesWhenUnhealthy`, of negative weight. The node does
-  /// not participate while this is set.
+  /// Why a tracker keeps the node out of the election; nil if none does. A tracker that is not up does so if its weight
+  /// is 0, or if its weight is negative and `releasesWhenUnhealthy` is set.
   public var blocker: Blocker?
 
   /// - Parameters:

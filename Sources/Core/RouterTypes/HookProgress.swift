@@ -1,14 +1,14 @@
-// How far the hooks of one virtual router have come with the node's present role. Each helper reports this value, and
-// the election and the status read the sum of them.
+// The progress of one virtual router's hooks for the node's current role. Each helper process reports its own value,
+// and the node and the status read the combination of them.
 
 public struct HookProgress: Codable, Sendable, Hashable {
   /// Whether a hook has not finished its first attempt.
   public var isRunning: Bool
   /// Whether a script runs for the first time since a takeover, and so may be restarting the service.
   public var isTakeoverScriptRunning = false
-  /// Why a hook has failed that will be tried again.
+  /// The error of a failed hook that will be retried.
   public var failure: String?
-  /// Why a script has failed that runs only once.
+  /// The error of a failed script that will not be retried.
   public var warning: String?
 
   public init(isRunning: Bool = false, failure: String? = nil, warning: String? = nil) {
@@ -26,7 +26,7 @@ public struct HookProgress: Codable, Sendable, Hashable {
   }
 
   public static let running = HookProgress(isRunning: true)
-  /// Also the progress of a node without hooks.
+  /// The progress when all hooks have finished, or the node has none.
   public static let done = HookProgress()
 
   /// Whether nothing is left to do for the role.

@@ -1,4 +1,5 @@
-// The settings of `when_cut_off: release`, and the times on which its safety depends. Voting.md has the argument.
+// The settings of quorum mode (`when_cut_off: release`), and the durations that prevent two holders. Voting.md explains
+// why they are safe.
 //
 // A voter *promises* the addresses to one candidate at a time. The *term* is how long a promise lasts: a duration,
 // unlike Raft's term. The holder's *lease*, after which its kernel removes the addresses, must end before the term
@@ -21,7 +22,7 @@ public struct QuorumRule: Sendable, Hashable {
     self.term = term
   }
 
-  /// The maximum time from the oldest request that a quorum has granted until the kernel's lease ends.
+  /// How long the holder's lease may last, counted from the oldest vote request among those that make up its quorum.
   public static let lease = Duration.milliseconds(2300)
   /// How long a vipd that finds the addresses at its start keeps them without a quorum. It does not renew them.
   public static let resumption = Duration.seconds(1)
@@ -32,7 +33,7 @@ public struct QuorumRule: Sendable, Hashable {
   /// - The holder's machine may pause for 0.3 s: 3.9 s.
   /// - The voter's clock may be fast by 1/12: 4.225 s.
   ///
-  /// - Parameter stopTime: how long programs may take to stop; nil if there are none.
+  /// - Parameter stopTime: how long the hooks may take to leave the Active role; nil if there are none.
   public static func term(stopTime: Duration?) -> Duration {
     let baseTerm = Duration.milliseconds(4250)
     guard let stopTime else { return baseTerm }
@@ -40,7 +41,8 @@ public struct QuorumRule: Sendable, Hashable {
     return baseTerm + (stopTime + resumption) * 6 / 5
   }
 
-  /// The longest lease that is over at `end`; nil if there is none, because the kernel counts whole seconds.
+  /// The longest lease that expires no later than `end`. The kernel counts whole seconds, so this is nil if less than a
+  /// second remains.
   public static func lease(until end: Instant, at now: Instant) -> Duration? {
     let remaining = end - now
     guard remaining >= .seconds(1) else { return nil }
@@ -48,7 +50,7 @@ public struct QuorumRule: Sendable, Hashable {
   }
 }
 
-/// A node that votes. Its address identifies it. The name is for people.
+/// A node that votes in quorum mode. It is identified by its address; the name is for messages and commands.
 public struct Voter: Codable, Sendable, Hashable {
   public var node: String
   public var address: IPAddress

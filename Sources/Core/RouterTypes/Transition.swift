@@ -32,8 +32,8 @@ public struct Transition: Sendable, Hashable {
     case moved(ActiveRouter)
     /// This Active Router won the election.
     case superseded(ActiveRouter)
-    /// This Active Router has a lower priority, but does not receive this node's messages, or does not have it in its
-    /// file. So it would stay Active, and this node leaves the addresses to it.
+    /// This node yielded to an Active Router that should have lost, but would never yield: it does not receive this
+    /// node's messages, or does not have this node in its configuration (one-way-link rule).
     case unheard(ActiveRouter)
     /// This node can no longer participate.
     case blocker(Blocker)
@@ -91,17 +91,17 @@ extension VirtualRouter.State {
   }
 }
 
-/// Why a node does not participate in a virtual router.
+/// Why a node does not participate in a virtual router's election, or participates only as the last resort.
 public enum Blocker: Sendable, Hashable {
   /// vipd is starting or stopping.
   case stopped
   /// This node is drained. Unless the drain is forced, a holder keeps the addresses until another node takes
   /// over.
   case drained(isForced: Bool)
-  /// The file changed this node's own address, its interface, or who may hold the addresses, so the virtual router
+  /// A reload changed this node's own address, its interface, address ownership, or quorum mode, so the virtual router
   /// restarts.
   case reconfigured
-  /// The virtual router, or this node in it, was removed from the file.
+  /// The virtual router, or this node's part in it, was removed from the configuration.
   case removed
   case interfaceMissing(String)
   case interfaceDown(String)
@@ -110,12 +110,12 @@ public enum Blocker: Sendable, Hashable {
   case interfaceReplaced(String)
   /// No interface has the node's own address.
   case addressNotHeld(String)
-  /// The interface in the file does not have the node's own address.
+  /// The configured interface does not have the node's own address.
   case addressNotOn(interface: String, String)
-  /// This node's own address is on the loopback interface or a dummy one, which VRRP cannot leave.
+  /// This node's own address is on a loopback or dummy interface, from which advertisements cannot reach other hosts.
   case addressOnLoopback(interface: String, String)
-  /// All other nodes are in other networks than this one's address. Advertisements do not pass routers
-  /// (RFC 9568 §5.1.1.3).
+  /// No peer is in the same subnet as this node's address, and routers do not forward advertisements (RFC 9568
+  /// §5.1.1.3).
   case peersElsewhere(String)
   /// The interface has no usable link-local address, which multicast over IPv6 needs as its source (TX-3).
   case linkLocalMissing(String)
@@ -133,7 +133,7 @@ public enum Blocker: Sendable, Hashable {
   case firewall
   /// A tracker of weight 0 is down.
   case trackerDown(String)
-  /// A tracker is down, and the file makes unhealthy nodes release the addresses even if no node is healthy.
+  /// A tracker is down, and the configuration makes unhealthy nodes release the addresses even if no node is healthy.
   case unhealthy(String)
   /// The tracker that passes only on a database's primary is down. That is a replica's normal state.
   case notPrimary(String)

@@ -35,10 +35,10 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
   /// The settings for signed advertisements; nil for none. They are equal in all virtual routers of a node, except for
   /// the window.
   public var signing: Signing?
-  /// The settings of quorum mode; nil if each side of a partition has a holder.
+  /// The settings of quorum mode; nil if that mode is off, so that each side of a partition elects its own holder.
   public var quorumRule: QuorumRule?
-  /// For this node and each peer, its first address of each family, in the file's order. Nodes talk to each other at
-  /// these. Default: the addresses that VRRP uses.
+  /// The addresses at which the vipd daemons reach each other, by node name: each node's first configured address of
+  /// each family. If there is no entry, the addresses for VRRP are used.
   public var firstAddresses: [String: [IPAddress]]
 
   public init(
@@ -71,7 +71,7 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
 
 /// The settings of a virtual router for one address family.
 public struct FamilyConfiguration: Sendable, Hashable {
-  /// This node's address in the file. It determines the interface, and peers identify this node by it.
+  /// This node's configured address. It determines the interface, and peers identify this node by it.
   public var localAddress: IPAddress
   /// The source address of this node's advertisements, which also breaks ties between equal priorities. RFC 9568 §1.7
   ///
@@ -82,7 +82,7 @@ public struct FamilyConfiguration: Sendable, Hashable {
   public var interface: String?
   /// The other nodes that participate.
   public var peers: [Peer]
-  /// The virtual addresses: at least one, in the file's order. IPv6 addresses start with a link-local one.
+  /// The virtual addresses: at least one, in configuration order. For IPv6, the first one is link-local.
   public var addresses: [VirtualAddress]
 
   /// - Parameter primaryAddress: nil for `localAddress`.
@@ -104,8 +104,8 @@ public struct FamilyConfiguration: Sendable, Hashable {
 public struct Peer: Sendable, Hashable {
   public var node: String
   public var address: IPAddress
-  /// Its priority while every tracker is up, according to this node's file; nil if unknown. A peer that advertises less
-  /// is unhealthy.
+  /// The peer's priority while every tracker is up, according to this node's configuration; nil if unknown. A peer that
+  /// advertises less is unhealthy.
   public var healthyPriority: Priority?
 
   public init(node: String, address: IPAddress, healthyPriority: Priority? = nil) {

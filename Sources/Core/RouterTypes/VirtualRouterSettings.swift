@@ -1,6 +1,5 @@
-// The keys of a virtual router that reach each node as the cluster file has them. The file's entry and a node's
-// configuration both contain this type, so a new key needs only a property here, and its entry in
-// `VirtualRouterKeys.swift`.
+// The settings of a virtual router that are copied unchanged from the cluster file into each node's configuration. Both
+// contain this type, so a new key needs only a property here, and an entry in `VirtualRouterKeys.swift`.
 
 import VRRP
 
@@ -21,13 +20,14 @@ public struct VirtualRouterSettings: Sendable, Hashable {
   public var releasesWhenUnhealthy = false
   /// Whether a node that knows no holder leaves the addresses to any host that answers for them. RFC 5227 §2.1
   public var takesOnlyFreeAddresses = false
-  /// The service whose label has made this virtual router. Only messages depend on it.
+  /// The Docker service whose label has created this virtual router; nil if it comes from the cluster file.
   public var service: String?
 
   public init() {}
 }
 
-/// Gives a type the properties of its ``settings``: `configuration.transport`.
+/// Exposes the properties of ``settings`` directly, so that `configuration.transport` is short for
+/// `configuration.settings.transport`.
 @dynamicMemberLookup
 public protocol HasVirtualRouterSettings {
   var settings: VirtualRouterSettings { get set }
@@ -50,7 +50,8 @@ public enum Preemption: Sendable, Hashable {
   /// Like `immediate`, but a healthy Active Router is replaced only when this node has been healthy for this time.
   case after(Duration)
 
-  /// vipd's default. A proxy that has just started passes its health check before it has loaded its routes.
+  /// vipd's default. It delays a failback because a proxy that has just started may pass its health check before it has
+  /// loaded its routes.
   public static let standard = Preemption.after(.seconds(10))
 
   /// Whether Preempt_Mode is false, always or for some time.

@@ -5,7 +5,9 @@ import Simulator
 import VRRP
 
 extension ClusterPicture {
-  /// - Parameter network: the interface of an address. Default: the one that VRRP uses.
+  /// Whether the node's link to a network is up.
+  ///
+  /// - Parameter network: the name of the interface; nil for the VRRP network.
   public func hasLink(_ node: NodePicture, on network: String?) -> Bool {
     guard let network, network != networks.names[0] else { return node.hasLink }
     return !node.downLinks.contains(network)
@@ -32,10 +34,11 @@ extension ClusterPicture {
 
   var isAttacked: Bool { time < attackEnd }
 
-  /// How long a node takes to find out that only it receives nothing on a network, and to find out the contrary.
+  /// How long a node may take to detect that it is cut off from a network, or that the network works again.
   var networkReviewTime: Duration { max(.seconds(1), longestInterval) * 5 }
 
-  /// Whether a node may have a lower priority, because the network of its addresses does not work or has not worked until now.
+  /// Whether some node may have lowered its priority because the network of its addresses is faulty, or was until
+  /// recently.
   var mayLackNetwork: Bool {
     lastNetworkFault != nil
       && (time < networkReviewEnd || !networks.isWhole || nodes.contains { !$0.downLinks.isEmpty })

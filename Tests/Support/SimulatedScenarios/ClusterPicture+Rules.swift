@@ -23,8 +23,8 @@ extension ClusterPicture {
     return node.drain == nil ? Swift.min(Swift.max(sum, 1), 254) : 1
   }
 
-  /// The nodes that no other node may preempt once they are Active. Empty if no node can hold the addresses. Several if the
-  /// result depends on which one was Active first, because of Preempt_Mode or a tie.
+  /// The nodes that no other node may preempt once they are Active. Empty if no node can hold the addresses. Several if
+  /// the result depends on which one was Active first, because of Preempt_Mode or a tie.
   public func validHolders(_ vrid: VRID) -> [String] {
     let contenders = nodes.compactMap { node in
       effectivePriority(node, vrid).flatMap { isNamedByAll(node, vrid) ? (node: node, priority: $0) : nil }
@@ -32,7 +32,8 @@ extension ClusterPicture {
     return contenders.filter { holder in
       let others = contenders.filter { speakAlike($0.node, holder.node, vrid) && $0.priority > holder.priority }
       let rivals = others.filter { mayPreempt($0.node, $0.priority, holder.node, holder.priority, vrid) }
-      // A holder that is as healthy as they are waits for the delay of a still better node.
+      // The holder stays valid if it is as healthy as each rival, and a node at least as good as that rival is still
+      // waiting for its failback delay. Otherwise the addresses would move twice.
       return rivals.allSatisfy { rival in
         !isWorseOff(holder.node, holder.priority, than: rival.node, rival.priority, vrid)
           && others.contains {
@@ -43,7 +44,8 @@ extension ClusterPicture {
     .map(\.node.name)
   }
 
-  /// Whether the files of all participating nodes name this one. The others do not follow it.
+  /// Whether every other participating node has this node configured as a peer. Nodes do not accept an unconfigured
+  /// host as their holder.
   public func isNamedByAll(_ node: NodePicture, _ vrid: VRID) -> Bool {
     nodes.allSatisfy { other in
       guard other.name != node.name, effectivePriority(other, vrid) != nil, let file = other.configuration(of: vrid)
@@ -54,12 +56,13 @@ extension ClusterPicture {
     }
   }
 
-  /// Whether a holder has neither VRRP's network nor a place in another node's file. That node cannot know of it.
+  /// Whether some holder is both cut off from the VRRP network and missing from a peer's configuration. That peer has
+  /// no way to learn of the holder.
   func hasOutcast(_ vrid: VRID) -> Bool {
     nodes.contains { node in node.active[vrid] != nil && isIsolated(node, vrid) && !isNamedByAll(node, vrid) }
   }
 
-  /// Whether all files name each node that has this virtual router in its file, or had it before.
+  /// Whether every configuration of this virtual router lists all nodes that run it, or ran it before a reload.
   func filesNameAll(_ vrid: VRID) -> Bool {
     let members = nodes.filter { $0.configuration(of: vrid) != nil || $0.removed.contains { $0.vrid == vrid } }
     return nodes.allSatisfy { node in
@@ -104,7 +107,7 @@ extension ClusterPicture {
     return min(Int(configuration.priority.rawValue) + gains, 254)
   }
 
-  /// Whether a node's file gives it another priority than this file does.
+  /// Whether the node's own configuration and `file` disagree about the node's priority, as happens during a rollout.
   func hasAnotherFile(_ node: NodePicture, than file: VirtualRouterConfiguration, _ vrid: VRID) -> Bool {
     let known = file.families.flatMap(\.peers).first { $0.node == node.name }?.healthyPriority
     guard let known, let its = node.configuration(of: vrid) else { return false }

@@ -1,5 +1,13 @@
-// The state of the simulated cluster as the checkers see it. It is built from trace events only, with its own priority and
-// preemption rules, so that the checkers do not rely on the code they check.
+// The checkers' model of the simulated cluster. It is built only from trace events, and has its own priority and
+// preemption rules, so that the checkers do not rely on the code that they check.
+//
+// The model is updated with each simulation step. Most guarantees hold only some time after a fault, so the model also
+// tells the checkers when they apply:
+// - A *disturbance* is anything that may cause an election, such as an injected fault, or a node noticing one.
+// - The cluster is *quiet* once the network works and no fault is still in progress; see `quietSince`.
+// - It is *settled* once it has been quiet for long enough to finish any election; see `settlingTime`.
+//
+// The *VRRP network* carries the advertisements. The virtual addresses may be on other networks.
 
 import NetworkTypes
 import RouterTypes
@@ -8,32 +16,33 @@ import VRRP
 
 public struct ClusterPicture: Sendable {
   public private(set) var nodes: [NodePicture]
-  /// All VRIDs that any node has in its file.
+  /// All VRIDs that any node has in its configuration.
   public private(set) var vrids: [VRID] = []
   public let clients: [String]
   /// The node that each client's neighbor table has for each address.
   public private(set) var neighbors: [String: [IPAddress: String]] = [:]
   public private(set) var time = Instant(sinceBoot: .zero)
-  /// When something last happened to the cluster, or a node last learned of it.
+  /// When an event was last injected, a node last noticed one, or a delayed effect such as a lease expiry occurred.
   public private(set) var lastDisturbance = Instant(sinceBoot: .zero)
   /// When the network last changed, or a process or host last stopped or continued.
   public private(set) var lastInterruption = Instant(sinceBoot: .zero)
-  /// Each with its links.
+  /// The simulated networks and the state of their links.
   private(set) var networks: NetworkPicture { didSet { calmPeriods.note(networks.carriesFrames, at: time) } }
-  /// When no frames were lost.
+  /// The periods in which the networks delivered all frames, except perhaps VRRP.
   private var calmPeriods = [Period(begin: Instant(sinceBoot: .zero))]
   /// When the last attack ends.
   private(set) var attackEnd = Instant(sinceBoot: .zero)
-  /// The same for attackers on VRRP's own network, who can forge advertisements.
+  /// When the last attack on the VRRP network ends. Only an attacker on that network can forge advertisements.
   private(set) var forgeryEnd = Instant(sinceBoot: .zero)
-  /// When something last happened to one of several networks; nil if it never did.
+  /// When an event last targeted one specific network; nil if none has.
   private(set) var lastNetworkFault: Instant?
-  /// Whether an unknown host has answered for the addresses. Beside a host without vipd, that looks like a lease.
+  /// Whether an unknown host has replied to probes for the addresses. If vipd is down on some node, standbys may
+  /// mistake those replies for that node's unexpired lease.
   private var hasSeenUnknownHost = false
   private(set) var stalledUntil = Instant(sinceBoot: .zero)
   /// When the last killed vipd's lease has ended for sure. Until then, a Backup may wait for it.
   private var leaseEnd = Instant(sinceBoot: .zero)
-  /// Until then, a holder may wait for the answer of a successor that has just died.
+  /// Until when a holder may be waiting in the prepare step of a handover for a successor that has just died.
   private var readinessEnd = Instant(sinceBoot: .zero)
   public private(set) var longestInterval: Duration
   private var longestDelay: Duration = .zero
@@ -43,9 +52,9 @@ public struct ClusterPicture: Sendable {
 
   public struct NodePicture: Sendable {
     public var name: String
-    /// The virtual routers in the file that vipd uses on this node.
+    /// The virtual routers in the configuration that vipd uses on this node.
     public var virtualRouters: [VirtualRouterConfiguration]
-    /// Virtual routers that only earlier files had. A holder keeps them until it has a successor.
+    /// The virtual routers that a reload has removed. A holder continues to serve them until it has a successor.
     public var removed: [VirtualRouterConfiguration] = []
     public var hasPower = false { didSet { hasBooted = hasBooted || hasPower } }
     private(set) var hasBooted = false
@@ -58,28 +67,31 @@ public struct ClusterPicture: Sendable {
     public var chosen: Set<VRID> = []
     /// vipd was killed, or has stopped without a successor, and has not been started again.
     public var wasKilled = false
-    /// vipd has stopped in order, and left its addresses to their lease.
+    /// Whether vipd has shut down cleanly without a successor, leaving its addresses in the kernel until their lease
+    /// expires.
     public var hasLeftAddresses = false
     public var isFrozen = false
     /// Whether the thread that changes addresses hangs.
     public var isHanging = false
     public var lastThaw: Instant?
     public var hasLink = true
-    /// The other networks on which it has no link.
+    /// The networks, other than the VRRP network, on which this node's link is down.
     public var downLinks: Set<String> = []
     /// When vipd ran, and the link was up.
     fileprivate var linkedPeriods: [Period] = []
-    /// The state of the link that vipd knows of.
+    /// Whether vipd believes that the link is up. This can lag behind ``hasLink``.
     public var knowsLink = true
     /// The tracker results that vipd knows of.
     public var trackers: [String: Bool] = [:]
-    /// Until when it leaves the addresses to a healthy holder, because it has failed repeatedly.
+    /// For each virtual router, until when this node may not preempt a healthy holder, because it has failed
+    /// repeatedly.
     fileprivate(set) var damped: [VRID: Instant] = [:]
     /// The roles for which the notify script has started, in order.
     public var scriptRuns: [VRID: [String]] = [:]
-    /// Since when the node is Active, for each virtual router.
+    /// When the node became Active, for each virtual router in which it is Active now.
     public var active: [VRID: Instant] = [:]
-    /// The virtual routers whose handover is in step 1, in which it advertises its earlier priority.
+    /// The virtual routers that are in the prepare step of a handover, during which the node still advertises its
+    /// previous priority.
     public var preparing: Set<VRID> = []
     /// See ``TraceEvent/Notice/ownTrouble(_:)``.
     public var hasOwnTrouble = false
@@ -87,7 +99,8 @@ public struct ClusterPicture: Sendable {
     /// When vipd last received anything other than an advertisement.
     public var lastChange = Instant(sinceBoot: .zero)
     public var installed: [VRID: Set<VirtualAddress>] = [:]
-    /// Virtual routers whose addresses a killed vipd left behind. Those that the new file does not have stay until their lease ends.
+    /// The virtual routers whose addresses a previous vipd process left in the kernel. Addresses that are no longer
+    /// configured stay until their lease expires.
     public var abandoned: Set<VRID> = []
     /// Whether an admin has added the virtual addresses by hand.
     public var hasManualAddresses = false
@@ -97,7 +110,8 @@ public struct ClusterPicture: Sendable {
       hasPower && !isRunning && !isStopping && installed.contains { !$0.value.isEmpty }
     }
 
-    /// Whether the kernel still has addresses that a killed vipd left behind, and that the new file does not have.
+    /// Whether the kernel still has addresses that a killed vipd left behind, and that the new configuration does not
+    /// have.
     public var hasAbandonedAddresses: Bool {
       abandoned.contains { vrid in
         let known = configuration(of: vrid)?.addresses ?? []
@@ -122,7 +136,8 @@ public struct ClusterPicture: Sendable {
 
   public subscript(name: String) -> NodePicture? { nodes.indices.first { nodes[$0].name == name }.map { nodes[$0] } }
 
-  /// Whether vipd is not running, or has not yet checked its addresses after a pause.
+  /// Whether vipd cannot be expected to have the right addresses now: it was killed, is frozen or hung, or has only
+  /// just resumed. True for all nodes during a stall.
   public func isAbsent(_ node: NodePicture) -> Bool {
     node.wasKilled || node.isFrozen || node.isHanging || node.lastThaw == time || time <= stalledUntil
   }
@@ -130,13 +145,14 @@ public struct ClusterPicture: Sendable {
   /// The Active nodes, including frozen ones, which may still have the addresses.
   public func active(_ vrid: VRID) -> [String] { nodes.filter { $0.active[vrid] != nil }.map(\.name) }
 
-  /// Whether this node cannot use VRRP while the addresses are on another interface that works. A holder then keeps them until
-  /// another host claims them.
+  /// Whether the node has lost its link to the VRRP network, while all its virtual addresses are on other interfaces.
+  /// An isolated holder keeps the addresses until another host claims them.
   public func isIsolated(_ node: NodePicture, _ vrid: VRID) -> Bool {
     !node.knowsLink && node.configuration(of: vrid)?.addresses.allSatisfy { $0.interface != nil } == true
   }
 
-  /// Whether two nodes have exchanged hellos on VRRP's own network. Otherwise they cannot recognize each other on others.
+  /// Whether two nodes were on the VRRP network together for long enough to exchange hellos. Until then, they cannot
+  /// recognize each other on other networks.
   public func haveMet(_ one: NodePicture, _ other: NodePicture) -> Bool {
     one.linkedPeriods.contains { mine in
       other.linkedPeriods.contains { theirs in
@@ -147,7 +163,7 @@ public struct ClusterPicture: Sendable {
     }
   }
 
-  /// Whether a node has been on VRRP's own network long enough to know which members run another VRRP implementation.
+  /// Whether a node has been on the VRRP network long enough to know which members run another VRRP implementation.
   func knowsOthers(_ node: NodePicture) -> Bool {
     node.linkedPeriods.contains { ($0.end ?? time) - $0.begin >= .seconds(3) }
   }
@@ -163,14 +179,16 @@ public struct ClusterPicture: Sendable {
 // MARK: - Nodes that discard each other's advertisements
 
 extension ClusterPicture {
-  /// Whether two nodes accept each other's advertisements for this virtual router. They do not while a cluster is changed to
-  /// another version or transport, one node after the other. Until all nodes have changed, each group elects its own holder.
+  /// Whether two nodes accept each other's advertisements for this virtual router. They do not while a cluster is
+  /// changed to another version or transport, one node after the other. Until all nodes have changed, each group elects
+  /// its own holder.
   public func speakAlike(_ one: NodePicture, _ other: NodePicture, _ vrid: VRID) -> Bool {
     guard let mine = one.configuration(of: vrid), let theirs = other.configuration(of: vrid) else { return false }
     return mine.language == theirs.language
   }
 
-  /// Whether two nodes of different groups still have one holder together: hellos do not depend on the version and the transport.
+  /// Whether two nodes can agree on one holder through hellos, even if their wire settings are incompatible. That
+  /// requires a virtual address that both have configured.
   public func understandDirectly(_ one: String, _ other: String, _ vrid: VRID) -> Bool {
     guard let mine = self[one]?.configuration(of: vrid), let theirs = self[other]?.configuration(of: vrid) else {
       return false
@@ -193,14 +211,15 @@ extension ClusterPicture {
     return electorates.map { $0.map(\.name) }
   }
 
-  /// Whether an advertisement may be arriving now that its receiver discards because of its file, or because of the files at the
-  /// time when it was sent.
+  /// Whether an advertisement that arrives now may legitimately be discarded, because the nodes' wire settings are
+  /// incompatible, or were when it was sent.
   public func mayMisunderstand(_ vrid: VRID) -> Bool { misunderstandings[vrid].map { time <= $0 } ?? false }
 
   /// When two running nodes last discarded each other's advertisements; nil if they never did.
   public func lastMisunderstanding(_ vrid: VRID) -> Instant? { misunderstandings[vrid] }
 
-  /// Notes the state before this step. Advertisements from that time may still be on their way, or wait for a frozen node.
+  /// Extends the time in which advertisements may be discarded, if wire settings were incompatible before this step.
+  /// Such advertisements may still be in flight, or queued for a frozen node.
   private mutating func noteMisunderstandings(until now: Instant) {
     let isAnyFrozen = nodes.contains(where: \.isFrozen)
     for vrid in vridsOfManyLanguages {
@@ -212,7 +231,8 @@ extension ClusterPicture {
     }
   }
 
-  /// After a node changes its version or transport, advertisements may still arrive from a node that has left since.
+  /// Tolerates discarded advertisements briefly after a reload changes a node's wire settings. Advertisements with the
+  /// old settings may still be in flight, even from a node that has since stopped.
   private mutating func noteChangedLanguages(_ name: String, _ notice: TraceEvent.Notice) {
     guard case .reloaded(let configurations) = notice, let node = self[name] else { return }
     for new in configurations {
@@ -221,7 +241,8 @@ extension ClusterPicture {
     }
   }
 
-  /// Records the VRIDs with more than one `Language`. Few clusters have any, and comparing the nodes at each step is slow.
+  /// Records which VRIDs have ever had differing wire settings. Only those are compared at each step, because comparing
+  /// all would be slow.
   private mutating func noteLanguages(of configurations: [VirtualRouterConfiguration]) {
     for configuration in configurations {
       languages[configuration.vrid, default: []].insert(configuration.language)
@@ -234,7 +255,7 @@ extension ClusterPicture {
 private struct Language: Sendable, Hashable {
   var version: VRRPVersion
   var transport: Transport
-  /// Only for version 2.
+  /// The interval and the password must match only in version 2. They are nil in version 3.
   var interval: AdvertisementInterval?
   var password: SimplePassword?
 }
@@ -251,7 +272,8 @@ extension VirtualRouterConfiguration {
 // MARK: - Settling
 
 extension ClusterPicture {
-  /// Whether all nodes reach each other, at least on the direct path.
+  /// Whether all nodes can exchange hellos, even if VRRP is blocked, and no attacker or manually added address
+  /// interferes.
   public var carriesFrames: Bool {
     networks.carriesFrames && time > attackEnd
       && !nodes.contains {
@@ -262,10 +284,11 @@ extension ClusterPicture {
   /// Whether a node is short of CPU time.
   public var isStalled: Bool { time < stalledUntil }
 
-  /// Whether VRRP is not blocked on any link. If it is, a holder may still renew its lease after the others last received it.
+  /// Whether the networks deliver all frames, including VRRP. If not, a holder may renew its lease after its peers last
+  /// heard it advertise.
   public var carriesVRRP: Bool { networks.isWhole }
 
-  /// Whether the direct path has had enough time to find one holder, although VRRP may be blocked.
+  /// Whether the nodes have had enough undisturbed time to agree on one holder through hellos, even if VRRP is blocked.
   public func isSettledDirectly(_ vrid: VRID) -> Bool {
     networks.carriesFrames
       && time >= max(lastDisturbance, stalledUntil, attackEnd) + settlingTime + longestLease
@@ -276,8 +299,8 @@ extension ClusterPicture {
       }
   }
 
-  /// When the last disturbance ended; nil while the network is impaired, a process is frozen, or a host without vipd still has the
-  /// addresses: the others wait until their lease ends.
+  /// When the last disturbance ended; nil while one is in progress. Examples are an impaired network, a frozen process,
+  /// and addresses of a killed vipd whose lease has not expired yet.
   public var quietSince: Instant? {
     guard networks.isWhole, time >= max(stalledUntil, attackEnd), !mayLackNetwork,
       !nodes.contains(where: {
@@ -291,15 +314,15 @@ extension ClusterPicture {
   /// When a node that had failed repeatedly last got the right to preempt a healthy one.
   private var lastDampingEnd: Instant {
     var last = Instant(sinceBoot: .zero)
-    // By index: copying the nodes would take a fifth of an exploration.
+    // Iterate by index, because copying the nodes would take a fifth of the run time of randomized simulations.
     for index in nodes.indices {
       for end in nodes[index].damped.values where end <= time { last = max(last, end) }
     }
     return last
   }
 
-  /// Whether advertisements have been delivered long enough that every node has received one from every Active Router since
-  /// `begin`.
+  /// Whether advertisements have been delivered long enough that every node has received one from every Active Router
+  /// since `begin`.
   public func hasHeard(since begin: Instant) -> Bool {
     quietSince != nil && time > max(begin, lastInterruption, stalledUntil) + longestInterval + worstLatency
   }
@@ -309,10 +332,10 @@ extension ClusterPicture {
 
   /// How long an election can take after the last disturbance.
   ///
-  /// In the worst case, an Active Router with a low priority dies, and a Backup notices it (Active_Down_Interval: less than four
-  /// intervals). The next Active Router is not the right one either. The right one receives its advertisement (one interval), may
-  /// have to wait (`preempt: {after: …}`), receives another one (one interval), and waits for its Skew_Time (less than one
-  /// interval).
+  /// In the worst case, an Active Router with a low priority dies, and a Backup notices it (Active_Down_Interval: less
+  /// than four intervals). The next Active Router is not the right one either. The right one receives its advertisement
+  /// (one interval), may have to wait (`preempt: {after: …}`), receives another one (one interval), and waits for its
+  /// Skew_Time (less than one interval).
   public var settlingTime: Duration {
     let mayWait = nodes.indices.contains {
       nodes[$0].hasManualAddresses || !nodes[$0].abandoned.isEmpty && nodes[$0].hasAbandonedAddresses
@@ -321,12 +344,13 @@ extension ClusterPicture {
     let lease = mayWait ? longestLease : .zero
     // Nodes with different versions or transports wait for each other's hellos.
     let hello = vridsOfManyLanguages.isEmpty ? .zero : max(.seconds(1), longestInterval) + .milliseconds(100)
-    // A successor that still knows of an earlier holder takes over only when the request is repeated.
+    // Allow extra time at short intervals: a successor that still follows an earlier holder takes over only when the
+    // request is repeated.
     let elections = max(longestInterval * 9, longestInterval * 4 + .milliseconds(250))
     return elections + Self.helloDistance * 4 + longestDelay + worstLatency * 4 + lease + hello
   }
 
-  /// Each step may need a hello, and these are at least this far apart.
+  /// The minimum time between two hellos. Each step of an election may have to wait this long.
   static let helloDistance: Duration = .milliseconds(10)
 
   /// How long a Backup may wait for the end of another host's lease, if that is longer than Active_Down_Interval.
@@ -344,7 +368,8 @@ extension ClusterPicture {
   private mutating func noteTimes(of configurations: [VirtualRouterConfiguration]) {
     for configuration in configurations {
       longestInterval = max(longestInterval, configuration.interval.duration)
-      // A Backup that has just started waits for a hello: priority 1 may mean that the holder has received nothing yet.
+      // Allow for a newly started Backup waiting for a hello before it preempts. Priority 1 alone may only mean that
+      // the holder has not heard any other host yet.
       if configuration.preemption.protectsLowerPriority { longestDelay = max(longestDelay, .milliseconds(1200)) }
       if case .after(let delay) = configuration.preemption {
         longestDelay = max(longestDelay, delay + .milliseconds(1200))
@@ -382,17 +407,19 @@ extension ClusterPicture {
       for node in nodes where node.name == name { note(node.virtualRouters) }
     case .transition(let name, let vrid, let transition):
       let now = time
-      // A holder that a file no longer names is replaced after a minute.
+      // A holder that was removed from a peer's configuration is replaced after a minute. Count that late takeover as a
+      // new disturbance.
       if transition.to == .active, nodes.contains(where: { $0.active[vrid] != nil && !isNamedByAll($0, vrid) }) {
         lastDisturbance = now
       }
       if let node = self[name], node.isStopping, transition.to == .initialize, node.installed[vrid]?.isEmpty == false {
-        // Without a successor, it leaves the addresses to their lease.
+        // The node stops without a successor, so its addresses stay until their lease expires, as if vipd had been
+        // killed.
         (lastDisturbance, leaseEnd) = (now, now + longestLease)
         change(name) { node in
           (node.wasKilled, node.hasLeftAddresses) = (true, true)
           node.abandoned.insert(vrid)
-          // Its process ends with the last release.
+          // The process exits once it has released its last virtual router.
           node.isStopping = node.active.keys.contains { $0 != vrid }
         }
       }
@@ -466,7 +493,8 @@ extension ClusterPicture {
     }
   }
 
-  /// The clients' entries lead nowhere until the node announces its addresses again.
+  /// Removes the clients' neighbor entries for a node whose hardware address has changed. They are stale until the node
+  /// announces its addresses again.
   private mutating func forgetNeighbor(_ name: String, on network: String) {
     let addresses = (self[name]?.installed.values.flatMap(\.self) ?? [])
       .filter { ($0.interface ?? networks.names[0]) == network }.map(\.address.ip)
@@ -535,7 +563,7 @@ extension ClusterPicture.NodePicture {
   }
 }
 
-/// A time in which something was the case; without an end if it still is.
+/// A time span in which a condition was true. `end` is nil if it still is.
 private struct Period: Sendable {
   var begin: Instant
   var end: Instant?

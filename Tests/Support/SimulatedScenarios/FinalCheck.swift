@@ -1,22 +1,26 @@
-// The check that each run ends with: 5 s after the last fault, exactly one kernel has
-// each address that a node can hold.
+// The mandatory check at the end of each run: 5 s after the last fault, every address that some node can hold must be
+// in exactly one kernel.
 //
-// The checkers wait while the cluster has an excuse, so a cluster that never settles can pass them all. This check has no
-// excuses, and a run cannot leave it out. It works on a copy of the simulation, in which it first ends each fault that
-// the run has left behind. Dead hosts, stopped daemons, drains, and failed health checks stay as they are.
+// The other checkers suspend their checks while the cluster is disturbed, so a cluster that never settles could pass
+// them all. This check makes no such exceptions. It works on a copy of the simulation, in which it first repairs the
+// remaining faults. Dead hosts, stopped daemons, drains, and failed health checks stay as they are.
 
 import NetworkTypes
 import Simulator
 import VRRP
 
 struct FinalCheck {
-  /// A failback may be under way at any moment, and two kernels then have the address for a round trip.
+  /// A violation is reported only if it shows in two samples this far apart. A failback may be in progress at any
+  /// moment, and two kernels then have the address for one round trip.
   private static let handoverTime = Duration.milliseconds(10)
 
   private var simulation: Simulation
   private var picture: ClusterPicture
 
-  /// - Parameter reloads: give all nodes the same file.
+  /// Repairs the remaining faults in a copy of the simulation, and reports each address that does not end up on exactly
+  /// one host.
+  ///
+  /// - Parameter reloads: the events that give all nodes the same configuration.
   static func violations(of simulation: Simulation, _ picture: ClusterPicture, reloads: [ExternalEvent]) -> [Violation]
   {
     var check = FinalCheck(simulation: simulation, picture: picture)
@@ -39,7 +43,8 @@ struct FinalCheck {
     return repairs + picture.networks.names.map { .on(network: $0, .unknownHost(isThere: false)) }
   }
 
-  /// With an interval above 1 s, it is five intervals: VRRP alone needs up to four to notice a death. RFC 9568 §6.1
+  /// When the cluster must have recovered: 5 s after the last fault, or five intervals if that is longer. VRRP alone
+  /// needs up to four intervals to detect a dead holder. RFC 9568 §6.1
   private var deadline: Instant {
     let lastFault = max(simulation.now, picture.stalledUntil, picture.attackEnd)
     return lastFault + max(.seconds(1), picture.longestInterval) * 5
@@ -55,7 +60,8 @@ struct FinalCheck {
     return complaints
   }
 
-  /// Those of the virtual routers in which any node participates, according to its file and its health checks.
+  /// The addresses of all virtual routers in which at least one node participates, according to its configuration and
+  /// health checks.
   private var holdableAddresses: [IPAddress] {
     picture.nodes.flatMap { node in
       let routers = node.virtualRouters.filter { picture.effectivePriority(node, $0.vrid) != nil }

@@ -9,9 +9,9 @@ struct NetworkPicture: Sendable {
   private var networks: Networks
   /// Whether every frame reaches every endpoint of every network, once and in order.
   private(set) var isWhole = true
-  /// The same for all frames except VRRP.
+  /// Whether every frame other than VRRP reaches every endpoint, once and in order. VRRP may be blocked.
   private(set) var carriesFrames = true
-  /// Whether hosts are separated at most by partitions, and all other links carry every frame once.
+  /// Whether no link is cut or blocked, or loses, duplicates, or reorders frames. The network may still be partitioned.
   private(set) var haveCleanLinks = true
   /// The longest time that any frame may have taken so far.
   private(set) var worstLatency = LinkQuality().worstLatency

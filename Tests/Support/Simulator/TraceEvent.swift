@@ -32,7 +32,7 @@ public enum TraceEvent: Sendable, Hashable {
   case followed(String, VRID, StateName)
   /// The node's notify script starts.
   case script(String, VRID, role: String)
-  /// The node's handover has begun, ended, or reached another step. It `isPreparing` in step 1.
+  /// The node's handover has begun, ended, or reached another step. It `isPreparing` until the successor is ready.
   case handover(String, VRID, isPreparing: Bool)
   case installed(String, VRID, [VirtualAddress])
   case removed(String, VRID, [VirtualAddress])
@@ -59,8 +59,8 @@ public enum TraceEvent: Sendable, Hashable {
     case pinned(Set<VRID>)
     /// Until when the node leaves the addresses to a healthy holder, because it has failed repeatedly.
     case damped([VRID: Instant])
-    /// Whether priorities do not tell what the node does: it is demoted, it ignores a failed check, its firewall refuses its packets, or it
-    /// backs off after an aborted handover.
+    /// Whether priorities do not tell what the node does: it is demoted, it ignores a failed check, its firewall
+    /// refuses its packets, or it backs off after an aborted handover.
     case ownTrouble(Bool)
     /// The demotion rule has demoted the node, or has ended its demotion.
     case demoted(VRID, Bool)

@@ -16,7 +16,7 @@ public struct AddressFailures: Sendable {
   /// The wait before the next try. It doubles with each refusal in a row, because each try takes the addresses from a
   /// healthy node.
   private(set) var backoff: Duration?
-  /// When the node tries again.
+  /// When the backoff ends, and the node rejoins the election; nil if no backoff is running.
   private(set) var deadline: Instant?
 
   private static let minBackoff = Duration.seconds(5)

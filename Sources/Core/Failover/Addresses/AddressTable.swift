@@ -29,7 +29,8 @@ struct AddressTable: Sendable {
     }
   }
 
-  /// The entry of an address. It may also be on a dummy interface, as for LVS or kube-proxy: that does not count.
+  /// Looks up an address on an interface. Naming the interface excludes copies on other ones, such as the dummy
+  /// interfaces of LVS and kube-proxy.
   ///
   /// - Parameter interfaceIndex: nil for any interface.
   subscript(address: IPAddress, on interfaceIndex: Int?) -> Entry? {
@@ -42,7 +43,7 @@ struct AddressTable: Sendable {
     return copies.contains { $0.interfaceIndex == place.interfaceIndex && $0.held.isLeased }
   }
 
-  /// The entry on a place's interface, with any prefix length.
+  /// Looks up the address of `place` on its interface, ignoring the prefix length.
   subscript(place: AddressPlacement) -> Entry? { self[place.ip, on: place.interfaceIndex] }
 
   /// Whether vipd has installed the address on that interface, with the same prefix length.
@@ -68,7 +69,7 @@ struct AddressTable: Sendable {
     entries[place.ip]?.removeAll { $0.interfaceIndex == place.interfaceIndex && !$0.held.isOurs }
   }
 
-  /// The name of another interface on which the address is, but not from vipd.
+  /// The name of another interface that has the address although vipd did not install it there; nil if there is none.
   func foreignCopy(of address: IPAddress, besides interfaceIndex: Int) -> String? {
     entries[address]?.first { $0.interfaceIndex != interfaceIndex && !$0.held.isOurs }?.interface
   }

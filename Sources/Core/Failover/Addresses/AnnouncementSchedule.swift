@@ -37,8 +37,9 @@ struct AnnouncementSchedule: Sendable, Hashable {
 
   /// Another host claimed the addresses without speaking VRRP. Returns whether to announce them now.
   ///
-  /// Neighbors believe the latest announcement, so another one follows when the burst is over. Only 3 bursts in 10 s
-  /// are answered immediately, because two hosts that answer each other's claims would never stop. RFC 5227 §2.4
+  /// Neighbors use the latest announcement that they receive, so this also schedules one for the end of the other
+  /// host's burst of claims. At most 3 bursts in 10 s get an immediate announcement, because two hosts that react to
+  /// each other's claims would never stop. RFC 5227 §2.4
   mutating func defend(at now: Instant) -> Bool {
     defenses.removeAll { now - $0 >= Timing.defenseMemory }
     if let latest = defenses.last, now - latest < Timing.claimBurst { return false }

@@ -21,9 +21,11 @@ public struct DesiredState: Sendable, Hashable {
     public var vrid: VRID
     public var places: [AddressPlacement]
     public var routes: [Route] = []
-    /// When the right to the addresses ends; nil if they have no lease. Each new value renews the lease.
+    /// The latest time at which the kernel's lease should end; nil if the addresses have no lease. The reconciler
+    /// renews the lease whenever this value changes.
     public var end: Instant?
-    /// Whether the lease must be over by ``end`` in any case, because the promises of a quorum end.
+    /// Whether the lease must end by ``end`` even if the call to the kernel is slow. Quorum mode needs this, because
+    /// another node may get the addresses once the votes for this one have expired.
     public var isStrict = false
     /// Whether vipd takes over a copy of an address that an admin has added, when this holding begins. Otherwise the
     /// copy would stay on this host after the next move.
@@ -37,13 +39,14 @@ public struct DesiredState: Sendable, Hashable {
   }
 }
 
-/// What the reconciler has made of one ``DesiredState``.
+/// The result of applying one ``DesiredState`` to the kernel.
 public struct KernelReport: Sendable, Hashable {
   /// The ``DesiredState/number`` that this report answers.
   public var number: Int
   /// When the first of the kernel's leases ends; nil if there is none.
   public var leaseEnd: Instant?
-  /// False if the kernel still has an address that is not wanted, or uses one as its source.
+  /// False if an address could not be removed, or if the kernel still uses a virtual address as the source of the
+  /// host's own connections. The node then sends the desired state again soon.
   public var isComplete = true
   /// The virtual routers whose addresses the kernel has.
   public var installed: Set<VRID> = []
@@ -58,7 +61,8 @@ public struct KernelReport: Sendable, Hashable {
 
   /// What happened to the addresses and routes of one virtual router.
   public struct Outcome: Sendable, Hashable {
-    /// The error message for each address that the kernel has rejected; nil if none was installed.
+    /// The error message for each address that the kernel has rejected. Empty if it accepted all; nil if no
+    /// installation was attempted.
     public var refusals: [IPAddress: String]?
     /// Addresses that the kernel had before, and why they were installed again.
     public var repair: Repair?

@@ -14,7 +14,7 @@ public struct HostInterfaces: Sendable {
   public private(set) var interfaces: [NetworkInterface] = []
   /// All addresses of the host, including those that vipd has installed.
   private(set) var present = AddressTable([])
-  /// The virtual addresses whose interface is in the file. For the others, vipd finds the interface by its network.
+  /// The virtual addresses whose interface is configured. For the others, vipd finds the interface by its network.
   private var addressesWithInterface: Set<IPAddress> = []
 
   /// Replaces this view with the kernel's latest report.
@@ -39,7 +39,8 @@ public struct HostInterfaces: Sendable {
 
   func interface(_ index: Int) -> NetworkInterface? { interfaces.first { $0.index == index } }
 
-  /// Like ``resolve(_:virtual:)``, for the configurations of a new file.
+  /// Resolves newly loaded configurations with ``resolve(_:virtual:)``. Also records which addresses have a configured
+  /// interface, so that later calls do not move them to another one.
   mutating func resolveFile(_ configurations: [VirtualRouterConfiguration], virtual: Set<IPAddress>)
     -> [VirtualRouterConfiguration]
   {
@@ -61,7 +62,7 @@ public struct HostInterfaces: Sendable {
     }
   }
 
-  /// The problem that the host has this address although vipd did not install it; otherwise nil.
+  /// Returns a problem if the host has this virtual address although vipd did not install it.
   public func unmanaged(_ address: VirtualAddress, in placement: Placement?) -> Problem? {
     guard let entry = present[address.ip, on: placement?.addressInterfaces[address]?.index], !entry.held.isOurs
     else { return nil }
@@ -71,7 +72,8 @@ public struct HostInterfaces: Sendable {
       advice: "if it is a leftover: `ip address del \(entry.held.address) dev \(entry.interface)`")
   }
 
-  /// A warning for each address of an earlier vipd that neither this one nor the kernel will remove.
+  /// Returns a warning for each address that an earlier vipd left behind and that nothing will remove, because it has
+  /// no lease and is no longer configured.
   func leftovers(besides virtual: Set<IPAddress>) -> [String] {
     let leftovers = present.ours.filter { place in !virtual.contains(place.ip) && !present.isLeased(place) }
     return leftovers.map { place in
@@ -84,13 +86,13 @@ public struct HostInterfaces: Sendable {
     member.interfaceIndex.flatMap(interface).flatMap { WatchedAddress(member.address, on: $0) }
   }
 
-  /// Whether a member's kernel would answer this node's probes.
+  /// Whether a member is on a directly attached network, so that its kernel can reply to this node's probes.
   public func isNeighbor(_ member: Member) -> Bool {
     interfaces.contains { $0.hardwareAddress != nil && $0.hostAddress(covering: member.address) != nil }
   }
 }
 
 extension [VirtualRouterConfiguration] {
-  /// The link-local virtual addresses: not to be used as a node's own.
+  /// The link-local virtual addresses. They move between nodes, so a node must not advertise from them.
   var linkLocals: Set<IPAddress> { Set(lazy.flatMap(\.addresses).map(\.ip).filter(\.isLinkLocal)) }
 }

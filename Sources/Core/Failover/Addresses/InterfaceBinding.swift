@@ -10,10 +10,12 @@ public struct InterfaceBinding: Sendable {
   public private(set) var placement: Placement?
   /// Why there are no usable interfaces now.
   private(set) var placementFailure: Blocker?
-  /// The virtual addresses as the kernel gets them; empty without usable interfaces.
+  /// Each virtual address with the interface and prefix length to install it with; empty without usable interfaces.
   public private(set) var places: [AddressPlacement] = []
-  /// Until when a holder waits for the host's own address, from which it sends VRRP. DHCP clients and `nmcli up` remove
-  /// that address and add it again. Without it, the holder has no virtual addresses, because the host would use them as
+  /// When a holder stops waiting for the host's own address to return; nil if it is not waiting.
+  ///
+  /// DHCP clients and `nmcli up` briefly remove the address from which VRRP is sent, which should not cause a failover.
+  /// The holder keeps its role during the wait, but removes the virtual addresses, because the host would use them as
   /// source addresses.
   private(set) var deadline: Instant?
 
@@ -35,7 +37,8 @@ public struct InterfaceBinding: Sendable {
   /// Why this host serves only one family; nil also while a holder waits for its own address.
   public var familyFailure: Blocker? { placementFailure == nil && deadline == nil ? placement?.familyFailure : nil }
 
-  /// systemd-networkd and NetworkManager remove a host's address when its link goes down. The link is the cause then.
+  /// Returns the root cause of a blocker: if the host's own address is missing and its interface is down, the interface
+  /// is reported. systemd-networkd and NetworkManager remove a host's address when its link goes down.
   func cause(of blocker: Blocker, on host: HostInterfaces) -> Blocker {
     guard case .addressNotHeld = blocker, let used = placement?.vrrpInterfaces.values.map(\.index) else {
       return blocker
@@ -88,8 +91,8 @@ public struct InterfaceBinding: Sendable {
     }
   }
 
-  /// Whether an address that is on an interface is one of this virtual router's. A link-local one is only on its own
-  /// interface.
+  /// Whether an address seen on an interface belongs to this virtual router. The interface must match only for a
+  /// link-local address, because other links may use the same one.
   public func has(_ address: IPAddress, on interfaceIndex: Int) -> Bool {
     places.contains { place in
       guard place.ip == address else { return false }

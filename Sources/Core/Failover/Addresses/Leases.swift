@@ -1,4 +1,5 @@
-// The node's side of the reconciler: says what it wants, again and again, and watches that the kernel confirms it.
+// The VRRP thread's side of address management. It sends the desired state to the reconciler periodically, and checks
+// that the reconciler confirms each one in time.
 //
 // Only a new desired state renews a lease. So if the VRRP thread hangs, the kernel removes the addresses. If the thread
 // for addresses hangs, no confirmation arrives, and the node stops claiming them.
@@ -9,12 +10,12 @@ import VRRP
 struct Leases: Sendable {
   /// The sequence number of the last desired state.
   private var number = 0
-  /// The leases of all virtual routers count from this time: each renewal makes the kernel check all addresses, and
-  /// there may be hundreds.
+  /// When the leases were last renewed. All virtual routers renew together, because each renewal makes the kernel check
+  /// all addresses, and there may be hundreds.
   private var renewed = Instant(sinceBoot: .zero)
   /// When the desired state is sent again, unless an advertisement causes that sooner; nil if nothing needs renewing.
   private var repetition: Instant?
-  /// Since when this node waits for the reconciler's report; nil if the last desired state is confirmed.
+  /// When this node began to wait for the reconciler's report; nil if the last desired state is confirmed.
   private var unconfirmedSince: Instant?
   /// When the first of the kernel's leases ends, according to the last report.
   private var confirmedEnd: Instant?
@@ -25,15 +26,16 @@ struct Leases: Sendable {
   /// Whether the kernel has not confirmed a desired state in time.
   private(set) var areStalled = false
 
-  /// Whether the kernel has no address but the wanted ones.
+  /// Whether the reconciler has confirmed the latest desired state, and no unwanted address is left in the kernel.
   var areSettled: Bool { unconfirmedSince == nil && isComplete }
 
   var deadline: Instant? { earliest(repetition, stallTime) }
 
-  /// Whether the last renewal is old enough that a thread which is awake for an advertisement renews the leases too.
+  /// Whether enough time has passed for another renewal. Renewals normally accompany advertisements, which may be much
+  /// more frequent than the leases need.
   func mayRenew(at now: Instant) -> Bool { now - renewed >= Timing.renewal }
 
-  /// Whether the node has not run for so long that leases may have ended.
+  /// Whether the scheduled renewal is overdue. This node may then have stalled for so long that leases have expired.
   func areOverdue(at now: Instant) -> Bool {
     guard let repetition else { return false }
     return repetition < now
@@ -79,7 +81,7 @@ struct Leases: Sendable {
   /// - Returns: Whether it is time to send the desired state again.
   mutating func handleDeadline(at now: Instant) -> Bool {
     if let stallTime, stallTime <= now {
-      // If this thread is late too, the whole machine has stalled.
+      // If this timer is late too, the whole machine has stalled, not only the reconciler. Restart the wait then.
       if now - stallTime > Timing.answerTime {
         unconfirmedSince = now
       } else {
@@ -89,9 +91,10 @@ struct Leases: Sendable {
     return repetition.takeIfDue(at: now)
   }
 
-  /// When a missing confirmation counts as a stall; nil if none can.
+  /// When the reconciler counts as stalled unless it reports; nil if no such timeout is running.
   ///
-  /// While the kernel has the addresses, this node serves, and a successor would only be a second holder.
+  /// A missing renewal counts only when the confirmed lease ends. Until then this node still serves clients, and a
+  /// failover would create a second holder. The installation of new addresses has a fixed timeout.
   private var stallTime: Instant? {
     guard let since = unconfirmedSince, !areStalled else { return nil }
     let installation = held.isSubset(of: confirmed) ? nil : since + Timing.maxInstallationTime

@@ -23,7 +23,7 @@ public struct Placement: Sendable, Hashable {
   /// Finds the interfaces of one virtual router.
   ///
   /// - Parameter virtual: the link-local virtual addresses of all virtual routers.
-  /// - Throws: The first problem that keeps the node from holding any of the addresses, in the file's order.
+  /// - Throws: The first problem, in configuration order, that keeps the node from holding any of the addresses.
   public init(
     of configuration: VirtualRouterConfiguration, on interfaces: [NetworkInterface], virtual: Set<IPAddress> = []
   ) throws(Blocker) {
@@ -49,9 +49,10 @@ public struct Placement: Sendable, Hashable {
     try requireAny(of: configuration)
   }
 
-  /// Records why VRRP cannot use a family.
+  /// Handles a family in which VRRP cannot run. If the node can still hold addresses, records the effect in
+  /// ``vrrpFailure`` or ``familyFailure``.
   ///
-  /// - Throws: That failure, if VRRP can use no family, and the addresses need its interface.
+  /// - Throws: `failure`, if VRRP can run in no family and the addresses depend on VRRP's interface.
   private mutating func continueDespite(_ failure: Blocker, _ configuration: VirtualRouterConfiguration) throws(Blocker)
   {
     // Link-local addresses do not count: every IPv6 list has one, and it is not needed on other networks.
@@ -61,7 +62,8 @@ public struct Placement: Sendable, Hashable {
       vrrpFailure = failure
       return
     }
-    // The kernel refuses IPv6 addresses where IPv6 is turned off. Such an interface has not even a link-local one.
+    // Leave out IPv6 addresses on interfaces where IPv6 is disabled, because the kernel would reject them. Such an
+    // interface is recognized by having no IPv6 address at all, not even a link-local one.
     for (address, interface) in addressInterfaces where address.ip.family == .ipv6 && vrrpInterfaces[.ipv6] == nil {
       if !interface.addresses.contains(where: { $0.ip.family == .ipv6 }) { addressInterfaces[address] = nil }
     }
@@ -83,7 +85,7 @@ public struct Placement: Sendable, Hashable {
     }
   }
 
-  /// - Throws: if this host can serve no address except link-local ones.
+  /// Throws the first missing address's blocker if only link-local addresses, or none, are left to serve.
   private func requireAny(of configuration: VirtualRouterConfiguration) throws(Blocker) {
     guard let first = configuration.addresses.lazy.compactMap({ missing[$0] }).first else { return }
     if !addressInterfaces.contains(where: { !$0.key.ip.isLinkLocal }) { throw first }
@@ -101,7 +103,7 @@ public struct Placement: Sendable, Hashable {
   ) throws(Blocker) -> NetworkInterface {
     let holders = interfaces.filter { $0.holds(family.localAddress) }
     let candidates = family.interface.map { name in holders.filter { $0.name == name } } ?? holders
-    // An unnumbered link has the same address as lo.
+    // Prefer an interface that reaches other hosts: with an unnumbered link, the same address is also on lo.
     let up = candidates.filter(\.isUp)
     if let best = up.first(where: { !$0.isLocalOnly }) ?? up.first { return best }
     if let named = family.interface {
@@ -114,8 +116,8 @@ public struct Placement: Sendable, Hashable {
 
   /// Throws if advertisements from this interface would reach no peer.
   ///
-  /// Advertisements leave the host, and do not pass routers (RFC 9568 §5.1.1.3) unless the file allows it. Otherwise
-  /// each node would believe that it is alone.
+  /// That is the case on a loopback interface, and if all peers are behind routers, which advertisements cross only if
+  /// the configuration allows it (RFC 9568 §5.1.1.3). Without this check, each node would hear no peer, and take over.
   private static func requireNeighbors(
     in family: FamilyConfiguration, of configuration: VirtualRouterConfiguration, on interface: NetworkInterface
   ) throws(Blocker) {
@@ -125,13 +127,14 @@ public struct Placement: Sendable, Hashable {
     let mayPassRouters = configuration.minimumHopLimit != .max
     guard configuration.transport == .unicast, !mayPassRouters, !family.peers.isEmpty else { return }
     let own = interface.addresses.map(\.address).first { $0.ip == family.localAddress }
-    // A host address (/32) does not show its network.
+    // Skip the check for a /32 or /128 address, whose prefix does not show which peers are on the link.
     guard let own, own.prefixLength < own.family.addressBits else { return }
     let hasNeighbor = family.peers.contains { own.network(contains: $0.address) }
     if !hasNeighbor { throw .peersElsewhere(own.description) }
   }
 
-  /// The interface's own address. Virtual addresses are excluded, because they can move to another node.
+  /// The interface's own link-local IPv6 address. Virtual addresses are excluded, because they can move to another
+  /// node.
   private static func linkLocalAddress(
     of interface: NetworkInterface, except virtual: Set<IPAddress>
   ) throws(Blocker) -> IPAddress {
@@ -140,7 +143,7 @@ public struct Placement: Sendable, Hashable {
       held.ip.isLinkLocal && held.isUsable && !held.isOurs
         && !virtual.contains(held.ip)
     }
-    // The lowest one, because the choice must not depend on the kernel's order.
+    // Choose the lowest address, so that the result does not depend on the order in which the kernel lists them.
     guard let address = own.map(\.ip).filter({ $0.family == .ipv6 }).min() else {
       throw .linkLocalMissing(interface.name)
     }
@@ -191,11 +194,11 @@ extension VirtualRouterConfiguration {
     return here
   }
 
-  /// Names the interface of each address that belongs to the network of another interface than VRRP's. A Docker Swarm,
-  /// for example, may have its own network. An address that was located before stays there until only another interface
-  /// has that network.
+  /// Assigns an interface to each virtual address whose network is not on VRRP's interface, as when a Docker Swarm has
+  /// a separate network. An address keeps its earlier assignment unless that interface has lost the network and another
+  /// one has it.
   ///
-  /// - Parameter named: the addresses whose interface is in the file.
+  /// - Parameter named: the addresses whose interface is configured. They are left unchanged.
   func locatingAddresses(
     except named: Set<IPAddress>, on interfaces: [NetworkInterface]
   ) -> VirtualRouterConfiguration {
@@ -216,8 +219,8 @@ extension VirtualRouterConfiguration {
 extension VirtualAddress {
   /// This address as it is installed on `interface`.
   ///
-  /// An IPv4 address gets the prefix length of the host's own address on that network, regardless of the file. Only
-  /// then does the kernel treat it as secondary, and never uses it as the source of the host's own connections. Such
+  /// An IPv4 address gets the prefix length of the host's own address on that network, whatever the configuration says.
+  /// Only then does the kernel treat it as secondary, and avoid it as the source of the host's own connections. Such
   /// connections would break when the address moves, and Docker Swarm would announce the virtual address to other nodes
   /// as the host's own.
   func placed(on interface: NetworkInterface) -> AddressPlacement {

@@ -1,8 +1,8 @@
-// Makes the kernel have what the node wants: desired minus present. The daemon runs it on the thread for addresses, and
-// the simulator on kernels in memory.
+// Compares the node's desired state with the kernel's addresses and routes, and applies the difference. The daemon runs
+// the reconciler on the address thread, and the simulator runs it on simulated kernels.
 //
-// It acts only on a desired state, never on a change of the host alone. The node sees that change first, and may no
-// longer want the addresses.
+// The reconciler acts only when it receives a desired state. It does not react to interface changes by itself, because
+// the node must first decide whether it still wants the addresses.
 //
 // A "holding" is the addresses and routes of one virtual router, and a "place" is one address on one interface. To
 // "adopt" is to take over a copy of an address that an admin has added. To "demote" is to remove an address and add it
@@ -40,9 +40,11 @@ public struct Reconciler: Sendable {
   /// The interfaces on which the kernel uses one of vipd's addresses as its source.
   private var sourceInterfaces: Set<Int> = []
   private var lastDemotion: Instant?
-  /// The desired addresses that the kernel has had, and those that it has failed to remove.
+  /// The desired addresses that have been in the kernel, and former ones whose removal has failed. This set
+  /// distinguishes a repair from a first installation, and this vipd's addresses from an earlier one's leftovers.
   private var served: Set<AddressPlacement> = []
-  /// The addresses for which the kernel was prepared as their holder.
+  /// The addresses that were passed to ``AddressKernel/prepare(removing:installing:)`` for installation, and not yet
+  /// for removal.
   private var prepared: Set<AddressPlacement> = []
   private var leases: [VRID: Lease] = [:]
   /// The routes that the kernel may have; nil at the start.
@@ -57,7 +59,7 @@ public struct Reconciler: Sendable {
     var expiry: Instant?
   }
 
-  /// What one holding needs.
+  /// The addresses to install and to renew for one holding, and the lease to give them.
   private struct Step {
     var holding: DesiredState.Holding
     var lease: Duration?
@@ -98,7 +100,8 @@ public struct Reconciler: Sendable {
     }
     report.leftovers = unwanted.filter { !served.contains($0) }.map(\.address)
     let demoted = beginDemotions(among: places, at: kernel.now)
-    // Includes addresses that the kernel has removed by itself.
+    // Start from `prepared`, so that connection rules are also updated for addresses that the kernel has already
+    // removed.
     let released = prepared.filter { !places.contains($0) }.sorted { $0.address < $1.address } + demoted
     if !released.isEmpty || !unwanted.isEmpty { kernel.prepare(removing: released, installing: []) }
     prepared.subtract(released)
@@ -116,7 +119,7 @@ public struct Reconciler: Sendable {
     }
     let steps = desired.holdings.compactMap { holding in step(for: holding, at: kernel.now) }
     for step in steps { reportRepair(step, demoted: demoted, &report, at: kernel.now) }
-    // The addresses that an earlier vipd has installed.
+    // Addresses inherited from an earlier vipd need no installation, but their connection rules must still be prepared.
     let inherited = desired.holdings.flatMap(\.places).filter { !prepared.contains($0) && present.has($0) }
     let taken = steps.flatMap(\.missing) + inherited
     if !taken.isEmpty { kernel.prepare(removing: [], installing: taken) }
@@ -154,13 +157,15 @@ public struct Reconciler: Sendable {
 
   // MARK: Addresses
 
-  /// Makes an admin's copies count as missing. The installation then gives them vipd's mark and lease, without a gap.
+  /// Takes over addresses that an admin has added, by treating them as missing. Installing them over the existing
+  /// copies marks them as vipd's and gives them a lease. Only a copy with another prefix length is removed first.
   private mutating func adopt(
     _ holding: DesiredState.Holding, on kernel: inout some AddressKernel, _ report: inout KernelReport
   ) {
     guard step(for: holding, at: kernel.now) != nil else { return }
     for place in holding.places {
-      // A copy with a lifetime belongs to a DHCP client, and a copy on lo to a load balancer's set-up.
+      // Leave a copy alone if it has a lifetime (it belongs to a DHCP client) or is on lo (it belongs to a load
+      // balancer).
       guard let copy = present[place]?.held, !copy.isOurs, !copy.isLeased,
         interfaces.contains(where: { $0.index == place.interfaceIndex && !$0.isLocalOnly })
       else { continue }
@@ -171,8 +176,8 @@ public struct Reconciler: Sendable {
     }
   }
 
-  /// What a holding needs now; nil if there is nothing to do, or the right to the addresses ends in less than a second.
-  /// An address that an admin has added counts as present, unless it was adopted.
+  /// Plans the work for one holding. Returns nil if there is nothing to do, or if the holding ends in less than a
+  /// second, the shortest possible lease. An address that an admin has added counts as present, unless it was adopted.
   private func step(for holding: DesiredState.Holding, at now: Instant) -> Step? {
     let lease = holding.end.flatMap { end in QuorumRule.lease(until: end, at: now) }
     guard lease != nil || holding.end == nil else { return nil }
@@ -226,7 +231,7 @@ public struct Reconciler: Sendable {
       if failures.isEmpty {
         leases[step.holding.vrid] = Lease(end: step.holding.end, expiry: expiry)
       } else if let end = leases[step.holding.vrid]?.expiry, end <= kernel.now + Timing.renewal {
-        // The next try would come too late.
+        // The lease would expire before the next attempt, so treat the failed renewal like a rejected address.
         for (address, failure) in failures { refusals[address] = failure.description }
       }
       if !step.missing.isEmpty || !refusals.isEmpty {
@@ -268,9 +273,11 @@ public struct Reconciler: Sendable {
     }
   }
 
-  /// The addresses to install again behind the host's own, which then becomes the source address. All of an interface
-  /// are removed first: otherwise the kernel would use the next one. At most once a second, because another program may
-  /// cause this repeatedly.
+  /// Returns the virtual addresses to remove and install again, so that the host's own address becomes the source
+  /// address again.
+  ///
+  /// The result has all IPv4 virtual addresses of an affected interface, because the kernel would otherwise promote the
+  /// next one. This happens at most once a second, because another program may cause the problem repeatedly.
   private mutating func beginDemotions(among places: Set<AddressPlacement>, at now: Instant) -> [AddressPlacement] {
     guard !sourceInterfaces.isEmpty else { return [] }
     if let lastDemotion, now - lastDemotion < Self.minDemotionInterval { return [] }
@@ -301,7 +308,7 @@ public struct Reconciler: Sendable {
     routes = all
     if !unwanted.isEmpty { _ = kernel.changeRoutes(removing: unwanted, installing: [], lease: nil) }
     for holding in desired.holdings where !holding.routes.isEmpty {
-      // The kernel ends the lease of a route on time, so it may be longer than that of an address.
+      // The kernel expires routes on time, unlike addresses, so a route's lease can include the slack for late expiry.
       let lease = holding.end.flatMap { end in QuorumRule.lease(until: end + Timing.kernelTardiness, at: kernel.now) }
       guard lease != nil || holding.end == nil else { continue }
       let failures = kernel.changeRoutes(removing: [], installing: holding.routes, lease: lease)

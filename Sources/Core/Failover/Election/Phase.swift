@@ -6,7 +6,9 @@ import NetworkTypes
 import RouterTypes
 import VRRP
 
-/// Each event reads the phase many times, and each read copies it. So the rare, large cases are `indirect`.
+/// This node's state in the election of one virtual router.
+///
+/// The rare, large cases are `indirect`, because each event reads the phase many times, and each read copies it.
 public enum Phase: Sendable {
   /// The node does not participate. `successor` is the router to which it has left the addresses.
   case inactive(Blocker, successor: ActiveRouter?)
@@ -16,7 +18,7 @@ public enum Phase: Sendable {
   case holding(Tenure)
   indirect case handingOver(Tenure, Handover)
 
-  /// The state as the kernel, the hooks, and people see it. It is Active exactly while the node wants the addresses.
+  /// The role that hooks and the status see. It is Active for as long as the election wants the addresses on this node.
   public var role: StateName {
     switch self {
     case .inactive: .initialize
@@ -47,14 +49,14 @@ public enum Phase: Sendable {
     return handover
   }
 
-  /// Whether a handover was aborted, and is not tried again yet.
+  /// Whether the holder is waiting before it retries an aborted handover.
   public var isBackingOff: Bool { tenure?.backoff?.end != nil }
 
   public var awaitsQuorum: Bool {
     if case .awaitingQuorum = self { true } else { false }
   }
 
-  /// Changes what a standby knows, and keeps its phase.
+  /// Replaces a standby's known holder. Does nothing in other phases.
   mutating func learn(_ known: KnownHolder) {
     switch self {
     case .standby: self = .standby(known)
@@ -63,7 +65,7 @@ public enum Phase: Sendable {
     }
   }
 
-  /// Changes a holder's data, and keeps its phase.
+  /// Modifies a holder's ``Tenure`` in place. Does nothing in other phases.
   mutating func updateTenure(_ change: (inout Tenure) -> Void) {
     guard var tenure else { return }
     change(&tenure)
@@ -82,11 +84,11 @@ public enum Phase: Sendable {
   }
 }
 
-/// What a standby knows about the holder, and so why its Active_Down_Timer runs.
+/// What a standby knows about the holder. The case determines how advertisements affect its Active_Down_Timer.
 public enum KnownHolder: Sendable {
   /// No advertisement has arrived.
   case nobody
-  /// Each advertisement of this router restarts the timer.
+  /// The standby accepts this router as the holder, and restarts the timer at each of its advertisements.
   case following(ActiveRouter)
   /// This router has a lower priority and cannot hand over, so its advertisements are ignored. RFC 9568 §6.4.2
   case preempting(ActiveRouter)
@@ -104,17 +106,18 @@ public enum KnownHolder: Sendable {
   }
 }
 
-/// One period as the holder.
+/// The state that a node keeps from its takeover until it steps down.
 public struct Tenure: Sendable {
   let since: Instant
-  /// What the other nodes are told. A handover holds back a lower priority until the successor is ready, because any
-  /// VRRP router could take over when it sees that.
+  /// The fitness that the holder reports to other nodes. A handover holds back a lower priority until the successor is
+  /// ready, because any VRRP router could take over on seeing it.
   var publishedFitness: Fitness
   var lastAdvertisement: Instant
-  /// When this node last ran although an advertisement was due. It may send a hello first, and must then stand by that.
+  /// When this node last handled an event while an advertisement was due. It may have claimed the addresses in a hello
+  /// at that moment, so the stall rule is suspended briefly afterward, to let the advertisement follow.
   var lastWakeUp: Instant?
-  /// When this node last answered another Active Router.
+  /// When this node last advertised in response to another Active Router. Used to rate-limit those responses.
   var lastReply: Instant?
-  /// Set after a handover was aborted.
+  /// The delay before retrying an aborted handover; nil if there is none to retry.
   var backoff: HandoverBackoff?
 }

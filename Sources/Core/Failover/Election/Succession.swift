@@ -1,7 +1,8 @@
-// Which node should hold the addresses. No times and no state, so a test can list all cases.
+// Decides which node should hold the addresses. The choice depends only on the nodes' fitness and addresses, not on
+// time or state, so a test can enumerate all cases.
 //
-// The holder asks these functions whom to hand over to, and publishes the answer in its hellos. The status and the
-// commands read that answer.
+// The holder picks its successor with these functions, and publishes the result in its hellos, where the status and the
+// commands read it.
 
 import NetworkTypes
 import Peers
@@ -22,8 +23,8 @@ public struct Candidate: Sendable, Hashable {
   func outranks(_ other: Candidate) -> Bool { (fitness.priority, address) > (other.fitness.priority, other.address) }
 }
 
-/// The node to which a holder hands over; nil if it stays. For a holder that is ``Fitness/absent``, that is the node
-/// which is next.
+/// Returns the node to which a holder should hand over; nil if it should keep the addresses. Pass ``Fitness/absent`` as
+/// the holder to learn which node would take over if the holder failed.
 public func successor(of holder: Fitness, among candidates: [Candidate]) -> Candidate? {
   func best(where isSuitable: (Fitness) -> Bool) -> Candidate? {
     var best: Candidate?
@@ -34,7 +35,8 @@ public func successor(of holder: Fitness, among candidates: [Candidate]) -> Cand
     return best
   }
   if let rescuer = best(where: { $0.shouldReplace(holder) }), rescuer.fitness.rescues(from: holder) { return rescuer }
-  // Nothing is wrong with the holder, so it waits for the best node's delay. Otherwise the addresses would move twice.
+  // This is a failback, which is not urgent. If the best node is still in its failback delay, wait for it. Handing over
+  // to the second-best node now would move the addresses twice.
   let preferred = best { $0.shouldReplace(holder) || $0.obstacle(toReplacing: holder) == .delay }
   return preferred?.fitness.shouldReplace(holder) == true ? preferred : nil
 }
@@ -62,7 +64,7 @@ extension Fitness {
 }
 
 extension Succession {
-  /// Who is next after a holder, and why each candidate does not replace it now.
+  /// Computes which node would take over if the holder failed, and why each candidate does not replace it now.
   init(of holder: Fitness, among candidates: [Candidate]) {
     self.init()
     next = successor(of: .absent, among: candidates).map { AddressDigest($0.address) }
@@ -72,7 +74,8 @@ extension Succession {
     }
   }
 
-  /// What a holder publishes.
+  /// Computes the succession for a holder's hellos. It includes the obstacles that fitness alone does not show: one-way
+  /// links, differing configurations, and an aborted handover.
   init(ofHolderIn election: Election, at now: Instant) {
     let own = election.conditions.fitness
     self.init(of: own, among: election.conditions.candidates(at: now))

@@ -1,7 +1,7 @@
-// The rule of `verify: {failover: true}`: a holder that the standbys cannot reach demotes itself in that virtual router.
+// Implements `verify: {failover: true}`: a holder that the standbys cannot reach demotes itself in that virtual router.
 //
-// A demotion lowers the priority like a failed check with a small weight, and the election does the rest. It begins when
-// all of this has been true for two seconds:
+// A demotion lowers the priority like a failed check with a small weight, so that the election moves the addresses. It
+// begins when all of these conditions have been true for two seconds:
 //
 // 1. The holder's checks pass, and its hooks have finished. A hook may be what routes the clients to the holder.
 // 2. No standby can connect to the address, although some node has reached it before.
@@ -24,7 +24,8 @@ public struct DemotionRule: Sendable {
   private static let confirmationTime = Duration.seconds(2)
   /// A standby's report is fresh while none of its hellos is overdue.
   private static let maxReportAge = PeerTiming.helloInterval * 1.5
-  /// After a longer time between two evaluations, this node was stalled, and the stall may have been the whole outage.
+  /// The longest gap between two evaluations that does not restart the confirmation. A longer gap means that this node
+  /// has stalled, and the stall alone may explain why it was unreachable.
   private static let maxEvaluationGap = Duration.seconds(1)
 
   /// What is known about one virtual router that has exactly one holder.
@@ -40,7 +41,7 @@ public struct DemotionRule: Sendable {
     public var wasEverReached = false
     /// The other live nodes.
     public var standbys: [Standby] = []
-    /// The names of the nodes on whose own addresses another node can connect to the port.
+    /// The nodes that accept connections to the verified port on their own address, as tested by another node.
     public var openNodes: Set<String> = []
 
     public init(tenure: Duration) { self.tenure = tenure }
@@ -74,7 +75,7 @@ public struct DemotionRule: Sendable {
   public enum Change: Sendable { case demote, restore }
 
   public enum Verdict: Sendable, Equatable {
-    /// The conditions of this change are true now.
+    /// The conditions for this change are met now. It is made only if they stay met for two seconds.
     case change(Change)
     /// The evidence shows no outage.
     case noOutage
@@ -123,7 +124,7 @@ public struct DemotionRule: Sendable {
     let freshResults = evidence.standbys.filter(\.isFresh).map(\.result)
     if evidence.isDemoted, freshResults.contains(.reaches) { return .change(.restore) }
 
-    // Only a fresh failure counts against the holder, but even an older success speaks for it.
+    // Be conservative: a demotion needs a fresh failure, and any standby's success prevents it, even an older one.
     let canAnyConnect = evidence.standbys.contains { [.reaches, .connects].contains($0.result) }
     guard freshResults.contains(.cannotConnect), !canAnyConnect else { return .noOutage }
 

@@ -6,12 +6,13 @@ import NetworkTypes
 
 /// How long a node has been healthy, and how often its trackers or its link have failed.
 ///
-/// After its start and after a failure, nothing may change on the node for the delay of `preempt`. Each further failure
-/// doubles that time. Until it is over, the node replaces only an unhealthy or missing holder.
+/// After its start and after a failure, a node's health must stay unchanged for the `preempt` delay. Each further
+/// failure doubles that delay. Until the delay is over, the node replaces only an unhealthy or missing holder.
 public struct FlapDamping: Sendable {
-  /// The number of failures since the last hour without a change.
+  /// The number of recent failures. The count starts over after an hour in which nothing went down or recovered.
   public private(set) var failures = 0
-  /// What is down; nil until each tracker was checked. What is down at the start has not failed.
+  /// The names of the trackers that are down; nil until all have been checked once. Trackers that are already down at
+  /// that point are not counted as a failure.
   private var down: Set<String>?
   /// When `down` last changed.
   private var changed: Instant
@@ -21,10 +22,11 @@ public struct FlapDamping: Sendable {
 
   private enum Outage { case counted, uncounted }
 
-  /// Stands for this host's network among the trackers. No tracker has such a name.
+  /// The name under which a fault of this host's network is recorded, as if it were a tracker. No real tracker has this
+  /// name.
   static let link = "(link)"
 
-  /// The time after the second failure, if the first one has a short delay or none.
+  /// The minimum delay after the second failure, so that damping also works if the `preempt` delay is short or zero.
   private static let minSecondStep = Duration.seconds(10)
   private static let maxDelay = Duration.seconds(600)
   private static let maxDoublings = 6
@@ -41,7 +43,8 @@ public struct FlapDamping: Sendable {
       failures = now - changed < Self.memory ? failures + 1 : 1
       outage = .counted
     }
-    // Another tracker may notice a planned stop before the one that knows its cause.
+    // Take the failure back if the outage turns out to be planned. One tracker may go down before another one reports
+    // that the service is being stopped on purpose.
     if isPlanned, outage == .counted {
       failures -= 1
       outage = .uncounted

@@ -1,5 +1,6 @@
-// Turns all that a node knows about itself into its `Fitness` for one virtual router: the file, the trackers, the
-// host's network, and an admin's drain or move. Whatever should move the addresses only changes that value.
+// Computes this node's `Fitness` for one virtual router from the configuration, the trackers, the host's network, and
+// an admin's drain or move. None of these moves the addresses directly: they change the fitness, and the election
+// reacts.
 
 import NetworkTypes
 import RouterTypes
@@ -8,7 +9,8 @@ import VRRP
 /// Whether, and with which priority, this node takes part in the election of one virtual router.
 public struct Participation: Sendable {
   public private(set) var fitness = Fitness.absent
-  /// The priority that results from the trackers' present states and a demotion, with their adjustments and their blocker.
+  /// The priority after the trackers' weights and a demotion are applied. It includes each adjustment, and the blocker
+  /// if a tracker causes one.
   public private(set) var health: EffectivePriority
   /// Why the node does not participate, or only as a last resort; nil if it participates normally.
   public private(set) var blocker: Blocker?
@@ -18,7 +20,7 @@ public struct Participation: Sendable {
   public private(set) var dampingEnd: Instant?
   public private(set) var damping: FlapDamping
   public private(set) var probation = PortProbation()
-  /// When ``assess(_:_:_:at:)`` would give another result.
+  /// When the next of this type's timers expires. The caller must then call ``assess(_:_:_:at:)`` again.
   private(set) var deadline: Instant?
   /// The trackers that have failed during the ``TakeoverGrace``, and do not count yet.
   public private(set) var ignoredTrackers: [String] = []
@@ -38,9 +40,9 @@ public struct Participation: Sendable {
     case holding
   }
 
-  /// What the rest of the virtual router contributes.
+  /// The inputs to the assessment that come from the other parts of the virtual router.
   struct Situation {
-    /// Why the file or the host keeps this node out.
+    /// Why the configuration or the host's state keeps this node out of the election, or makes it the last resort.
     var blocker: Blocker?
     var isHolder: Bool
     /// See ``Fitness/isEligible``.
@@ -65,6 +67,7 @@ public struct Participation: Sendable {
 
   public var isPinned: Bool { pin != nil }
 
+  /// Recomputes ``fitness``, ``priority``, ``blocker``, and ``deadline`` from the current inputs.
   mutating func assess(
     _ configuration: VirtualRouterConfiguration, _ node: NodeConditions, _ situation: Situation, at now: Instant
   ) {
@@ -125,7 +128,8 @@ public struct Participation: Sendable {
   private func failback(
     _ configuration: VirtualRouterConfiguration, _ node: NodeConditions, _ situation: Situation, at now: Instant
   ) -> Fitness.Failback {
-    // Between demoted nodes, `preempt: never` could leave the addresses on the worse of the two.
+    // If this node and the holder are both demoted, ignore `preempt: never`. It could otherwise leave the addresses on
+    // the worse of the two.
     let mayPreempt = configuration.preemption != .never || situation.sharesDemotionWithHolder
     guard mayPreempt, situation.mayFailBack else { return .never }
     return isDamped(at: now) || !node.hasChecked(configuration) ? .later : .atOnce
@@ -149,7 +153,8 @@ public struct Participation: Sendable {
     dampingEnd = damping.end(firstStep: configuration.preemption.delay)
   }
 
-  /// The failback delay counts from the moment at which the switch port forwards.
+  /// Updates the port probation. When it ends on a standby, the failback delay restarts, because the node has only been
+  /// reachable since its switch port began to forward.
   private mutating func updateProbation(
     _ configuration: VirtualRouterConfiguration, _ situation: Situation, at now: Instant
   ) {
@@ -161,7 +166,9 @@ public struct Participation: Sendable {
 
   // MARK: An admin's pin
 
-  /// - Parameter end: when this node must be the holder.
+  /// Pins the virtual router to this node.
+  ///
+  /// - Parameter end: when the pin expires unless this node has become the holder.
   mutating func pin(until end: Instant) {
     if pin != .holding { pin = .pending(until: end) }
   }

@@ -2,9 +2,10 @@
 // When the port opens, that node must lose against the real holder, whatever its priority: otherwise it would defeat
 // the failback delay and `preempt: false`.
 //
-// So a node that takes over without having heard any other host advertises only its rank, counted from the worst node.
-// If all nodes are in that state after a reboot of the switch, the best one still wins. An interface's packet counter
-// proves nothing, because a blocked port delivers BPDUs.
+// So a node that takes over without having heard any other host is on probation, and advertises a very low priority: 1
+// for the worst node, 2 for the next, and so on. If all nodes are on probation after a reboot of the switch, the best
+// one still wins. The interface's packet counter cannot show that the port is open, because even a blocked port
+// delivers spanning tree frames (BPDUs).
 
 import NetworkTypes
 import RouterTypes
@@ -17,8 +18,10 @@ public struct PortProbation: Sendable {
   /// Spanning tree blocks a port for up to 50 s: Max Age, and twice Forward Delay. IEEE 802.1D §8.10.2
   private static let maxBlockedTime = Duration.seconds(60)
 
-  /// - Parameter hasHeardNobody: whether no other host was heard since VRRP's network has had link, although the
-  ///   members' hosts would answer.
+  /// Starts, shortens, or ends the probation.
+  ///
+  /// - Parameter hasHeardNobody: whether no other host was heard since VRRP's link came up, although there are members
+  ///   on the link that would reply to probes.
   mutating func update(
     _ configuration: VirtualRouterConfiguration, isHolder: Bool, hasHeardNobody: Bool, at now: Instant
   ) {
@@ -27,12 +30,14 @@ public struct PortProbation: Sendable {
       end = applies && hasHeardNobody ? now + Self.maxBlockedTime : nil
       return
     }
-    // Long enough for the real holder's next advertisement, and too short for a plain peer to preempt this node.
+    // Once another host is heard, the port is open, so end the probation within two intervals. That is long enough to
+    // receive the real holder's next advertisement, and too short for a plain peer to preempt this node.
     if let end, !hasHeardNobody { self.end = min(end, now + configuration.interval.duration * 2) }
     _ = end.takeIfDue(at: now)
   }
 
-  /// The most that a node with this priority advertises.
+  /// The highest priority that this node may advertise: during the probation, one more than the number of peers with a
+  /// lower priority; otherwise 255.
   func limit(for priority: Priority, in configuration: VirtualRouterConfiguration) -> UInt8 {
     guard end != nil else { return .max }
     let worsePeers = configuration.families[0].peers.compactMap(\.healthyPriority).count { $0 < priority }

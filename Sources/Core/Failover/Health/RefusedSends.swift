@@ -1,18 +1,19 @@
-// The kernel tells a sender when the host's own firewall drops its packet. A firewall that is being reloaded does that
-// for a moment, and TCP connections survive it. So refusals count only after the three intervals for which any VRRP
-// router waits.
+// Detects that the host's own firewall blocks advertisements, which the kernel reports as a send error. A firewall
+// reload does that only briefly, and should not cause a failover, because TCP connections survive it. So refusals count
+// only after three advertisement intervals, which is how long any VRRP router waits before it takes over.
 
 import NetworkTypes
 import Peers
 
-/// The present run of refused advertisements of one virtual router.
+/// Tracks the consecutive advertisements of one virtual router that the firewall has refused.
 struct RefusedSends: Sendable {
   /// Whether three intervals have passed without a successful send.
   private(set) var areLasting = false
   private var firstRefusal: Instant?
   private var wasLastSendRefused = false
 
-  /// The kernel reports only failures, so a success shows when the next advertisement is sent.
+  /// Records an attempt to send, and resets the state if the previous attempt succeeded. The kernel reports only
+  /// failures, so a send is known to have succeeded only if no refusal has arrived by the next one.
   mutating func recordSend() {
     if !wasLastSendRefused { self = RefusedSends() }
     wasLastSendRefused = false
@@ -23,12 +24,14 @@ struct RefusedSends: Sendable {
     firstRefusal = first
     wasLastSendRefused = true
     let lastSuccess = first - interval
-    // The first refusal may have been a little late. A plain peer would not wait for a fourth one.
+    // Allow for timer jitter, so that the third refusal counts even if the first was a little late. A plain peer would
+    // take over before the fourth.
     let jitter = interval / 10
     areLasting = now - lastSuccess >= interval * 3 - jitter
   }
 
-  /// The firewall has begun or ceased to refuse the hellos. One that has passed since the first refusal ends the run.
+  /// Records that the firewall has started or stopped refusing hellos. Resets the state if a hello got through after
+  /// the first refused advertisement, because the firewall was then not blocking everything.
   mutating func recordHellos(areRefused: Bool, at now: Instant) {
     guard let firstRefusal else { return }
     let hasHelloPassed = !areRefused || now - firstRefusal > PeerTiming.helloInterval

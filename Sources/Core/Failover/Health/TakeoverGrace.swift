@@ -1,7 +1,8 @@
 // A script that runs at a takeover often restarts the service. Its check then fails for a moment, the next node takes
 // over, and its script does the same, for ever. `FlapDamping` cannot end that loop, because it only delays failbacks.
 //
-// So a new holder with such a script ignores failed checks while the script runs, and until they can have passed again.
+// To break the loop, a new holder with such a script gets a grace period. It ignores new check failures while the
+// script runs, and afterwards for as long as the checks need to pass again.
 
 import NetworkTypes
 
@@ -24,9 +25,10 @@ struct TakeoverGrace: Sendable {
     }
     _ = end.takeIfDue(at: now)
     switch (state, scriptTimeout) {
-    // The script is about to start. A quick one may be over before its helper has reported it.
+    // This node has just taken over. Start the grace period without waiting for the script, because a quick script may
+    // finish before the helper process reports that it runs.
     case (.standby, nil): end = now + restartTime
-    // This end also holds if the helper hangs, and never reports again.
+    // The script has started. Its timeout limits the grace period, in case the helper hangs and never reports the end.
     case (.standby, let timeout?), (.holding, let timeout?): end = now + timeout + restartTime
     case (.runningScript, nil): end = end.map { limit in min(limit, now + restartTime) }
     case (.holding, nil), (.runningScript, .some): break

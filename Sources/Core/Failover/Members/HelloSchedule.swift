@@ -36,7 +36,7 @@ struct HelloSchedule: Sendable {
 
   /// Removes the follow-ups that concern hellos from the outbox, and schedules those hellos.
   ///
-  /// - Parameter minDistance: the time that even urgent hellos keep from the last ones.
+  /// - Parameter minDistance: the minimum time since the previous hellos. It applies even to urgent ones.
   mutating func scheduleFollowUps(_ outbox: inout Outbox, minDistance: Duration, at now: Instant) {
     if outbox.take(.replyRequests) { requestsReplies = true }
     let isUrgent = outbox.take(.urgentHellos)
@@ -57,7 +57,7 @@ struct HelloSchedule: Sendable {
     return requestsReplies ? .requests : .statements
   }
 
-  /// Sends the next hellos as soon as the last ones are `distance` ago.
+  /// Schedules the next hellos as early as possible, but at least `distance` after the previous ones.
   private mutating func send(keeping distance: Duration, at now: Instant) {
     if let lastSent, now < lastSent + distance {
       send(at: lastSent + distance)

@@ -1,15 +1,22 @@
-// What a node must know after a restart, and what it has learned about members that run another VRRP implementation.
+// The state that a node persists across restarts, and the detection of plain peers, which depends on that state.
+//
+// `MemberMemory` is the persisted value: which peers run vipd, and the pins, demotions, and lists of voters. `Memory`
+// tracks changes to it. At the end of each event, `Node` calls `takeChange`, and tells the daemon to save the result.
+//
+// A peer whose host replies to probes, but which sends no hellos, is taken to be a plain peer. That matters when VRRP's
+// network loses its link: hellos on another interface can replace advertisements only if every peer understands them.
+// The classification is persisted, because a vipd that starts while that network is down could not repeat it.
 
 import NetworkTypes
 import Peers
 import VRRP
 
-/// What a node must know about members after a restart, even while their own network is down. It has no secret. A
-/// version may add optional properties, and never changes one.
+/// The state that a node persists across restarts. It contains no secrets. Other versions of vipd read it too, so new
+/// properties must be optional, and existing ones must never change.
 public struct MemberMemory: Codable, Sendable, Hashable {
   /// The first addresses of the members that run vipd.
   public var vipds: Set<IPAddress> = []
-  /// Members that answer for their address, but send no hellos: they run another VRRP implementation.
+  /// The first addresses of the plain peers: their hosts reply to probes, but they send no hellos.
   public var others: Set<IPAddress> = []
   /// Whether this node has been on VRRP's network long enough to know `others`.
   public var isComplete = false
@@ -33,18 +40,20 @@ public struct MemberMemory: Codable, Sendable, Hashable {
 /// Keeps the ``MemberMemory`` up to date, and knows whether it must be saved.
 struct Memory: Sendable {
   private(set) var value: MemberMemory
-  /// The members whose hosts answer now, but from which no hello has ever come, and those with another key.
-  /// One of them may be the best Backup.
+  /// The names of the peers with which this node can speak only VRRP: those that may be up but are not known to run
+  /// vipd, and those with a different cluster key. One of them may be the best Backup.
   private(set) var plainPeers: Set<String> = []
-  /// Whether any member's host may be up, but sends no hellos. Its vipd is stopped, or was replaced.
+  /// Whether any peer sends no hellos although its host may be up, as when its vipd was stopped or was replaced by
+  /// another VRRP implementation.
   private(set) var hasSilentPeer = false
-  /// Whether hellos can replace VRRP while its own network has no link: all members understand them.
+  /// Whether all peers are believed to run vipd, so that hellos can replace advertisements while VRRP's network is
+  /// down.
   private(set) var allSendHellos = false
   private var isSaved = true
 
   init(_ value: MemberMemory) { self.value = value }
 
-  /// The value, if it has changed since the last call.
+  /// Returns the state to save if it has changed since the last call; otherwise nil.
   mutating func takeChange() -> MemberMemory? {
     defer { isSaved = true }
     return isSaved ? nil : value
@@ -75,7 +84,7 @@ struct Memory: Sendable {
 
   /// Finds the members that may run another VRRP implementation.
   ///
-  /// - Parameter linkedSince: since when VRRP's own network has had link.
+  /// - Parameter linkedSince: when the link of VRRP's network came up; nil while it is down.
   /// - Returns: Whether ``plainPeers``, ``hasSilentPeer``, or ``allSendHellos`` has changed.
   mutating func findPlainPeers(among members: Members, on host: HostInterfaces, linkedSince: Instant?, at now: Instant)
     -> Bool
@@ -92,7 +101,7 @@ struct Memory: Sendable {
     let answering = others.filter { member in now - (member.answered ?? now) < PeerTiming.peerTimeout }
     plainPeers = Set(answering.map(\.node))
     plainPeers.formUnion(configured.filter { $0.hasKeyMismatch(at: now) }.map(\.node))
-    // A host behind a router cannot answer, so it may be there.
+    // Probes do not reach a peer behind a router, so assume that such a peer is up.
     plainPeers.formUnion(configured.filter { !$0.runsVipd && !host.isNeighbor($0) }.map(\.node))
     hasSilentPeer = configured.contains { member in
       let mayBeUp = member.answered.isWithinPeerTimeout(of: now) || !host.isNeighbor(member)

@@ -1,4 +1,5 @@
-// The networks of the virtual addresses: whether this host is in them, and whether anything arrives at all.
+// Tracks which networks of the virtual addresses this host is attached to, and whether it receives any traffic on them.
+// Hellos report both, so that members can recognize a network that they lack, and a holder that receives nothing.
 //
 // Interfaces are identified by the kernel's index, and networks by a digest (a short hash) of their address.
 
@@ -10,22 +11,23 @@ import VRRP
 struct NetworkWatch: Sendable {
   /// The interfaces that carry virtual addresses.
   private(set) var served: [Int] = []
-  /// Since when VRRP's own network has had link.
+  /// When the link of VRRP's network came up; nil while it is down.
   private(set) var linkedSince: Instant?
   /// The networks that this node reports to the members.
   private(set) var reported: [AddressDigest] = []
   /// When something was last received on each interface.
   private var traffic: [Int: Instant] = [:]
-  /// The interfaces on which vipd itself has received a packet since VRRP's network has had link.
+  /// The interfaces on which vipd itself has received a packet since ``linkedSince``. Unlike ``traffic``, this ignores
+  /// the kernel's counters.
   private var contacts: Set<Int> = []
   private var counters: [Int: UInt64] = [:]
 
-  /// The silence of an interface on which nothing has been received yet.
+  /// How long an interface is assumed to have been silent if nothing was ever received on it.
   private static let silenceWithoutTraffic = Duration.seconds(600)
 
   /// Watches the interfaces to which these virtual routers are bound.
   ///
-  /// - Returns: Whether VRRP's network has just got its link.
+  /// - Returns: Whether the link of VRRP's network has just come up.
   mutating func update(_ routers: [RouterSetup], at now: Instant) -> Bool {
     var interfaces: Set<Int> = []
     reported = []
@@ -52,7 +54,7 @@ struct NetworkWatch: Sendable {
 
   // MARK: What arrives
 
-  /// - Returns: Whether it is the first packet on this interface since VRRP's network has had link.
+  /// Records a received packet. Returns whether it is the first one on this interface since VRRP's link came up.
   mutating func recordTraffic(on interface: Int, at now: Instant) -> Bool {
     traffic[interface] = now
     return contacts.insert(interface).inserted
@@ -72,15 +74,16 @@ struct NetworkWatch: Sendable {
     return !vrrpInterfaces.contains { contacts.contains($0.index) }
   }
 
-  /// What this node receives, as its hellos report it.
+  /// Whether this node receives members, only other traffic, or nothing at all. Its hellos report the result.
   ///
-  /// - Parameter unansweredSince: since when no member has replied to this node's requests.
+  /// - Parameter unansweredSince: when this node began to send requests to which no member has responded.
   func hearing(unansweredSince: Instant?, at now: Instant) -> Hello.Hearing {
     guard let unansweredSince, now - unansweredSince >= Timing.answerTime else { return .members }
     return served.allSatisfy { silence(on: $0, at: now) >= PeerTiming.peerTimeout } ? .nothing : .noMember
   }
 
-  /// Whether no hello has arrived lately on some interface, so that only its counters show whether anything else has.
+  /// Whether the kernel's packet counters should be read. That is needed when an interface has been silent for a hello
+  /// interval, because only the counters show traffic that is not addressed to vipd.
   func needsCounters(at now: Instant) -> Bool {
     served.contains { silence(on: $0, at: now) >= PeerTiming.helloInterval }
   }
@@ -92,8 +95,10 @@ struct NetworkWatch: Sendable {
 }
 
 extension Placement {
-  /// Like the plain initializer, but without the addresses of networks that members have, and this host does not.
-  /// Without a member that knows better, an address that fits no interface is on the one that VRRP uses.
+  /// Finds the interfaces of a virtual router, taking into account the networks that the members report.
+  ///
+  /// An address that matches no network of this host normally goes on VRRP's interface. But if a member is attached to
+  /// that network, this host should be too, so the address is marked as missing.
   init(of configuration: VirtualRouterConfiguration, on host: HostInterfaces, virtual: Set<IPAddress>, members: Members)
     throws(Blocker)
   {
@@ -109,14 +114,16 @@ extension Placement {
 }
 
 extension NetworkInterface {
-  /// Whether an address belongs to this interface because of the host's own address there, or because of the file.
+  /// Whether an address that is placed on this interface is known to belong here: it names its interface, or the host
+  /// has an address in the same network here.
   fileprivate func isHome(of address: VirtualAddress) -> Bool {
     guard !address.ip.isLinkLocal else { return false }
     return address.interface != nil || hostAddress(covering: address.ip) != nil
   }
 
-  /// Whether an address is in another network on VRRP's own link. Members can serve it there without an address of
-  /// their own in it.
+  /// Whether VRRP uses this interface, but from a different subnet than that of `address`. Such a subnet is not
+  /// reported to the members, because they can serve the address on the same link without an address of their own in
+  /// it.
   fileprivate func isSecondNetwork(_ address: VirtualAddress, for configuration: VirtualRouterConfiguration) -> Bool {
     let sources = configuration.families.map(\.localAddress)
     return sources.contains { source in holds(source) }

@@ -1,4 +1,4 @@
-// Why a node does not participate, for an admin.
+// The messages that tell an admin why a node does not take part in an election.
 
 import ProblemTypes
 import RouterTypes
@@ -67,8 +67,8 @@ extension Blocker {
 }
 
 extension Router {
-  /// Whether this node does not participate only because the service of a label has no running container here. That is
-  /// normal.
+  /// Whether this virtual router comes from a Docker service's label, and this node stays out of the election because
+  /// the service has no running container here. That is normal, and not a fault.
   public var lacksContainer: Bool {
     guard let blocker else { return false }
     return configuration.lacksContainer(blocker)

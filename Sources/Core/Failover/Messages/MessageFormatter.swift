@@ -18,12 +18,12 @@ public struct MessageFormatter {
     self.now = now
   }
 
-  /// A sender's name, as in `swarm1 (10.0.10.31)`, or only the address if the file does not have it.
+  /// A sender's name, as in `swarm1 (10.0.10.31)`, or only the address if the sender is not a configured peer.
   public func name(of address: IPAddress) -> String {
     configuration.peer(at: address).map { "\($0.node) (\(address))" } ?? address.description
   }
 
-  /// Why the state changed. It follows "backup → active: ".
+  /// Describes why the role changed. In the log, the text follows a prefix such as "backup → active: ".
   ///
   /// - Parameter health: this node's trackers at that time, if they may have lowered its priority.
   public func cause(of reason: Transition.Reason, health: EffectivePriority? = nil) -> String {
@@ -72,7 +72,7 @@ extension MessageFormatter {
   private static let authTypeOffset = 4
   private static let intervalOffset = 5
 
-  /// How another router's advertisements differ from this node's file, and the fix.
+  /// Describes how another router's advertisements differ from this node's configuration, and how to fix that.
   public func text(for mismatch: ConfigMismatch, by address: IPAddress) -> String {
     let sender = name(of: address)
     switch mismatch {

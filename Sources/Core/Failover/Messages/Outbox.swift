@@ -20,11 +20,11 @@ struct Outbox: Sendable {
     static let replyRequests = FollowUps(rawValue: 1 << 3)
     /// Send the desired state to the reconciler.
     static let desiredState = FollowUps(rawValue: 1 << 4)
-    /// Send the desired state if the leases can be renewed.
+    /// Send the desired state to renew the leases, unless they were renewed a moment ago.
     static let renewal = FollowUps(rawValue: 1 << 5)
-    /// Send the desired state, with new leases in any case.
+    /// Send the desired state and renew the leases, even if they were renewed a moment ago.
     static let fullLeases = FollowUps(rawValue: 1 << 6)
-    /// The node's settings, or an admin's pins, may have changed.
+    /// Persist the pins and demotions, and tell the code that keeps connections that its settings may have changed.
     static let settings = FollowUps(rawValue: 1 << 7)
     /// Send a hello to the member whose hello is being handled.
     static let response = FollowUps(rawValue: 1 << 8)
@@ -33,11 +33,13 @@ struct Outbox: Sendable {
   private var directives: [Directive] = []
   /// The announcements, kept apart because they must come after the desired state.
   private var announcements: [Directive] = []
-  /// The ballots of the virtual router that is being handled. The node seals them.
+  /// The ballots of the virtual router that is being handled. ``Node`` puts them in encrypted envelopes, and sends
+  /// them.
   private var ballots: [(ballot: Ballot, voter: IPAddress)] = []
   private var followUps: FollowUps = []
   private var limiter = LogRateLimiter<String>()
-  /// For messages that received packets cause: one limit for each member, and one that all unknown hosts share.
+  /// The rate limits for messages that received packets cause: one for each member, and one (nil) for all unknown
+  /// hosts.
   private var packetLimiters: [String?: LogRateLimiter<String>] = [:]
 
   private static let maxKeysOfUnknownHosts = 32
@@ -45,7 +47,7 @@ struct Outbox: Sendable {
 
   mutating func add(_ directive: Directive) { directives.append(directive) }
 
-  /// Adds a setting in front of this event's other directives, which depend on it.
+  /// Inserts a directive before all others of this event. Used for settings on which the other directives depend.
   mutating func addFirst(_ directive: Directive) { directives.insert(directive, at: 0) }
 
   mutating func announce(_ all: [Announcement], of vrid: VRID) {
@@ -86,8 +88,8 @@ struct Outbox: Sendable {
     add(.daemon(.publish(Notice(topic: topic, text: text, virtualRouter: virtualRouter))))
   }
 
-  /// Limits messages that received packets cause, so that no host can suppress messages about a member or about this
-  /// host.
+  /// Applies the rate limit to a message that a received packet has caused. The limits are separate for each member, so
+  /// that a flood from another host cannot suppress messages about a member or about this host.
   ///
   /// - Parameter node: the member that has sent the packet; nil for an unknown host.
   /// - Returns: Nil if this message must be suppressed; otherwise the number of suppressed ones since the last one.
@@ -96,7 +98,7 @@ struct Outbox: Sendable {
     return packetLimiters[node, default: LogRateLimiter(capacity: capacity)].suppressed(key, at: now)
   }
 
-  /// Logs and publishes what another host has caused: the same text at most once a minute.
+  /// Logs and publishes a message that another host has caused. The same text is reported at most once a minute.
   mutating func report(
     _ level: Message.Level, _ text: String, _ topic: Notice.Topic, from node: String?,
     about virtualRouter: String? = nil, at now: Instant

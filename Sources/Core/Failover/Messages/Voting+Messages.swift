@@ -25,7 +25,7 @@ extension Voting {
     return promisee.map { "other nodes have voted for \($0), which may still hold it" } ?? "no node is requesting votes"
   }
 
-  /// The problem that other nodes have yet to confirm this node's list of voters; nil if it waits for none.
+  /// Returns a problem that names the nodes that have yet to confirm this node's list of voters; nil if there are none.
   public func listProblem(at now: Instant) -> Problem? {
     let awaited = votes(at: now).filter(\.isAwaited)
     guard !awaited.isEmpty else { return nil }

@@ -5,8 +5,8 @@ import NetworkTypes
 import RouterTypes
 import VRRP
 
-/// One task for the driver, by the part of the daemon that performs it. Directives are performed in order, except that
-/// packets do not wait for the kernel's addresses.
+/// One task for the driver. The cases group the tasks by the part of the daemon that performs them. Directives are
+/// performed in order, except that packets are sent without waiting for earlier address changes to finish.
 public enum Directive: Sendable, Hashable {
   case sockets(SocketDirective)
   case kernel(KernelDirective)
@@ -20,9 +20,9 @@ public enum SocketDirective: Sendable, Hashable {
   case sendEnvelopes([OutgoingEnvelope])
   /// Ask whether any other host has these addresses.
   case probe([OutgoingProbe])
-  /// Which VRRP packets the kernel lets through.
+  /// Set the kernel's filter for incoming VRRP packets.
   case filter(ReceptionFilter)
-  /// Which envelopes the kernel lets through, and where this node needs the UDP port. They may be the same as before.
+  /// Set the kernel's filter for incoming envelopes, and the UDP ports to listen on. Both may be unchanged.
   case listen(EnvelopeFilter, [EnvelopePort])
   /// Receive the ARP messages and neighbor advertisements in which other hosts claim to have these addresses. The list
   /// is empty for a second after a flood of such frames.
@@ -45,7 +45,7 @@ public enum KernelDirective: Sendable, Hashable {
 
 /// A change that concerns only `connections: keep`.
 public enum ConnectionDirective: Sendable, Hashable {
-  /// The file, the trackers, the host's interfaces, or the paths to the members may have changed.
+  /// The configuration, the trackers, the host's interfaces, or the paths to the members may have changed.
   case settingsChanged
   /// Another host may have served the addresses of this holder.
   case contested(VRID)
@@ -57,20 +57,20 @@ public enum ConnectionDirective: Sendable, Hashable {
 public indirect enum DaemonDirective: Sendable, Hashable {
   /// Run these polled checks now. Each is answered by ``NodeEvent/tracker(_:_:)``, even if its result is the same.
   case recheck(trackers: [String])
-  /// Save this for the next start.
+  /// Persist this state for the next start of vipd.
   case remember(MemberMemory)
   case drainEnded
-  /// A member has appeared, or has sent another status.
+  /// A member has appeared, or its status has changed.
   case membersChanged
 
-  /// The role has changed. This runs no hooks. The cause is that of the move, as in the history; nil if nothing has
-  /// moved, or if this node has not seen why.
+  /// Report a role change, without running hooks. `cause` says why the addresses moved, in the words of the history. It
+  /// is nil if nothing has moved, or if this node does not know why.
   case transition(Transition, of: VirtualRouterConfiguration, cause: String?)
   /// Run the hooks for a new role. For the Active role, this comes only when the kernel has the addresses.
   case follow(Transition, of: VirtualRouterConfiguration, cause: String?)
   /// Add this to the history of the cluster.
   case moved(Move)
-  /// Run the hooks of the Active role once more: those that are retried, and perhaps the other scripts too.
+  /// Run the hooks of the Active role again. Only the hooks that are retried run, unless `includesAllScripts` is set.
   case repeatHooks(VRID, includesAllScripts: Bool, reason: String)
   case log(Message)
   case publish(Notice)

@@ -1,9 +1,9 @@
-// Everything that one node decides, as a value: an event and the time go in, directives come out, in order. The daemon
-// reads sockets, passes events in, and performs the directives. The simulator does the same on hosts that exist in
-// memory.
+// The decision logic of one node, as a value without a clock or I/O. It takes an event and the time, and returns
+// directives. The daemon reads sockets, passes events in, and performs the directives in order. The simulator does the
+// same on simulated hosts.
 //
-// `Node` only passes each event to the parts that it concerns. Each part owns its state. Who holds an address is
-// decided in `Election/`, and the module `Status` reads the node for people.
+// `Node` only passes each event to the parts that it concerns. Each part owns its state. The code in `Election/`
+// decides who holds an address, and the module `Status` turns the node's state into reports for admins.
 
 import NetworkTypes
 import Peers
@@ -35,7 +35,7 @@ public struct Node: Sendable {
   ///   - name: its name in the cluster file.
   ///   - configurations: each VRID at most once.
   ///   - keys: nil for a plain VRRP router, which does not talk to the other nodes.
-  ///   - memory: from the last ``DaemonDirective/remember(_:)`` of an earlier vipd.
+  ///   - memory: the state that an earlier vipd persisted with its last ``DaemonDirective/remember(_:)``.
   ///   - seed: a random number.
   public init(
     name: String, configurations: [VirtualRouterConfiguration], keys: ClusterKeys?, memory: MemberMemory, seed: UInt64
@@ -73,11 +73,11 @@ public struct Node: Sendable {
     case .tracker(let name, let result):
       conditions.record([name: result])
       updateNodeFacts(at: now)
-    // While vipd stops, a file without the successor would end the handover too early.
+    // Ignore a reload while vipd is stopping. If it removed the successor, the handover would end too early.
     case .file(let configurations, let trackers): if conditions.isStarted { apply(configurations, trackers, at: now) }
     case .drain(let drain):
       conditions.drain = drain
-      // A drain keeps a pin until the addresses have left, because it may fail.
+      // Only a resume clears pins here. A drain may fail, so it keeps the pin until the addresses have moved.
       for index in routers.indices where drain == nil { pass(.resume, to: index, at: now) }
       updateNodeFacts(at: now)
     case .drainFailed(let earlier):
@@ -128,7 +128,7 @@ public struct Node: Sendable {
   /// Whether nothing is left to do after ``NodeEvent/stop``.
   public var hasStopped: Bool { !conditions.isStarted && routers.allSatisfy(\.isIdle) }
 
-  /// This node's virtual routers in the present file.
+  /// The configurations of this node's virtual routers, without those that a reload has removed.
   public var configurations: [VirtualRouterConfiguration] { routers.configurations }
 
   /// The shortest advertisement interval of all virtual routers.
@@ -146,24 +146,26 @@ public struct Node: Sendable {
     for index in routers.indices { routers[index].setBootTime(time) }
   }
 
-  /// Whether no member answers, and nothing else arrives.
+  /// Whether this node seems cut off: no member responds, and no other traffic arrives on the virtual addresses'
+  /// interfaces.
   public func receivesNothing(at now: Instant) -> Bool {
     networks.hearing(unansweredSince: members.unansweredSince, at: now) == .nothing
   }
 
-  /// Whether the kernel has an address. While it confirms nothing, its last report is too old.
+  /// Whether the kernel has an address. False while the reconciler is stalled, because the last report may be outdated.
   public func hasInstalled(_ address: IPAddress, on interface: Int?) -> Bool {
     !leases.areStalled && host.present[address, on: interface] != nil
   }
 
-  /// A copy for another thread.
+  /// Returns a copy for another thread to read. The virtual routers are copied now, so that copy-on-write does not
+  /// delay the next event.
   public mutating func snapshot() -> Node {
     let copy = self
     routers.detach()
     return copy
   }
 
-  // MARK: - The host and the file
+  // MARK: - The host and the configuration
 
   private mutating func start(_ interfaces: [NetworkInterface], at now: Instant) {
     host.update(to: interfaces)
@@ -209,7 +211,8 @@ public struct Node: Sendable {
     conditions.keepTrackers(Set(routers.flatMap(\.configuration.trackers).map(\.tracker)))
   }
 
-  /// Finds the interfaces of each virtual router and the members there, and then tells each one all of that at once.
+  /// Binds each virtual router to its interfaces, and updates the multicast groups and the members. Each router then
+  /// gets the result in a single event, so that its election never sees a partial update.
   private mutating func setUp(_ pairs: [(router: Router, setup: RouterSetup)], isStart: Bool = false, at now: Instant) {
     let linkLocals = pairs.map(\.setup.configuration).linkLocals
     let setups = pairs.map { router, setup in
@@ -248,7 +251,7 @@ public struct Node: Sendable {
     let unreachable = Set(members.filter { $0.interfaceIndex == nil }.map(\.node))
     members.update(
       to: roster, on: ChannelHost(host.interfaces, served: networks.served), knownVipds: memory.value.vipds, at: now)
-    // The network of the first addresses works again: ask for the members there.
+    // If a member that no interface led to is reachable again, request hellos now instead of waiting for the next ones.
     if members.contains(where: { $0.interfaceIndex != nil && unreachable.contains($0.node) }) {
       outbox.request([.hellos, .replyRequests])
     }
@@ -256,7 +259,8 @@ public struct Node: Sendable {
     _ = memory.findPlainPeers(among: members, on: host, linkedSince: networks.linkedSince, at: now)
   }
 
-  /// Reconciles, reports, and watches the kernel's addresses, which may no longer be the desired ones.
+  /// Reacts to a possible change of the kernel's addresses: sends the desired state again, warns about virtual
+  /// addresses that vipd did not install, and updates the addresses that are watched for conflicts.
   private mutating func recheckAddresses(at now: Instant) {
     outbox.request(.desiredState)
     let unmanaged = routers.flatMap { router in
@@ -323,8 +327,8 @@ public struct Node: Sendable {
       plainPeers: memory.plainPeers, hasSilentPeer: memory.hasSilentPeer)
   }
 
-  /// Wakes up the holders whose deadline has passed. This comes first in each event: a holder may not have run for a
-  /// while, and must not renew what it has lost.
+  /// Lets each holder whose deadline has passed check whether it must step down. This runs before every event, so that
+  /// a holder that has stalled or lost its quorum does not renew addresses that another node may have taken over.
   private mutating func endExpiredRights(at now: Instant) {
     guard leases.areOverdue(at: now) || !routers.voting.isEmpty else { return }
     for index in routers.indices where routers[index].isActive && routers[index].deadline.isDue(at: now) {
@@ -349,16 +353,19 @@ public struct Node: Sendable {
     if let due = claims.nextDeadline, due <= now { claims.handleDeadline(routers, members, host, &outbox, at: now) }
   }
 
+  /// Probes whether a silent holder's kernel still has the addresses, for the lease-wait rule.
   private mutating func probeHolder(of index: Int, at now: Instant) {
     let suspects = routers[index].suspects(among: members, at: now)
-    // The answers for all virtual routers must stay below the limit for frames.
+    // Probe less often if there are many virtual routers, so that the replies stay below the rate limit of
+    // `AddressClaims`.
     let pause = max(Timing.leaseProbe, .milliseconds(2) * routers.count)
     pass(.probeSent(hostAnswer: suspects.compactMap(\.answered).max(), pause: pause), to: index, at: now)
     guard !claims.isPaused else {
       pass(.probeAnswered(suspects: suspects, isAssumed: true), to: index, at: now)
       return
     }
-    // The hosts' own addresses come first: an answer for a virtual address counts only after that.
+    // Probe the suspected holders' own addresses first. A reply for a virtual address counts only after such a host has
+    // shown that it is up.
     let addresses =
       suspects.compactMap(host.watchedAddress) + routers[index].binding.probeTargets(for: routers[index].configuration)
     AddressClaims.sendProbes(for: addresses, routers, members, host, &outbox)
@@ -405,7 +412,7 @@ public struct Node: Sendable {
       claims.watch(routers, members, host, &outbox, at: now)
       hellos.setRunning(true, at: now)
     }
-    // A member that has just been heard for the first time runs vipd.
+    // Classify the peers again, because a first envelope shows that a supposed plain peer runs vipd.
     if members.hasChanges, memory.findPlainPeers(among: members, on: host, linkedSince: networks.linkedSince, at: now) {
       updateNodeFacts(at: now)
     }
@@ -442,7 +449,9 @@ public struct Node: Sendable {
 
   private var longHelloDistance: Duration { Timing.longHelloDistance(routers: routers.count) }
 
-  /// Sends a hello to one member, now or in a moment. A Backup asks in the last interval before it would take over.
+  /// Responds to a member with a hello, or schedules one if the last response was too recent. The usual delay is at
+  /// most half an advertisement interval, because a Backup sends its request in the last interval before it would take
+  /// over.
   private mutating func reply(to member: Int, at now: Instant) {
     let distance = min(Timing.minAnswerDistance, (minInterval ?? PeerTiming.helloInterval) / 2)
     if let later = members.claimReply(to: member, distance: max(distance, longHelloDistance), at: now) {
@@ -453,7 +462,8 @@ public struct Node: Sendable {
     outbox.send(members.envelopes(with: hello, to: member, at: now))
   }
 
-  /// Replies to a request that any host can have replayed. `FloodGuard` limits that, and the reply goes to the member.
+  /// Responds to a request that is not proven to be fresh, and so may be a replay. That is safe, because `FloodGuard`
+  /// limits the rate, and the response goes to the member and not to whoever replayed the request.
   private mutating func replyToUnprovenRequest(_ stamp: PeerMessage.Stamp, of member: Int, at now: Instant) {
     probe(members.claimDueProbe(for: member, at: now))
     let hello = hello(to: member, requestsReply: true, at: now)
@@ -462,7 +472,7 @@ public struct Node: Sendable {
 
   private mutating func sendHellos(_ kind: HelloSchedule.Kind, at now: Instant) {
     if kind == .requests || !members.contains(where: { $0.isAlive(at: now) }) {
-      // The repetition tells the members if no reply has come.
+      // Repeat the hellos shortly, so that the members learn quickly if this node has received no response.
       if members.unansweredSince == nil { hellos.repeatLater(at: now) }
       members.recordRequests(at: now)
     }
@@ -483,7 +493,8 @@ public struct Node: Sendable {
     return hello
   }
 
-  /// Updates what grows old without an event. This runs with the hellos, so at least once a second.
+  /// Does the periodic work, such as expiring and probing silent members. It runs whenever hellos are sent to all
+  /// members, so at least once a second.
   private mutating func tick(at now: Instant) {
     members.expire(at: now)
     members.forgetReplacedVipds(at: now) { [routers] node in routers.lastAdvertisement(of: node) }
@@ -508,8 +519,10 @@ public struct Node: Sendable {
 
   // MARK: - At the end of each event
 
+  /// Performs the follow-ups that the event has left in the outbox, and sends the ballots and hellos that are due.
   private mutating func followUp(at now: Instant) {
-    // A ballot may say that the addresses are gone only after the kernel has confirmed that.
+    // Send the desired state before voting, so that `leases.areSettled` is false while a removal is pending. A ballot
+    // may say that the addresses are gone only after the kernel has confirmed that.
     sendDesiredState(at: now)
     for index in routers.voting { pass(.voting(isKernelSettled: leases.areSettled), to: index, at: now) }
     sendDesiredState(at: now)
@@ -517,7 +530,7 @@ public struct Node: Sendable {
     if let kind = hellos.takeIfDue(at: now) {
       tick(at: now)
       sendHellos(kind, at: now)
-      // The hellos that were just sent include what the tick has changed.
+      // Drop a request for hellos that `tick` has made, because the hellos just sent already include its changes.
       _ = outbox.take(.hellos)
       hellos.scheduleFollowUps(&outbox, minDistance: longHelloDistance, at: now)
       sendDesiredState(at: now)
@@ -541,7 +554,7 @@ public struct Node: Sendable {
   private mutating func publishMembers(at now: Instant) {
     let changes = members.takeChanges(at: now)
     if changes.isStatusNew { outbox.add(.daemon(.membersChanged)) }
-    // The kernel must pass the answers to this event's envelopes.
+    // Update the filter before this event's envelopes are sent, so that the kernel does not drop the responses.
     if let filter = changes.filter { outbox.addFirst(.sockets(.listen(filter, members.ports))) }
     guard changes.isChannelNew else { return }
     outbox.request(.settings)

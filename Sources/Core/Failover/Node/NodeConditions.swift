@@ -18,8 +18,8 @@ public struct NodeConditions: Sendable {
   public internal(set) var drain: Drain?
   /// The latest result of each tracker, by name. Trackers that were not checked yet are missing.
   public private(set) var trackers: [String: TrackerResult] = [:]
-  /// The trackers whose service a takeover's script may be restarting now, each with that script's timeout. Virtual
-  /// routers that share a tracker share its grace, so that they stay together.
+  /// The trackers whose service a takeover script may be restarting now, each with that script's timeout. All virtual
+  /// routers that use such a tracker get the same ``TakeoverGrace``, so that they stay on the same node.
   var takeoverScripts: [String: Duration] = [:]
 
   init(name: String, seed: UInt64) {
@@ -29,7 +29,8 @@ public struct NodeConditions: Sendable {
 
   mutating func record(_ results: [String: TrackerResult]) { trackers.merge(results) { _, new in new } }
 
-  /// Forgets the other trackers, so that they are checked again if a later file has them.
+  /// Drops the results of all trackers except the named ones, so that a tracker that a later reload adds again does not
+  /// start with an old result.
   mutating func keepTrackers(_ names: Set<String>) { trackers = trackers.filter { name, _ in names.contains(name) } }
 
   /// Whether a virtual router's trackers are expected to fail: the node is drained, or its service is being stopped.
@@ -63,7 +64,7 @@ public struct NodeConditions: Sendable {
 /// What a tracker has found.
 public struct TrackerResult: Sendable, Hashable {
   public var isUp: Bool
-  /// A priority adjustment that replaces the weight in the file while the tracker is up.
+  /// A priority adjustment that replaces the configured weight while the tracker is up.
   public var weight: Int?
   /// Whether its service is being stopped on purpose.
   public var isStopping: Bool

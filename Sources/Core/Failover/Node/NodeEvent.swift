@@ -22,11 +22,11 @@ public enum NodeEvent: Sendable {
   /// Another host's ARP message or neighbor advertisement about a watched address.
   case frame(ReceivedFrame)
   case envelope(ReceivedEnvelope)
-  /// What members show about this node from now on: an encoded `Status` of peers.proto.
+  /// This node has a new status to send to the members. The value is an encoded `Status` of peers.proto.
   case status([UInt8])
   /// The key file was read again; nil if there is none.
   case keys(ClusterKeys?)
-  /// The kernel's links and addresses. The reconciler has seen the same.
+  /// The kernel has reported its links and addresses. The reconciler has received the same report.
   case interfaces([NetworkInterface])
   /// A tracker was checked for the first time or on request, or its result changed.
   case tracker(String, TrackerResult)
@@ -34,7 +34,7 @@ public enum NodeEvent: Sendable {
   case file([VirtualRouterConfiguration], trackers: [String: TrackerResult] = [:])
   /// An admin drains this node, or wants it to participate like the others again (nil).
   case drain(Drain?)
-  /// A drain is taken back. Unlike an admin's resume, that changes nothing else.
+  /// A drain has failed, so the previous drain state is restored. Unlike `vipctl resume`, this changes nothing else.
   case drainFailed(restoring: Drain?)
   /// ``DemotionRule`` demotes this node in a virtual router, or ends its demotion (nil).
   case demotion(Demotion?, in: VRID)
@@ -42,8 +42,8 @@ public enum NodeEvent: Sendable {
   case move(Set<VRID>, to: String)
   /// An admin declares that the node with this name is gone, and will not confirm a list of voters.
   case forget(String)
-  /// vipd is about to end without a release: advertise and renew the addresses now, so that the next one has time to
-  /// start.
+  /// vipd is about to exit without releasing its addresses. Advertise and renew the leases now, so that the next vipd
+  /// has as much time as possible to start.
   case refresh
 
   // MARK: Results of directives
@@ -74,9 +74,9 @@ public struct Drain: Sendable, Hashable {
   }
 }
 
-/// The mark of a node to which the standbys could not connect while it held a virtual router. See ``DemotionRule``.
+/// Records that the standbys could not connect to this node while it held a virtual router. See ``DemotionRule``.
 public struct Demotion: Codable, Sendable, Hashable {
-  /// For people: `10.0.10.39 was unreachable: port 443 times out from web2 and web3`.
+  /// The explanation for admins, such as `10.0.10.39 was unreachable: port 443 times out from web2 and web3`.
   public var cause: String
 
   public init(cause: String) { self.cause = cause }

@@ -1,5 +1,5 @@
-// The way of an advertisement into this node: the kernel's filter, the multicast groups, and the receive checks of RFC
-// 9568 §7.1.
+// The receive path for advertisements: the kernel's filter, the multicast groups, and the receive checks of
+// RFC 9568 §7.1.
 
 import NetworkTypes
 import RouterTypes
@@ -11,7 +11,8 @@ public struct Reception: Sendable {
   public private(set) var strays: [DiscardReason: Int] = [:]
   private var filter: ReceptionFilter?
   private var groups: Set<GroupMembership> = []
-  /// Unicast virtual routers only sample the group, to detect peers that use multicast.
+  /// The groups from which only a sample of packets is read. Unicast virtual routers use it to detect peers that are
+  /// configured for multicast.
   private var sampledGroups: Set<GroupMembership> = []
   private var pendingGroups: Set<GroupMembership> = []
   /// The error message for each group that could not be joined.
@@ -33,7 +34,8 @@ public struct Reception: Sendable {
 
   // MARK: Checks
 
-  /// All receive checks.
+  /// Decodes a packet, and runs all receive checks, including that of the signature. Throws if the packet must be
+  /// discarded.
   ///
   /// - Parameter clock: the time since 1970.
   static func check(_ datagram: ReceivedDatagram, for routers: Routers, clock: Duration) throws(DiscardedMessage)
@@ -65,7 +67,7 @@ public struct Reception: Sendable {
     var received = ReceivedAdvertisement(
       decoded.advertisement, source: datagram.source, destination: datagram.destination, hopLimit: datagram.hopLimit)
     let vrid = received.advertisement.vrid
-    // RX-6
+    // RX-6: the VRID must be configured on this node.
     guard let index = routers.index(advertisedAs: vrid, datagram) else {
       throw DiscardedMessage(reason: .vrid, vrid: vrid)
     }
@@ -83,7 +85,7 @@ public struct Reception: Sendable {
     return Accepted(received: received, checksumForm: decoded.checksumForm, isSigned: decoded.isSigned, index: index)
   }
 
-  /// Counts a packet, and logs it now and then.
+  /// Counts a discarded packet, and logs the reason, subject to a rate limit.
   mutating func discard(
     _ datagram: ReceivedDatagram, _ message: DiscardedMessage, _ routers: inout Routers, _ host: HostInterfaces,
     _ outbox: inout Outbox,
@@ -96,10 +98,11 @@ public struct Reception: Sendable {
     } else {
       strays[reason, default: 0] += 1
     }
-    // Peers may still send to a node that was removed from the file. These packets are not logged.
+    // Log nothing if this node has no virtual routers. Peers may still send to a node that was removed from the
+    // configuration.
     guard !routers.isEmpty else { return }
-    // Any host can have sent the packet in a member's name. The suffix gives such messages a rate limit of their own,
-    // apart from the member's other messages.
+    // The source address may be forged. The suffix gives these messages a separate rate limit, so that forged packets
+    // cannot suppress other messages about the member.
     let sender = routers[index ?? 0].node(at: datagram.source).map { node in "\(node), discarded" }
     guard
       let suppressed = outbox.admitMessage("\(reason.rawValue) \(message.vrid?.rawValue ?? 0)", from: sender, at: now)
@@ -146,6 +149,8 @@ public struct Reception: Sendable {
     if deadline.takeIfDue(at: now) { outbox.add(.kernel(.join(groups, sampled: sampledGroups))) }
   }
 
+  /// Records the result of joining the groups, and schedules a retry if any has failed.
+  ///
   /// - Returns: Whether ``obstacle(for:mayWait:)`` may have changed.
   mutating func recordJoined(except new: [GroupMembership: String], at now: Instant) -> Bool {
     let hasChanged = new != failures || !pendingGroups.isEmpty
@@ -159,7 +164,8 @@ public struct Reception: Sendable {
   ///
   /// A node that cannot receive advertisements must not participate: it would become a second holder.
   ///
-  /// - Parameter mayWait: false if it participates already, or continues as the holder after a restart.
+  /// - Parameter mayWait: whether a join that is still pending blocks the virtual router. False if the router already
+  ///   participates, or continues as the holder after a restart.
   func obstacle(for router: RouterSetup, mayWait: Bool) -> Blocker? {
     guard router.configuration.transport == .multicast else { return nil }
     let memberships = router.binding.memberships
@@ -174,7 +180,8 @@ extension ReceptionFilter {
   public init(for configurations: [VirtualRouterConfiguration]) {
     let unicast = configurations.filter { $0.transport == .unicast }
     let sources = Set(unicast.flatMap(\.families).flatMap(\.peers).map(\.address))
-    // Packets to a group without VRIDs are rejected, but the sample includes them.
+    // List a group even if no VRID uses it. Its packets are then rejected, but appear in the sample of rejected
+    // packets.
     let groups = IPFamily.allCases.map { family in
       let multicast = configurations.filter { $0.transport == .multicast && $0.family(family) != nil }
       let vrids = Set(multicast.map(\.advertisedVRID.rawValue))

@@ -8,17 +8,19 @@ import VRRP
 /// One virtual router's vote, with the mapping between members and voters.
 public struct Quorum: Sendable {
   public private(set) var voting: Voting
-  /// The voters of the last file that had the virtual router.
+  /// The voters of the latest configuration that contained this virtual router.
   private var voters: [Voter]
   /// Whether this node could get a quorum, as of the last ``startRoundIfDue(at:)``.
   public private(set) var isElectable = false
 
-  /// How long a node that was removed from the file waits for another request. The others must learn that it has left.
+  /// How long a node that was removed from the configuration keeps waiting for requests, so that the other voters can
+  /// learn from its responses that it has left.
   static let lingerAfterRemoval = Duration.seconds(3)
 
-  /// - Parameter saved: the lists of an earlier vipd.
+  /// - Parameter saved: the lists of voters that an earlier vipd has persisted.
   init(_ rule: QuorumRule, own: IPAddress, saved: VoterLists?, hasAddresses: Bool, seed: UInt64, at now: Instant) {
-    // Lists with addresses of another family name no member any longer.
+    // Discard the persisted lists if the address family has changed, because their addresses no longer match any
+    // member.
     let isSameFamily = saved?.lists.last?.first?.address.family == own.family
     let incarnation = seed &+ now.stampMicroseconds
     voting = Voting(
@@ -32,8 +34,8 @@ public struct Quorum: Sendable {
     return end
   }
 
-  /// When the hooks must stop if vipd no longer runs; nil unless this node is the holder. A vipd that is started again
-  /// continues as long as the kernel has the addresses.
+  /// When the hooks must stop if vipd dies or hangs; nil unless this node is the holder. They may run for as long as
+  /// the kernel can still have the addresses, because a vipd that restarts by then continues as the holder.
   public var hookEnd: Instant? {
     guard let end else { return nil }
     guard let leaseEnd = voting.leaseEnd else { return end }
@@ -42,14 +44,14 @@ public struct Quorum: Sendable {
 
   var deadline: Instant? { earliest(voting.nextRound, end) }
 
-  /// - Parameter rule: nil if the file no longer has this node in the virtual router.
+  /// - Parameter rule: nil if this node was removed from the virtual router's configuration.
   mutating func apply(_ rule: QuorumRule?, at now: Instant) {
     voters = rule?.voters ?? voters
     voting.apply(rule, at: now)
   }
 
-  /// The address by which the lists know a member. One that was removed from the file votes as long as an older list
-  /// has it.
+  /// The address that identifies a member in the lists of voters; nil if it does not vote. A member that was removed
+  /// from the configuration keeps voting as long as an older list contains it.
   public func voter(_ member: Member) -> IPAddress? {
     guard member.isConfigured || member.removed != nil else { return nil }
     let known = member.isConfigured ? voters : voting.voters.filter { !voting.lists.isInFile($0.address) }
@@ -63,7 +65,7 @@ public struct Quorum: Sendable {
     }
   }
 
-  /// Makes a node that is not Active a candidate or a mere voter. See ``Voting/stand(with:isVacant:)``.
+  /// Sets whether a node that is not Active seeks the addresses or only votes. See ``Voting/stand(with:isVacant:)``.
   mutating func stand(with priority: Priority?, isVacant: Bool) { voting.stand(with: priority, isVacant: isVacant) }
 
   /// The ballots to send now. Also updates ``isElectable``.

@@ -12,12 +12,12 @@ public struct Vote: Sendable, Hashable {
   public var promisedTo: String?
   /// Whether the voter has not confirmed this node's list of voters yet.
   public var isAwaited: Bool
-  /// Whether the other voters that reply are no quorum without this one.
+  /// Whether the voters that currently respond would fall short of a quorum without this one.
   public var isNeeded: Bool
 
   public enum State: String, Codable, Sendable, Hashable {
     case silent
-    /// An earlier vipd's promise may still last.
+    /// The voter has just started, and cannot vote yet, because a promise from before its restart may still be valid.
     case starting
     case voting
   }
@@ -27,7 +27,7 @@ extension Voting {
   /// All voters: this node, and the nodes with which it exchanges ballots.
   public var voters: [Voter] { seats.map(\.voter) }
 
-  /// When a voter's latest ballot arrived, or when this node started.
+  /// When a voter's latest ballot arrived. If none has, returns when this node started.
   public func lastBallot(of voter: IPAddress) -> Instant {
     seats.first { $0.voter.address == voter }?.latest?.time ?? start
   }

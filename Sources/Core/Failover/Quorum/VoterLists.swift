@@ -1,5 +1,6 @@
-// Who votes. A new cluster file reaches the nodes one after another, and majorities of two different lists may have no
-// node in common. So a node needs a majority of every list that another node may still use.
+// Keeps the vote safe while the set of voters changes. A new configuration reaches the nodes one after another, and
+// quorums of the old and the new list may have no node in common. So a node needs a quorum of every list that another
+// node may still use.
 
 import NetworkTypes
 import Peers
@@ -7,7 +8,8 @@ import RouterTypes
 
 /// The lists of voters that may still be in use. They are saved on disk.
 public struct VoterLists: Codable, Sendable, Hashable {
-  /// The lists, oldest first; the last one is the file's. Empty if the file no longer has this node.
+  /// The lists, oldest first. The last one is that of the current configuration. Empty if this node was removed from
+  /// it.
   public private(set) var lists: [[Voter]] = []
   /// Whether all voters have confirmed a list once. Until then, there may be older lists that this node does not know.
   public private(set) var isConfirmed = false
@@ -25,7 +27,7 @@ public struct VoterLists: Codable, Sendable, Hashable {
 
   /// Makes `voters` the newest list. An empty list removes all lists.
   ///
-  /// - Returns: Whether the newest list has other voters now.
+  /// - Returns: Whether the voters differ from those of the previous newest list.
   mutating func add(_ voters: [Voter]) -> Bool {
     let addresses = voters.map(\.address).sorted()
     let old = digest
@@ -45,8 +47,8 @@ public struct VoterLists: Codable, Sendable, Hashable {
   /// A new list is confirmed in two stages. When all voters have it, this node drops its older lists. When all voters
   /// have dropped theirs too, this node sets ``isConfirmed``.
   func isConfirmation(_ ballot: Ballot, from voter: IPAddress) -> Bool {
-    // A voter that its own file has removed has no list to compare. It confirms by giving up the addresses, provided
-    // that this node's file has removed it too.
+    // A voter that was removed from its own configuration has no list to compare. Its release counts as the
+    // confirmation, provided that this node's configuration has removed it too.
     if ballot.flags.contains([.removed, .release]) { return !isInFile(voter) }
     let voterDigest = ballot.list
     guard voterDigest == digest else { return false }

@@ -1,5 +1,5 @@
-// The advertisements of one virtual router on the wire: encodes and signs this node's, and remembers who has sent
-// others, for the status and for messages about files that differ.
+// Encodes and signs this node's advertisements for one virtual router, and records those of other hosts. The records
+// are used for the status, to reject replays, and to warn about configurations that differ.
 //
 // With a key in the cluster file, advertisements are signed. So a host that can read and forge packets on VRRP's own
 // network cannot advertise in a member's name.
@@ -15,7 +15,7 @@ public struct Sender: Sendable {
   public var address: IPAddress
   /// The sender's accepted advertisements; nil if none has passed the receive checks yet.
   public var heard: Heard?
-  /// How the sender's advertisement differed from this node's file, as last reported.
+  /// How the sender's advertisement differed from this node's configuration. Kept to log each mismatch only once.
   fileprivate var mismatches: [ConfigMismatch] = []
   /// The sender's last packet, if that was discarded.
   public var discarded: (reason: DiscardReason, datagram: ReceivedDatagram, at: Instant)?
@@ -30,13 +30,13 @@ public struct Sender: Sendable {
     public var checksumForm: ChecksumForm?
     /// The ID of the key that signed the last advertisement.
     public var key: UInt8?
-    /// The sequence of the last advertisement that was signed.
+    /// The sequence number of the sender's last signed advertisement, which is used to detect replays.
     var sequence: SignatureSequence?
-    /// Whether `advertisement` was compared with the current file.
+    /// Whether `advertisement` was compared with the current configuration.
     var isCompared = false
   }
 
-  /// Limits the number of unknown senders: any host on the network can send to a group.
+  /// The maximum number of unknown senders to record. A limit is needed because any host can send to a multicast group.
   static let maxUnknown = 32
   /// How long a discarded packet is reported in status.
   public static let memory = Duration.seconds(60)
@@ -61,7 +61,7 @@ public struct Advertiser: Sendable {
   public private(set) var senders: [Sender] = []
   private var ipv4 = Traffic()
   private var ipv6 = Traffic()
-  /// The checksum form to use for the group: the last one received there.
+  /// The checksum form for multicast advertisements: the one last received, preferably from a configured peer.
   private var groupForm: ChecksumForm?
   /// The sequence of the last advertisement that this node has signed.
   private var lastSequence: SignatureSequence?
@@ -114,7 +114,9 @@ public struct Advertiser: Sendable {
       advertisement: advertisement, source: family.primaryAddress, interfaceIndex: interfaceIndex, datagrams: datagrams)
   }
 
-  /// - Parameter isTotal: whether no copy has left this host.
+  /// Records that the last advertisement could not be sent to at least one destination.
+  ///
+  /// - Parameter isTotal: whether it failed for all destinations, and so no longer counts as sent.
   mutating func recordSendFailure(_ problem: Problem, in family: IPFamily, isTotal: Bool) {
     self[family].sendFailure = problem
     if isTotal { self[family].sent -= 1 }
@@ -129,8 +131,8 @@ public struct Advertiser: Sendable {
     return Signature(key: key, sequence: sequence)
   }
 
-  /// VRRP implementations compute the checksum over IPv4 in two ways. Each peer gets the form that it uses itself, and
-  /// a group gets the last form received there.
+  /// The checksum form to send to a destination. VRRP implementations compute the checksum over IPv4 in two ways, so
+  /// with `auto`, a peer gets the form that it uses itself, and a multicast group gets the last form received there.
   private func checksumForm(towards destination: IPAddress, _ settings: VirtualRouterSettings) -> ChecksumForm {
     switch (settings.checksum, settings.transport) {
     case (.auto, .unicast):
@@ -144,9 +146,11 @@ public struct Advertiser: Sendable {
 
   // MARK: Receiving
 
-  /// Checks a packet's signature, and that it is no replay.
+  /// Verifies a packet's signature, and checks that the packet is not a replay.
   ///
-  /// - Returns: Nil if the packet has no signature, and needs none.
+  /// - Returns: The signature; nil if the packet has none, and needs none.
+  /// - Throws: The reason to discard the packet, if a required signature is missing, its key is unknown, it fails
+  ///   verification, or the packet is a replay.
   func verify(_ datagram: ReceivedDatagram, isSigned: Bool, _ signing: Signing?, clock: Duration) throws(DiscardReason)
     -> Signature?
   {
@@ -163,7 +167,8 @@ public struct Advertiser: Sendable {
 
   /// Records an advertisement that has passed all checks.
   ///
-  /// - Returns: Whether it must be compared with the file.
+  /// - Returns: Whether the caller must check it for mismatches: the advertisement or the configuration has changed, or
+  ///   the sender's previous packet was discarded.
   mutating func record(_ accepted: Reception.Accepted, _ configuration: VirtualRouterConfiguration, at now: Instant)
     -> Bool
   {
@@ -180,7 +185,7 @@ public struct Advertiser: Sendable {
     heard.sequence = accepted.signature?.sequence ?? heard.sequence
     if advertisement.version == .v3, received.family == .ipv4 {
       heard.checksumForm = accepted.checksumForm
-      // An unknown sender's form is used for the group only if there is no other.
+      // Adopt an unknown sender's checksum form for multicast only if no form has been learned yet.
       if groupForm != accepted.checksumForm, groupForm == nil || configuration.peer(at: received.source) != nil {
         groupForm = accepted.checksumForm
       }
@@ -194,7 +199,7 @@ public struct Advertiser: Sendable {
     return isNews || senders[index].discarded != nil
   }
 
-  /// Records how a sender's advertisement differs from the file, and forgets its discarded packet.
+  /// Records how a sender's advertisement differs from the configuration, and forgets its discarded packet.
   ///
   /// - Returns: The mismatches that were not reported yet; nil if nothing has changed.
   mutating func recordMismatches(_ found: [ConfigMismatch], of source: IPAddress) -> [ConfigMismatch]? {
@@ -218,11 +223,12 @@ public struct Advertiser: Sendable {
     senders[findOrAddSender(at: datagram.source, configuration)].discarded = (reason, datagram, now)
   }
 
-  /// Causes each sender's next advertisement to be compared with a new file.
+  /// Causes each sender's next advertisement to be checked for mismatches again, after a reload.
   mutating func forgetComparisons(_ configuration: VirtualRouterConfiguration) {
     for index in senders.indices {
       senders[index].heard?.isCompared = false
-      // Without a window, only a reload helps after a peer's clock was set back.
+      // If a peer's clock is set back, its packets look like replays. Without a time window, the stored sequence number
+      // never expires, so a reload clears it to let the admin recover.
       if configuration.signing?.window == nil { senders[index].heard?.sequence = nil }
     }
   }

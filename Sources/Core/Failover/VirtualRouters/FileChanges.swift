@@ -1,12 +1,13 @@
-// Compares two cluster files for one node: which virtual router continues which, and what has changed.
+// Compares a node's configurations before and after a reload: matches new virtual routers with old ones, and describes
+// what has changed.
 
 import NetworkTypes
 import RouterTypes
 import VRRP
 
 extension VirtualRouterConfiguration {
-  /// The index of the virtual router that this one continues after a change of the file: the one with the same VRID or,
-  /// if its VRID was changed, the one with the same name.
+  /// The index of the old virtual router whose state this one inherits at a reload; nil if it is new. They are matched
+  /// by VRID or, if the VRID has changed, by name (by address, for those created from labels).
   func predecessor(in old: [VirtualRouterConfiguration], file: [VirtualRouterConfiguration]) -> Int? {
     if let index = old.firstIndex(where: { $0.vrid == vrid && mayInherit(from: $0) }) { return index }
     return old.firstIndex { candidate in
@@ -17,8 +18,8 @@ extension VirtualRouterConfiguration {
     }
   }
 
-  /// Whether this virtual router may continue in the role of `old`. A label's virtual router is its address, so
-  /// another address needs an election of its own.
+  /// Whether this virtual router may inherit the role of `old`. One that was created from a Docker label is identified
+  /// by its address, so a different address needs a new election.
   private func mayInherit(from old: VirtualRouterConfiguration) -> Bool {
     let isFromLabel = settings.service != nil || old.settings.service != nil
     return addresses.last == old.addresses.last || !isFromLabel
@@ -26,7 +27,7 @@ extension VirtualRouterConfiguration {
 }
 
 extension [VirtualRouterConfiguration] {
-  /// The differences between two files for one node, as text.
+  /// Describes for an admin how this configuration differs from `old`, such as "web added, db changed".
   ///
   /// - Parameter otherJobs: the virtual routers whose hooks or `verify` have changed.
   public func changes(

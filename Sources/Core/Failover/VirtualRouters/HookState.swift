@@ -1,34 +1,35 @@
-// The node's part in the hooks that follow the addresses: which role they have, and when they must run again.
-// `HookSchedule`, in the helpers, decides when each one runs.
+// Decides for which role the hooks of one virtual router should run, and when they must run again. `HookSchedule`, in
+// the helper processes, decides when each individual hook starts.
 
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
-/// What the hooks of one virtual router were told to do, and how far they are.
+/// The target role of one virtual router's hooks, and their progress toward it.
 public struct HookState: Sendable {
   /// The role that the hooks were last given. It becomes Active only when the kernel has the addresses.
   public private(set) var role = StateName.initialize
-  /// Nil until the first report on ``role``, and on a node without hooks.
+  /// The hooks' progress toward ``role``; nil until the helpers first report it, and on a node without hooks.
   var progress: HookProgress?
-  /// When the programs of the Active role run again after a split brain, earliest first.
+  /// When the hooks of the Active role run again after a split brain, earliest first.
   private var repetitions: [Instant] = []
-  /// Advertisements of other Active Routers since this node became Active.
+  /// The number of advertisements received from other Active Routers since this node became Active.
   private var competingAdvertisements = 0
 
   /// Whether this node is Active, and a hook has not succeeded yet.
   public var areUnfinished: Bool { role == .active && progress?.isDone == false }
 
-  /// Whether no hook works for the Active role any longer. Only quorum mode waits for that.
+  /// Whether the hooks have finished leaving the Active role. In quorum mode, a node releases its votes only then.
   func haveStopped(in configuration: VirtualRouterConfiguration) -> Bool {
     guard let progress else { return configuration.hookTimeout == nil }
     return role != .active && progress.isDone
   }
 
-  // MARK: Orders
+  // MARK: The target role
 
-  /// Brings the hooks to the election's phase.
+  /// Runs the hooks for the election's role if that has changed. The hooks of the Active role wait until the kernel has
+  /// the addresses, and do not start while this node is already transferring them to a successor.
   ///
   /// - Parameters:
   ///   - reason: the reason for the election's last transition.
@@ -49,9 +50,9 @@ public struct HookState: Sendable {
 
   // MARK: After a split brain
   //
-  // Another node's program may finish after this node's and, for example, move a cloud address to the wrong node. That
-  // node cannot take back a request that it has sent. So this node's programs run again until the other's must have
-  // ended.
+  // The other holder's hook may finish after this node's and, for example, move a cloud address to the wrong node. A
+  // request that it has already sent cannot be canceled. So this node repeats its hooks, the last time after the other
+  // node's must have timed out.
 
   var nextRepetition: Instant? { repetitions.first }
 
@@ -63,7 +64,8 @@ public struct HookState: Sendable {
 
   mutating func scheduleRepetitions(_ configuration: VirtualRouterConfiguration, at now: Instant) {
     guard let timeout = configuration.hookTimeout else { return }
-    // Longer than the time between hellos: each sign of the other node postpones them.
+    // Wait longer than the time between hellos, so that the other holder's packets keep postponing the repetitions
+    // until the split brain is over.
     let soon = now + max(configuration.memory, Timing.nextHelloWait)
     repetitions = [soon, soon + timeout / 4, soon + timeout]
   }

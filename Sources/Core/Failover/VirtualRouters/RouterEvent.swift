@@ -7,81 +7,87 @@ import RouterTypes
 import TextOutput
 import VRRP
 
-/// An enum is as large as its largest case, and each advertisement copies one. So the large cases are `indirect`.
+/// An event for one virtual router.
+///
+/// The large cases are `indirect`, because an enum is as large as its largest case, and each advertisement copies one.
 enum RouterEvent {
   // MARK: The node
 
-  /// vipd has started, or the file or the host's interfaces have changed.
+  /// vipd has started, or the configuration or the host's interfaces have changed.
   indirect case setup(RouterSetup, NodeFacts)
   indirect case nodeFacts(NodeFacts)
   /// ``Router/deadline`` is due, and all packets that have arrived were handled.
   case deadline
-  /// This node may have stalled, and must not act on a right that it has lost.
+  /// This node may have been stalled. Runs the election, so that a holder whose lease or quorum has expired steps down
+  /// before it acts as the holder again.
   case wakeUp
-  /// Once a second: what the members have said grows old.
+  /// Sent once a second, to expire the states of silent members and to log one-way links.
   indirect case tick(Members)
-  /// Advertise now, so that the next vipd has time to start.
+  /// Makes a holder advertise before vipd restarts, so that the standbys' timers leave the new process time to start.
   case refresh
 
   // MARK: Other hosts
 
   case advertisement(Reception.Accepted)
   indirect case hello(Hello.RouterReport, RouterMembers.Origin)
-  /// The node asks a silent holder's kernel now. See ``HolderProbe/ask(hostAnswer:pause:rank:at:)``.
+  /// This node is sending a probe to learn whether a silent holder's kernel still has the addresses. See
+  /// ``HolderProbe/recordProbe(hostRepliedAt:spacing:rank:at:)``.
   case probeSent(hostAnswer: Instant?, pause: Duration)
-  /// A host has answered for the addresses. `suspects` are the members that may still have them. `isAssumed` means that
-  /// no answer was seen, but one may have been missed, because a flood has paused reception.
+  /// A host has replied to a probe for the addresses. `suspects` are the members that may still have them. `isAssumed`
+  /// means that no reply was seen, but one may have been missed, because a flood has paused reception.
   case probeAnswered(suspects: [Member], isAssumed: Bool)
   /// Another host has claimed the addresses without speaking VRRP to this node.
   case addressConflict
   indirect case ballot(Ballot, from: Member)
-  /// The ballots may be sent. `isKernelSettled`: the kernel has confirmed that it has no address but the wanted ones.
+  /// Lets the virtual router send the ballots that are due. `isKernelSettled` is true if the kernel has confirmed the
+  /// removal of all addresses that this node has released.
   case voting(isKernelSettled: Bool)
 
   // MARK: This host
 
-  /// The reconciler has answered.
+  /// The reconciler has reported the result of updating the kernel's addresses.
   case kernel(KernelReport.Outcome?, hasAddresses: Bool)
   case hooks(HookProgress)
   /// ``DemotionRule`` demotes this node, or ends its demotion (nil).
   case demotion(Demotion?)
-  /// `isTotal`: no copy of the advertisement has left this host.
+  /// Sending an advertisement has failed. `isTotal` is true if it failed for all destinations.
   indirect case notSent(Problem, IPFamily, isTotal: Bool)
 
-  // MARK: An admin
+  // MARK: Admin commands
 
-  /// `vipctl move`, to the node with this name.
+  /// `vipctl move` asks to pin the addresses to the node with this name.
   case move(to: String)
-  /// `vipctl resume`
+  /// `vipctl resume` ends a pin and a demotion.
   case resume
   case forget(voter: String)
 }
 
-/// What the rest of the node knows.
+/// The node-wide state that a virtual router needs for its decisions.
 struct NodeFacts: Sendable {
   var conditions: NodeConditions
-  /// Why this node can neither receive advertisements nor do without them, or cannot keep addresses.
+  /// A fault of the host that keeps this node out of the election: it cannot receive the advertisements that it needs,
+  /// or cannot keep addresses installed.
   var obstacle: Blocker?
-  /// See ``PortProbation``.
+  /// Whether this node has not heard any other host yet, so that its switch port may be blocked. See ``PortProbation``.
   var hasHeardNobody = false
-  /// The members that may run another VRRP implementation.
+  /// The names of the peers that may run another VRRP implementation.
   var plainPeers: Set<String> = []
-  /// See ``Memory/hasSilentPeer``.
+  /// Whether another VRRP implementation may have replaced a peer's silent vipd. See ``Memory/hasSilentPeer``.
   var hasSilentPeer = false
 }
 
-/// One virtual router of the file, and its place on this host.
+/// The configuration of one virtual router, and the interfaces that it uses on this host.
 struct RouterSetup: Sendable {
   var configuration: VirtualRouterConfiguration
-  /// Whether the file no longer has this virtual router, or no longer has this node in it.
+  /// Whether the virtual router, or this node's part in it, was removed from the configuration.
   var isRemoved = false
   var binding = InterfaceBinding()
-  /// What the binding means for a holder, compared with the one before.
+  /// How the binding differs from the previous one, if a holder has to react to the difference.
   var bindingChange: InterfaceBinding.Change?
-  /// Whether the configuration is new, or has been read again.
+  /// Whether this setup comes from loading the configuration. False if only the interfaces have changed.
   var isFromFile = false
 
-  // What an earlier vipd has left.
+  // The state restored from the previous run of vipd.
   var savedVoters: VoterLists?
   var savedDemotion: Demotion?
   var hasLeasedAddresses = false

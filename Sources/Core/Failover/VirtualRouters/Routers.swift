@@ -1,5 +1,5 @@
-// The virtual routers of a node, and the ways to find one. There may be hundreds, so nothing that happens for each
-// packet visits them all.
+// Stores a node's virtual routers, and finds the one that a packet belongs to. There may be hundreds, so the usual
+// lookups use an index.
 
 import NetworkTypes
 import Peers
@@ -8,17 +8,17 @@ import VRRP
 
 /// The virtual routers of a node, with an index by VRID and the addresses of all of them.
 public struct Routers: Sendable, RandomAccessCollection {
-  /// The virtual routers in the file's order. Removed ones come last, until they have released their addresses.
+  /// The virtual routers in configuration order. Removed ones come last, until they have released their addresses.
   private var all: [Router] = []
-  /// The deadline of each virtual router, in one array because they are read after each event.
+  /// A copy of each virtual router's deadline. All are scanned after each event, which is faster in a compact array.
   private var deadlines: [Instant] = []
-  /// For each VRID its index; 255 if there is none.
+  /// Maps each VRID to its index in `all`; 255 if the VRID is unused.
   private var positions = [UInt8](repeating: .max, count: 256)
   /// The indices of the virtual routers that need a quorum.
   private(set) var voting: [Int] = []
   private(set) var virtualAddresses: Set<IPAddress> = []
   private(set) var virtualLinkLocals: Set<IPAddress> = []
-  /// This node's addresses in the file.
+  /// This node's own (not virtual) addresses, as configured.
   public private(set) var ownAddresses: Set<IPAddress> = []
   private(set) var routes: [Route] = []
   /// The source of advertisements over IPv6 multicast.
@@ -57,7 +57,7 @@ public struct Routers: Sendable, RandomAccessCollection {
     return all[index].isActive
   }
 
-  /// The configurations of the virtual routers in the present file.
+  /// The configurations of all virtual routers that have not been removed.
   public var configurations: [VirtualRouterConfiguration] {
     indices.filter { !all[$0].isRemoved }.map { all[$0].configuration }
   }
@@ -69,8 +69,8 @@ public struct Routers: Sendable, RandomAccessCollection {
 
   func due(at now: Instant) -> [Int] { deadlines.indices.filter { deadlines[$0] <= now } }
 
-  /// Makes this value's storage its own again after it was copied. Otherwise Swift would copy hundreds of virtual
-  /// routers at the next event, when advertisements are due.
+  /// Triggers the array's copy-on-write now, after this value was copied. Otherwise Swift would copy hundreds of
+  /// virtual routers at the next event, which could delay advertisements.
   mutating func detach() { all.reserveCapacity(all.count) }
 
   /// When a peer's latest advertisement arrived, in any virtual router.
@@ -79,15 +79,15 @@ public struct Routers: Sendable, RandomAccessCollection {
     return senders.compactMap(\.heard?.last).max()
   }
 
-  // MARK: Finding one
+  // MARK: Lookup
 
   func index(of vrid: VRID) -> Int? {
     let position = Int(positions[Int(vrid.rawValue)])
     return position < all.count ? position : nil
   }
 
-  /// The virtual router with this VRID on the network where the packet arrived. If two networks are connected by
-  /// mistake, the sender shows which one is meant.
+  /// The index of the virtual router that an advertisement belongs to. Several may use the same VRID on different
+  /// networks, so this prefers one on the arrival interface, and among those, one that has the sender as a peer.
   func index(advertisedAs vrid: VRID, _ datagram: ReceivedDatagram) -> Int? {
     func isCandidate(_ index: Int) -> Bool { all[index].configuration.advertisedVRID == vrid }
     func usesArrivalInterface(_ index: Int) -> Bool {
@@ -95,15 +95,15 @@ public struct Routers: Sendable, RandomAccessCollection {
         && all[index].binding.placement?.vrrpInterfaces[datagram.source.family]?.index == datagram.interfaceIndex
     }
     func isFromPeer(_ index: Int) -> Bool { all[index].configuration.peer(at: datagram.source) != nil }
-    // Nearly always, a VRID is used once.
+    // Fast path: nearly always, only one virtual router uses the VRID.
     if let usual = index(of: vrid), usesArrivalInterface(usual), isFromPeer(usual) { return usual }
     let candidates = indices.filter(isCandidate)
     return candidates.first { usesArrivalInterface($0) && isFromPeer($0) } ?? candidates.first(
       where: usesArrivalInterface) ?? candidates.first
   }
 
-  /// The virtual router that a member's report is about. While a VRID is changed on one node after another, the
-  /// addresses show it.
+  /// The index of the virtual router that a member's report is about. If the VRID does not match, the addresses
+  /// identify it, because the nodes disagree on the VRID while a change of it is rolled out.
   func index(of report: Hello.RouterReport, in hello: Hello) -> Int? {
     func sharesAddress(_ index: Int) -> Bool {
       all[index].configuration.families.contains { family in
@@ -120,10 +120,10 @@ public struct Routers: Sendable, RandomAccessCollection {
     return indices.first { index in sharesAddress(index) && !hello.routers.contains { $0.vrid == all[index].vrid } }
   }
 
-  // MARK: The file
+  // MARK: Reloading the configuration
 
-  /// The virtual routers for a new file, each with what the file says about it. Those that the file no longer has stay
-  /// until they have handed over.
+  /// Pairs each entry of a new configuration with an existing or new virtual router, and the setup to apply to it.
+  /// Removed virtual routers are appended if they still have to hand over or to vote.
   func matching(_ file: [VirtualRouterConfiguration], _ conditions: NodeConditions, at now: Instant)
     -> [(router: Router, setup: RouterSetup)]
   {
@@ -150,7 +150,7 @@ public struct Routers: Sendable, RandomAccessCollection {
     return pairs
   }
 
-  /// Deletes the virtual routers that were removed from the file and have released their addresses.
+  /// Deletes the virtual routers that were removed from the configuration and have released their addresses.
   ///
   /// - Returns: Whether there were any.
   mutating func forgetRemoved() -> Bool {

@@ -4,7 +4,7 @@
 import NetworkTypes
 import VRRP
 
-/// Another Active Router beside this node.
+/// Tracks the periods in which another router is Active at the same time as this node.
 public struct SplitBrain: Sendable {
   /// Number of split brains since vipd started.
   public private(set) var count = 0
@@ -13,20 +13,22 @@ public struct SplitBrain: Sendable {
 
   struct Episode: Sendable {
     var other: IPAddress
-    /// The other router's name in the file; nil if the file does not have its address.
+    /// The other router's node name; nil if its address belongs to no known node.
     var node: String?
     var priority: Priority
-    /// When it ends if no further advertisement arrives.
+    /// When the split brain counts as over, unless the other router is heard again as a holder.
     var end: Instant
   }
 
-  /// Records a sign of another Active Router. The split brain ends if no further sign follows within `memory`.
+  /// Records an advertisement or a hello of another Active Router. The split brain ends if no other follows within
+  /// `memory`.
   ///
   /// - Returns: Whether this is a new split brain.
   mutating func record(
     _ other: IPAddress, _ node: String?, _ priority: Priority, at now: Instant, memory: Duration
   ) -> Bool {
-    // With two address families, one router has two addresses. Over multicast IPv6, the file does not have its address.
+    // Compare names rather than addresses, because a router has one address in each family. An unknown name matches any
+    // router, because the link-local source of IPv6 multicast is not in the configuration.
     if let known = present, now < known.end, known.node == node || known.node == nil || node == nil {
       present?.priority = priority
       present?.end = now + memory

@@ -19,7 +19,7 @@ public struct ClusterKey: Sendable, Hashable, CustomStringConvertible {
     bytes = stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] << 4 | digits[$0 + 1]) }
   }
 
-  /// The secret itself, as a line of the key file has it.
+  /// The secret in the format of the key file: 64 hexadecimal digits.
   public var hexadecimal: String { bytes.hexadecimal }
 
   /// Eight hexadecimal digits for people to compare. They reveal nothing about the key.
@@ -42,7 +42,7 @@ public struct ClusterKey: Sendable, Hashable, CustomStringConvertible {
 public struct ClusterKeys: Sendable, Hashable {
   /// The key on the first line. This node seals its messages with it.
   public let sealing: ClusterKey
-  /// The keys on the further lines. They let an admin change the key node by node.
+  /// The keys on the remaining lines, which only open envelopes. They let an admin rotate the key one node at a time.
   public let alsoAccepted: [ClusterKey]
 
   /// The maximum number of keys. Each key makes the kernel's filter longer.
@@ -51,7 +51,7 @@ public struct ClusterKeys: Sendable, Hashable {
   /// Whether this host's OpenSSL has AES-SIV. In FIPS mode, it does not.
   public static var areSupported: Bool { vipd_aes_siv_cipher() != nil }
 
-  /// What is wrong with a key file. It never quotes the file.
+  /// Describes why a key file is invalid. It never quotes the contents, which are secret.
   public struct InvalidText: Error, CustomStringConvertible {
     public let description: String
   }
@@ -62,6 +62,9 @@ public struct ClusterKeys: Sendable, Hashable {
   }
 
   /// Reads a key file. Empty lines, and spaces around a key, are ignored.
+  ///
+  /// - Throws: ``InvalidText`` if a line is not a key of 64 hexadecimal digits, or if there are no keys or more than
+  ///   eight.
   public init(text: String) throws(InvalidText) {
     var keys: [ClusterKey] = []
     for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {

@@ -1,25 +1,25 @@
 // The encrypted wrapper of all messages between vipd nodes. Channel.md is its reference.
 //
-//     mark (4 bytes), lane (1), reserved (1), length (2), ticket (4), sender (16), receiver (16)
+//     key ID (4 bytes), traffic class (1), reserved (1), length (2), ticket (4), sender (16), receiver (16)
 //     tag (16)
 //     encrypted: a message of peers.proto
 //
 // The cipher is AES-SIV (RFC 5297), which needs no nonce. A counter would repeat itself in a virtual machine that is
-// set back to a snapshot.
+// restored from a snapshot.
 //
-// - The *mark* identifies the key, so that the kernel's filter can drop envelopes with other keys.
-// - The *lane* is the kind of traffic: states (hellos and ballots), or lists of connections.
+// - The *key ID* identifies the key, so that the kernel's filter can drop envelopes with other keys.
+// - The *traffic class* is the kind of traffic: states (hellos and ballots), or lists of connections.
 // - The *ticket* changes every second. The kernel's filter checks it only during a flood; see ``FloodGuard``.
 // - The *tag* authenticates the header and the content.
 
 import CLibssl
 import NetworkTypes
 
-/// An envelope whose header was read. Any host can have sent it, until ``open(with:)`` succeeds.
+/// A received envelope with a parsed header. Its fields are not authenticated until ``open(with:)`` succeeds.
 public struct Envelope: Sendable {
-  /// The mark of the key with which the envelope claims to be sealed.
+  /// The ID of the key with which the envelope claims to be sealed.
   public let mark: UInt32
-  /// The first addresses of both nodes in the cluster file.
+  /// The sender and the receiver are each identified by their first address in the configuration.
   public let sender: IPAddress
   public let receiver: IPAddress
   private let bytes: [UInt8]
@@ -36,9 +36,9 @@ public struct Envelope: Sendable {
   private static let ipv6HeaderSize = 40
   private static let udpHeaderSize = 8
 
-  /// The bytes of an envelope to the key's receiver.
+  /// Encrypts and authenticates `content` for the key's receiver, and returns the encoded envelope.
   ///
-  /// - Parameter content: not empty.
+  /// - Parameter content: must not be empty.
   public static func seal(_ content: [UInt8], from sender: IPAddress, with key: EnvelopeKey, ticket: UInt32 = 0)
     -> [UInt8]
   {
@@ -55,7 +55,8 @@ public struct Envelope: Sendable {
     return bytes
   }
 
-  /// Reads the header; nil unless the bytes begin with a whole envelope. A network card may have appended more.
+  /// Parses the header; nil if the envelope is truncated or empty. Trailing bytes are ignored, because a network card
+  /// may add padding.
   public init?(_ received: [UInt8]) {
     guard received.count > Self.overhead else { return nil }
     let length = Int(UInt16(bigEndianBytes: received[Self.lengthField]))

@@ -4,15 +4,15 @@
 import NetworkTypes
 import VRRP
 
-/// Seals and opens the envelopes of one lane to one receiver. `description` hides its bytes.
+/// Seals and opens the envelopes of one traffic class to one receiver. `description` hides its bytes.
 public struct EnvelopeKey: Sendable, Hashable, CustomStringConvertible {
   let lane: EnvelopeLane
   let receiver: IPAddress
   let clusterKey: ClusterKey
   /// The key for AES-256-SIV: 64 bytes. RFC 5297 §2.6
   let cipherKey: [UInt8]
-  /// The first four bytes of this key's envelopes. Not a secret, but a host that has seen none of them cannot pass the
-  /// kernel's filter.
+  /// The key ID, which is the first four bytes of each envelope. It is sent unencrypted, but a host that has never seen
+  /// an envelope cannot guess it to pass the kernel's filter.
   public let mark: UInt32
   private let ticketKey: [UInt8]
 
@@ -31,7 +31,8 @@ public struct EnvelopeKey: Sendable, Hashable, CustomStringConvertible {
     mark = UInt32(bigEndianBytes: material[Self.markBytes])
   }
 
-  /// A number that only hosts with the key can predict. ``FloodGuard`` says what it is for.
+  /// Returns the ticket for one second: a number that only hosts with the key can predict. The kernel's filter requires
+  /// it during a flood; see ``FloodGuard``.
   ///
   /// - Parameter second: since 1970, by the receiver's wall clock.
   public func ticket(at second: Int) -> UInt32 {

@@ -1,18 +1,18 @@
 // Bounds the time that hosts without the key can make the VRRP thread spend on envelopes.
 //
-// The kernel's filter cannot verify an envelope. It only checks the *mark*: four bytes that identify the envelope's
-// key. But an attacker that has seen one envelope can copy its mark, and flood a *path*: UDP or Ethernet on one
+// The kernel's filter cannot verify an envelope. It only checks the *key ID*: four bytes that identify the envelope's
+// key. But an attacker that has seen one envelope can copy its key ID, and flood a *path*: UDP or Ethernet on one
 // interface. Closing that path would cut the members off too.
 //
 // So each envelope also has a *ticket*: a number that changes every second, and that only hosts with the key can
-// predict. On a flooded path, the filter requires a ticket of the present few seconds. If the attacker copies such a
+// predict. On a flooded path, the filter requires a ticket of the current few seconds. If the attacker copies such a
 // ticket too, that ticket is banned, and the members get through again with the next second's ticket.
 
 import NetworkTypes
 
 struct FloodGuard: Sendable {
-  /// The rate of useless envelopes above which a path is flooded. Useless envelopes of members are rare: the first
-  /// contact, and envelopes that have overtaken each other.
+  /// A path counts as flooded above this rate of useless (invalid, replayed, or outdated) envelopes. Real members cause
+  /// only a few: on first contact, and when packets are reordered.
   private static let maxPerSecond = 100
 
   private(set) var floods: [EnvelopePath: Flood] = [:]
@@ -25,7 +25,7 @@ struct FloodGuard: Sendable {
     var abusedTickets: Set<UInt32> = []
   }
 
-  /// Counts an envelope that has brought nothing new.
+  /// Counts an invalid, replayed, or outdated envelope. If its path exceeds the rate limit, bans the envelope's ticket.
   ///
   /// - Returns: Whether ``floods`` has changed.
   mutating func recordUseless(_ useless: ReceivedEnvelope, at now: Instant) -> Bool {

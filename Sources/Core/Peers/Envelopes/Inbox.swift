@@ -1,6 +1,6 @@
-// Opens the envelopes that arrive in the lane for states, and tells the kernel which ones are worth passing.
+// Opens incoming envelopes that carry hellos and ballots, and builds the kernel filter that drops unwanted ones.
 //
-// The lane for states carries hellos and ballots. `FloodGuard.swift` explains marks, tickets, and paths.
+// `FloodGuard.swift` explains key IDs, tickets, and paths.
 
 import NetworkTypes
 
@@ -9,20 +9,20 @@ struct Inbox: Sendable {
   private(set) var rejected = 0
   /// The keys that open envelopes: one for each cluster key and each of this node's first addresses.
   private var keys: [EnvelopeKey] = []
-  /// The guard against unknown marks. A few envelopes with unknown marks pass the kernel, so that the status can name a
-  /// member with another key.
+  /// Detects floods of envelopes with unknown key IDs. The kernel normally lets such envelopes through, so that the
+  /// status can report a member that uses a different key.
   private var unknownMarkGuard = FloodGuard()
-  /// The guard against forged or replayed envelopes that have the mark of one of this node's keys.
+  /// Detects floods of forged or replayed envelopes that carry the ID of one of this node's keys.
   private var ownMarkGuard = FloodGuard()
   /// Whether a flood has begun, changed, or ended since the last filter was made.
   private(set) var isFilterStale = false
 
-  /// The seconds around the present one whose tickets pass. A sender knows this host's clock to within a second, and a
-  /// filter stays for up to two.
+  /// The seconds, relative to now, whose tickets the filter accepts. The range allows for a sender's estimate of this
+  /// host's clock being off by a second, and for a filter staying in use for up to two seconds.
   private static let ticketWindow = -2...4
 
   enum Verdict {
-    /// Some host with this key has sealed the envelope, at some time.
+    /// The envelope was sealed with this cluster key. It may still be a replay.
     case authentic(Envelope, PeerMessage, ClusterKey)
     /// The envelope claims a key that this node does not have.
     case unknownKey(Envelope)
@@ -48,7 +48,7 @@ struct Inbox: Sendable {
     return .authentic(envelope, message, key.clusterKey)
   }
 
-  /// Counts an envelope with a known mark that has brought nothing new, such as a replayed one.
+  /// Counts an invalid, replayed, or outdated envelope with a known key ID toward the flood limit.
   mutating func countUseless(_ received: ReceivedEnvelope, at now: Instant) {
     if ownMarkGuard.recordUseless(received, at: now) { isFilterStale = true }
   }
@@ -58,7 +58,7 @@ struct Inbox: Sendable {
     if ownMarkGuard.expire(at: now) { isFilterStale = true }
   }
 
-  /// Makes the kernel's filter for the present keys and floods, and clears ``isFilterStale``.
+  /// Makes the kernel's filter for the current keys and floods, and clears ``isFilterStale``.
   ///
   /// - Parameters:
   ///   - interfaces: the indices of the interfaces with this node's first addresses.

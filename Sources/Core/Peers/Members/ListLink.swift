@@ -1,4 +1,5 @@
-// The way to one member in the lane for connections. It is a plain value, because that lane has a thread of its own.
+// Connection lists are handled on a separate thread, which cannot access `Members`. It gets this self-contained value
+// for each member instead.
 
 import NetworkTypes
 
@@ -26,7 +27,7 @@ public struct ListLink: Sendable, Hashable {
   /// The member's first address.
   public var address: IPAddress { sealingKey.receiver }
 
-  /// The marks of the member's envelopes, which the kernel's filter must pass.
+  /// The key IDs of the member's envelopes, which the kernel's filter must pass.
   public var marks: [UInt32] { openingKeys.map(\.mark) }
 
   public func seal(_ message: ListMessage) -> OutgoingEnvelope {

@@ -1,9 +1,10 @@
-// Tells when a member made a message, by this node's clock. The nodes' wall clocks play no part.
+// Works out when a member created a message, in terms of this node's clock. That way, a replayed or delayed message
+// cannot make a dead member look alive. Wall clocks are not used.
 //
-// Each message has a *stamp*: its sender's time since boot, and a random number for this run of vipd, the
-// *incarnation*. It also *echoes* the latest stamp that the member has from this node, which proves that it was made
-// after that stamp. If the member no longer receives this node, the difference between the member's own stamps dates
-// the message. So a message that an attacker replays, or that has waited in a queue, counts from its true time.
+// Each message has a *stamp*: the sender's time since boot, and its *incarnation*, a random number that identifies this
+// run of vipd. The message also *echoes* the latest stamp that the member has received from this node, which proves
+// that the message is newer than that stamp. If the member no longer hears this node, the creation time is calculated
+// from the difference between the member's own stamps.
 
 import NetworkTypes
 
@@ -11,7 +12,7 @@ import NetworkTypes
 struct OwnClock: Sendable {
   private var last: PeerMessage.Stamp
 
-  /// - Parameter incarnation: random.
+  /// - Parameter incarnation: a random number that identifies this run of vipd.
   init(incarnation: UInt64) { last = PeerMessage.Stamp(incarnation: incarnation, microseconds: 0) }
 
   var incarnation: UInt64 { last.incarnation }
@@ -31,7 +32,7 @@ struct OwnClock: Sendable {
   }
 }
 
-/// Dates one member's messages by this node's clock.
+/// Estimates when one member's messages were created, in terms of this node's clock.
 struct MemberClock: Sendable {
   /// The member's latest message, when it was made, and when it arrived.
   private var latest: (stamp: PeerMessage.Stamp, date: Instant, arrival: Instant)?
@@ -42,7 +43,7 @@ struct MemberClock: Sendable {
   /// The incarnation in the member's latest message.
   var incarnation: UInt64? { latest?.stamp.incarnation }
 
-  /// What this node's messages echo.
+  /// Returns the echo for the next message to the member: its latest stamp, and how long ago that arrived.
   func echo(at now: Instant) -> PeerMessage.Echo? {
     latest.map { latest in PeerMessage.Echo(latest.stamp, delay: now - latest.arrival) }
   }
@@ -61,7 +62,8 @@ struct MemberClock: Sendable {
       let byClock = latest.date + min(elapsed, now - latest.date)
       date = max(byClock, byEcho ?? byClock)
     } else if let echoed, let byEcho, isAfterLatest(echoed) {
-      // The first contact, a new incarnation, or a virtual machine that was set back to a snapshot.
+      // The stamps cannot be compared, so rely on the echo alone. This happens on first contact, after a restart of the
+      // member, and after its virtual machine was restored from a snapshot.
       date = byEcho
     } else {
       return nil

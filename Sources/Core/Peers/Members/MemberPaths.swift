@@ -1,17 +1,18 @@
-// Where a member's envelopes arrive, and where this node's frames to it go.
+// Tracks the paths on which a member's envelopes arrive, and the hardware address for sending frames to it.
 //
-// A node's *first address* is the first one that the cluster file gives it; nodes talk to each other there. A *carrier*
-// is the way in which an envelope travels: in a UDP datagram, or in a raw Ethernet frame.
+// A node's *first address* is the first one that the cluster file gives it; nodes talk to each other there. A
+// *transport* is the way in which an envelope travels: in a UDP datagram, or in a raw Ethernet frame.
 
 import NetworkTypes
 
-/// The interfaces and carriers that connect this node with one member.
+/// The interfaces and transports that connect this node with one member.
 public struct MemberPaths: Sendable {
   /// The interface with this node's first address; nil if it is missing or has no link.
   private(set) var interfaceIndex: Int?
   /// The member's hardware address on that network.
   var hardwareAddress: MACAddress?
-  /// The carriers by which the member receives this node on that network, as its latest hello says.
+  /// The transports over which this node's envelopes reach the member on the network of the first addresses, according
+  /// to the member's latest hello.
   var outgoing: Set<EnvelopeCarrier> = []
   private var arrivals: [EnvelopePath: Arrival] = [:]
 
@@ -27,7 +28,7 @@ public struct MemberPaths: Sendable {
     arrivals = arrivals.filter { path, _ in interfaces.contains { $0.index == path.interfaceIndex } }
   }
 
-  /// Records an authentic envelope of the member's present incarnation. Any host can replay one, so only the first copy
+  /// Records an authentic envelope of the member's current incarnation. Any host can replay one, so only the first copy
   /// on each path counts.
   ///
   /// - Returns: Whether it was the first copy.
@@ -39,7 +40,7 @@ public struct MemberPaths: Sendable {
     return true
   }
 
-  /// The carriers by which the member's envelopes arrive on the network of the first addresses.
+  /// The transports over which the member's envelopes arrive on the network of the first addresses.
   func incoming(at now: Instant) -> Set<EnvelopeCarrier> {
     Set(EnvelopeCarrier.allCases.filter { carrier in arrival(by: carrier).isWithinPeerTimeout(of: now) })
   }

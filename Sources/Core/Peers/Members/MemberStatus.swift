@@ -1,7 +1,7 @@
-// The status that two nodes show each other for people. It never influences an election, so it is not decoded here.
+// Nodes exchange their status for display only. It never influences an election, so it is not decoded here.
 //
-// A status may need many envelopes, and rarely changes. So each hello names the digest of the status that its sender
-// has, and the other node sends its own only while that differs.
+// A status may need many envelopes, and rarely changes. So each hello acknowledges the digest of the last status
+// received, and a node sends its status only while the acknowledged digest is out of date.
 
 import NetworkTypes
 
@@ -34,8 +34,8 @@ public struct MemberStatus: Sendable {
     parts = [:]
   }
 
-  /// The parts of this node's status to send with a hello now: all if the member lacks them, but not twice within a
-  /// hello's interval.
+  /// Returns the parts of this node's status to attach to a hello, and records them as sent. The result is empty if the
+  /// member already has this status, or if it was sent within the last hello interval.
   mutating func takeDue(of own: [StatusPart], at now: Instant) -> [StatusPart] {
     guard let ownDigest = own.first?.digest, ownDigest != acknowledgedDigest else { return [] }
     if let sent, sent.digest == ownDigest, now - sent.time < PeerTiming.helloInterval - PeerTiming.earliness {
@@ -46,6 +46,6 @@ public struct MemberStatus: Sendable {
   }
 
   /// Lets the next hello carry this node's status. After an outage, a hello without it would make the member show the
-  /// status from before the outage as the present one.
+  /// status from before the outage as the current one.
   mutating func forgetSent() { sent = nil }
 }

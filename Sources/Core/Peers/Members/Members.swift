@@ -1,14 +1,15 @@
-// The one type that knows the members: who they are, and how envelopes reach them. It seals all that this node sends to
-// them, and decides what to believe of what arrives:
+// This node's end of the encrypted channel between vipd daemons. It tracks the members and how to reach them, seals all
+// outgoing messages, and validates incoming ones:
 //
-// 1. An envelope counts only if a cluster key opens it. Its source address and its carrier prove nothing.
-// 2. A hello counts only if it is provably its sender's latest one. ``MemberClock`` has that proof.
+// 1. An envelope is accepted only if a cluster key opens it. Its source address and its transport are not trusted.
+// 2. A hello is accepted only if ``MemberClock`` proves that it is newer than the sender's previous one.
 //
-// Without a cluster key, nothing is sent or opened, and each member looks like any other VRRP router.
+// Without a cluster key, nothing is sent or opened, and all peers are treated as plain VRRP routers.
 //
-// A node's *first address* is the first one that the cluster file gives it; nodes talk to each other there. A *carrier*
-// is the way in which an envelope travels: in a UDP datagram, or in a raw Ethernet frame. An *incarnation* is one run
-// of a vipd. A *probe* asks for a member's hardware address, by ARP or Neighbor Discovery.
+// Nodes talk to each other at their *first address*, the first one that the configuration lists for them. The
+// *transport* of an envelope is UDP or raw Ethernet. An *incarnation* is one run of vipd. A *probe* asks for a member's
+// hardware address, by ARP or Neighbor Discovery. An *unknown host* has the cluster key, but is not in this node's
+// configuration.
 
 import NetworkTypes
 import TextOutput
@@ -17,12 +18,12 @@ import TextOutput
 public struct Members: Sendable {
   public private(set) var keys: ClusterKeys?
   public private(set) var roster = Roster()
-  /// When this node sent the first request that no member has answered.
+  /// When this node sent its oldest unanswered request. A new hello from any member resets it to nil.
   public private(set) var unansweredSince: Instant?
-  /// When the host booted, as time since 1970 by its present clock.
+  /// When the host booted, as time since 1970 by its current clock.
   public var bootTime = Duration.zero
 
-  /// All members and unknown hosts. The members that the file names come first.
+  /// All members and unknown hosts. The members that the configuration names come first.
   private var all: [Member] = []
   private var host = ChannelHost()
   private var clock: OwnClock
@@ -33,8 +34,8 @@ public struct Members: Sendable {
 
   /// What has changed since the last ``takeChanges(at:)``.
   public struct Changes: Sendable {
-    /// Whether keys, interfaces, or paths have changed. The sockets, the state file, and the lane for connections
-    /// depend on them.
+    /// Whether keys, interfaces, or paths have changed. The sockets, the state file, and the exchange of connection
+    /// lists depend on them.
     public var isChannelNew = false
     /// Whether a member has appeared, or has sent another status.
     public var isStatusNew = false
@@ -42,8 +43,8 @@ public struct Members: Sendable {
     public var filter: EnvelopeFilter?
   }
 
-  /// The maximum number of hosts whose file names this node, although this node's file does not name them yet, or no
-  /// longer.
+  /// The maximum number of unknown hosts to track. They appear during a configuration rollout, when a host lists this
+  /// node as a peer, but this node does not list that host.
   private static let maxUnknownHosts = 8
 
   /// - Parameter incarnation: random, and new at each start of vipd.
@@ -80,9 +81,9 @@ extension Members: RandomAccessCollection {
 // MARK: - Who the members are
 
 extension Members {
-  /// Follows a change of the file or of the host's interfaces.
+  /// Updates the members after a change of the configuration or of the host's interfaces.
   ///
-  /// - Parameter knownVipds: the first addresses at which an earlier vipd has met a vipd.
+  /// - Parameter knownVipds: the first addresses of the peers that were known to run vipd before this process started.
   public mutating func update(to roster: Roster, on host: ChannelHost, knownVipds: Set<IPAddress>, at now: Instant) {
     self.roster = roster
     self.host = host
@@ -92,7 +93,7 @@ extension Members {
       member.runsVipd = knownVipds.contains(contact.address)
       return member
     }
-    // A node that was removed from the file may not know it yet.
+    // Keep removed nodes as unknown hosts, because they may not have loaded the new configuration yet.
     let others = all.filter { member in !configured.contains { $0.address == member.address } }
     all = configured + others.suffix(Self.maxUnknownHosts).map { member in member.asUnknownHost(at: now) }
     connectAll()
@@ -112,12 +113,13 @@ extension Members {
       return !member.isConfigured && now - lastSign > PeerTiming.maxRollout
     }
     inbox.expireFloods(at: now)
-    // A removed member drops out of `listLinks(at:)` when its time is over, without any event. So the channel counts as
-    // changed at each call while there is such a member.
+    // A removed member drops out of `listLinks(at:)` after `maxRollout`, and no event signals that. So report a change
+    // on every call for as long as a removed member exists.
     if all.count != countBefore || all.contains(where: { $0.removed != nil }) { changes.isChannelNew = true }
   }
 
-  /// A member that goes on advertising long after its last hello runs another VRRP implementation now.
+  /// Treats a member as a plain peer if it still advertises long after its last hello, because its vipd has evidently
+  /// been replaced by another VRRP implementation.
   public mutating func forgetReplacedVipds(at now: Instant, lastAdvertisement: (_ node: String) -> Instant?) {
     for index in all.indices where all[index].runsVipd && !all[index].isAlive(at: now) {
       let lastHello = all[index].heard ?? all[index].appeared
@@ -145,8 +147,8 @@ extension Members {
     all.firstIndex { $0.address == envelope.sender && $0.ownAddress == envelope.receiver }
   }
 
-  /// Makes an entry for a neighbor that has the key, so that it learns who the holder is while a new file is rolled
-  /// out.
+  /// Adds a sender that has the cluster key but is not configured here, so that it gets responses and learns who the
+  /// holder is during a configuration rollout. Returns its index; nil if it is not accepted.
   private mutating func addUnknownHost(from envelope: Envelope, at now: Instant) -> Int? {
     guard host.isNeighbor(envelope.sender, of: envelope.receiver),
       !roster.virtualAddresses.contains(envelope.sender),
@@ -161,19 +163,19 @@ extension Members {
 
 // MARK: - Receiving
 
-/// What an authentic envelope means for the node.
+/// The content and the sender of an authenticated envelope, for the node to act on.
 public struct Delivery: Sendable {
-  /// The index of its sender.
+  /// The sender's index in ``Members``.
   public let member: Int
   public let content: Content
 
   public enum Content: Sendable {
     /// The member's latest hello, and when it was made.
     case hello(Hello, made: Instant, hasOtherNetworks: Bool)
-    /// A request that may be old: one of the two nodes has started again, or it is replayed. The reply echoes this
-    /// stamp, and the member's reply to that proves that it is alive.
+    /// A request that cannot be proven to be recent, because one of the two nodes has restarted or the request is a
+    /// replay. This node's response echoes the stamp, and the member's response to that proves that it is alive.
     case unprovenRequest(PeerMessage.Stamp)
-    /// A ballot of any age. `Voting` has its own proof that a ballot is the latest one.
+    /// A ballot, which may be old or replayed. `Voting` checks that itself.
     case ballot(RouterBallot)
     /// A message that may be older than the member's latest one, or has no content that this node can use.
     case outdated
@@ -185,7 +187,8 @@ extension Members {
   ///
   /// - Returns: Nil if the envelope needs no reaction.
   public mutating func receive(_ received: ReceivedEnvelope, at now: Instant) -> Delivery? {
-    // Most envelopes are the other carrier's copy of the one before.
+    // Each envelope is sent over several paths, so most arrivals are duplicates. Record their path without decrypting
+    // them again.
     for index in all.indices {
       guard let last = all[index].lastEnvelope, last.bytes == received.bytes else { continue }
       recordPath(of: received, last.stamp, from: index, at: now)
@@ -218,7 +221,8 @@ extension Members {
     let isOnFirstNetwork = interface == all[index].interfaceIndex
     let wasAlive = all[index].isAlive(at: now)
     let isNewIncarnation = message.stamp.incarnation != all[index].clock.incarnation
-    // A member that lacks this node's key has no stamp to echo, so this cannot wait for a proof.
+    // Record this before checking that the hello is recent. A member that lacks this node's key has no stamp to echo,
+    // so its hellos may never pass that check.
     if hello.lacksKey { all[index].lackedOwnKey = now }
 
     guard let made = advanceClock(to: message, from: index, at: now) else {
@@ -263,12 +267,13 @@ extension Members {
     if !isFirstCopy { inbox.countUseless(received, at: now) }
   }
 
-  /// What arrives at the sender of a hello, corrected by what this node knows. If the sender hears no member although a
-  /// third node is in contact with this one, the fault is the sender's: it counts as receiving nothing, even if its
-  /// interface still counts packets.
+  /// Returns what the sender of a hello can receive, correcting its own report with what this node knows. If the sender
+  /// hears no member while a third node hears this one, the fault must be at the sender. It is then treated as
+  /// receiving nothing, even if its interface still counts packets.
   public func hearing(of index: Int, in hello: Hello, at now: Instant) -> Hello.Hearing {
     guard hello.hearing != .members else { return .members }
-    // If an admin has skipped a round of a key change, the member opens nothing, but still serves its clients.
+    // Do not treat a member with a different key as deaf. If an admin has skipped a step of a key rotation, the member
+    // cannot open envelopes, but still serves its clients.
     guard all[index].clusterKey == keys?.sealing else { return .members }
     let isThirdNodeInContact = all.indices.contains { other in
       other != index && all[other].isConfigured && all[other].received.isWithinPeerTimeout(of: now)
@@ -280,8 +285,8 @@ extension Members {
 // MARK: - Hardware addresses
 
 extension Members {
-  /// The members whose hardware address this node should ask for now: those that are silent on the network of the
-  /// first addresses.
+  /// Returns the members whose hardware address should be probed now, and records the probes as sent. A member is
+  /// probed about once a second while none of its envelopes arrive on the network of the first addresses.
   public mutating func claimDueProbes(at now: Instant) -> [Member] {
     let silent = all.indices.filter { all[$0].paths.incoming(at: now).isEmpty }
     return claimProbes(for: silent, minInterval: PeerTiming.helloInterval - PeerTiming.earliness, at: now)
@@ -326,7 +331,7 @@ extension Members {
 // MARK: - Sending
 
 extension Members {
-  /// Sets what members show about this node.
+  /// Sets this node's status, which is sent to the members for display.
   ///
   /// - Parameter encoded: a `Status` of peers.proto.
   /// - Returns: Whether the status has changed.
@@ -335,7 +340,8 @@ extension Members {
     return old.first?.digest != status.first?.digest
   }
 
-  /// Lets probes and this node's status be sent again at once. Those that were sent without a link are lost.
+  /// Allows probes and this node's status to be resent immediately, because anything sent while the link was down was
+  /// lost.
   public mutating func linkReturned() {
     for index in all.indices {
       all[index].probed = nil
@@ -343,7 +349,7 @@ extension Members {
     }
   }
 
-  /// Records that all members get a request now.
+  /// Records that a request is being sent to all members, which starts ``unansweredSince`` unless it is already set.
   public mutating func recordRequests(at now: Instant) { unansweredSince = unansweredSince ?? now }
 
   /// Limits the replies to a member to one per `distance`. If a reply is allowed now, it counts as sent.
@@ -355,7 +361,8 @@ extension Members {
     return nil
   }
 
-  /// The copies of a hello for all carriers and networks, with this node's status if the member lacks it.
+  /// Seals a hello for one member, and returns a copy for each transport and network. This node's status is included if
+  /// the member does not have it yet.
   public mutating func envelopes(with hello: Hello, to index: Int, at now: Instant) -> [OutgoingEnvelope] {
     let getsStatus = all[index].isConfigured && all[index].runsVipd
     let parts = getsStatus ? all[index].status.takeDue(of: status, at: now) : []
@@ -375,7 +382,7 @@ extension Members {
     seal([PeerMessage.body(of: ballot)], echo: nil, to: index, at: now)
   }
 
-  /// The hello with its fields about the channel filled in, such as the clock and the carriers.
+  /// The hello with its fields about the channel filled in, such as the clock and the transports.
   private func completed(_ hello: Hello, for index: Int, at now: Instant) -> Hello {
     var hello = hello
     hello.clock = UInt32(clamping: wallClock(at: now))
@@ -398,8 +405,9 @@ extension Members {
     }
   }
 
-  /// The copies of one envelope: one for each carrier on the network of the first addresses. On the networks of the
-  /// virtual addresses, the member may have no address that this node knows, so it gets a broadcast.
+  /// Returns one copy of an envelope for each transport on the network of the first addresses, and one for each other
+  /// network with virtual addresses. The latter are broadcast, because this node may know no address of the member
+  /// there.
   private func copies(of bytes: [UInt8], to index: Int) -> [OutgoingEnvelope] {
     var copies: [OutgoingEnvelope] = []
     let own = all[index].interfaceIndex
@@ -423,7 +431,7 @@ extension Members {
   }
 }
 
-// MARK: - For the sockets and the lane for connections
+// MARK: - For the sockets and the exchange of connection lists
 
 extension Members {
   /// The ports on which envelopes arrive. Empty without a key or without members, so that such a node opens no port.
@@ -441,7 +449,8 @@ extension Members {
     guard let keys else { return [] }
     return all.indices.compactMap { index in
       let member = all[index]
-      // Lists use one carrier, because a second copy would look like a restart.
+      // Send lists over only one transport, because the receiver would mistake a duplicate of a stream's first message
+      // for a restart.
       let needsUDP = member.paths.outgoing == [.udp] || member.paths.hardwareAddress == nil
       guard member.counts(at: now), member.runsVipd, let interfaceIndex = member.interfaceIndex,
         let path = path(to: index, by: needsUDP ? .udp : .ethernet)

@@ -22,10 +22,11 @@ public struct Roster: Sendable {
     }
   }
 
-  /// Reads a new cluster file. If the file leaves this node no virtual router, ``ownAddresses`` stays as it was, so
-  /// that the node can still tell the others that it has left.
+  /// Updates the roster from a new configuration. If this node has no virtual router left, ``ownAddresses`` stays
+  /// unchanged, so that the node can still tell its peers that it has left.
   ///
-  /// - Parameter leaving: the virtual routers that the file no longer has, until they have released their addresses.
+  /// - Parameter leaving: the virtual routers that were removed from the configuration, but have not released their
+  ///   addresses yet.
   public mutating func read(
     _ configurations: [VirtualRouterConfiguration], leaving: [VirtualRouterConfiguration], of name: String
   ) {
@@ -43,7 +44,7 @@ public struct Roster: Sendable {
     }
   }
 
-  /// Adds nodes with which this node may share no virtual router.
+  /// Adds the nodes that are not in the roster yet, even if they share no virtual router with this node.
   ///
   /// - Parameter nodes: the first address of each family, by the node's name. This node is among them.
   public mutating func add(_ nodes: [String: [IPAddress]], besides name: String) {
@@ -93,7 +94,7 @@ public struct ChannelHost: Sendable {
 
   func hardwareAddress(for own: IPAddress) -> MACAddress? { interface(with: own)?.hardwareAddress }
 
-  /// Whether an address is another host's, in the network of one of this host's addresses.
+  /// Whether `address` belongs to another host in the same subnet as this host's address `own`.
   func isNeighbor(_ address: IPAddress, of own: IPAddress) -> Bool {
     let network = interface(with: own)?.addresses.map(\.address).first { $0.ip == own }
     return network?.network(contains: address) == true && interface(with: address) == nil

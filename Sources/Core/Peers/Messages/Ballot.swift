@@ -18,7 +18,8 @@ public struct Ballot: Sendable, Hashable {
   public var promisedTo: IPAddress?
   /// How long a promise to the sender must last.
   public var term: Duration
-  /// The digest of the sender's newest list of voters; 0 while it may hold the addresses without a quorum of that list.
+  /// The digest of the sender's newest list of voters. It is 0 as long as the sender might hold the addresses without a
+  /// quorum of those voters.
   public var list: UInt64
 
   public init(
@@ -64,9 +65,9 @@ public struct Ballot: Sendable, Hashable {
     public static let holder = Flags(rawValue: 16)
     /// The sender has just started, and cannot promise anything yet.
     public static let starting = Flags(rawValue: 32)
-    /// The sender still needs quorums of older lists.
+    /// The set of voters has changed, and the sender still needs a quorum of an earlier set as well.
     public static let olderLists = Flags(rawValue: 64)
-    /// The sender's cluster file no longer has it in this virtual router.
+    /// The sender was removed from this virtual router in its own configuration.
     public static let removed = Flags(rawValue: 128)
   }
 }

@@ -1,4 +1,5 @@
-// A hello as peers.proto has it. A value of an enum that this version does not know reads as the first one.
+// Converts hellos to and from the types of peers.proto. Unknown enum values, as a newer version may send, are replaced
+// with a default.
 
 import NetworkTypes
 import RouterTypes
@@ -11,7 +12,6 @@ extension Hello {
       requestsReply: wire.requestsReply,
       networks: wire.networks.prefix(Self.maxNetworks).map { AddressDigest(rawValue: $0.digest) },
       routers: routers.compactMap(RouterReport.init))
-    // What arrives at the sender (normally, the other members' messages), and over which transports.
     hearing = Hearing(wire: wire.hearing) ?? .members
     if wire.receivesUdp { carriers.insert(.udp) }
     if wire.receivesEthernet { carriers.insert(.ethernet) }
@@ -42,8 +42,8 @@ extension Hello {
 }
 
 extension WireHello.Network {
-  /// vipd 0.3 gives up the addresses if a member receives something on a network where it does not. The longest silence
-  /// keeps it from doing so.
+  /// Always reports the maximum silence, for compatibility with vipd 0.3. That version gives up its addresses if a
+  /// member reports traffic on a network where it receives none itself.
   fileprivate init(_ digest: AddressDigest) {
     self.init()
     self.digest = digest.rawValue
@@ -56,7 +56,7 @@ extension Hello.RouterReport {
   private static let maxAddresses = 112
   private static let maxCauseBytes = 120
   private static let maxStandbys = 12
-  /// About 35 years. Any number can arrive, and times are added and subtracted.
+  /// Caps a received role age at about 35 years, so that an arbitrary value cannot overflow time calculations.
   private static let maxRoleMilliseconds: UInt64 = 1 << 40
 
   fileprivate init?(_ wire: WireRouter) {
@@ -143,7 +143,7 @@ extension Hello.RouterReport {
 }
 
 extension RawRepresentable<UInt8> {
-  /// The case with the same number as a generated one.
+  /// Converts a generated protobuf enum value to the case with the same raw value; nil if there is none.
   fileprivate init?(wire: some RawRepresentable<Int>) {
     guard let number = UInt8(exactly: wire.rawValue) else { return nil }
     self.init(rawValue: number)

@@ -1,11 +1,11 @@
-// What one node knows about itself, and tells each member once a second and after each change.
+// The message in which a node reports its state to each member, once a second and after each change.
 //
-// Advertisements get lost: a firewall drops them, VRRP's network fails, or a cluster file does not name their sender
-// yet. And any host on the network can forge them. A hello travels in an envelope, so the receiver knows who sent it,
-// and when.
+// VRRP advertisements alone are not reliable enough: a firewall may drop them, their network may fail, the receiver may
+// not have their sender configured yet, and any host can forge them. A hello travels in an authenticated envelope, so
+// the receiver knows who sent it, and when.
 //
-// A node's *first address* is the first one that the cluster file gives it; nodes talk to each other there. A *carrier*
-// is the way in which an envelope travels: in a UDP datagram, or in a raw Ethernet frame.
+// Nodes talk to each other at their *first address*, the first one that the configuration lists for them. The
+// *transport* of an envelope is UDP or raw Ethernet.
 
 import NetworkTypes
 import RouterTypes
@@ -16,18 +16,19 @@ public struct Hello: Sendable, Hashable {
   /// Whether the receiver should reply immediately.
   public var requestsReply = false
   public var hearing = Hearing.members
-  /// The carriers by which the sender has lately received something from the receiver, on the network of the first
+  /// The transports over which the sender has lately received something from the receiver, on the network of the first
   /// addresses.
   public var carriers: Set<EnvelopeCarrier> = []
   /// The sender's wall clock, in seconds since 1970. No election depends on it.
   public var clock: UInt32 = 0
-  /// The digest of the receiver's status that the sender has; 0 if it has none.
+  /// Acknowledges the last status that the sender got from the receiver, by its digest; 0 if it has none.
   public var knownStatus: UInt64 = 0
   /// The hardware address of the interface with the sender's first address; nil in a tunnel.
   public var hardwareAddress: MACAddress?
-  /// The source of the sender's advertisements over IPv6 multicast, which the cluster file does not have.
+  /// The link-local source address of the sender's IPv6 multicast advertisements. The receiver cannot learn it from the
+  /// configuration.
   public var linkLocal: IPAddress?
-  /// The ID of the key with which the sender signs advertisements; nil if it does not. Only for people.
+  /// The ID of the key with which the sender signs advertisements; nil if it does not sign them. For display only.
   public var signingKey: UInt8?
   /// Whether the receiver's envelopes arrive with a cluster key that the sender does not have.
   public var lacksKey = false
@@ -63,17 +64,20 @@ public struct Hello: Sendable, Hashable {
     public var lacksFamily = false
     /// The weights of the checks whose latest run has failed, regardless of `rise` and `fall`; nil from vipd 0.3.
     public var rawPenalty: UInt32?
-    /// Asks the receiver to run its checks again now. Each request has another number; 0 for none.
+    /// A number that identifies a request to rerun the receiver's health checks now; 0 if there is no request.
     public var recheckRequest: UInt32 = 0
-    /// The receiver's request, once ``rawPenalty`` comes from checks that began after it; otherwise 0.
+    /// Echoes the receiver's ``recheckRequest`` once ``rawPenalty`` reflects checks that started after that request;
+    /// otherwise 0.
     public var recheckResponse: UInt32 = 0
-    /// For people: the time since the sender entered its role; nil from vipd 0.3.
+    /// How long the sender has been in its current role, for display only. vipd 0.3 does not send it.
     public var roleAge: Duration?
-    /// The successor and the other nodes' obstacles; empty unless the sender is the holder.
+    /// Which node would take over next, and why each standby does not take over now; empty unless the sender is the
+    /// holder.
     public var succession = Succession()
-    /// For the history: why a holder leaves.
+    /// Why the holder is giving up the addresses, as text for the history of moves.
     public var cause: String?
-    /// Time since a holder last advertised, or since a standby that knows no holder has waited for one.
+    /// From a holder: the time since its last advertisement. From a standby that knows no holder: how long it has been
+    /// waiting for one.
     public var silence = Duration.zero
     /// Whether the sender has just removed the addresses, so that the holder should announce them again.
     public var hasYielded = false
@@ -83,7 +87,7 @@ public struct Hello: Sendable, Hashable {
     public var lacksAdvertisements = false
     /// Whether an admin wants the receiver to take over.
     public var isPinRequest = false
-    /// Whether the sender advertises to the group. Over IPv6, its primary address is then a link-local one.
+    /// Whether the sender advertises by multicast. Over IPv6, its primary address is then a link-local one.
     public var isMulticast = false
     /// Whether the sender is Active, and a hook has not succeeded yet.
     public var isUnfinished = false
@@ -98,7 +102,7 @@ public struct Hello: Sendable, Hashable {
     }
   }
 
-  /// What arrives at the sender.
+  /// What the sender of a hello is able to receive from the network.
   public enum Hearing: UInt8, Sendable, Hashable {
     /// The normal state: the members' messages arrive.
     case members = 0
@@ -112,14 +116,15 @@ public struct Hello: Sendable, Hashable {
   /// What a holder asks of the receiver.
   public enum Request: UInt8, Sendable, Hashable {
     case none = 0
-    /// Step 1 of a handover: the receiver should say when it is ready.
+    /// The prepare step of a handover: the receiver should report when it is ready.
     case prepare = 4
-    /// Step 2: the receiver should take over now.
+    /// The transfer step of a handover: the receiver should take over now.
     case takeOver = 1
   }
 }
 
-/// A holder's answer to "who is next, and why not this node?". Nodes are named by their primary addresses.
+/// The holder's view of which node takes over next, and why each standby does not take over now. Nodes are identified
+/// by their primary addresses.
 public struct Succession: Sendable, Hashable {
   /// The node to which the holder would hand over if it left now.
   public var next: AddressDigest?

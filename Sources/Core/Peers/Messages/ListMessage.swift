@@ -1,12 +1,11 @@
-// The message in which one node tells another which connections it serves. It fills one envelope in the lane for
-// connections.
+// The message in which one node tells another which connections it serves. Each message is sent in its own envelope.
 
 import NetworkTypes
 
 /// A part of a node's list of connections, or of the changes to that list.
 public struct ListMessage: Sendable, Hashable {
-  /// The number of this message's stream. A stream is a whole list and then its changes. The receiver chooses its
-  /// number, so old messages cannot be repeated.
+  /// The number of this message's stream. A stream is a whole list followed by its changes. The receiver chooses the
+  /// number, so that messages of old streams cannot be replayed.
   public var stream: UInt64
   /// The stream that the sender wants from the receiver.
   public var wantedStream: UInt64
@@ -18,21 +17,21 @@ public struct ListMessage: Sendable, Hashable {
 
   public enum Entry: Sendable, Hashable {
     case serves(IPAddress, Standing)
-    /// The connections to this address that have not ended are lost.
+    /// The sender has stopped serving this address. Any connections to it that are still listed are lost.
     case abandoned(IPAddress)
     /// The sender has reset the connections that the receiver had to this address.
     case reset(IPAddress)
     case began(ClientConnection)
     case ended(ClientConnection)
-    /// The end of the whole list.
+    /// The whole list has been sent. All further entries in the stream are changes.
     case complete
   }
 
-  /// A node's part in one address.
+  /// A node's role for one address: it is either the holder, or keeps old connections.
   public struct Standing: Sendable, Hashable {
     /// Whether the node holds the address; false if it only keeps old connections.
     public var isHolder: Bool
-    /// The node's own address in that network; nil if it can neither keep nor forward connections.
+    /// The node's own address, to which peers forward packets; nil if it can neither keep nor forward connections.
     public var nextHop: IPAddress?
 
     public init(isHolder: Bool, nextHop: IPAddress?) {

@@ -1,4 +1,4 @@
-// The content of an envelope in the lane for states.
+// The content of an envelope that carries a hello or a ballot.
 //
 // The types that protobuf generates (`Wire…`) allow any value in any field. So they are converted at once into vipd's
 // own types, which allow only valid values. Invalid parts of a message are skipped.
@@ -26,7 +26,8 @@ public struct PeerMessage: Sendable, Hashable {
     }
   }
 
-  /// The latest stamp that the sender has of the receiver. It proves that the message was made after that one.
+  /// The latest stamp that the sender got from the receiver. Echoing it proves that this message is newer than that
+  /// stamp.
   public struct Echo: Sendable, Hashable {
     public var stamp: Stamp
     /// How long the sender has had the stamp.
@@ -54,11 +55,11 @@ public struct PeerMessage: Sendable, Hashable {
 // is encoded once, and its size is known before it gets a place in an envelope.
 
 extension PeerMessage {
-  /// What is left of an envelope beside the longest stamp and echo, in bytes.
+  /// The space for the body in an envelope, in bytes, after reserving room for the largest stamp and echo.
   private static let maxBodySize = Envelope.capacity - maxStampAndEchoSize
   private static let maxStampAndEchoSize = 55
 
-  /// A whole message, from one of the bodies below.
+  /// Encodes a complete message by adding a stamp and an echo to a body from ``body(of:)`` or ``bodies(of:status:)``.
   public static func encode(_ body: [UInt8], stamp: Stamp, echo: Echo?) -> [UInt8] {
     var wire = WireMessage()
     wire.stamp = stamp.wire

@@ -11,7 +11,8 @@ public struct StatusPart: Sendable, Hashable {
   let count: Int
   let bytes: [UInt8]
 
-  /// The maximum size of a part, in bytes. It fits into an envelope beside a hello with the most networks.
+  /// The maximum size of a part, in bytes. A part fits into one envelope together with a hello that lists the maximum
+  /// number of networks.
   private static let maxSize = 640
   private static let maxCount = 128
   /// The maximum size of a status, in bytes. Members ignore a longer status.

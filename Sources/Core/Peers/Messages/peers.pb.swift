@@ -460,10 +460,10 @@ public nonisolated struct WireRouter: @unchecked Sendable {
     public typealias RawValue = Int
     case none // = 0
 
-    /// Step 2 of a handover: the receiver should take over now.
+    /// A handover's transfer: the receiver should take over now.
     case takeOver // = 1
 
-    /// Step 1 of a handover: the receiver should say when it is ready.
+    /// A handover's preparation: the receiver should say when it is ready.
     case prepare // = 4
     case UNRECOGNIZED(Int)
 
@@ -508,7 +508,7 @@ public nonisolated struct WireRouter: @unchecked Sendable {
     case otherFile // = 5
     case oneWayLink // = 6
 
-    /// A handover to the standby has failed in step 1 or 2.
+    /// A handover to the standby has failed in its preparation or its transfer.
     case notReady // = 7
     case noTakeover // = 9
     case UNRECOGNIZED(Int)
@@ -2488,4 +2488,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 66a08859fc616e8c5f237db22155ade6cd8a16154d187ab9712ea034574a4bdb  peers.proto
+// SHA-256: 664f0ccaa33619b9cf9ec788447306b8d20f14a6fdfc14e6593553c3f44f3719  peers.proto

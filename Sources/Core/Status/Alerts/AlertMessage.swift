@@ -1,7 +1,7 @@
-// What `alerts` compares and sends of a cluster's status, and which node sends it.
+// Defines which parts of the cluster's status `alerts` compares and sends, and which node sends them.
 //
-// A message is made only of the problems' headlines, which vipd words itself. The problems' texts can quote a program's
-// output, Docker's errors, or the cluster file, and so a secret.
+// A message contains only the problems' headlines, which vipd writes itself. The problems' full texts could leak a
+// secret, because they can quote a program's output, Docker's errors, or the cluster file.
 
 import NetworkTypes
 import ProblemTypes
@@ -35,9 +35,9 @@ public struct AlertState: Sendable, Equatable {
 
 /// The values of an alert's placeholders. vipd sends them to a helper as JSON.
 public struct AlertMessage: Codable, Sendable, Hashable {
-  /// The most characters in the list of problems, and in the list of addresses.
+  /// The maximum number of characters in the list of problems, and in the list of addresses.
   private static let maxListLength = 400
-  /// The most characters in one item of those lists.
+  /// The maximum number of characters in one item of either list.
   private static let maxItemLength = 200
 
   public var node: String
@@ -65,7 +65,7 @@ public struct AlertMessage: Codable, Sendable, Hashable {
 
   private static func words(forHolders holders: [String]) -> String { holders.isEmpty ? "no node" : holders.inWords }
 
-  /// As many of the items as fit, and the number of the others.
+  /// Joins as many items as fit into `maxListLength`, and appends how many were left out.
   private static func boundedList(_ items: [String]) -> String {
     var shown: [String] = []
     var length = 0
@@ -80,8 +80,8 @@ public struct AlertMessage: Codable, Sendable, Hashable {
 }
 
 extension ClusterView {
-  /// Whether this node sends alerts. It leaves that to any earlier node of the cluster file that is alive, has the same
-  /// file, and can deliver them.
+  /// Whether this node sends alerts. It defers to any live node that is listed earlier in the configuration, has the
+  /// same configuration, and can deliver alerts.
   public var isAlertSender: Bool {
     let earlierNodes = cluster.liveNodes.prefix { $0.name != cluster.local.name }
     return !earlierNodes.map(\.known.report).contains { report in

@@ -1,5 +1,5 @@
-// When a node sends its status to one entry of `alerts`. The promise is that the last message agrees with
-// `vipctl status`, and that there are few messages.
+// Decides when a node sends its status to one entry of `alerts`. The goal is to send few messages, while the last
+// message always agrees with `vipctl status`.
 //
 // A counter runs up while a message is due, and down to zero otherwise. At 15 s, the node sends its present status.
 // Waiting for a stable status instead would be silent throughout a crash loop.
@@ -9,14 +9,15 @@
 import NetworkTypes
 
 public struct AlertRule: Sendable {
-  /// The time limit of one delivery. It is over before the next attempt is due.
+  /// The timeout for one delivery. It expires before the next attempt is due.
   public static let deliveryTimeout = Duration.seconds(10)
   private static let usualWait = Duration.seconds(15)
   /// The wait after ``maxPromptMessages`` messages within ``ratePeriod``.
   private static let throttledWait = Duration.seconds(300)
   private static let maxPromptMessages = 10
   private static let ratePeriod = Duration.seconds(3600)
-  /// The most that one evaluation adds to the counter. A node that wakes from a stall has an outdated view.
+  /// The maximum that one evaluation adds to the counter, so that a node that wakes from a stall does not immediately
+  /// send its outdated view.
   private static let maxStep = Duration.seconds(2)
 
   /// Why the last delivery has failed; nil once one has succeeded.
@@ -29,7 +30,7 @@ public struct AlertRule: Sendable {
   /// When the latest messages were delivered, the oldest first.
   private var deliveryTimes: [Instant] = []
 
-  /// What this node owes the receiver.
+  /// Which status changes this node must still report to the receiver.
   private enum Duty {
     /// The node has sent nothing that it must correct.
     case none
@@ -73,7 +74,7 @@ public struct AlertRule: Sendable {
     if failure == nil {
       deliveryTimes = (deliveryTimes + [now]).suffix(Self.maxPromptMessages)
     } else {
-      // The message has been due throughout the attempt, so a receiver that hangs does not slow the retries.
+      // Count the failed attempt's duration toward the next wait, so that a hung receiver does not slow the retries.
       counter = now - begin
       lastEvaluation = (now, true)
     }

@@ -13,7 +13,7 @@ public struct AddressEntries {
     public var problems: [Problem]
   }
 
-  /// The problems that belong to no address. With a single virtual router, these are all.
+  /// The problems that belong to no address. If there is only one virtual router, all problems are listed here.
   public private(set) var general: [Problem]
   public private(set) var entries: [Entry] = []
 

@@ -20,7 +20,7 @@ extension [Problem] {
     case .unreadyStandby: contains { $0.isAboutLostAdvertisements && $0.subject == problem.subject }
     case .splitBrain: contains { $0.kind == .severalHolders && $0.virtualRouter == problem.virtualRouter }
     case .addressConflict: contains { $0.kind == .severalHolders && $0.address == problem.address }
-    // A node reports a service without tasks once for each virtual router that tracks it.
+    // Keep only one copy, because a node reports a service without tasks once for each virtual router that tracks it.
     case .swarm: problem != worstCopy(of: problem)
     case .missingAddress where problem.node != nil:
       contains { other in
@@ -35,11 +35,11 @@ extension [Problem] {
     return copies.first { $0.severity == .critical } ?? copies.first
   }
 
-  /// One problem for all advertisements that are lost. A node that cannot send is left out, because it reports that
-  /// itself.
+  /// Merges all reports of lost advertisements into one problem. Senders that cannot send at all are left out, because
+  /// they report that themselves.
   private var lostAdvertisements: [Problem] {
     let muteNodes = filter { [.firewall, .notSent].contains($0.kind) }.map(\.node)
-    // A node that knows that the cluster files differ has the better explanation.
+    // Skip virtual routers for which a node has already traced the loss to differing configurations.
     let explainedRouters = filter { $0.kind == .oneWay && $0.peer == nil }.compactMap(\.virtualRouter)
     let losses = filter { loss in
       let isExplained = explainedRouters.contains { $0 == loss.virtualRouter }
@@ -49,7 +49,8 @@ extension [Problem] {
     guard let firstReceiver = receivers.first else { return [] }
     let senders = losses.compactMap(\.peer).uniqued.sorted()
     let verb = receivers.count == 1 ? "does" : "do"
-    // If several nodes hold addresses, a node may be on both sides.
+    // If several nodes hold addresses, a node may be both a sender and a receiver. Naming the senders would then
+    // suggest that it does not receive its own advertisements.
     let what =
       senders.contains(where: receivers.contains) ? "all advertisements" : "the advertisements of \(senders.inWords)"
     return [

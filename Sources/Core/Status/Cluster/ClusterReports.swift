@@ -1,5 +1,4 @@
-// The facts behind a `ClusterView`: who is alive and in which role, which the election knows, and the details that
-// each node has reported.
+// The inputs of a `ClusterView`. Liveness and roles come from the election, and the details from each node's report.
 
 import NetworkTypes
 import Peers
@@ -8,7 +7,7 @@ import RouterTypes
 import TextOutput
 import VRRP
 
-/// One node's part in one virtual router, from a report that still counts.
+/// One live node's role in one virtual router, according to its report and its hellos.
 struct ReportedRole {
   var node: String
   var known: ClusterView.KnownReport
@@ -43,11 +42,11 @@ final class ClusterReports: Sendable {
   let liveNodes: [(name: String, known: ClusterView.KnownReport)]
   /// Whether this node is a plain VRRP router. It then knows the other nodes only by the holder's advertisements.
   let lacksKey: Bool
-  /// Whether this node has no network, and no other node has answered since. Then the others may well serve.
+  /// Whether this node has lost its network, and has heard from no peer since. The peers may still be serving.
   let isCutOff: Bool
 
   private let helloSenders: [String]
-  // There may be hundreds of virtual routers, so the summary of one must not search through all of them.
+  // The roles are indexed by virtual router, because searching hundreds of them for each summary would be slow.
   private let membersByRouter: [String: [ReportedRole]]
 
   /// - Parameter wallClock: the time since 1970.
@@ -72,12 +71,13 @@ final class ClusterReports: Sendable {
     for (node, known) in liveNodes {
       for role in known.report.roles {
         guard let election = elections[role.name]?.first else { continue }
-        // The election has no role for a node whose file gives this virtual router other addresses.
+        // Prefer the role that the election knows, which is more recent. Fall back to the report for a peer whose
+        // configuration gives this virtual router different addresses, because the election has no role for it.
         let elected =
           node == local.name ? MemberRole(state: role.state, since: election.since) : election.memberRoles[node]
         let reportedAge = role.began.map { max(.zero, wallClock - .seconds($0)) }
         let since = elected?.since ?? reportedAge ?? known.unchanged
-        // The limit on a report's problems must not hide this node's demotions from its own rule.
+        // Use this node's untruncated report, so that the limit on problems cannot hide a demotion from `DemotionRule`.
         let fullReport = node == local.name ? local.report : known.report
         members[role.name, default: []].append(
           ReportedRole(
@@ -96,13 +96,13 @@ final class ClusterReports: Sendable {
     liveNodes.filter { node in node.known.report.roles.contains { $0.impact == .unknown } }.map(\.name)
   }
 
-  /// False shortly after a change, when one of the reports may be older than the change.
+  /// Whether the reports have been stable for long enough to be compared. Shortly after a change, some may predate it.
   var haveReportsSettled: Bool { reports.values.allSatisfy { $0.unchanged >= PeerTiming.peerTimeout } }
 
   /// Whether a node's hellos arrive, and its vipd has not said that it stops. Its first report may still be missing.
   func sendsHellos(_ node: String) -> Bool { helloSenders.contains(node) }
 
-  /// Whether a node's host answers without a vipd that this node can talk to.
+  /// Whether a node may be a plain peer: its host is up, but runs no vipd that this node can talk to.
   func mayBePlainRouter(_ node: String) -> Bool {
     guard isSilent(node), let peer = local.peer(node) else { return false }
     let isUpWithoutReport = [.hellos, .hostOnly].contains(peer.contact) && reports[node] == nil
@@ -111,7 +111,7 @@ final class ClusterReports: Sendable {
 
   func hasKeyMismatch(_ node: String) -> Bool { local.peer(node)?.hasKeyMismatch == true }
 
-  /// A node's part in a virtual router; nil without a live report that has this virtual router.
+  /// A node's role in a virtual router; nil unless the node is alive and reports this virtual router.
   func member(_ node: String, in router: String) -> ReportedRole? {
     members(of: router).first { $0.node == node }
   }
@@ -121,7 +121,7 @@ final class ClusterReports: Sendable {
     membersByRouter[router, default: []]
   }
 
-  /// Whether a node does not answer.
+  /// Whether this node lacks a current report from `node`.
   func isSilent(_ node: String) -> Bool { !liveNodes.contains { $0.name == node } }
 
   /// Whether a live report says that its node holds this address, in whichever virtual router.

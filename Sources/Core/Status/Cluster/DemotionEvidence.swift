@@ -55,7 +55,8 @@ extension ReportedRole {
     case .unknown: return .unknown
     case .reachable: return .reaches
     case .unreliable: return .connects
-    // A standby adds a cross-check only if its connections fail, and not just the requests in them.
+    // A standby adds a cross-check only if it cannot connect. Without one, it has connected, but its request has
+    // failed.
     case .unreachable: return reachability.crossCheck == nil ? .connects : .cannotConnect
     }
   }

@@ -7,7 +7,7 @@ import TextOutput
 import VRRP
 
 struct NodeDiagnosis {
-  /// How long a node may take to start after this one, or to get a new cluster file.
+  /// How long to wait for a peer's first message after a start or reload. The peer may start or reload a little later.
   private static let firstContactTimeout = Duration.seconds(5)
   private static let firewallAdvice = "allow UDP port \(EnvelopeCarrier.udpPort) between the nodes"
 
@@ -45,19 +45,19 @@ struct NodeDiagnosis {
   /// The problems in a node's report, with the severity and the advice that follow from the cluster's state.
   private func reportedProblems(in report: NodeReport, of node: String) -> [Problem] {
     let held = cluster.local.elections.filter { $0.holders.contains(node) }.map(\.name)
-    // In place of its own rejected reload, this node shows the errors.
+    // Drop this node's generic warning about a rejected reload, because `problems(of:)` adds the actual errors.
     let shown = report.health.problems.filter { node != ownName || $0 != .rejectedReload }
     return shown.map { reported in
       var problem = reported
       problem.node = node
-      // The holder's addresses, hooks, and Swarm tasks are a part of the service.
+      // On the holder, a missing address, a failed hook, or a missing Swarm task affects clients, so it is critical.
       let affectsService = [.failedHook, .missingAddress, .swarm].contains(problem.kind)
       if affectsService, let router = problem.virtualRouter, held.contains(router) { problem.severity = .critical }
       return problem
     }
   }
 
-  /// One warning if the live nodes' files differ. It names the minority first, and is the same on all nodes.
+  /// One warning if the live nodes' configurations differ. It names the minority first, and is the same on all nodes.
   private var differentFiles: [Problem] {
     let groups = cluster.liveNodes.map(\.known.report.digest).uniqued.map { digest in
       cluster.liveNodes.filter { $0.known.report.digest == digest }.map(\.name)

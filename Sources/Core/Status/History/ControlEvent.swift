@@ -57,7 +57,7 @@ public struct ControlEvent: Codable, Sendable, Hashable {
     public static let address = Kind(rawValue: "address")
     /// A peer's configuration differs from this node's, its advertisements are lost, or it is Active at the same time.
     public static let peer = Kind(rawValue: "peer")
-    /// A hook has failed, or has succeeded after that.
+    /// A hook has failed, or has recovered from a failure.
     public static let hook = Kind(rawValue: "hook")
     /// The daemon started or is stopping, a drain began or ended, or the host's clock was set.
     public static let daemon = Kind(rawValue: "daemon")
@@ -77,7 +77,7 @@ public struct TransitionRecord: Codable, Sendable, Hashable {
   public var others: [ControlEvent]?
   /// When the addresses moved, the oldest first.
   public var moves: [HistoryEntry]?
-  /// When a holder's checks failed and passed again, split brains, and the outages that `verify` has measured; the oldest first.
+  /// Changes in a holder's health, split brains, and the outages that `verify` has measured; the oldest first.
   public var outages: [HistoryEntry]?
 
   public init(transitions: [ControlEvent], others: [ControlEvent]? = nil, moves: [HistoryEntry]? = nil) {

@@ -1,9 +1,11 @@
-// A history entry as a flat record, which is what the file, the HTTP API, and the nodes' reports have since vipd 0.3.
+// Encodes a history entry as the flat record that the history file, the HTTP API, and the nodes' reports have used
+// since vipd 0.3.
 
 import TextOutput
 
 extension HistoryEntry: Codable {
-  /// An entry is a move unless one of the optional fields is set. A transition is written as its ``ControlEvent``.
+  /// The flat record. It describes a move unless `silence`, `splitBrain`, `isHealthy`, or `outage` is set. A transition
+  /// does not use it, and is written as its ``ControlEvent``.
   struct Fields: Codable {
     var time: String
     var virtualRouter: String
@@ -26,7 +28,7 @@ extension HistoryEntry: Codable {
     }
   }
 
-  /// Applies the limits of a ``NodeReport`` to all texts.
+  /// Creates an entry from its flat record, and truncates the node names and the cause as in a ``NodeReport``.
   init(_ fields: Fields) {
     let holder = fields.to.map(NodeReport.short)
     let kind: Kind =
@@ -73,7 +75,7 @@ extension HistoryEntry: Codable {
 }
 
 extension Seconds {
-  /// Nil for 0, which is how a report leaves a number out.
+  /// Returns nil for 0, which stands for a missing value in a report.
   init?(milliseconds: UInt32) {
     guard milliseconds > 0 else { return nil }
     self.init(wrappedValue: .milliseconds(milliseconds))

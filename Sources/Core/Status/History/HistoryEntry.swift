@@ -8,7 +8,8 @@ import TextOutput
 
 /// An entry in a virtual router's history. `HistoryEntry+JSON.swift` has its form in files and responses.
 public struct HistoryEntry: Sendable, Hashable {
-  /// The wall-clock time in UTC, as in RFC 3339: `2026-03-01T12:00:00.250Z`. What has a length ends at this time.
+  /// The wall-clock time in UTC, as in RFC 3339: `2026-03-01T12:00:00.250Z`. For an entry with a duration, such as an
+  /// outage, this is when it ended.
   public var time: String
   public var virtualRouter: String
   public var kind: Kind
@@ -16,11 +17,11 @@ public struct HistoryEntry: Sendable, Hashable {
   public var cause: String
 
   public enum Kind: Sendable, Hashable {
-    /// The addresses have changed their holder. Nil is no node.
+    /// The addresses have moved. `from` or `to` is nil if no node held them before or afterwards.
     case move(from: String?, to: String?)
     /// A node was stalled for so long that another one could take over.
     case silence(Duration, holder: String)
-    /// A second node was Active beside the holder.
+    /// A second node was Active at the same time as the holder.
     case splitBrain(Duration, holder: String)
     /// The holder's checks have failed, or pass again.
     case health(isHealthy: Bool, holder: String)
@@ -86,7 +87,7 @@ extension HistoryEntry {
   public init(_ move: Move, at now: Duration) {
     var fields = Fields(
       time: now.timestamp(), virtualRouter: move.virtualRouter, from: move.from, to: move.to, cause: move.cause)
-    // In whole milliseconds, as the other nodes get them.
+    // Use whole milliseconds, as on the wire, so that this node's entry equals the peers' copies.
     fields.silence = move.silence.flatMap { Seconds(milliseconds: $0.wireMilliseconds) }
     fields.splitBrain = move.splitBrain.flatMap { Seconds(milliseconds: $0.wireMilliseconds) }
     self.init(fields)
@@ -109,7 +110,7 @@ extension HistoryEntry {
     // After a move, the history counts the new holder as healthy until that holder records a failure.
     let wasHealthy = last?.isHealthy ?? true
     guard isHealthy != wasHealthy else { return nil }
-    // The successor has already recorded that it takes over.
+    // Record nothing if the successor has already recorded its takeover: this node is about to stop being the holder.
     if let last, last.isMove, last.from == node, last.to != nil { return nil }
     let cause = isHealthy ? "healthy again" : "unhealthy: \(role.fault?.text ?? "unknown")"
     self.init(
@@ -118,7 +119,7 @@ extension HistoryEntry {
       cause: NodeReport.short(cause))
   }
 
-  /// The time for an entry that must come after this one, which may be from a node whose clock is ahead.
+  /// Returns a time that sorts after this entry, even if this entry comes from a node whose clock is ahead.
   func timeOfNextEntry(at now: Duration) -> Duration {
     guard let own = Duration(timestamp: time) else { return now }
     return max(now, own + .milliseconds(1))
@@ -136,8 +137,8 @@ extension HistoryEntry {
   /// A key that tells entries apart, and puts them in the same order on all nodes.
   public var key: String { "\(time) \(virtualRouter) \(from ?? "") \(to ?? observers.first ?? "")" }
 
-  /// Whether different nodes have measured the same outage. Each node's attempts have their own rhythm, so both ends
-  /// may differ by a second.
+  /// Whether different nodes have measured the same outage. The nodes' attempts are not synchronized, so the start and
+  /// the end may each differ by a second.
   fileprivate func isSameOutage(as other: HistoryEntry) -> Bool {
     guard virtualRouter == other.virtualRouter else { return false }
     let haveDifferentObservers = Set(observers).isDisjoint(with: other.observers)
@@ -151,7 +152,7 @@ extension HistoryEntry {
 }
 
 extension [HistoryEntry] {
-  /// The entries for people: an outage that several nodes have measured appears once, and its cause names them.
+  /// The entries for display: an outage that several nodes have measured appears once, and its cause names them.
   public var mergingObservers: [HistoryEntry] {
     let maxLookBack = 64
     var merged: [HistoryEntry] = []

@@ -1,4 +1,4 @@
-// The cluster's history as one node knows it: one list, in the order of time.
+// The cluster's history as one node knows it, in chronological order.
 
 import TextOutput
 
@@ -8,13 +8,14 @@ public struct EarlierTenure: Sendable {
   var length: Duration
 }
 
-/// The latest entries, each once.
+/// A bounded list of the latest history entries, without duplicates.
 public struct HistoryLog: Sendable {
   /// The oldest entry comes first.
   public private(set) var entries: [HistoryEntry] = []
   private var counts: [Share: Int] = [:]
 
-  /// Each group of entries has its own limit. A proxy in a crash loop must not erase the moves.
+  /// A group of entries with its own size limit, so that a service in a crash loop cannot push the moves out of the
+  /// log.
   fileprivate enum Share {
     case moves, outages, ownTransitions, othersTransitions
 
@@ -35,7 +36,7 @@ public struct HistoryLog: Sendable {
     entries.insert(entry, at: position)
 
     let share = entry.share
-    // This node's latest transition stays, even if the host's clock was set back.
+    // Never drop this node's newest transition, even if it sorts first because the host's clock was set back.
     let droppable = entries.indices.lazy.filter { $0 != position || share != .ownTransitions }
     guard counts[share] == share.capacity, let oldest = droppable.first(where: { entries[$0].share == share }) else {
       counts[share, default: 0] += 1
@@ -51,7 +52,8 @@ public struct HistoryLog: Sendable {
   /// All entries but the transitions.
   public var moves: [HistoryEntry] { entries.filter { $0.share == .moves || $0.share == .outages } }
 
-  /// For each virtual router whose holder has restarted vipd without a move: how long it had held the addresses by then.
+  /// For each virtual router whose holder has restarted vipd without a move, returns how long that node had held the
+  /// addresses before the restart.
   ///
   /// Both times are from the holder's clock, so the nodes' clocks need not agree.
   public func earlierTenures(localNode: String) -> [String: EarlierTenure] {
@@ -97,7 +99,8 @@ extension HistoryEntry {
     }
   }
 
-  /// A node of another version may pass an entry on without the fields that it does not know.
+  /// Whether two entries record the same event. This compares only the identifying fields, because a node with another
+  /// version may forward an entry without the fields that it does not know.
   fileprivate func isSame(as other: HistoryEntry) -> Bool {
     virtualRouter == other.virtualRouter && transition == other.transition && key == other.key
   }

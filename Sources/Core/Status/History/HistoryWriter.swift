@@ -1,5 +1,5 @@
-// The entries of the history that no transition of a vipd causes: a holder whose checks fail while it keeps the
-// addresses, and a move to a router without vipd.
+// Creates the history entries that do not result from a state transition: a holder whose checks fail while it keeps the
+// addresses, and a move to a plain peer.
 
 import NetworkTypes
 import Peers
@@ -13,12 +13,12 @@ public struct HistoryWriter: Sendable {
     var holder: String
     var predecessor: String?
     var evidence: Evidence
-    /// Since when the evidence has been the same. Only lasting evidence counts: the history can be a moment ahead of
-    /// the election's snapshot, and a holder that has just died sends no hellos either.
+    /// When `evidence` last changed. A move is recorded only once the evidence is stable: the history can be a moment
+    /// ahead of the election's snapshot, and a holder that has just died briefly looks like a plain peer.
     var since: Instant
   }
 
-  /// What shows whether the history lacks a move.
+  /// The facts that show whether a move to a plain peer is missing from the history.
   private struct Evidence: Equatable {
     /// The holder, if it is another node and sends no hellos.
     var plainHolder: String?
@@ -60,19 +60,21 @@ public struct HistoryWriter: Sendable {
 
   private func healthChanges(in view: ClusterView, wallClock: Duration) -> [HistoryEntry] {
     let local = view.cluster.local
-    // Only a sole holder writes, because two would contradict each other. A move has an entry of its own.
+    // Record health only while this node is the sole holder, because two holders would contradict each other. Skip
+    // pending moves, which get an entry of their own.
     let kept = Set(local.elections.filter { $0.holders == [local.name] && !$0.isMovePending }.map(\.name))
     return local.report.roles.filter { kept.contains($0.name) }.compactMap { role in
       var role = role
-      // No check fails for a service in the routing mesh that has no task, but clients are not served either.
+      // Treat a routing-mesh service without tasks as unhealthy: no check fails for it, but clients are not served.
       let meshOutage = local.report.health.problems.first { $0.kind == .swarm && $0.virtualRouter == role.name }
       if let meshOutage, role.impact == .harmless { role.fault = NodeReport.Fault(meshOutage.text, .outage) }
       return HistoryEntry(healthChangeOf: role, on: local.name, history: view.history, at: wallClock)
     }
   }
 
-  /// The previous holder records such a move with its cause, unless it is dead or cut off. So the first live node waits
-  /// for that entry, and otherwise writes one without a cause.
+  /// Returns an entry for a move to a plain peer that no node has recorded. Normally the previous holder records the
+  /// move and its cause, but it may be dead or cut off. So the first live node waits for that entry, and writes one
+  /// without a cause if none arrives.
   private func moveToPlainPeer(of election: ElectionState, in view: ClusterView, at now: Instant, wallClock: Duration)
     -> HistoryEntry?
   {

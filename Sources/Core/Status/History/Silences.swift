@@ -1,9 +1,8 @@
-// How often and for how long the nodes of a virtual router were silent in the last week without being dead, from the
-// history.
+// Derives from the history how often and for how long nodes went silent in the last week, and then came back.
 
 import TextOutput
 
-/// The last week's pauses in one virtual router that were long enough for a takeover.
+/// The last week's stalls in one virtual router that were long enough for a takeover.
 public struct Silences: Codable, Sendable, Hashable {
   public var virtualRouter: String
   public var count: Int

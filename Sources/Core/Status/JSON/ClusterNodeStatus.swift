@@ -11,7 +11,7 @@ public struct ClusterNodeStatus: Codable, Sendable, Hashable {
   public var report: ReportStatus?
   /// By how many seconds the node's clock is ahead of this host's; nil unless they differ by more than 10.
   public var clockError: Int?
-  /// Whether its hellos arrive, and its vipd has not said that it stops; nil from vipd 0.3.
+  /// Whether the node's hellos arrive, and its vipd has not announced a stop; nil in a status written by vipd 0.3.
   var alive: Bool?
 
   /// Whether ``report`` describes the node as it is now.
@@ -30,7 +30,7 @@ public struct ReportStatus: Codable, Sendable, Hashable {
   public let digest: String?
   public let health: NodeHealth
   public let isDrained: Bool
-  /// Absent unless it is true.
+  /// True if the node's vipd was stopped; otherwise the key is omitted.
   public let isStopped: Bool?
   public let virtualRouters: [Role]
   public let trackers: [Tracker]

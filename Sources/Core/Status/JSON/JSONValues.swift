@@ -11,7 +11,8 @@ public struct Seconds: Codable, Sendable, Hashable {
 
   public init(wrappedValue: Duration) { self.wrappedValue = wrappedValue }
 
-  /// Rejects numbers that are too large, since the JSON comes from another program.
+  /// - Throws: `DecodingError` if the value is not a number, or is too large. The JSON comes from another program, and
+  ///   must not cause an overflow.
   public init(from decoder: any Decoder) throws {
     let seconds = try Double(from: decoder)
     guard seconds.magnitude < Self.maxSeconds else {
@@ -55,6 +56,6 @@ public struct ExplicitNull<Value: Codable & Sendable & Hashable>: Codable, Senda
 }
 
 extension Bool {
-  /// For a key that is left out unless it is true.
+  /// True or nil, for a JSON key that is omitted when it is false.
   var nilIfFalse: Bool? { self ? true : nil }
 }

@@ -40,7 +40,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var pid: Int?
   /// How advertisements are signed: `enforce, key 1`; nil if the cluster file has no keys.
   public var signing: String?
-  /// The fingerprint of the cluster key with which this node seals; nil if it has none.
+  /// The fingerprint of the cluster key with which this node encrypts its envelopes; nil if it has no key.
   public var fingerprint: String?
   /// VRRP packets that belong to no virtual router of this node.
   public var strays: StrayStatus?
@@ -50,7 +50,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var unknownSenders: [UnknownSenderStatus] = []
   /// Set while this node is drained.
   public var drain: DrainStatus?
-  /// Whether the host's clock was set.
+  /// How often and by how much the host's clock was stepped.
   public var clock: ClockStatus?
   /// The addresses that services may ask for with labels; nil if the cluster file allows none.
   public var labels: LabelStatus?
@@ -76,7 +76,7 @@ public struct LabelStatus: Codable, Sendable, Hashable {
 /// The current cluster file.
 public struct ConfigurationStatus: Codable, Sendable, Hashable {
   public var file: String
-  /// A hash of the file's text and of a Swarm's managers, which shows whether two nodes have the same.
+  /// A hash of the file's text and of the Swarm's managers, which shows whether two nodes have the same configuration.
   public var digest: String
   /// Time since the file was applied.
   @Seconds public var loaded: Duration
@@ -97,7 +97,7 @@ public struct TimerDelayStatus: Codable, Sendable, Hashable {
   @Seconds public var maximum = Duration.zero
   /// The most recent timer's delay.
   @Seconds public var last = Duration.zero
-  /// The sum of all delays, in seconds. More exact than other times.
+  /// The sum of all delays, in seconds. Unlike the other times, it is not rounded to milliseconds.
   public var sum = 0.0
   /// The cumulative histogram of the delays, the shortest first.
   public var buckets = Self.bucketLimits.map { Bucket(within: $0, timers: 0) }
@@ -114,7 +114,7 @@ public struct TimerDelayStatus: Codable, Sendable, Hashable {
 
   /// The number of timers that fired within a delay.
   public struct Bucket: Codable, Sendable, Hashable {
-    /// The longest delay that counts, in seconds.
+    /// The bucket's inclusive upper bound, in seconds.
     public var within: Double
     public var timers: Int
 
@@ -178,7 +178,7 @@ public struct StrayStatus: Codable, Sendable, Hashable {
   /// Number of invalid ARP messages and neighbor advertisements that seemed to claim an address of this node, by
   /// defect.
   public var malformedClaims: [String: Int]
-  /// Number of envelopes that no member has sealed. A few are normal after a node has started.
+  /// Number of envelopes that failed authentication. A few are normal after a node has started.
   public var unsigned: Int?
 
   enum CodingKeys: String, CodingKey {

@@ -5,7 +5,7 @@ import VRRP
 /// The state of one health check on this node.
 public struct TrackerStatus: Codable, Sendable, Hashable {
   public var name: String
-  /// The kind key of the cluster file: `process`, `script`, …
+  /// The kind of check, as its key in the cluster file: `process`, `script`, …
   public var kind: String
   public var up: Bool
   /// The tracker's effect on a priority; nil (null in JSON) if virtual routers give it different weights.
@@ -52,7 +52,8 @@ public struct PeerStatus: Codable, Sendable, Hashable {
   public var sendsHellos: Bool?
   /// Whether the peer's hellos arrive now.
   public var isAlive: Bool?
-  /// Whether the peer's vipd or its kernel answers; nil if it is silent behind a router, where it cannot be probed.
+  /// Whether the peer's vipd or its kernel replies; nil if the peer is silent and behind a router, where it cannot be
+  /// probed.
   public var isHostUp: Bool?
 
   /// The checksum that the sender uses for VRRPv3 over IPv4: `rfc9568` or `pseudo_header`.
@@ -70,11 +71,11 @@ public struct PeerStatus: Codable, Sendable, Hashable {
   public var key: Int?
   /// Differences from this node's configuration, and why its packets are discarded. One sentence for each.
   public var mismatches: [String] = []
-  /// The fingerprint of the cluster key with which the peer seals; nil before the first contact.
+  /// The fingerprint of the cluster key with which the peer encrypts; nil until a message has arrived from it.
   public var fingerprint: String?
-  /// Set if one of the two nodes lacks the cluster key with which the other one seals.
+  /// Set if this node or the peer lacks the cluster key with which the other one encrypts.
   public var hasKeyMismatch: Bool?
-  /// How its messages arrive now: `udp`, `ethernet`, both, or not at all.
+  /// The transports over which the peer's messages currently arrive: `udp`, `ethernet`, both, or none.
   public var carriers: [String]?
 
   enum CodingKeys: String, CodingKey {

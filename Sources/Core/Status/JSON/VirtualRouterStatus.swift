@@ -16,7 +16,7 @@ public struct OneWayLinkStatus: Codable, Sendable, Hashable {
   public enum Cause: String, Codable, Sendable, Hashable {
     /// The receiver's cluster file does not name the other node.
     case file
-    /// The nodes' files have different VRIDs.
+    /// The nodes are configured with different VRIDs.
     case vrid
   }
 }
@@ -75,11 +75,11 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var quorum: QuorumStatus?
   /// The tracker that passes only on a database's primary; nil if the addresses follow none.
   public var primaryTracker: String?
-  /// The service whose label has made the virtual router; nil for one of the cluster file.
+  /// The service whose label created the virtual router; nil if the cluster file defines it.
   public var service: String?
-  /// The node that takes over next, as the holder says; nil if it knows none.
+  /// The successor that the holder has named; nil if there is none.
   public var successor: String?
-  /// The names of its trackers on any node.
+  /// The names of the virtual router's trackers, including those that run only on other nodes.
   public var trackers: [String]?
   public var checks: CheckSummary?
   /// What this node sees of the addresses from outside; nil without `verify`.
@@ -109,7 +109,7 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
 
 /// The Active Router of a virtual router.
 public struct HolderStatus: Codable, Sendable, Hashable {
-  /// The holder's name; nil (null in JSON) if the file has no node with this address, which is only possible with
+  /// The holder's name; nil (null in JSON) if no configured node has this address, which is only possible with
   /// multicast.
   @ExplicitNull public var node: String?
   /// The primary address, from which it sends advertisements.

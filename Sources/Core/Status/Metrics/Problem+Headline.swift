@@ -1,4 +1,5 @@
-// The summary of an alert, and a part of the status's first line: a sentence that stays the same for as long as the problem lasts.
+// Describes a problem for alerts and for the first line of the status. The wording stays the same for as long as the
+// problem lasts.
 
 import ProblemTypes
 import TextOutput

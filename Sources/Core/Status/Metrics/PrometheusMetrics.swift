@@ -76,7 +76,8 @@ public enum PrometheusMetrics {
 
   private static func addProblems(_ status: NodeStatus, to page: inout MetricsPage) {
     let addresses = status.summary?.addresses ?? []
-    // The texts are not in the labels: each change of a text would start a new series, and with it the alert's timer.
+    // Label each problem with its headline, not its full text. Every change in the text would start a new series, which
+    // restarts the alert's timer.
     let distinct = (status.summary?.problems ?? []).map { full in
       Problem(
         full.kind, severity: full.severity, node: full.node, virtualRouter: full.virtualRouter, address: full.address,
@@ -218,7 +219,7 @@ public enum PrometheusMetrics {
     let all = MetricSeries(hooks, labels: { ["virtual_router": $0.virtualRouter, "role": $0.role] })
     page.add("hooks_done", "Whether all hooks have completed for the current role.", all, value: \.isDone)
     let failed = MetricSeries(hooks.filter { $0.failure != nil }) { hook in
-      // Numbers may change with each attempt, and each change would make a new series.
+      // Remove the numbers: they may change with each attempt, and each change would start a new series.
       let withoutNumbers = (hook.failure ?? "").replacing(/[0-9][0-9a-f:.-]{2,}[0-9a-f]/, with: "…")
       return ["virtual_router": hook.virtualRouter, "failure": withoutNumbers]
     }

@@ -1,4 +1,4 @@
-// The connections of clients, in the status of a node.
+// The part of a node's status that describes client connections.
 
 import Connections
 import NetworkTypes

@@ -1,5 +1,5 @@
-// Reads a node for people: what is wrong with it, and with what it hears. It changes nothing, and influences no
-// election.
+// Derives the problems of this node, and of the packets that it receives, for the status. The diagnosis is read-only,
+// and does not influence any election.
 
 import Failover
 import NetworkTypes
@@ -14,7 +14,7 @@ public struct Diagnosis {
   private let node: Node
   private let now: Instant
 
-  /// A member that exchanges hellos for this long after its last ballot does not vote.
+  /// A member is reported as not voting if its hellos still arrive this long after its last ballot.
   private static let maxBallotSilence = Duration.seconds(3)
 
   public init(of node: Node, at now: Instant) {
@@ -27,7 +27,7 @@ public struct Diagnosis {
   /// Problems that keep this node from holding its addresses.
   public var problems: [Problem] { node.routers.flatMap { router in named(problems(of: router), after: router) } }
 
-  /// Whether a tracker has failed, and does not count yet because of a takeover's grace.
+  /// Whether a tracker has failed, but is ignored during the grace period after a takeover.
   public func isIgnored(tracker: String) -> Bool {
     node.routers.contains { $0.participation.ignoredTrackers.contains(tracker) }
   }
@@ -37,7 +37,8 @@ public struct Diagnosis {
     guard !router.isWitness else { return votingProblems(of: router) }
     var problems: [Problem] = []
     switch router.blocker {
-    // A drain and a failed check are problems of the whole node. Being a replica is none, and neither is a start.
+    // Drains and failed checks are reported once for the whole node, not here. Being a replica, or waiting for the
+    // first check, is not a problem.
     case nil, .drained?, .trackerDown?, .unhealthy?, .notPrimary?, .trackerUnchecked?: break
     case let blocker?: problems.append(blocker.problem)
     }
@@ -47,7 +48,7 @@ public struct Diagnosis {
     if let failure = router.binding.familyFailure, router.blocker == nil {
       problems.append(Problem(.blocked, "\(failure.sentence), so this node serves only one address family"))
     }
-    // A Backup sends nothing, so it cannot know whether sending would still fail.
+    // Report these failures only on the holder. A Backup sends nothing, so it cannot know whether they persist.
     if router.isActive {
       problems += router.configuration.families.compactMap { router.advertiser[$0.family].sendFailure }
       problems += router.addressFailures.routeFailures.map { failure in Problem(.route, failure) }
@@ -113,8 +114,8 @@ public struct Diagnosis {
     }
   }
 
-  /// A problem if two virtual routers have the same link-local address on one interface. The file alone may not show
-  /// that.
+  /// Returns a problem if two virtual routers have the same link-local address on one interface. Validating the
+  /// configuration cannot always detect this, because the interface may depend on the host.
   private func duplicateProblem(_ virtual: VirtualAddress, of router: Router, on interface: NetworkInterface)
     -> Problem?
   {
@@ -162,14 +163,14 @@ public struct Diagnosis {
       let texts = senders.flatMap { problems(of: $0, for: router) } + checksumProblem(of: router)
       return named(texts.map { text in Problem(.peerMismatch, text) }, after: router)
     }
-    // If advertisements are lost too, that is the better description.
+    // Report members that miss this node's hellos only if there is no one-way link, which describes the fault better.
     let deafness = links.isEmpty ? deafMemberProblems : []
     let claims = node.claims.sorted(node.members).map(\.claim.problem)
     return silence + conflicts + links + deafness + mismatches + claims + duplicateOwnAddressProblems
   }
 
-  /// A problem for each member that does not receive this node. A member with another key is left out, because no
-  /// firewall is at fault.
+  /// A problem for each member that does not receive this node's messages. A member with a different key is left out,
+  /// because the advice to open the firewall would be wrong.
   private var deafMemberProblems: [Problem] {
     let deaf = node.members.filter { member in
       member.isConfigured && member.isDeaf(at: now) && !member.hasKeyMismatch(at: now)
@@ -203,7 +204,7 @@ public struct Diagnosis {
 
   private func problems(of sender: Sender, for router: Router) -> [String] {
     let messages = messages(about: router)
-    // A node that is no longer Active may have read another file since its last advertisement.
+    // Ignore old advertisements: a node that is no longer Active may have reloaded its configuration since.
     let latest = sender.heard.flatMap { now - $0.last < router.configuration.memory ? $0.advertisement : nil }
     let mismatches = latest.map { router.mismatches(of: sender.address, $0) } ?? []
     var problems = mismatches.map { messages.text(for: $0, by: sender.address) }
@@ -214,8 +215,8 @@ public struct Diagnosis {
     return problems
   }
 
-  /// Reports a multicast group that uses both checksum forms. All members get the same packets, so only one form can be
-  /// sent.
+  /// Reports a multicast group that uses both checksum forms. All routers in the group get the same packets, so only
+  /// one form can be sent.
   private func checksumProblem(of router: Router) -> [String] {
     let configuration = router.configuration
     guard configuration.transport == .multicast, configuration.version == .v3 else { return [] }
@@ -237,7 +238,8 @@ public struct Diagnosis {
     ]
   }
 
-  /// Own addresses that the kernel does not use, because another host answered for them. RFC 4862 §5.4.5
+  /// A problem for each of this node's own addresses that failed duplicate address detection. The kernel does not use
+  /// such an address (RFC 4862 §5.4.5).
   private var duplicateOwnAddressProblems: [Problem] {
     node.host.interfaces.flatMap { interface in
       let duplicates = interface.addresses.filter(\.isDuplicate).map(\.ip)
@@ -281,10 +283,10 @@ public struct Diagnosis {
       vrids: all.map(\.vrid).sorted())
   }
 
-  /// Senders in a multicast group that are not in the file.
+  /// Senders in a multicast group that are not configured as peers.
   ///
-  /// In a virtual router with both families, only IPv4 senders count: over IPv6 the same nodes send from
-  /// link-local addresses, which are not in the file.
+  /// In a virtual router with both families, only IPv4 senders count: over IPv6 the same nodes send from link-local
+  /// addresses, which are not in the configuration.
   public var unknownSenders: [IPAddress] {
     let unknown = node.routers.flatMap { router in
       router.advertiser.senders.filter { sender in
@@ -295,7 +297,8 @@ public struct Diagnosis {
     return Set(unknown).sorted()
   }
 
-  /// The ID of the key with which a peer signs; nil if it does not, or has sent nothing. A Backup sends only hellos.
+  /// The ID of the key with which a peer signs; nil if it does not sign, or has sent nothing. The ID in the peer's
+  /// hellos is preferred, because a Backup sends no advertisements.
   public func key(of peer: Peer) -> UInt8? {
     if let member = node.members.first(where: { $0.node == peer.node && $0.isAlive(at: now) }) {
       return member.signingKey

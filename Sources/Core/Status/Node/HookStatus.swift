@@ -1,4 +1,4 @@
-// Whether the hooks of a virtual router have reached this node's role.
+// Reports whether a virtual router's hooks have completed for this node's current role.
 
 import ProblemTypes
 import RouterTypes
@@ -7,11 +7,11 @@ import TextOutput
 /// The progress of one virtual router's hooks on this node.
 public struct HookStatus: Codable, Sendable, Hashable {
   public var virtualRouter: String
-  /// The role to reach: `active`, `backup`, `fault`, or `stop`.
+  /// The target role: `active`, `backup`, `fault`, or `stop`.
   public var role: String
   /// Whether all hooks have succeeded.
   public var isDone: Bool
-  /// Time since the role began, or since something failed later.
+  /// Time since the role began or, if a hook began to fail later, since that failure.
   @Seconds public var since: Duration
   /// What has failed in the last attempt, with its last line of output.
   public var failure: String?
@@ -25,7 +25,7 @@ public struct HookStatus: Codable, Sendable, Hashable {
     case since = "since_seconds"
   }
 
-  /// Whether the first attempt has not ended.
+  /// Whether the first attempt is still running.
   public var isRunning: Bool { !isDone && failure == nil }
 }
 

@@ -30,7 +30,7 @@ struct ElectionState: Sendable {
   /// All virtual addresses, including link-local ones.
   var addresses: [IPAddress]
   var interval: Duration
-  /// The service whose label has made the virtual router; nil for one of the cluster file.
+  /// The service whose label created the virtual router; nil if the cluster file defines it.
   var service: String?
   var followsPrimary = false
   /// Whether `verify` has `failover: true`.
@@ -39,13 +39,13 @@ struct ElectionState: Sendable {
   var since: Duration
   /// The nodes that hold the addresses: usually one.
   var holders: [String]
-  /// The node that takes over next, as the holder says; nil if it knows none.
+  /// The successor that the holder has named; nil if there is none.
   var successor: String?
   /// The roles in the live members' hellos, by name.
   var memberRoles: [String: MemberRole] = [:]
   /// The votes; nil unless the holder needs a quorum.
   var quorum: QuorumStatus?
-  /// Whether this node stays out because its host has no network for the virtual router.
+  /// Whether this node stays out of the election because its host has no network for the virtual router.
   var isCutOff = false
   /// Whether this node holds the addresses, and may hand them over in a moment.
   var isMovePending = false
@@ -58,29 +58,29 @@ struct ElectionState: Sendable {
 /// Another node's state in a virtual router, and for how long it has had it.
 struct MemberRole: Sendable {
   var state: StateName
-  /// Nil from vipd 0.3.
+  /// Nil if the member runs vipd 0.3, whose hellos do not include the role's age.
   var since: Duration?
 }
 
-/// What arrives from another node.
+/// What this node currently receives from one peer.
 public struct PeerState: Sendable {
   enum Contact: Sendable {
     case hellos
-    /// Its kernel answers, but no vipd does.
+    /// The peer's kernel replies to probes, but no hellos arrive.
     case hostOnly
     case hostDown
-    /// It is silent behind a router, where its kernel cannot be probed.
+    /// The peer is silent, and its kernel cannot be probed because it is behind a router.
     case unknown
   }
 
   public var name: String
   var address: IPAddress
   var contact = Contact.unknown
-  /// Whether one of the two nodes lacks the cluster key with which the other one seals.
+  /// Whether this node or the peer lacks the cluster key with which the other one encrypts.
   var hasKeyMismatch = false
-  /// Time since its last advertisement; nil if there was none.
+  /// Time since the peer's last advertisement; nil if there was none.
   var lastAdvertisement: Duration?
-  /// Nil until a report has arrived.
+  /// The peer's latest report; nil until one has arrived.
   public var report: EncodedReport?
 
   /// A member's report, as the channel between nodes has received it.
@@ -91,7 +91,7 @@ public struct PeerState: Sendable {
     public var digest: UInt64
     /// Time since the peer's last hello.
     public var age: Duration
-    /// By how many seconds its clock is ahead of this host's.
+    /// By how many seconds the peer's clock is ahead of this host's.
     public var clockOffset: Int
   }
 }

@@ -1,4 +1,4 @@
-// The one value that describes a node, whether it is this node or another one. The cluster's summary is made of these.
+// A `NodeReport` describes one node, either this node or a peer. The cluster's summary is built from these reports.
 //
 // `NodeReport+Snapshot.swift` builds this node's report. The folders JSON and Wire convert it for other programs.
 
@@ -18,22 +18,23 @@ public struct NodeReport: Sendable, Hashable {
   public var roles: [Role] = []
   public var trackers: [Tracker] = []
 
-  /// The node's part in one virtual router, in all address families.
+  /// The node's role in one virtual router, across all address families.
   public struct Role: Sendable, Hashable {
     /// The virtual router's name.
     public var name: String
     public var state: StateName
     public var effectivePriority: Int
-    /// When the node entered its state, by its clock, in seconds since 1970. It counts only where the hellos have no
-    /// role for the node.
+    /// When the node entered its state, by its own clock, in seconds since 1970. This is a fallback for when the node's
+    /// hellos do not give the role's age.
     public var began: UInt32?
-    /// The node whose advertisements it receives, or itself if it is Active; nil if there is none.
+    /// The node whose advertisements the reporting node receives, or its own name if it is Active; nil if there is
+    /// none.
     public var activeNode: String?
-    /// Nil if the node is fit to hold the addresses.
+    /// Why the node is not fit to hold the addresses; nil if it is fit.
     public var fault: Fault?
     /// Whether `vipctl move` keeps the addresses on the node.
     public var isPinned = false
-    /// The virtual addresses in the node's file, without link-local ones.
+    /// The virtual addresses in the node's configuration, without link-local ones.
     public var addresses: [IPAddress]
     /// Whether the node's kernel has confirmed all of the addresses.
     public var isInstalled: Bool
@@ -64,8 +65,8 @@ public struct NodeReport: Sendable, Hashable {
     public var failure: String?
   }
 
-  /// Whether both reports have the same cluster file and the same roles. The roles' times do not count, because their
-  /// rounding may differ, and neither do the results of `verify`.
+  /// Whether both reports have the same configuration and the same roles. This ignores the results of `verify`, and the
+  /// roles' start times, whose rounding may differ.
   public func hasSameState(as other: NodeReport) -> Bool {
     func essentials(of role: Role) -> Role {
       var essentials = role
@@ -101,7 +102,7 @@ public enum Impact: String, Codable, Sendable, Hashable {
 
 /// The health checks of one virtual router on one node.
 public enum CheckSummary: String, Codable, Sendable, Hashable {
-  /// The file has no health check for the virtual router.
+  /// No health check is configured for the virtual router.
   case absent
   case passing
   /// A check fails, or has no result yet.

@@ -9,7 +9,7 @@ public struct QuorumStatus: Codable, Sendable, Hashable {
   public var votes: [NodeVote]
   /// Why none of the nodes that this one reaches can hold the addresses; nil while there is a holder.
   public var obstacle: String?
-  /// The nodes whose failure would leave the other answering nodes without a quorum.
+  /// The nodes whose failure would leave the remaining live nodes without a quorum.
   public var needed: [String]
 
   /// How long a node that has failed may still be shown as voting.
@@ -30,7 +30,7 @@ public struct QuorumStatus: Codable, Sendable, Hashable {
     obstacle = voting.hasHolder(at: now) ? nil : voting.obstacle(at: now)
   }
 
-  /// The votes for people: `db1 for db1, db2 for db1, pi does not answer`
+  /// The votes for display: `db1 for db1, db2 for db1, pi does not answer`
   public var inWords: String {
     votes.map { vote in
       switch vote.state {

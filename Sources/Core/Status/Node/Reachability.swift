@@ -1,5 +1,4 @@
-// What one node sees of a virtual router's addresses from outside (the key `verify`), and how its attempts add up to
-// that.
+// Derives from one node's connection attempts (the key `verify`) whether it can reach a virtual router's addresses.
 
 import Configuration
 import NetworkTypes
@@ -9,9 +8,9 @@ import TextOutput
 public struct Reachability: Codable, Sendable, Hashable {
   public enum Result: String, Codable, Sendable, Hashable {
     case unknown
-    /// One of the last two attempts had an answer.
+    /// At least one of the last two attempts succeeded.
     case reachable
-    /// One of the last two attempts had an answer, but attempts fail again and again.
+    /// At least one of the last two attempts succeeded, but attempts fail repeatedly.
     case unreliable
     /// The last two attempts have failed.
     case unreachable
@@ -20,12 +19,12 @@ public struct Reachability: Codable, Sendable, Hashable {
   public var result = Result.unknown
   /// Why attempts fail (`port 443 times out`), or why the result is unknown.
   public var detail: String?
-  /// Whether any attempt has had an answer since this vipd started. Otherwise the check itself may be wrong.
+  /// Whether any attempt has succeeded since this vipd started. If none has, `verify` itself may be misconfigured.
   public var hasSucceeded = false
   /// When the present outage began, in seconds since 1970; nil if there is none.
   public var outageBegan: Int?
-  /// Set only with `failover: true`, and only while a standby cannot connect to the addresses: by that standby, and by
-  /// the holder.
+  /// The result of trying the same port on the other nodes. With `failover: true`, a standby sets it while it cannot
+  /// connect to the addresses, and the holder then sets it too. Otherwise it is nil.
   public var crossCheck: CrossCheck?
 
   enum CodingKeys: String, CodingKey {
@@ -48,8 +47,8 @@ public struct Reachability: Codable, Sendable, Hashable {
   }
 }
 
-/// What a node finds on the other nodes while a standby cannot connect to a virtual address. That tells a broken holder
-/// from a broken standby.
+/// The result of connecting to the other nodes' own addresses while a standby cannot connect to a virtual address. It
+/// distinguishes a broken holder from a broken standby.
 public struct CrossCheck: Codable, Sendable, Hashable {
   /// The nodes that accept connections to the same port on their own addresses.
   public var openNodes: [String]
@@ -65,7 +64,7 @@ public struct CrossCheck: Codable, Sendable, Hashable {
 /// compares as the greatest.
 public enum ConnectionAttempt: Codable, Sendable, Comparable {
   case answered
-  /// This host cannot look from outside, for this reason.
+  /// This host cannot test the addresses as a client would, for the given reason.
   case impossible(String)
   /// An address has not answered, with the cause: `port 443 times out`.
   case failed(String)
@@ -77,12 +76,13 @@ public enum ConnectionAttempt: Codable, Sendable, Comparable {
 
 /// The latest attempts of one node for one virtual router.
 public struct AttemptLog: Sendable {
-  /// How long an attempt counts. An older one says nothing about now: the helper or the host has stalled.
+  /// How long an attempt's result stays valid. If the last attempt is older, the helper or the host has stalled.
   public static let maxAge = ClusterConfiguration.Verification.interval * 4
   private static let capacity = 20
-  /// The most interruptions of a reliable address. A failover and its failback may each interrupt the answers once.
+  /// How many interruptions an address may have and still count as reliable. A failover and its failback may each cause
+  /// one.
   private static let maxInterruptions = 2
-  /// The failures in a row that make an address unreachable. One decides nothing, because a packet may be lost.
+  /// How many consecutive failures make an address unreachable. A single failure may just be a lost packet.
   private static let minFailures = 2
 
   /// A period in which all attempts have failed.
@@ -98,7 +98,7 @@ public struct AttemptLog: Sendable {
     public var endedOutage: Outage?
   }
 
-  /// Whether each attempt had an answer, the oldest first.
+  /// Whether each attempt succeeded, the oldest first.
   private var answers: [Bool] = []
   private var failuresInARow = 0
   private var lastFailure = ""
@@ -135,8 +135,8 @@ public struct AttemptLog: Sendable {
     }
     latest.crossCheck = latest.result == .unreachable ? crossCheck : nil
     var endedOutage = outage == nil ? oldOutage : nil
-    // A measurement can end without an answer, for example when this node takes over. It cannot know whether clients
-    // get answers now.
+    // A measurement can end without a successful attempt, for example when this node takes over. The outage may then
+    // continue, so mark its length as a lower bound.
     if let cause = endedOutage?.cause, attempt != .answered { endedOutage?.cause = "possibly longer: \(cause)" }
     guard latest.result != oldResult || endedOutage != nil else { return nil }
     return Change(reachability: latest, endedOutage: endedOutage)
@@ -147,8 +147,8 @@ public struct AttemptLog: Sendable {
     return now - lastAttempt < Self.maxAge
   }
 
-  /// The present outage, if any. Failures before the first answer are not an outage: each cluster begins without a
-  /// holder.
+  /// The current outage, if any. Failures before the first success are not an outage, because every cluster starts
+  /// without a holder.
   private var outage: Outage? {
     guard latest.result == .unreachable, latest.hasSucceeded else { return nil }
     return Outage(length: ClusterConfiguration.Verification.interval * failuresInARow, cause: lastFailure)
@@ -172,7 +172,7 @@ public struct AttemptLog: Sendable {
     if latest.outageBegan == nil { latest.outageBegan = Int((wallClock - outage.length).components.seconds) }
   }
 
-  /// What the attempts in the log add up to.
+  /// The result that follows from the logged attempts.
   private var result: Reachability.Result {
     if failuresInARow >= Self.minFailures { return .unreachable }
     guard answers.contains(true) else { return .unknown }

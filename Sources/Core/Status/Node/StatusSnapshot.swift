@@ -31,7 +31,8 @@ public struct StatusSnapshot: Sendable {
   var name: String { node.conditions.name }
   var diagnosis: Diagnosis { Diagnosis(of: node, at: now) }
 
-  /// One virtual router for each name. After a reload, one that is still leaving may have the name of its replacement.
+  /// The virtual routers, without duplicate names. After a reload, one that is still leaving the election may have the
+  /// same name as its replacement.
   var routers: [Router] {
     var names: Set<String> = []
     return node.routers.filter { !$0.hasLeft && names.insert($0.configuration.name).inserted }
@@ -47,7 +48,7 @@ public struct DaemonFacts: Sendable {
   let isStopped: Bool
   /// The problems that make the node unhealthy.
   let faults: [Problem]
-  /// All other problems.
+  /// The problems that do not make the node unhealthy.
   let warnings: [Problem]
 
   public init(
@@ -107,7 +108,7 @@ public struct TrackerState: Sendable {
   let since: Duration
   /// The last result in one line.
   let detail: String
-  /// Nil before the helper's first report.
+  /// The check's counters and last output; nil before the helper's first report.
   let statistics: Statistics?
 
   public init(

@@ -1,8 +1,8 @@
-// Something that is wrong, as a value. The status, the live page, `probe`, `doctor`, the metrics, and the alerts all
-// show this type. Code decides by its kind, never by its text.
+// Defines `Problem`, which the status, the live page, `probe`, `doctor`, the metrics, and the alerts all show. Code
+// must branch on a problem's kind, never on its text.
 //
-// A problem is not stored: it is derived from the present state each time that someone asks. So it ends when its cause
-// ends. The cause of `not_reloaded` is the last reload, so that one ends with the next.
+// Problems are not stored. They are derived from the current state on each request, so a problem disappears with its
+// cause. `not_reloaded` is derived from the last reload, so it lasts until the next one.
 
 import TextOutput
 
@@ -10,19 +10,19 @@ import TextOutput
 public struct Problem: Codable, Sendable, Hashable, CustomStringConvertible {
   public var kind: Kind
   public var severity: Severity
-  /// The node that has the problem. Nil if it concerns all nodes, and where a node speaks only of itself.
+  /// The node that has the problem. Nil if the problem concerns all nodes, or is part of a node's report about itself.
   public var node: String?
-  /// Nil if it concerns no single virtual router.
+  /// The affected virtual router; nil if the problem is not specific to one.
   public var virtualRouter: String?
-  /// The IP address that it concerns, without a prefix length.
+  /// The affected IP address, without a prefix length.
   public var address: String?
-  /// What else it concerns: a tracker, an interface, a file, or a setting.
+  /// Anything else that the problem is about: a node, a tracker, an interface, a file, or a setting.
   public var subject: String?
   /// The sender whose packets the node `subject` does not receive; nil for all other problems.
   public var peer: String?
   /// One sentence, without the node and the fix: `proxy fails: connection refused`.
   public var text: String
-  /// Why it matters, if the text does not say so.
+  /// Why the problem matters, if `text` does not say so.
   public var consequence: String?
   public var fix: Fix
 
@@ -61,9 +61,9 @@ public struct Problem: Codable, Sendable, Hashable, CustomStringConvertible {
   }
 
   public enum Severity: String, Codable, Sendable, Hashable, CaseIterable {
-    /// Everything works.
+    /// The finding is only informational: everything works.
     case note
-    /// No address is known to fail, but the next failure may hurt.
+    /// No address is known to fail, but the next failure may cause an outage.
     case warning
     /// Something on a host does not work. Only `vipctl doctor` finds these, and does not know whether clients notice.
     case error
@@ -78,7 +78,7 @@ public struct Problem: Codable, Sendable, Hashable, CustomStringConvertible {
   public struct Fix: Codable, Sendable, Hashable {
     /// What to change, in words.
     public var advice: String?
-    /// Harmless shell commands, to run in this order. With `advice`, they show whether that is right.
+    /// Harmless shell commands, to run in this order. If `advice` is set, their output shows whether it applies.
     public var commands: [String]
     /// Where to run the commands; nil for the host that reports the problem.
     public var host: String?
@@ -100,7 +100,7 @@ extension [Problem] {
     Problem.Severity.allCases.reversed().flatMap { severity in filter { $0.severity == severity } }
   }
 
-  /// The problems for people: a problem that several nodes have in the same words appears once, and its `node` names
+  /// The problems for display: a problem that several nodes report in the same words appears once, and its `node` names
   /// them all.
   public var merged: [Problem] {
     func withoutNode(_ problem: Problem) -> Problem {
@@ -116,7 +116,7 @@ extension [Problem] {
       let hosts = alike.compactMap(\.fix.host).uniqued
       var problem = common
       problem.node = nodes.isEmpty ? nil : nodes.inWords
-      // If this host has the problem too, its commands help here.
+      // Name no host if this host has the problem too, because the commands can then be run here.
       problem.fix.host = hosts.count == alike.count ? hosts.inWords : nil
       return problem
     }
@@ -130,28 +130,28 @@ extension Problem.Kind {
   public static let severalHolders: Self = "several_holders"
   /// The holder's host lacks one of the addresses.
   public static let missingAddress: Self = "missing_address"
-  /// A standby's file has an address that the holder's file lacks.
+  /// A standby's configuration has an address that the holder's configuration lacks.
   public static let orphanedAddress: Self = "orphaned_address"
   /// The holder's service has failed, and no other node is better.
   public static let unhealthyHolder: Self = "unhealthy_holder"
-  /// With `verify`: no node gets an answer from the address.
+  /// With `verify`: no standby reaches the address.
   public static let unreachable: Self = "unreachable"
-  /// With `verify`: only some nodes, or only some attempts, get an answer.
+  /// With `verify`: only some standbys, or only some attempts, reach the address.
   public static let partlyReachable: Self = "partly_reachable"
-  /// No node has ever got an answer, so `verify` itself may be wrong.
+  /// No node has ever reached the address, so `verify` itself may be misconfigured.
   public static let neverReached: Self = "never_reached"
   /// This node has lost its network, and knows nothing of the others.
   public static let cutOff: Self = "cut_off"
-  /// The node that is next would not serve, although it is healthy: it receives no advertisements, for example.
+  /// The successor is healthy, but not ready to take over, for example because it receives no advertisements.
   public static let unreadyStandby: Self = "unready_standby"
   /// The nodes do not all use the same cluster file.
   public static let differentFiles: Self = "different_files"
   public static let silentNode: Self = "silent_node"
-  /// Only VRRP connects this node with another one: the other node runs no vipd, or neither carrier passes.
+  /// A peer is connected only by VRRP: it runs no vipd, or both transports (UDP and Ethernet) are blocked.
   public static let plainVRRP: Self = "plain_vrrp"
   /// Another node's messages arrive, but one of the two nodes lacks the other one's cluster key.
   public static let wrongKey: Self = "wrong_key"
-  /// Another node's messages arrive, and show that it receives none from the node that reports this.
+  /// A peer's messages arrive, and show that the peer receives no messages from the reporting node.
   public static let unheardNode: Self = "unheard_node"
   /// The check for a database's primary passes on more than one node.
   public static let severalPrimaries: Self = "several_primaries"
@@ -172,13 +172,13 @@ extension Problem.Kind {
   public static let demoted: Self = "demoted"
   /// A health check fails.
   public static let tracker: Self = "tracker"
-  /// A request or a script with `retry` fails.
+  /// A hook that is retried is failing: an HTTP request, or a script with `retry`.
   public static let failedHook: Self = "failed_hook"
   /// A hook that runs only once has failed.
   public static let failedScript: Self = "failed_script"
   /// An entry of `alerts` could not be delivered, and is being retried.
   public static let failedAlert: Self = "failed_alert"
-  /// The node does not participate, or only as the last resort.
+  /// The node does not participate in the election, or only as the last resort.
   public static let blocked: Self = "blocked"
   /// A packet filter of this host drops VRRP.
   public static let firewall: Self = "firewall"
@@ -202,13 +202,13 @@ extension Problem.Kind {
   public static let notReloaded: Self = "not_reloaded"
   /// The cluster file has a change that a reload cannot apply.
   public static let restartNeeded: Self = "restart_needed"
-  /// keepalived runs beside vipd.
+  /// keepalived runs on the same host as vipd.
   public static let keepalived: Self = "keepalived"
   public static let swarm: Self = "swarm"
   public static let splitBrain: Self = "split_brain"
   /// Advertisements are lost in one direction.
   public static let oneWay: Self = "one_way"
-  /// Another router's advertisements do not fit this node's cluster file.
+  /// Another router's advertisements do not match this node's configuration.
   public static let peerMismatch: Self = "peer_mismatch"
   public static let addressConflict: Self = "address_conflict"
   /// This node has no cluster key, so it is a plain VRRP router.
@@ -217,7 +217,7 @@ extension Problem.Kind {
   public static let exposedSecret: Self = "exposed_secret"
   /// The disk for the state and the history is full or read-only.
   public static let stateDisk: Self = "state_disk"
-  /// Another program has the UDP port for the messages between nodes.
+  /// Another program is using the UDP port for the messages between nodes.
   public static let portInUse: Self = "port_in_use"
 }
 

@@ -1,4 +1,5 @@
-// A node's report as the `Status` of peers.proto. What this version does not understand is skipped.
+// Converts a node's report to and from the `Status` message of peers.proto. Decoding skips what this version does not
+// understand.
 
 import NetworkTypes
 import Peers
@@ -22,7 +23,7 @@ extension ReportMessage {
     transitions = wire.transitions.map(ControlEvent.init)
   }
 
-  /// The bytes to send. A report that is too long loses its history first, and then virtual routers.
+  /// The bytes to send. If the report is too long, history entries are dropped first, and then virtual routers.
   public var encoded: [UInt8] {
     var wire = wire
     var bytes = wire.encoded
@@ -134,7 +135,7 @@ extension Problem {
     self.init(
       Kind(rawValue: wire.kind), virtualRouter: wire.virtualRouter.nonEmpty, address: wire.address.nonEmpty,
       subject: wire.subject.nonEmpty, wire.text, advice: wire.advice.nonEmpty)
-    // vipd 0.5 drains an unreachable holder.
+    // vipd 0.5 drains an unreachable holder, and reports that as `self_drained`. Show it as an ordinary drain.
     if kind == "self_drained" { kind = .drainedNode }
     // `peer` is a sender that the node `subject` does not receive, so it means nothing without a subject.
     peer = subject == nil ? nil : wire.peer.nonEmpty

@@ -1,5 +1,5 @@
-// What a node sends to the others for their status: its report and its recent history. This file has the limits on what
-// a node may say, and `ReportMessage+Wire.swift` has the encoding.
+// The message that a node sends to its peers for their status: its report and its recent history. This file limits and
+// validates the contents, and `ReportMessage+Wire.swift` encodes them.
 
 import ProblemTypes
 import TextOutput
@@ -19,7 +19,7 @@ extension ReportMessage {
   private static let maxTransitions = 64
   /// A message repeats at least this many of the latest moves, so that a node that was absent learns of them.
   private static let minMoves = 32
-  /// The limit for recent moves. Hundreds of virtual routers may move together.
+  /// The maximum number of moves in a message. It is high because hundreds of virtual routers may move together.
   private static let maxMoves = 256
   /// How far in the future an entry of a received history may be.
   private static let maxClockLead = Duration.seconds(86_400)
@@ -49,7 +49,8 @@ extension ReportMessage {
     }
   }
 
-  /// The part of a received message that this node uses. The sender may have another version, or a wrong clock.
+  /// Returns a received message without unknown names and implausible times, and within the size limits. The sender may
+  /// have another version, or a wrong clock.
   ///
   /// - Parameters:
   ///   - nodes: the names of the nodes in this node's cluster file.
@@ -71,21 +72,21 @@ extension ReportMessage {
 }
 
 extension NodeReport {
-  /// The most problems, and the most trackers, in a report.
+  /// The maximum number of problems, and of trackers, in a report.
   private static let maxDetails = 16
   /// The longest text in a report, in Unicode scalars.
   private static let maxTextLength = 200
 
-  /// A text as a report may carry it: limited in length, and safe to print.
+  /// Truncates a text to the limit for reports, and makes it safe to print.
   static func short(_ text: String) -> String { printable(String(text.unicodeScalars.prefix(maxTextLength))) }
 
-  /// The report as the other nodes get it, with short texts and short lists.
+  /// The report as it is sent to peers, with its texts and lists truncated.
   var limited: NodeReport {
     var report = self
     report.version = Self.short(version)
     report.digest = Self.short(digest)
     var problems = Array(health.problems.prefix(Self.maxDetails))
-    // The next node sends alerts in this node's place only if it learns of the failure.
+    // Always include a failed alert, because the next node takes over sending alerts only if it learns of the failure.
     if let failedAlert = health.problems.first(where: { $0.kind == .failedAlert }), !problems.contains(failedAlert) {
       problems[problems.count - 1] = failedAlert
     }
@@ -100,7 +101,7 @@ extension NodeReport {
     return report
   }
 
-  /// A problem with short texts and without commands: what another node says must not end up in an admin's shell.
+  /// Truncates a problem's texts and drops its commands, because text from a peer must not end up in an admin's shell.
   private static func shortened(_ problem: Problem) -> Problem {
     var shortened = Problem(
       Problem.Kind(rawValue: short(problem.kind.rawValue)), virtualRouter: problem.virtualRouter.map(short),

@@ -1,6 +1,6 @@
-// A running node has all addresses of a virtual router while it is Active, and none otherwise. A host whose vipd was killed or is
-// frozen may keep them until their lease ends. A host without power, or one that vipd has left in order, has none. Addresses are
-// announced only after they are installed.
+// Checks that a running node has all addresses of a virtual router while it is Active, and none otherwise, and that it
+// announces addresses only after installing them. If vipd is frozen, was killed, or has stopped without a successor,
+// the addresses may stay until their lease expires.
 
 import NetworkTypes
 import RouterTypes
@@ -29,7 +29,8 @@ struct AddressChecker: Checker {
       let place = Place(node: announcement.node, vrid: announcement.vrid)
       let isHeld = installed[place]?.contains(announcement.address) == true
       let isManual = picture[announcement.node]?.hasManualAddresses == true
-      // After a pause, it first announces the addresses, and then finds that their lease has ended.
+      // Exempt a node that resumes after a stall: it announces its addresses before it notices that their lease has
+      // expired.
       let isAbsent = picture[announcement.node].map(picture.isAbsent) ?? false
       if announcement.holder == announcement.node, !isHeld, !isManual, !isAbsent {
         return "\(announcement.node) announces \(announcement.address), which it does not hold"
@@ -55,9 +56,10 @@ struct AddressChecker: Checker {
         if isActive && !node.isRunning && !node.isStopping {
           complaints.append("\(node.name) is not running, but is Active for VRID \(vrid)")
         }
-        // After vipd was killed, the kernel removes those that the new file does not have when their lease ends.
+        // Ignore addresses that a killed vipd left behind and that are no longer configured. They expire with their
+        // lease.
         if node.abandoned.contains(vrid) { installed.formIntersection(configuration?.addresses ?? []) }
-        // Addresses that an admin added are not vipd's.
+        // If an admin has added addresses manually, vipd need not have installed them all itself.
         let isRight = node.hasManualAddresses ? installed.isSubset(of: due) : installed == due
         if !isRight, !picture.isAbsent(node) {
           complaints.append(

@@ -1,4 +1,5 @@
-// Every advertisement matches the sender's cluster file and trackers, and every receiver can decode it.
+// Checks that advertisements are sent on time, match the sender's configuration and health checks, and are accepted by
+// their receivers.
 
 import NetworkTypes
 import Simulator
@@ -21,7 +22,7 @@ struct AdvertisementChecker: Checker {
     var complaints: [String] = []
     for case .sent(let sending) in step.trace {
       let place = Place(node: sending.sender, vrid: sending.advertisement.vrid)
-      // A router that has sent priority 0 waits for a successor.
+      // After sending priority 0, a router only waits for a successor, so no further advertisement is expected.
       if sending.advertisement.priority == .releasing {
         last[place] = nil
         continue
@@ -38,19 +39,21 @@ struct AdvertisementChecker: Checker {
   private func wrongAdvertisements(_ step: Step, _ picture: ClusterPicture) -> [String] {
     step.trace.compactMap { event in
       switch event {
-      // If a node handles several events at the same time, an advertisement between them may have a priority that was correct
-      // only for that moment.
+      // If a node handles several events at the same time, an advertisement between them may have a priority that was
+      // correct only for that moment.
       case .sent(let sending): step.isAmbiguous(for: sending.sender) ? nil : complaint(about: sending, picture)
-      // A node that has not reloaded yet may still send advertisements for a virtual router that another node has removed.
+      // A node that has not reloaded yet may still send advertisements for a virtual router that another node has
+      // removed.
       case .discarded(_, .vrid, _?): nil
-      // With multicast over IPv6, advertisements come from addresses that nodes with unicast do not know.
+      // Discards are expected while wire settings are incompatible. That includes unknown senders: IPv6 multicast
+      // advertisements come from link-local addresses, which nodes that use unicast do not know.
       case .discarded(_, .version, let vrid?) where picture.mayMisunderstand(vrid),
         .discarded(_, .peer, let vrid?) where picture.mayMisunderstand(vrid) || !picture.filesNameAll(vrid),
         .discarded(_, .destination, let vrid?) where picture.mayMisunderstand(vrid),
         .discarded(_, .intervalMismatch, let vrid?) where picture.mayMisunderstand(vrid),
         .discarded(_, .authentication, let vrid?) where picture.mayMisunderstand(vrid):
         nil
-      // An attacker may have sent it.
+      // During an attack, the discarded advertisement may be a forged one.
       case .discarded where picture.time <= picture.forgeryEnd + picture.worstLatency: nil
       case .discarded(let node, let reason, let vrid):
         "\(node), VRID \(vrid?.description ?? "unknown"), discards a peer's advertisement: \(reason.rawValue)"
@@ -64,7 +67,8 @@ struct AdvertisementChecker: Checker {
   private func complaint(about sending: Sending, _ picture: ClusterPicture) -> String? {
     let advertisement = sending.advertisement
     guard case .contending(let priority) = advertisement.priority else { return nil }
-    // It holds back its new priority, and may no longer be in its file.
+    // Skip a sender that is preparing a handover. It still advertises its previous priority, and the virtual router may
+    // already be gone from its configuration.
     if picture[sending.sender]?.preparing.isEmpty == false || werePreparing.contains(sending.sender) { return nil }
     guard let node = picture[sending.sender], let configuration = node.configuration(of: advertisement.vrid) else {
       return "\(sending.sender) advertises VRID \(advertisement.vrid), which its file does not have"
@@ -73,9 +77,11 @@ struct AdvertisementChecker: Checker {
       return "\(node.name) advertises version \(advertisement.version.rawValue), not \(configuration.version.rawValue)"
     }
     let due = picture.effectivePriority(node, advertisement.vrid)
-    // Unless the file has `preempt: true`, a holder that has heard no other host advertises only its rank.
+    // Unless `preempt: true` is set, a holder that has not heard any other host advertises its rank among the nodes
+    // instead of its priority.
     let mayBeBlind = priority.rawValue <= picture.nodes.count && configuration.preemption.protectsLowerPriority
-    // A tracker without a result counts as up only from the second advertisement on.
+    // Compare the priority only once all trackers have a result. A tracker without one counts as up only from the
+    // second advertisement on.
     let isChecked = configuration.trackers.allSatisfy { node.trackers[$0.tracker] != nil }
     if due != Int(priority.rawValue), !mayBeBlind, !node.hasOwnTrouble, isChecked,
       !picture.isIsolated(node, advertisement.vrid),
@@ -99,7 +105,7 @@ extension Step {
     let notices = trace.count { if case .noticed(name, _) = $0 { true } else { false } }
     // A takeover script can exit at the very time of an advertisement.
     if trace.contains(where: { if case .noticed(name, .ownTrouble) = $0 { true } else { false } }) { return true }
-    // A node that was chosen says who has the better claim, and then is not chosen any more.
+    // A pinned node may advertise and lose its pin in the same step, so the model cannot tell which priority applied.
     return notices > 1 || trace.contains { if case .noticed(name, .pinned) = $0 { true } else { false } }
   }
 }

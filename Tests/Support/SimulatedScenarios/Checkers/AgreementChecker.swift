@@ -1,6 +1,12 @@
-// After the settling time, each virtual router that any node can hold has exactly one Active Router, and it is a valid one. If
-// differences between the cluster files split the nodes into groups, this holds for each group. Groups that differ only in the
-// transport have one holder together.
+// Checks that a settled cluster agrees on the right holder: each virtual router that some node can hold has exactly one
+// Active Router, and no other node is entitled to preempt it.
+//
+// While a change of wire settings, such as the VRRP version, is rolled out, the nodes form *electorates*: groups that
+// accept each other's advertisements. Electorates that share a virtual address still coordinate through hellos, so they
+// must have exactly one holder between them. Any other electorate must have a valid holder of its own.
+//
+// The check is skipped in some cases in which a node is cut off from the VRRP network, or is missing from a peer's
+// configuration, because the model cannot predict the holder there.
 
 import NetworkTypes
 import Simulator
@@ -22,19 +28,22 @@ struct AgreementChecker: Checker {
     let electorates = picture.electorates(vrid)
     let active = picture.active(vrid)
     let valid = picture.validHolders(vrid)
-    // A node that has only lost the interface that VRRP uses may hold the addresses, or may have left them to another host.
+    // Skip the check if a node has lost the VRRP network before exchanging hellos with all peers. They cannot recognize
+    // each other on other networks, so that node may or may not hold the addresses.
     if picture.nodes.contains(where: { node in
       picture.isIsolated(node, vrid) && !picture.nodes.allSatisfy { $0.name == node.name || picture.haveMet($0, node) }
     }) {
       return []
     }
-    // An owner always has the addresses, even if the other files no longer name it.
+    // Skip the check if an address owner (priority 255) was removed from a peer's configuration. It stays Active
+    // regardless of whom the peers elect.
     if active.contains(where: {
       picture[$0].map { picture.effectivePriority($0, vrid) == 255 && !picture.isNamedByAll($0, vrid) } ?? false
     }) {
       return []
     }
-    // A holder that another file no longer names has a minute to read that file.
+    // Accept a sole holder that was removed from a peer's configuration. The peers give it a minute to reload before
+    // they replace it.
     if active.count == 1, let holder = picture[active[0]], !picture.isNamedByAll(holder, vrid) { return [] }
     if picture.hasOutcast(vrid) { return [] }
     let isHeldWithoutVRRP = active.isEmpty && picture.nodes.contains(where: \.hasManualAddresses)

@@ -1,5 +1,5 @@
-// If VRRP is blocked, or its own interface has failed, the nodes still have one holder together, as long as they reach each other on
-// the network of the addresses. An unhealthy holder still hands over to a healthy node.
+// Checks that the nodes still agree on one valid holder if VRRP is blocked or the VRRP interface has failed, as long as
+// they reach each other on the network of the addresses. An unhealthy holder must still hand over to a healthy node.
 
 import NetworkTypes
 import Simulator
@@ -24,7 +24,8 @@ struct BlockedVRRPChecker: Checker {
     if participants.contains(where: { node in
       picture.isIsolated(node, vrid)
         && !(picture.knowsOthers(node)
-          // Hosts that answer, but have never sent a hello, may run another VRRP implementation.
+          // An isolated node must have exchanged hellos with every booted peer. Otherwise it has to assume that the
+          // peer runs another VRRP implementation, and the check is skipped.
           && picture.nodes.allSatisfy { $0.name == node.name || !$0.hasBooted || picture.haveMet($0, node) })
     }) {
       return nil
@@ -33,9 +34,11 @@ struct BlockedVRRPChecker: Checker {
       return nil
     }
     let active = picture.active(vrid)
-    // A holder that another file no longer names has a minute to read that file.
+    // Accept a sole holder that was removed from a peer's configuration. The peers give it a minute to reload before
+    // they replace it.
     if active.count == 1, let holder = picture[active[0]], !picture.isNamedByAll(holder, vrid) { return nil }
-    // An owner always has the addresses, even if the other files no longer name it.
+    // Skip the check if an address owner (priority 255) was removed from a peer's configuration. It stays Active
+    // regardless of whom the peers elect.
     if participants.contains(where: { picture.effectivePriority($0, vrid) == 255 && !picture.isNamedByAll($0, vrid) }) {
       return nil
     }

@@ -1,5 +1,5 @@
-// The duration of a failover: if the holder of a settled cluster dies, leaves, or becomes unhealthy, the next Active Router takes
-// over within the protocol's time plus the network's latency.
+// The duration of a failover: if the holder of a settled cluster dies, leaves, or becomes unhealthy, the next Active
+// Router takes over within the protocol's time plus the network's latency.
 
 import NetworkTypes
 import Simulator
@@ -18,9 +18,9 @@ struct HandOverChecker: Checker {
 
   /// How a successor learns that the holder is lost.
   private enum Loss {
-    /// It receives no more advertisements: Active_Down_Interval. RFC 9568 §6.4.2
+    /// Advertisements stop, and the successor takes over after Active_Down_Interval. RFC 9568 §6.4.2
     case silence
-    /// It receives priority 0, or a priority that is now too low: Skew_Time.
+    /// The holder advertises priority 0 or a reduced priority, and the successor takes over after Skew_Time.
     case word
   }
 
@@ -28,7 +28,7 @@ struct HandOverChecker: Checker {
     let complaints = overdue(step.time)
     for case .transition(let node, let vrid, let transition) in step.trace where transition.to == .active {
       if expectedTakeovers[vrid]?.candidates.contains(node) == true { expectedTakeovers[vrid] = nil }
-      // A node that had failed repeatedly may preempt the holder much later.
+      // Track the holder even in a settled cluster, because a node that failed repeatedly may preempt it much later.
       if settled[vrid] != nil { settled[vrid] = node }
     }
     if picture.lastDisturbance == step.time, step.trace.contains(where: \.isDisturbance) {
@@ -78,19 +78,23 @@ struct HandOverChecker: Checker {
       // A holder that has only lost the interface that VRRP uses keeps the addresses.
       if let node = picture[name], node.isRunning, picture.isIsolated(node, vrid) { continue }
       let candidates = picture.validHolders(vrid).filter { understands($0, name, vrid, picture) }
-      // While the transport or the version is changed, a node of the other group may be faster.
+      // Set a deadline only if the addresses must move, and all wire settings are compatible. Otherwise a node with
+      // different settings may take over first.
       guard !candidates.isEmpty, !candidates.contains(name), picture.electorates(vrid).count == 1 else { continue }
-      // Without VRRP's own network, a node does not know a holder that it has never met.
+      // Set no deadline if a candidate is cut off from the VRRP network and has never exchanged hellos with the holder,
+      // because it cannot recognize the holder.
       let isolated = candidates.compactMap { picture[$0] }.filter { picture.isIsolated($0, vrid) }
       if let holder = picture[name], isolated.contains(where: { !picture.haveMet($0, holder) }) { continue }
       let waits = candidates.compactMap { wait(of: $0, vrid, loss, after: name, picture) }
       guard var longest = waits.max() else { continue }
-      // Candidates wait for the lease of a host that still answers: that of the killed vipd, or one with addresses by hand.
+      // Allow for the lease-wait rule: candidates wait while a host still replies to probes for the addresses. That
+      // happens after vipd was killed, or if the addresses were added manually.
       let isKill = if case .incident(.kill) = cause { true } else { false }
       if isKill || picture.nodes.contains(where: \.hasManualAddresses) {
         longest = max(longest, picture.longestLease) + maxPause(vrid, picture)
       }
-      // Addresses that an admin added outlast the lease. Skew_Time follows it, which is less than an interval.
+      // Manually added addresses do not expire, so the candidate waits for the whole lease and then for Skew_Time,
+      // which is less than an interval.
       if picture[name]?.hasManualAddresses == true { longest += maxPause(vrid, picture) }
       expectedTakeovers[vrid] = ExpectedTakeover(
         candidates: candidates,
@@ -99,7 +103,7 @@ struct HandOverChecker: Checker {
     }
   }
 
-  /// The time from the last answer of a host to the takeover: half an interval.
+  /// The maximum time from a host's last reply to a probe until the takeover: half an interval.
   private func maxPause(_ vrid: VRID, _ picture: ClusterPicture) -> Duration {
     (picture.nodes.compactMap { $0.configuration(of: vrid)?.interval.duration }.max() ?? .zero) / 2
   }
@@ -117,16 +121,18 @@ struct HandOverChecker: Checker {
       let configuration = node.configuration(of: vrid),
       let interval = picture[holder]?.configuration(of: vrid)?.interval.duration
     else { return nil }
-    // RFC 3768 §6.1
+    // In version 2, Skew_Time is a fraction of one second instead of the interval. RFC 3768 §6.1
     let skew = (configuration.version == .v2 ? .seconds(1) : interval) * (256 - priority) / 256
     switch loss {
     case .silence: return interval * 3 + skew
-    // The holder's next advertisement comes after 250/256 of an interval, and delays Backups whose priority is as low.
+    // The holder advertises again after 250/256 of an interval. At priority 6 or less, Skew_Time has not elapsed by
+    // then, so the Backup's wait starts over.
     case .word where priority <= 6: return interval + skew
-    // Without VRRP, a Backup asks first.
+    // A Backup that is cut off from the VRRP network first probes for a holder, which adds half an interval.
     case .word:
       let first = picture.isIsolated(node, vrid) ? interval / 2 + skew : skew
-      // At short intervals, the holder waits for the second request if a better Backup may still ask.
+      // At short intervals, allow one more interval if there is a better Backup. The holder gives that Backup a chance
+      // by waiting for this candidate's second request.
       let hasBetter = picture.nodes.contains {
         $0.name != holder && picture.effectivePriority($0, vrid) ?? 0 > priority
       }

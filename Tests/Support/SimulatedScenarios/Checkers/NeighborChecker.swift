@@ -1,8 +1,8 @@
-// In a settled cluster, every client's neighbor table leads to the holder.
+// Checks that in a settled cluster, every client's neighbor table points to the holder.
 //
-// There is an exception for clients that could not receive the holder's announcement. It does not apply if a node that later
-// yielded to another Active Router misled the client: then the winner must announce again. If that node died unnoticed, or its
-// priority 0 was lost, only the client's own kernel can correct the entry.
+// A client that could not receive the holder's announcement is exempt. But if another node redirected the client to
+// itself and later yielded, the holder must announce again. That is required only if the holder can know about it, so
+// not if the other node died unnoticed or its priority 0 advertisement was lost.
 
 import NetworkTypes
 import Simulator
@@ -15,7 +15,7 @@ struct NeighborChecker: Checker {
   private var takeovers: [Place: Instant] = [:]
   /// When each node last yielded to another Active Router.
   private var yields: [Place: Instant] = [:]
-  /// The nodes that could not receive its hellos at that time.
+  /// For each node that has yielded, the peers that could not receive its hellos at that moment.
   private var deaf: [Place: [String]] = [:]
   /// The last advertisement of each node to each receiver when it stopped being Active, and whether it arrived.
   private var lastAdvertisements: [LastAdvertisement: (time: Instant, passage: Passage)] = [:]
@@ -28,7 +28,8 @@ struct NeighborChecker: Checker {
 
   /// The announcements of one address to one client.
   fileprivate struct AnnouncementLog {
-    /// The last node that announced on an open path. The announcement itself may have been lost at random.
+    /// The node named by the last announcement whose path to the client was not cut. Random packet loss may still have
+    /// dropped that announcement.
     var announcer: String?
     var announcedAt = Instant(sinceBoot: .zero)
     /// Nodes that announced while the path to this client was cut, and when.
@@ -90,7 +91,7 @@ struct NeighborChecker: Checker {
       picture.clients.compactMap { client in
         let log = clients[client]?[address] ?? AnnouncementLog()
         if log.announcer != holder.name {
-          // The holder does not learn that a node has yielded if its file no longer names that node.
+          // The holder does not learn that a node has yielded if its configuration no longer names that node.
           if let other = log.announcer.flatMap({ picture[$0] }), !picture.isNamedByAll(other, vrid) { return nil }
           if isExcused(log, holder.name, vrid, picture.lastMisunderstanding(vrid)) { return nil }
           return
@@ -124,7 +125,8 @@ struct NeighborChecker: Checker {
     if let lastAdvertisement {
       if lastAdvertisement.passage != .arrives { return true }
     } else if let since = takeovers[Place(node: holder, vrid: vrid)], since <= yieldedAt ?? log.announcedAt {
-      // It was Active beside the holder and stopped without sending it an advertisement: it died, or it yielded to a third node.
+      // Both nodes were Active at the same time, and the other node stopped without advertising to the holder. If it
+      // died or yielded to a third node, the holder cannot know that it should announce again.
       if yieldedAt == nil || lastAdvertisements.contains(where: { $0.key.from == other && $0.value.time == yieldedAt })
       {
         return true

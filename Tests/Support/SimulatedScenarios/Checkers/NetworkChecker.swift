@@ -1,5 +1,6 @@
-// If a fault concerns one of several networks, clients still reach exactly one holder after a while, provided that a node could serve
-// them. Only faults that hosts can notice count: a host whose link is up cannot know that clients are elsewhere.
+// Checks that after a fault on one of several networks, clients soon reach exactly one holder again, provided that some
+// node can serve them. Faults that a holder cannot detect are ignored, such as being separated from the clients while
+// its link is up.
 
 import NetworkTypes
 import Simulator
@@ -37,9 +38,10 @@ struct NetworkChecker: Checker {
     if faults[vrid]?.words != words { faults[vrid] = Fault(words: words, end: picture.time + patience) }
   }
 
-  /// Whether the nodes know each other, and nothing else is wrong with them.
+  /// Whether the check applies: the nodes have exchanged hellos, their configurations agree, and no other fault is in
+  /// progress.
   private func isJudgeable(_ vrid: VRID, _ picture: ClusterPicture) -> Bool {
-    // What an attacker sends makes a network that leads nowhere look alive.
+    // Skip the check during an attack, because the attacker's packets make a disconnected network appear to work.
     guard picture.networks.haveCleanLinks, !picture.isStalled, !picture.isAttacked else { return false }
     let files = picture.nodes.compactMap { $0.configuration(of: vrid) }
     return picture.nodes.allSatisfy { node in
@@ -49,7 +51,8 @@ struct NetworkChecker: Checker {
     } && files.allSatisfy { Set($0.addresses) == Set(files[0].addresses) }
   }
 
-  /// Whether another network has the same addresses. Then members cannot tell which one they talk about.
+  /// Whether another network uses the same IP prefix. Hellos identify networks by prefix, so members cannot tell the
+  /// two apart.
   private func isAmbiguous(_ vrid: VRID, _ network: String, _ picture: ClusterPicture) -> Bool {
     func prefixes(_ vrid: VRID) -> Set<IPAddress> {
       let addresses = picture.nodes.compactMap { $0.configuration(of: vrid) }.flatMap(\.addresses).map(\.address)
@@ -60,7 +63,7 @@ struct NetworkChecker: Checker {
     }
   }
 
-  /// - Returns: what is wrong now, and for how long it may last.
+  /// Describes the current problem, and how long it may last before it is a violation; nil if there is none.
   private func fault(
     of vrid: VRID, on network: String, _ picture: ClusterPicture
   ) -> (words: String, patience: Duration)? {
@@ -74,7 +77,7 @@ struct NetworkChecker: Checker {
       !holders.contains(where: { picture.hasLink($0, on: network) })
     else { return nil }
     let candidates = picture.nodes.filter {
-      // With priority 1, it looks like another last resort.
+      // A node with priority 1 need not take over, because it looks no better than a holder that has lost its network.
       picture.effectivePriority($0, vrid).map { $0 > 1 } ?? false && picture.reachesClients($0, on: network)
     }
     guard !candidates.isEmpty else { return nil }
@@ -86,7 +89,8 @@ struct NetworkChecker: Checker {
 }
 
 extension ClusterPicture {
-  /// After two parts of the cluster meet again, each holder waits for the next advertisement or hello of the other.
+  /// How long two holders may coexist after a partition heals. Each has to wait for the other's next advertisement or
+  /// hello.
   fileprivate var patienceWithTwoHolders: Duration {
     max(.seconds(1), longestInterval) * 3 / 2 + .milliseconds(300) + worstLatency * 4
   }

@@ -1,5 +1,6 @@
-// As long as the nodes reach each other at the link layer, two hosts have the addresses only until they notice each other, even if
-// VRRP is blocked, or if vipd on one of them was killed or is frozen.
+// Checks that two hosts have the same addresses only for the few round trips that they need to notice each other. This
+// must hold whenever the nodes are connected at the link layer, even if VRRP is blocked, or one vipd was killed or is
+// frozen.
 
 import NetworkTypes
 import RouterTypes
@@ -7,9 +8,10 @@ import Simulator
 import VRRP
 
 struct OneHolderChecker: Checker {
-  /// Since when a virtual router has two holders.
+  /// When each virtual router began to have more than one holder.
   private var since: [VRID: Instant] = [:]
-  /// Whether the last node that became Active had asked for a holder: not after priority 0, and not if it preempted another node.
+  /// Whether the node that last became Active must have probed for an existing holder first. That is not expected after
+  /// priority 0 or a preemption.
   private var asked: [VRID: Bool] = [:]
   /// Virtual routers that had two holders when the network recovered, and have had two since.
   private var excused: Set<VRID> = []
@@ -25,32 +27,36 @@ struct OneHolderChecker: Checker {
       return []
     }
     for case .transition(let node, let vrid, let transition) in step.trace where transition.to == .active {
-      // A changed priority moves Active_Down_Timer, however long this node has waited.
+      // Expect no probe after a recent change on the node: a new priority shifts Active_Down_Timer, which may then fire
+      // at once.
       let isCalm = picture[node].map { step.time - $0.lastChange > picture.longestLease } ?? false
-      // A node that takes over from a third one does not ask again.
+      // If the previous takeover needed no probe, a node that takes over from that still Active node does not probe
+      // either.
       let isFirst = picture.active(vrid).count == 1 || asked[vrid] != false
       asked[vrid] = isCalm && transition.reason.isSilence && step.time - lastOutage > picture.longestLease && isFirst
     }
     guard picture.carriesFrames, !picture.isStalled else {
       since = [:]
       excused = Set(picture.vrids.filter { max(picture.holders($0).count, picture.active($0).count) > 1 })
-      // A node that could not ask in time has to do it later.
+      // Record the outage, because probes may have been lost in it. Takeovers shortly afterward do not count as probed.
       if !picture.carriesFrames { lastOutage = step.time }
       return []
     }
     var complaints: [String] = []
     for vrid in picture.vrids {
       let reachable = picture.carriesVRRP && asked[vrid] == true ? picture.holders(vrid) : []
-      // A vipd that stops in order knows whether any node will take over; not an owner, and not one that was frozen until now.
+      // On a clean shutdown, vipd may leave its addresses behind only if no peer will take over. It cannot predict that
+      // for an address owner or a recently frozen node, so those cases are exempt.
       let mayBeLate = picture.nodes.contains { node in
         picture.effectivePriority(node, vrid) == 255 || node.isFrozen
           || node.lastThaw.map { step.time - $0 < picture.longestLease * 2 } ?? false
       }
-      // Nor one that was cut off when it stopped, or since then.
+      // A vipd that stopped before or during the last network outage could not predict a takeover either.
       let informed = picture.nodes.filter { $0.hasLeftAddresses && $0.lastChange > lastOutage }
       let left = picture.carriesVRRP && !mayBeLate ? informed.map(\.name) : []
       let holders = picture.nodes.filter { node in
-        // An owner always has them.
+        // Ignore an address owner that was removed from a peer's configuration, because an owner always holds its
+        // addresses.
         if picture.effectivePriority(node, vrid) == 255, !picture.isNamedByAll(node, vrid) { return false }
         return node.active[vrid] != nil && !picture.isAbsent(node)
           || reachable.contains(node.name) && !node.hasAbandonedAddresses

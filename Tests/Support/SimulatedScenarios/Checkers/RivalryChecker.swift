@@ -1,6 +1,6 @@
-// If two Active Routers receive each other's advertisements, the one with the higher priority stays and responds immediately,
-// without waiting for its next advertisement. The other one yields. Priority 0 from another router also gets an immediate
-// response. RFC 9568 §6.4.3 (FSM-10, FSM-11, FSM-12)
+// If two Active Routers receive each other's advertisements, the one with the higher priority stays and responds
+// immediately, without waiting for its next advertisement. The other one yields. Priority 0 from another router also
+// gets an immediate response. RFC 9568 §6.4.3 (FSM-10, FSM-11, FSM-12)
 
 import NetworkTypes
 import Simulator
@@ -12,7 +12,8 @@ struct RivalryChecker: Checker {
   /// The time by which an Active Router must have responded to priority 0. FSM-10
   private var answers: [Place: Instant] = [:]
 
-  /// Holders that advertise only their rank, because they have heard no other host yet, or priority 1.
+  /// The holders whose last advertisement had a last-resort priority: either 1, or their rank among the nodes, which
+  /// they use until they hear another host. They may yield to any node.
   private var lastResorts: Set<Place> = []
 
   private struct Conflict: Hashable {
@@ -21,7 +22,7 @@ struct RivalryChecker: Checker {
     var vrid: VRID
   }
 
-  /// One response is enough for all advertisements within this time.
+  /// How long a response may be delayed, because one response covers all advertisements that arrive within this time.
   private static let answerDistance: Duration = .milliseconds(10)
 
   mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
@@ -61,7 +62,8 @@ struct RivalryChecker: Checker {
       !picture.mayMisunderstand(vrid), let node = picture[name],
       !lastResorts.contains(Place(node: name, vrid: vrid)),
       !picture.nodes.contains(where: { $0.name != name && picture.beats($0, node, vrid) }),
-      // Nodes without VRRP use only the direct path.
+      // Exempt conflicts with a node that is cut off from the VRRP network. Those are resolved through hellos, not
+      // advertisements.
       !picture.nodes.contains(where: {
         ($0.active[vrid] != nil || $0.name == name) && picture.isIsolated($0, vrid)
       })
@@ -82,7 +84,7 @@ struct RivalryChecker: Checker {
     guard case .contending = sending.advertisement.priority, sending.passage == .arrives,
       let loser = picture[sending.sender], let winner = picture[sending.receiver],
       loser.active[vrid] != nil, winner.active[vrid] != nil, picture.beats(winner, loser, vrid),
-      // Only members decide.
+      // The loser has to yield only to a configured peer that can advertise on the VRRP network.
       !picture.isIsolated(winner, vrid), picture.isNamedByAll(winner, vrid)
     else { return }
     let conflict = Conflict(loser: loser.name, winner: winner.name, vrid: vrid)

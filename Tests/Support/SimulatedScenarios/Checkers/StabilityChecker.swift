@@ -1,6 +1,8 @@
-// No flapping. In a complete network, each node becomes Active at most once after a disturbance. No node takes over from an
-// Active Router with a higher priority that it has heard, or from a healthy one that Preempt_Mode protects. After the settling
-// time, there are no transitions.
+// Checks that the addresses do not flap while the network works:
+// - Each node becomes Active at most once after a disturbance.
+// - No node takes over from an Active Router with a higher priority that it has heard, or from a healthy one that
+//   Preempt_Mode protects.
+// - There are no transitions after the settling time.
 
 import NetworkTypes
 import Simulator
@@ -8,11 +10,11 @@ import VRRP
 
 struct StabilityChecker: Checker {
   private var activations: [Place: Int] = [:]
-  /// When each node became a Backup Router with its current file.
+  /// When each node became a Backup Router with its current configuration.
   private var backups: [Place: Instant] = [:]
   /// When each node last started, or one of its trackers recovered.
   private var recoveries: [String: Instant] = [:]
-  /// Each with its node.
+  /// The trackers that are down, as pairs of `[node name, tracker name]`.
   private var failedTrackers: Set<[String]> = []
 
   mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
@@ -26,11 +28,12 @@ struct StabilityChecker: Checker {
         complaints.append("\(node), VRID \(vrid): becomes \(transition.to.rawValue) without a cause")
       }
       guard transition.to == .active else { continue }
-      // A restarted holder that continues may not know about a higher priority yet, and learns of it immediately.
+      // Exempt a holder that resumes after a restart, because it may not have heard of a higher priority yet.
       if transition.reason != .resumption { complaints += invalidTakeovers(by: node, vrid, picture) }
       // Packets that were sent before the disturbance may still cause a transition.
       guard picture.hasDelivered else { continue }
-      // Without VRRP's own network, a node does not know those that it has never met.
+      // Allow repeated takeovers if some node is cut off from the VRRP network, and this node has not exchanged hellos
+      // with all peers. They cannot recognize each other on other networks.
       if let own = picture[node], picture.nodes.contains(where: { picture.isIsolated($0, vrid) }),
         !picture.nodes.allSatisfy({ $0.name == node || !$0.isRunning || picture.haveMet($0, own) })
       {
@@ -64,7 +67,8 @@ struct StabilityChecker: Checker {
         guard case .preemption = transition.reason, since != nil, let node = picture[name],
           picture.effectivePriority(node, vrid) != 255, let preemption = node.configuration(of: vrid)?.preemption,
           isHealthy(vrid, except: name, picture),
-          // A holder whose network does not work is unhealthy, and a forged advertisement can say that of any holder.
+          // Allow preemption after a network fault or an attack: the holder may have lost its network, or a forged
+          // advertisement may have made it look unhealthy.
           !picture.mayLackNetwork,
           step.time > picture.forgeryEnd + picture.settlingTime
         else { continue }
