@@ -43,7 +43,7 @@ final class NodeContext {
   func use(_ cluster: ClusterConfiguration) {
     self.cluster = cluster
     configuredAt = .now()
-    driver.configure(standingMembers: cluster.standingMembers, isSigning: cluster.signing != nil)
+    driver.configure(permanentMembers: cluster.permanentMembers, isSigning: cluster.signing != nil)
   }
 
   func beginStopping() {

@@ -73,7 +73,8 @@ actor RunningNode {
     let table = LabelTable(setup.configuration.cluster, store.state.labels, on: interfaces)
     let node = Node(
       name: setup.node.rawValue, configurations: table.cluster.virtualRouters(for: setup.node),
-      keys: setup.configuration.key.keys, memory: store.state.members ?? MemberMemory(), seed: .random(in: 0 ... .max))
+      keys: setup.configuration.key.keys, persistedState: store.state.members ?? PersistedState(),
+      seed: .random(in: 0 ... .max))
 
     let events = EventBroadcaster()
     let reporter = Reporter(logger: setup.logger, events: events, history: setup.history)
@@ -228,7 +229,7 @@ actor RunningNode {
 
   private func perform(_ directive: DaemonDirective, at now: Instant) {
     switch directive {
-    case .remember(let memory): context.store.update { $0.members = memory }
+    case .remember(let persistedState): context.store.update { $0.members = persistedState }
     case .recheck(let names): trackers.recheck(names, at: now)
     case .drainEnded: drains.recordExpiry()
 
@@ -344,13 +345,13 @@ extension RunningNode: ControlSource {
     }
   }
 
-  func makeCopyWithFreshCounters() -> DaemonCopy {
+  func makeCopyWithFreshCounters() -> StatusInputs {
     driver.countRejectedPackets(atMost: 512, at: .now())
     return makeCopy()
   }
 
-  private func makeCopy() -> DaemonCopy {
-    DaemonCopy(
+  private func makeCopy() -> StatusInputs {
+    StatusInputs(
       isStopped: ending == .stop, setup: setup, context: context, clockSteps: clockSteps, trackers: trackers,
       hooks: hooks, alerts: alerts, labels: labels, reloader: reloader)
   }

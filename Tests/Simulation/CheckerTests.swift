@@ -1,5 +1,5 @@
-// Tests the checkers: each gets an artificial run that violates its invariant, and must report it. Otherwise a checker that never
-// reports anything would pass every test.
+// Tests the checkers: each gets an artificial run that violates its invariant, and must report it. Otherwise a checker
+// that never reports anything would pass every test.
 
 import NetworkTypes
 import RouterTypes
@@ -10,8 +10,8 @@ import Testing
 @testable import VRRP
 
 /// Two nodes, with priorities a:200 and b:100. Tests write the trace events.
-struct Stage {
-  var picture: ClusterPicture
+struct CheckerHarness {
+  var model: ClusterModel
   let vrid = given(VRID(rawValue: 1))
   let addresses: [VirtualAddress]
   let blueprint: Blueprint
@@ -25,7 +25,7 @@ struct Stage {
         client laptop
         """)
     blueprint = scenario.blueprint
-    picture = ClusterPicture(scenario.blueprint.cluster)
+    model = ClusterModel(scenario.blueprint.cluster)
     addresses = scenario.blueprint.configurations(for: "a")[0].addresses
   }
 
@@ -47,7 +47,7 @@ struct Stage {
   func yields(_ node: String, to winner: String) -> [TraceEvent] {
     let address = given(blueprint.nodes.first { $0.name == winner }).addresses[0]
     let successor = ActiveRouter(
-      address: address, priority: .contending(.standard), heard: Instant(sinceBoot: .zero))
+      address: address, priority: .contending(.standard), lastHeardAt: Instant(sinceBoot: .zero))
     return [
       .removed(node, vrid, addresses),
       .transition(node, vrid, Transition(from: .active, to: .backup, reason: .superseded(successor))),
@@ -70,12 +70,12 @@ struct Stage {
   }
 
   /// What a checker reports for these steps. Each step has its time in seconds.
-  mutating func complaints(of checker: some Checker, _ steps: [(Int, [TraceEvent])]) -> [String] {
+  mutating func violations(of checker: some Checker, _ steps: [(Int, [TraceEvent])]) -> [String] {
     var checker = checker
     return steps.flatMap { time, trace in
       let step = Step(time: Instant(sinceBoot: .seconds(time)), trace: trace)
-      picture.take(step)
-      return checker.observe(step, picture)
+      model.take(step)
+      return checker.observe(step, model)
     }
   }
 }
@@ -83,16 +83,16 @@ struct Stage {
 struct CheckerTests {
   @Test("The best node as the only holder is accepted")
   func agreementHolds() throws {
-    var stage = try Stage()
-    let steps = [(0, stage.starts("a") + stage.starts("b")), (3, stage.rises("a")), (60, [])]
-    #expect(stage.complaints(of: AgreementChecker(), steps) == [])
+    var harness = try CheckerHarness()
+    let steps = [(0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")), (60, [])]
+    #expect(harness.violations(of: AgreementChecker(), steps) == [])
   }
 
   @Test("Two holders are reported")
   func agreementBroken() throws {
-    var both = try Stage()
+    var both = try CheckerHarness()
     #expect(
-      both.complaints(
+      both.violations(
         of: AgreementChecker(),
         [(0, both.starts("a") + both.starts("b")), (3, both.rises("a") + both.rises("b")), (60, [])]
       ).count == 1)
@@ -100,16 +100,16 @@ struct CheckerTests {
 
   @Test("A cluster without a holder is reported")
   func noHolder() throws {
-    var neither = try Stage()
+    var neither = try CheckerHarness()
     #expect(
-      neither.complaints(of: AgreementChecker(), [(0, neither.starts("a") + neither.starts("b")), (60, [])]).count == 1)
+      neither.violations(of: AgreementChecker(), [(0, neither.starts("a") + neither.starts("b")), (60, [])]).count == 1)
   }
 
   @Test("A holder that is not the best node is reported")
   func wrongHolder() throws {
-    var wrong = try Stage()
+    var wrong = try CheckerHarness()
     #expect(
-      wrong.complaints(
+      wrong.violations(
         of: AgreementChecker(), [(0, wrong.starts("a") + wrong.starts("b")), (3, wrong.rises("b")), (60, [])]
       ).count == 1)
   }
@@ -117,71 +117,71 @@ struct CheckerTests {
   /// With Preempt_Mode false, the node with the lower priority may stay Active unless it is unhealthy.
   @Test("Without preemption, a worse holder is accepted only while it is healthy")
   func agreementWithoutPreemption() throws {
-    var stage = try Stage(preempt: "false")
-    let start = [(0, stage.starts("a") + stage.starts("b")), (3, stage.rises("b")), (60, [])]
-    #expect(stage.complaints(of: AgreementChecker(), start) == [])
+    var harness = try CheckerHarness(preempt: "false")
+    let start = [(0, harness.starts("a") + harness.starts("b")), (3, harness.rises("b")), (60, [])]
+    #expect(harness.violations(of: AgreementChecker(), start) == [])
     let failure = [(61, [TraceEvent.noticed("b", .tracker("t", isUp: false))]), (120, [])]
-    #expect(stage.complaints(of: AgreementChecker(), failure).count == 1)
+    #expect(harness.violations(of: AgreementChecker(), failure).count == 1)
   }
 
   @Test func noAgreementIsDueWhileTheNetworkIsNotWhole() throws {
-    var stage = try Stage()
+    var harness = try CheckerHarness()
     let steps: [(Int, [TraceEvent])] = [
-      (0, stage.starts("a") + stage.starts("b") + [.incident(.partition([["a"], ["b"]]))]),
-      (3, stage.rises("a") + stage.rises("b")), (60, []),
+      (0, harness.starts("a") + harness.starts("b") + [.incident(.partition([["a"], ["b"]]))]),
+      (3, harness.rises("a") + harness.rises("b")), (60, []),
     ]
-    #expect(stage.complaints(of: AgreementChecker(), steps) == [])
+    #expect(harness.violations(of: AgreementChecker(), steps) == [])
   }
 
   @Test("While VRRP is blocked, anything but one healthy holder is reported")
   func blockedVRRP() throws {
     let block = [TraceEvent.incident(.block(from: "a", to: "b"))]
     let failure = [TraceEvent.noticed("a", .tracker("t", isUp: false))]
-    var good = try Stage()
+    var good = try CheckerHarness()
     let start = (0, good.starts("a") + good.starts("b"))
-    #expect(good.complaints(of: BlockedVRRPChecker(), [start, (3, good.rises("a")), (60, block), (120, [])]) == [])
-    var both = try Stage()
+    #expect(good.violations(of: BlockedVRRPChecker(), [start, (3, good.rises("a")), (60, block), (120, [])]) == [])
+    var both = try CheckerHarness()
     let rises = both.rises("a") + both.rises("b")
-    #expect(both.complaints(of: BlockedVRRPChecker(), [start, (3, rises), (60, block), (120, [])]).count == 1)
+    #expect(both.violations(of: BlockedVRRPChecker(), [start, (3, rises), (60, block), (120, [])]).count == 1)
     // The unhealthy holder must hand over, although b does not receive its advertisements.
-    var unhealthy = try Stage()
+    var unhealthy = try CheckerHarness()
     let steps = [start, (3, unhealthy.rises("a")), (60, block), (120, failure), (180, [])]
-    #expect(unhealthy.complaints(of: BlockedVRRPChecker(), steps).count == 1)
+    #expect(unhealthy.violations(of: BlockedVRRPChecker(), steps).count == 1)
   }
 
   @Test("An Active node without its addresses is reported")
   func addresses() throws {
-    var stage = try Stage()
+    var harness = try CheckerHarness()
     let active = Transition(from: .backup, to: .active, reason: .noAdvertisement)
     #expect(
-      stage.complaints(
+      harness.violations(
         of: AddressChecker(),
-        [(0, stage.starts("a")), (3, [.transition("a", stage.vrid, active)])]
+        [(0, harness.starts("a")), (3, [.transition("a", harness.vrid, active)])]
       ).count == 1)
   }
 
   @Test("Addresses on a node that is not Active are reported")
   func addressesOnBackup() throws {
-    var other = try Stage()
+    var other = try CheckerHarness()
     #expect(
-      other.complaints(
+      other.violations(
         of: AddressChecker(), [(0, other.starts("a")), (3, [.installed("a", other.vrid, other.addresses)])]
       ).count == 1)
   }
 
   @Test("An announcement before the installation is reported")
   func earlyAnnouncement() throws {
-    var early = try Stage()
+    var early = try CheckerHarness()
     let announces = early.announces("a", .arrives)
     #expect(
-      early.complaints(of: AddressChecker(), [(0, early.starts("a")), (3, [announces] + early.rises("a"))]).count == 1)
+      early.violations(of: AddressChecker(), [(0, early.starts("a")), (3, [announces] + early.rises("a"))]).count == 1)
   }
 
   @Test("Addresses that follow the role are accepted")
   func addressesFollowTheRole() throws {
-    var good = try Stage()
+    var good = try CheckerHarness()
     #expect(
-      good.complaints(
+      good.violations(
         of: AddressChecker(),
         [(0, good.starts("a")), (3, good.rises("a")), (4, good.yields("a", to: "b")), (5, [.incident(.crash("a"))])]
       ) == [])
@@ -189,66 +189,69 @@ struct CheckerTests {
 
   @Test("Repeated takeovers without a cause are reported")
   func flapping() throws {
-    var stage = try Stage()
+    var harness = try CheckerHarness()
     let steps = [
-      (0, stage.starts("a") + stage.starts("b")), (3, stage.rises("b")), (4, stage.yields("b", to: "a")),
-      (5, stage.rises("b")),
+      (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("b")), (4, harness.yields("b", to: "a")),
+      (5, harness.rises("b")),
     ]
-    #expect(stage.complaints(of: StabilityChecker(), steps).count == 1)
+    #expect(harness.violations(of: StabilityChecker(), steps).count == 1)
   }
 
   @Test("A move is accepted after a disturbance, but not in a settled cluster")
   func explainedMove() throws {
     // Another disturbance explains another move. A settled cluster must not move.
-    var explained = try Stage()
+    var explained = try CheckerHarness()
     let start = [
       (0, explained.starts("b")), (3, explained.rises("b")), (4, [.incident(.freeze("b"))]),
       (20, [.incident(.thaw("b"))] + explained.yields("b", to: "a")), (21, explained.rises("b")),
     ]
-    #expect(explained.complaints(of: StabilityChecker(), start) == [])
-    #expect(explained.complaints(of: StabilityChecker(), [(60, explained.yields("b", to: "a"))]).count == 1)
+    #expect(explained.violations(of: StabilityChecker(), start) == [])
+    #expect(explained.violations(of: StabilityChecker(), [(60, explained.yields("b", to: "a"))]).count == 1)
   }
 
   @Test("A takeover from a better, healthy holder is reported")
   func usurpation() throws {
-    var stage = try Stage()
+    var harness = try CheckerHarness()
     let steps = [
-      (0, stage.starts("a") + stage.starts("b")), (3, stage.rises("a")), (6, stage.rises("b")),
+      (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")), (6, harness.rises("b")),
     ]
-    #expect(stage.complaints(of: StabilityChecker(), steps).count == 1)
+    #expect(harness.violations(of: StabilityChecker(), steps).count == 1)
   }
 
   @Test("A node that asks for a deadline in the past is reported")
   func spinning() throws {
-    var stage = try Stage()
-    #expect(stage.complaints(of: StabilityChecker(), [(1, [.spinning("a")])]).count == 1)
+    var harness = try CheckerHarness()
+    #expect(harness.violations(of: StabilityChecker(), [(1, [.spinning("a")])]).count == 1)
   }
 
   @Test("An advertisement that has a wrong priority or is discarded is reported")
   func advertisements() throws {
-    var stage = try Stage()
-    let start = (0, stage.starts("a") + stage.starts("b"))
+    var harness = try CheckerHarness()
+    let start = (0, harness.starts("a") + harness.starts("b"))
     #expect(
-      stage.complaints(of: AdvertisementChecker(), [start, (3, [stage.sends("a", priority: 200, to: "b")])]) == [])
-    #expect(stage.complaints(of: AdvertisementChecker(), [(4, [stage.sends("a", priority: 0, to: "b")])]) == [])
-    #expect(stage.complaints(of: AdvertisementChecker(), [(5, [stage.sends("a", priority: 199, to: "b")])]).count == 1)
-    #expect(stage.complaints(of: AdvertisementChecker(), [(6, [stage.sends("a", priority: 255, to: "b")])]).count == 1)
-    let failure = [(7, [.noticed("a", .tracker("t", isUp: false)), stage.sends("a", priority: 50, to: "b")])]
-    #expect(stage.complaints(of: AdvertisementChecker(), failure) == [])
+      harness.violations(of: AdvertisementChecker(), [start, (3, [harness.sends("a", priority: 200, to: "b")])]) == [])
+    #expect(harness.violations(of: AdvertisementChecker(), [(4, [harness.sends("a", priority: 0, to: "b")])]) == [])
     #expect(
-      stage.complaints(of: AdvertisementChecker(), [(8, [.discarded("b", .ttl, stage.vrid)])]).count == 1)
+      harness.violations(of: AdvertisementChecker(), [(5, [harness.sends("a", priority: 199, to: "b")])]).count == 1)
+    #expect(
+      harness.violations(of: AdvertisementChecker(), [(6, [harness.sends("a", priority: 255, to: "b")])]).count == 1)
+    let failure = [(7, [.noticed("a", .tracker("t", isUp: false)), harness.sends("a", priority: 50, to: "b")])]
+    #expect(harness.violations(of: AdvertisementChecker(), failure) == [])
+    #expect(
+      harness.violations(of: AdvertisementChecker(), [(8, [.discarded("b", .ttl, harness.vrid)])]).count == 1)
   }
 
   @Test("After a crash, a takeover later than Active_Down_Interval is reported")
   func slowHandOver() throws {
     // b takes over within its Active_Down_Interval of 3.61 s plus the latency, and later than that.
-    for (time, complaints) in [(63, 0), (64, 1)] {
-      var stage = try Stage()
+    for (time, violations) in [(63, 0), (64, 1)] {
+      var harness = try CheckerHarness()
       let steps = [
-        (0, stage.starts("a") + stage.starts("b")), (3, stage.rises("a")), (59, []), (60, [.incident(.crash("a"))]),
-        (time, stage.rises("b")),
+        (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")), (59, []),
+        (60, [.incident(.crash("a"))]),
+        (time, harness.rises("b")),
       ]
-      #expect(stage.complaints(of: HandOverChecker(), steps).count == complaints)
+      #expect(harness.violations(of: HandOverChecker(), steps).count == violations)
     }
   }
 
@@ -256,65 +259,65 @@ struct CheckerTests {
   func slowHandOverOnWord() throws {
     // A failed tracker and a planned stop: b's Skew_Time is 0.61 s, so 1 s is too late.
     for loss in [TraceEvent.noticed("a", .tracker("t", isUp: false)), .noticed("a", .stopped)] {
-      var stage = try Stage()
+      var harness = try CheckerHarness()
       let steps = [
-        (0, stage.starts("a") + stage.starts("b")), (3, stage.rises("a")), (59, []), (60, [loss]),
-        (61, stage.rises("b")),
+        (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")), (59, []), (60, [loss]),
+        (61, harness.rises("b")),
       ]
-      #expect(stage.complaints(of: HandOverChecker(), steps).count == 1)
+      #expect(harness.violations(of: HandOverChecker(), steps).count == 1)
     }
   }
 
   /// The loser announced the address last, and the winner does not correct it.
   @Test("A client that is not led to the holder is reported")
   func misledClient() throws {
-    var stage = try Stage()
+    var harness = try CheckerHarness()
     let steps = [
-      (0, stage.starts("a") + stage.starts("b")), (3, stage.rises("a")), (4, stage.rises("b")),
-      (5, stage.yields("b", to: "a")), (60, []),
+      (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")), (4, harness.rises("b")),
+      (5, harness.yields("b", to: "a")), (60, []),
     ]
-    #expect(stage.complaints(of: NeighborChecker(), steps).count == 1)
+    #expect(harness.violations(of: NeighborChecker(), steps).count == 1)
   }
 
   @Test("A client that an announcement has corrected is accepted")
   func correctedClient() throws {
-    var corrected = try Stage()
+    var corrected = try CheckerHarness()
     let learned = TraceEvent.learned(client: "laptop", corrected.addresses[0].address.ip, at: "a")
     let good = [
       (0, corrected.starts("a") + corrected.starts("b")), (3, corrected.rises("a")), (4, corrected.rises("b")),
       (5, corrected.yields("b", to: "a") + [corrected.announces("a", .arrives), learned]), (60, []),
     ]
-    #expect(corrected.complaints(of: NeighborChecker(), good) == [])
+    #expect(corrected.violations(of: NeighborChecker(), good) == [])
   }
 
   /// No violation: the network was cut between the client and the holder when the holder announced the address.
   @Test("A client that the announcement could not reach is not reported")
   func excusedClient() throws {
-    var stage = try Stage()
+    var harness = try CheckerHarness()
     let steps = [
-      (0, stage.starts("a")),
-      (3, stage.rises("a") + [.learned(client: "laptop", stage.addresses[0].address.ip, at: "a")]),
-      (4, [.incident(.crash("a"))] + stage.starts("b")),
+      (0, harness.starts("a")),
+      (3, harness.rises("a") + [.learned(client: "laptop", harness.addresses[0].address.ip, at: "a")]),
+      (4, [.incident(.crash("a"))] + harness.starts("b")),
       (
         8,
-        [.installed("b", stage.vrid, stage.addresses), stage.announces("b", .cut)]
-          + [.transition("b", stage.vrid, Transition(from: .backup, to: .active, reason: .noAdvertisement))]
+        [.installed("b", harness.vrid, harness.addresses), harness.announces("b", .cut)]
+          + [.transition("b", harness.vrid, Transition(from: .backup, to: .active, reason: .noAdvertisement))]
       ),
       (60, []),
     ]
-    #expect(stage.complaints(of: NeighborChecker(), steps) == [])
+    #expect(harness.violations(of: NeighborChecker(), steps) == [])
   }
 
   @Test("Only the healthiest of the participating nodes are valid holders")
   func validHolders() throws {
-    var stage = try Stage(preempt: "false")
-    _ = stage.complaints(of: AddressChecker(), [(0, stage.starts("a") + stage.starts("b"))])
-    #expect(stage.picture.validHolders(stage.vrid) == ["a", "b"])
-    _ = stage.complaints(of: AddressChecker(), [(1, [.noticed("b", .tracker("t", isUp: false))])])
-    #expect(stage.picture.validHolders(stage.vrid) == ["a"])
-    _ = stage.complaints(of: AddressChecker(), [(2, [.noticed("a", .stopped)])])
-    #expect(stage.picture.validHolders(stage.vrid) == ["b"])
-    _ = stage.complaints(of: AddressChecker(), [(3, [.noticed("b", .link(isUp: false))])])
-    #expect(stage.picture.validHolders(stage.vrid) == [])
+    var harness = try CheckerHarness(preempt: "false")
+    _ = harness.violations(of: AddressChecker(), [(0, harness.starts("a") + harness.starts("b"))])
+    #expect(harness.model.validHolders(harness.vrid) == ["a", "b"])
+    _ = harness.violations(of: AddressChecker(), [(1, [.noticed("b", .tracker("t", isUp: false))])])
+    #expect(harness.model.validHolders(harness.vrid) == ["a"])
+    _ = harness.violations(of: AddressChecker(), [(2, [.noticed("a", .stopped)])])
+    #expect(harness.model.validHolders(harness.vrid) == ["b"])
+    _ = harness.violations(of: AddressChecker(), [(3, [.noticed("b", .link(isUp: false))])])
+    #expect(harness.model.validHolders(harness.vrid) == [])
   }
 }

@@ -1,4 +1,5 @@
-// Two nodes with a default file, a health check, and a notify script that needs 1 s to start a service and 3 s to stop it.
+// Two nodes with a default file, a health check, and a notify script that needs 1 s to start a service and 3 s to stop
+// it.
 
 import NetworkTypes
 import RouterTypes
@@ -24,7 +25,7 @@ struct DefaultFileTests {
 
   /// The roles for which a node's script has run, after the first one.
   private func scripts(on name: String, in outcome: Outcome) -> [String] {
-    let node = outcome.examination.picture.nodes.first { $0.name == name }
+    let node = outcome.examination.model.nodes.first { $0.name == name }
     return Array((node?.scriptRuns.values.first ?? []).dropFirst())
   }
 
@@ -33,7 +34,7 @@ struct DefaultFileTests {
     arguments: [("drain a", "backup"), ("stop a", "stop"), ("move a b", "backup"), ("tracker db on a down", "backup")])
   func plannedMove(event: String, role: String) throws {
     let outcome = try scenario("at 20s: \(event)\n  expect b active for r within 10ms").run()
-    #expect(outcome.complaints == [])
+    #expect(outcome.violations == [])
     #expect(scripts(on: "a", in: outcome).last == role)
     #expect(scripts(on: "b", in: outcome) == ["active"])
   }
@@ -43,7 +44,7 @@ struct DefaultFileTests {
     arguments: [("crash a", []), ("kill a", ["stop"]), ("freeze a", ["fault"]), ("flush a", ["active"])])
   func fault(event: String, roles: [String]) throws {
     let outcome = try scenario("at 20s: \(event)").run()
-    #expect(outcome.complaints == [])
+    #expect(outcome.violations == [])
     #expect(scripts(on: "a", in: outcome) == ["active"] + roles)
   }
 
@@ -59,7 +60,7 @@ struct DefaultFileTests {
         """)
       scenario.blueprint.routers[0].notify?.start = .seconds(10)
       let outcome = scenario.run()
-      #expect(outcome.complaints == [])
+      #expect(outcome.violations == [])
       #expect(scripts(on: "b", in: outcome) == (recovers ? ["active"] : ["active", "backup"]))
     }
   }
@@ -74,7 +75,7 @@ struct DefaultFileTests {
         at \(11 + round * 8)s: tracker db on \(holder) up
         """
     }
-    #expect(try scenario(rounds.joined(separator: "\n")).run().complaints == [])
+    #expect(try scenario(rounds.joined(separator: "\n")).run().violations == [])
   }
 
   @Test("The final check reports a cluster that does not settle, even without checkers")

@@ -11,75 +11,75 @@ import Testing
 
 struct RivalCheckerTests {
   /// Both nodes are Active, and the one that must yield has sent the other an advertisement.
-  private func twoActive(_ stage: Stage) -> [(Int, [TraceEvent])] {
+  private func twoActive(_ harness: CheckerHarness) -> [(Int, [TraceEvent])] {
     [
-      (0, stage.starts("a") + stage.starts("b")), (3, stage.rises("a") + stage.rises("b")),
-      (4, [stage.sends("b", priority: 100, to: "a")]),
+      (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a") + harness.rises("b")),
+      (4, [harness.sends("b", priority: 100, to: "a")]),
     ]
   }
 
   @Test("A split brain that ends when the worse node yields is accepted")
   func rivalLetsGo() throws {
-    var stage = try Stage()
-    let end = [(5, stage.yields("b", to: "a"))]
+    var harness = try CheckerHarness()
+    let end = [(5, harness.yields("b", to: "a"))]
     // Steps are whole seconds apart. The checker looks at this transition before it looks for an overdue one.
-    #expect(stage.complaints(of: RivalryChecker(), twoActive(stage) + end) == [])
+    #expect(harness.violations(of: RivalryChecker(), twoActive(harness) + end) == [])
   }
 
   @Test("A split brain that goes on is reported")
   func rivalIsNotAnswered() throws {
-    var stage = try Stage()
-    #expect(stage.complaints(of: RivalryChecker(), twoActive(stage) + [(5, [])]).count == 1)
+    var harness = try CheckerHarness()
+    #expect(harness.violations(of: RivalryChecker(), twoActive(harness) + [(5, [])]).count == 1)
   }
 
   @Test("A split brain in which the better node yields is reported")
   func winnerYields() throws {
-    var stage = try Stage()
-    let end = [(5, stage.yields("a", to: "b"))]
-    #expect(stage.complaints(of: RivalryChecker(), twoActive(stage) + end).count == 1)
+    var harness = try CheckerHarness()
+    let end = [(5, harness.yields("a", to: "b"))]
+    #expect(harness.violations(of: RivalryChecker(), twoActive(harness) + end).count == 1)
   }
 
   @Test("An Active node that does not answer priority 0 is reported")
   func farewellIsNotAnswered() throws {
-    var stage = try Stage()
-    let release = [(4, [stage.sends("b", priority: 0, to: "a")]), (5, [])]
+    var harness = try CheckerHarness()
+    let release = [(4, [harness.sends("b", priority: 0, to: "a")]), (5, [])]
     let begin: [(Int, [TraceEvent])] = [
-      (0, stage.starts("a") + stage.starts("b")), (3, stage.rises("a") + stage.rises("b")),
+      (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a") + harness.rises("b")),
     ]
-    #expect(stage.complaints(of: RivalryChecker(), begin + release).count == 1)
-    var other = try Stage()
+    #expect(harness.violations(of: RivalryChecker(), begin + release).count == 1)
+    var other = try CheckerHarness()
     let answered = [
       (4, [other.sends("b", priority: 0, to: "a"), other.sends("a", priority: 200, to: "b")]), (5, []),
     ]
-    #expect(other.complaints(of: RivalryChecker(), begin + answered) == [])
+    #expect(other.violations(of: RivalryChecker(), begin + answered) == [])
   }
 
   @Test("An Active node that skips an advertisement is reported")
   func silentActive() throws {
-    var stage = try Stage()
+    var harness = try CheckerHarness()
     let steps: [(Int, [TraceEvent])] = [
-      (0, stage.starts("a")), (3, stage.rises("a") + [stage.sends("a", priority: 200, to: "b")]),
-      (4, [stage.sends("a", priority: 200, to: "b")]), (6, [stage.sends("a", priority: 200, to: "b")]),
+      (0, harness.starts("a")), (3, harness.rises("a") + [harness.sends("a", priority: 200, to: "b")]),
+      (4, [harness.sends("a", priority: 200, to: "b")]), (6, [harness.sends("a", priority: 200, to: "b")]),
     ]
-    #expect(stage.complaints(of: AdvertisementChecker(), steps).count == 1)
+    #expect(harness.violations(of: AdvertisementChecker(), steps).count == 1)
   }
 
   @Test(
     "A preemption that the file does not allow is reported",
     arguments: [("true", 0), ("false", 1), ("20s", 0), ("90s", 1)])
-  func preemptionAgainstTheFile(_ preempt: String, _ complaints: Int) throws {
-    var stage = try Stage(preempt: preempt)
+  func preemptionAgainstTheFile(_ preempt: String, _ violations: Int) throws {
+    var harness = try CheckerHarness(preempt: preempt)
     let holder = ActiveRouter(
-      address: given(IPAddress("10.0.0.2")), priority: .contending(.standard), heard: Instant(sinceBoot: .zero))
+      address: given(IPAddress("10.0.0.2")), priority: .contending(.standard), lastHeardAt: Instant(sinceBoot: .zero))
     func becomes(_ from: StateName, _ to: StateName, _ reason: Transition.Reason) -> [TraceEvent] {
-      [.transition("a", stage.vrid, Transition(from: from, to: to, reason: reason))]
+      [.transition("a", harness.vrid, Transition(from: from, to: to, reason: reason))]
     }
     let steps: [(Int, [TraceEvent])] = [
-      (0, stage.starts("b") + stage.rises("b")),
-      (200, stage.starts("a") + becomes(.initialize, .backup, .startup)),
+      (0, harness.starts("b") + harness.rises("b")),
+      (200, harness.starts("a") + becomes(.initialize, .backup, .startup)),
       (230, becomes(.backup, .active, .preemption(holder))),
     ]
-    let reported = stage.complaints(of: StabilityChecker(), steps).filter { $0.contains("preempts") }
-    #expect(reported.count == complaints)
+    let reported = harness.violations(of: StabilityChecker(), steps).filter { $0.contains("preempts") }
+    #expect(reported.count == violations)
   }
 }

@@ -1,5 +1,5 @@
-// The named scenarios. Each file in Scenarios/ has a cluster, events, and expectations. The transcript of the run follows after a
-// line of dashes, and must be reproduced byte for byte.
+// The named scenarios. Each file in Scenarios/ has a cluster, events, and expectations. The transcript of the run
+// follows after a line of dashes, and must be reproduced byte for byte.
 //
 // After an intended change, record the transcripts again and read the diff:
 //   RECORD=1 Tests/run ScenarioTests
@@ -16,7 +16,7 @@ struct ScenarioTests {
     let scenario = try Scenario(text: file.script)
     let outcome = scenario.run()
     let transcript = outcome.examination.transcript.text
-    #expect(outcome.complaints.isEmpty, "\(outcome.complaints.joined(separator: "\n"))\n\(transcript)")
+    #expect(outcome.violations.isEmpty, "\(outcome.violations.joined(separator: "\n"))\n\(transcript)")
     if Repository.isRecording {
       try file.record(transcript)
     } else {

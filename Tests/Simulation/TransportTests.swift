@@ -5,11 +5,11 @@ import SimulatedScenarios
 import Simulator
 import Testing
 
-struct CarrierTests {
+struct TransportTests {
   @Test(
     "With one carrier and no VRRP, a failed check, a move, and a death each give one holder",
-    arguments: EnvelopeCarrier.allCases)
-  func alone(_ carrier: EnvelopeCarrier) throws {
+    arguments: EnvelopeTransport.allCases)
+  func alone(_ transport: EnvelopeTransport) throws {
     let scenario = try Scenario(
       text: """
         node n1 10.0.10.31
@@ -20,7 +20,7 @@ struct CarrierTests {
 
         """)
     var simulation = Simulation(scenario.blueprint.cluster, random: SplitMix64(seed: 1))
-    simulation.carriers = [carrier]
+    simulation.transports = [transport]
     let names = ["n1", "n2", "n3"]
     let firewall = names.flatMap { from in names.filter { $0 != from }.map { ExternalEvent.block(from: from, to: $0) } }
     let steps: [([ExternalEvent], holder: String)] = [

@@ -11,7 +11,7 @@ import VRRP
 public struct ConnectionSettings: Sendable, Hashable {
   var addresses: [IPAddress: Address] = [:]
   /// The members with which lists are exchanged.
-  var partners: [ListLink] = []
+  var memberLinks: [ListLink] = []
   var interfaces: [NetworkInterface] = []
 
   struct Address: Sendable, Hashable {
@@ -46,7 +46,7 @@ public struct ConnectionSettings: Sendable, Hashable {
   public var scope: ConnectionScope {
     let tracked = Set(addresses.filter(\.value.isTracked).keys)
     guard !tracked.isEmpty else { return ConnectionScope() }
-    let shared = Set(addresses.values.compactMap(\.interfaceIndex) + partners.map(\.interfaceIndex))
+    let shared = Set(addresses.values.compactMap(\.interfaceIndex) + memberLinks.map(\.interfaceIndex))
     let networks = interfaces.flatMap { interface in
       let hasContainers = NetworkInterface.isForContainers(interface.name) && !shared.contains(interface.index)
       let own = interface.addresses.map(\.address).filter { !$0.ip.isLinkLocal }
@@ -59,21 +59,21 @@ public struct ConnectionSettings: Sendable, Hashable {
 
 extension ConnectionSettings {
   init(of node: Node, at now: Instant) {
-    self.init(partners: node.members.listLinks(at: now), interfaces: node.host.interfaces)
+    self.init(memberLinks: node.members.listLinks(at: now), interfaces: node.host.interfaces)
     // Removed virtual routers are at the end of `routers`. Iterate in reverse, so that a current virtual router
     // overwrites their entries if it has taken over one of their addresses.
     for router in node.routers.reversed() {
       let keeping = node.members.isEmpty ? .never : Self.keeping(for: router, node.conditions)
       for address in router.configuration.addresses where !address.ip.isLinkLocal {
-        let carrier = router.binding.placement?.addressInterfaces[address]
+        let addressInterface = router.binding.placement?.addressInterfaces[address]
         addresses[address.ip] = Address(
-          interfaceIndex: carrier?.index, keeping: keeping,
-          obstacle: carrier.flatMap { Self.obstacle(toKeeping: address.ip, on: $0, node.host) })
+          interfaceIndex: addressInterface?.index, keeping: keeping,
+          obstacle: addressInterface.flatMap { Self.obstacle(toKeeping: address.ip, on: $0, node.host) })
       }
     }
   }
 
-  private static func keeping(for router: Router, _ conditions: NodeConditions) -> Keeping {
+  private static func keeping(for router: RouterController, _ conditions: NodeConditions) -> Keeping {
     let configuration = router.configuration
     guard configuration.keepsConnections else { return .never }
     // Ignore failed health checks during maintenance: a service that is shutting down may still finish its transfers.
@@ -82,11 +82,13 @@ extension ConnectionSettings {
     return hasFailed && !router.isFailureShared ? .briefly : .untilTheyEnd
   }
 
-  private static func obstacle(toKeeping address: IPAddress, on carrier: NetworkInterface, _ host: HostInterfaces)
+  private static func obstacle(
+    toKeeping address: IPAddress, on addressInterface: NetworkInterface, _ host: HostInterfaces
+  )
     -> Obstacle?
   {
-    if carrier.isInVRF { return .vrf(address, interface: carrier.name) }
-    guard let interface = host.foreignCopy(of: address, besides: carrier.index) else { return nil }
+    if addressInterface.isInVRF { return .vrf(address, interface: addressInterface.name) }
+    guard let interface = host.foreignCopy(of: address, besides: addressInterface.index) else { return nil }
     return .foreignCopy(of: address, interface: interface)
   }
 }

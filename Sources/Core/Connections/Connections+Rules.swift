@@ -14,7 +14,7 @@ extension Connections {
   func rules(lease: Duration, isSuspended: Bool, at now: Instant) -> ConnectionRules {
     var rules = ConnectionRules(lease: lease)
     guard works else { return rules }
-    if isSuspended, services.isEmpty { return rules }
+    if isSuspended, addressStates.isEmpty { return rules }
     rules.isComplete = now - start >= Self.validity
     addKeeping(to: &rules)
     addPredecessors(to: &rules)
@@ -26,12 +26,12 @@ extension Connections {
 
   /// Adds the addresses whose old connections this node serves, and the nearby ones among those connections.
   private func addKeeping(to rules: inout ConnectionRules) {
-    for (address, service) in services where !service.isHolder || service.takeover == .asKeeper {
-      rules.kept[address] = carrier(of: address)
+    for (address, state) in addressStates where !state.isHolder || state.takeover == .asKeeper {
+      rules.kept[address] = addressInterface(of: address)
     }
     // An address that is kept since `start` was resumed from the previous vipd. Which node serves its nearby
     // connections is not known until the members' lists have had time to arrive.
-    let known = Set(rules.kept.keys.filter { address in rules.isComplete || services[address]?.since != start })
+    let known = Set(rules.kept.keys.filter { address in rules.isComplete || addressStates[address]?.since != start })
     guard !known.isEmpty else { return }
     rules.here = Set(own.keys.filter { connection in known.contains(connection.address) && isNearby(connection) })
   }
@@ -39,8 +39,8 @@ extension Connections {
   /// Forwards TCP segments that belong to no known connection to the previous holder of their address.
   private func addPredecessors(to rules: inout ConnectionRules) {
     for (address, predecessor) in predecessors {
-      if let node = predecessor.node, let standing = members[node]?.standings[address] {
-        rules.predecessors[address] = standing.nextHop
+      if let node = predecessor.node, let role = members[node]?.addressRoles[address] {
+        rules.predecessors[address] = role.nextHop
       } else {
         rules.predecessors[address] = predecessor.nextHop
       }
@@ -54,7 +54,7 @@ extension Connections {
     let shortestListFirst = members.sorted { $0.value.connections.count < $1.value.connections.count }
     for (node, member) in shortestListFirst {
       var nextHops: [IPAddress: IPAddress] = [:]
-      for address in member.standings.keys { nextHops[address] = nextHop(to: address, on: node) }
+      for address in member.addressRoles.keys { nextHops[address] = nextHop(to: address, on: node) }
       guard !nextHops.isEmpty else { continue }
       for connection in member.connections where own[connection] == nil {
         guard let nextHop = nextHops[connection.address] else { continue }
@@ -75,16 +75,16 @@ extension Connections {
   /// Whether a connection's forwarding rule can be added after the move. Adding thousands of rules would delay the
   /// move, and in the meantime all unknown segments are forwarded to the previous holder anyway.
   private func canWait(_ connection: ClientConnection, on node: String) -> Bool {
-    services[connection.address]?.isInstalling == true && predecessors[connection.address]?.node == node
+    addressStates[connection.address]?.isInstalling == true && predecessors[connection.address]?.node == node
       && !isNearby(connection)
   }
 
   /// The next hop for packets that are forwarded to a member; nil unless the member keeps connections to the address,
   /// or is about to.
   func nextHop(to address: IPAddress, on node: String) -> IPAddress? {
-    guard let standing = members[node]?.standings[address], isTracked(address) else { return nil }
-    let isKeeper = !standing.isHolder || predecessors[address]?.node == node
-    return isKeeper ? standing.nextHop : nil
+    guard let role = members[node]?.addressRoles[address], isTracked(address) else { return nil }
+    let isKeeper = !role.isHolder || predecessors[address]?.node == node
+    return isKeeper ? role.nextHop : nil
   }
 
   func interface(of address: IPAddress) -> NetworkInterface? {
@@ -93,11 +93,11 @@ extension Connections {
 
   /// The interface of a virtual address, and this host's own address there; nil if other nodes cannot forward packets
   /// to this host.
-  func carrier(of address: IPAddress) -> ConnectionRules.Carrier? {
+  func addressInterface(of address: IPAddress) -> ConnectionRules.AddressInterface? {
     guard works, let interface = interface(of: address) else { return nil }
     let others = interface.addresses.map(\.ip).filter { $0.family == address.family && !$0.isLinkLocal }
     guard let ownAddress = interface.hostAddress(covering: address)?.ip ?? others.first else { return nil }
-    return ConnectionRules.Carrier(interface, ownAddress: ownAddress)
+    return ConnectionRules.AddressInterface(interface, ownAddress: ownAddress)
   }
 
   /// Whether the client is a program on this host.
@@ -108,9 +108,9 @@ extension Connections {
   /// Whether the client reaches this host without passing the holder, as a container does.
   func isNearby(_ connection: ClientConnection) -> Bool {
     if isLocal(connection) { return true }
-    let carrierIndex = settings.addresses[connection.address]?.interfaceIndex
+    let addressInterfaceIndex = settings.addresses[connection.address]?.interfaceIndex
     return settings.interfaces.contains { interface in
-      interface.index != carrierIndex && interface.hostAddress(covering: connection.client) != nil
+      interface.index != addressInterfaceIndex && interface.hostAddress(covering: connection.client) != nil
     }
   }
 }
@@ -125,14 +125,14 @@ extension Connections {
   public var ignored: Set<IPAddress> { Set(settings.addresses.keys.filter { !isTracked($0) }) }
 
   /// The key IDs with which the members' envelopes begin, for the kernel's filter; empty during a flood.
-  public var marks: [UInt32] { floodEnd == nil ? Set(settings.partners.flatMap(\.marks)).sorted() : [] }
+  public var keyIDs: [UInt32] { floodEnd == nil ? Set(settings.memberLinks.flatMap(\.keyIDs)).sorted() : [] }
 
   /// A harmless packet for testing whether this host's firewall would block forwarded packets; nil if there is no
   /// member to send it to.
   public var firewallProbe: Tickle? {
-    guard let partner = settings.partners.first else { return nil }
+    guard let memberLink = settings.memberLinks.first else { return nil }
     let discardPort: UInt16 = 9  // RFC 863
-    let connection = ClientConnection(from: (partner.address, discardPort), to: (partner.ownAddress, discardPort))
+    let connection = ClientConnection(from: (memberLink.address, discardPort), to: (memberLink.ownAddress, discardPort))
     return Tickle(connection, .reset)
   }
 
@@ -164,9 +164,9 @@ extension Connections {
   }
 
   private var oldConnections: [(key: ClientConnection, value: Instant)]? {
-    if services.values.allSatisfy(\.isHolder) { return nil }
+    if addressStates.values.allSatisfy(\.isHolder) { return nil }
     return own.lazy
-      .filter { connection, _ in services[connection.address]?.isHolder == false }
+      .filter { connection, _ in addressStates[connection.address]?.isHolder == false }
       .sorted { $0.value < $1.value }
   }
 
@@ -174,7 +174,7 @@ extension Connections {
     let wanted = settings.addresses.filter { $0.value.keeping != .never }.sorted { $0.key < $1.key }
     for (address, setting) in wanted {
       if let obstacle = setting.obstacle { return obstacle }
-      let isUnreachable = works && interface(of: address)?.isUp == true && carrier(of: address) == nil
+      let isUnreachable = works && interface(of: address)?.isUp == true && addressInterface(of: address) == nil
       if isUnreachable { return .noOwnAddress(beside: address) }
     }
     return nil

@@ -99,17 +99,17 @@ public struct Connections: Sendable {
   private static let streamNumberSpacing: UInt64 = 1 << 32
 
   /// The state of an address that this node holds, or whose old connections it keeps.
-  struct Service: Sendable {
+  struct AddressState: Sendable {
     var isHolder: Bool
     /// When this node began to hold the address, or to keep its connections.
     var since: Instant
     /// The last time at which keeping the connections was worthwhile: the service was healthy, and either a holder
     /// could forward packets here, or this host was waiting for its link to return.
-    var lastUseful: Instant
+    var lastUsefulAt: Instant
     /// The takeover that is in progress; nil once the kernel has the address.
     var takeover: Takeover?
     /// The address role that this node last sent to the members.
-    var published: ListMessage.Standing?
+    var published: ListMessage.AddressRole?
 
     /// Whether this node has taken over, and its kernel does not have the address yet.
     var isInstalling: Bool { takeover != nil }
@@ -131,7 +131,7 @@ public struct Connections: Sendable {
   }
 
   private(set) var settings = ConnectionSettings()
-  private(set) var services: [IPAddress: Service] = [:]
+  private(set) var addressStates: [IPAddress: AddressState] = [:]
   /// The connections that this node serves, and when it first saw each.
   private(set) var own: [ClientConnection: Instant] = [:]
   private(set) var members: [String: ListExchange] = [:]
@@ -205,10 +205,10 @@ public struct Connections: Sendable {
     case .willRemove(let addresses):
       for address in addresses { release(address, at: now) }
     case .installed:
-      for address in services.keys { services[address]?.takeover = nil }
+      for address in addressStates.keys { addressStates[address]?.takeover = nil }
     case .resumed(let addresses):
-      for address in addresses where isTracked(address) && services[address] == nil {
-        services[address] = Service(isHolder: false, since: start, lastUseful: now)
+      for address in addresses where isTracked(address) && addressStates[address] == nil {
+        addressStates[address] = AddressState(isHolder: false, since: start, lastUsefulAt: now)
       }
     case .suspended: suspensionEnd = now + Self.validity
     case .checked(let result): works = result
@@ -233,7 +233,7 @@ public struct Connections: Sendable {
       work.rules = rules(lease: validity + Self.leaseMargin, isSuspended: isSuspended, at: now)
       nextRenewal = now + Self.renewal
     }
-    work.envelopes = takeDueEnvelopes(isRenewal: isRenewalDue && !services.isEmpty, validity: validity, at: now)
+    work.envelopes = takeDueEnvelopes(isRenewal: isRenewalDue && !addressStates.isEmpty, validity: validity, at: now)
     work.tickles = takeDueTickles(at: now)
     work.nearbyTickles = exchange(&nearbyTickles, with: [])
     work.forgotten = exchange(&forgotten, with: [])
@@ -245,9 +245,9 @@ public struct Connections: Sendable {
   /// The packets that reset lost connections now.
   private mutating func takeDueTickles(at now: Instant) -> [Tickle] {
     lost.tickles(
-      isHeld: { [services, resetPauses] address in
-        guard let service = services[address] else { return false }
-        return service.isHolder && !service.isInstalling && !resetPauses.contains(address)
+      isHeld: { [addressStates, resetPauses] address in
+        guard let state = addressStates[address] else { return false }
+        return state.isHolder && !state.isInstalling && !resetPauses.contains(address)
       },
       isAlive: { [own, members] connection in
         own[connection] != nil || members.values.contains { $0.connections.contains(connection) }
@@ -267,14 +267,14 @@ public struct Connections: Sendable {
   /// address is tracked, as in the default configuration, because then there is nothing to renew.
   private var wantedSlack: Duration {
     guard isIdle else { return .zero }
-    let isUnused = services.isEmpty && !settings.addresses.values.contains(where: \.isTracked)
+    let isUnused = addressStates.isEmpty && !settings.addresses.values.contains(where: \.isTracked)
     return isUnused ? Self.renewal * 5 : Self.renewal
   }
 
   /// Whether the cluster has no tracked connections, no keeper, and no recent takeover by this node.
   private var isIdle: Bool {
-    own.isEmpty && predecessors.isEmpty && services.values.allSatisfy(\.isHolder)
-      && members.values.allSatisfy { $0.connections.isEmpty && $0.standings.values.allSatisfy(\.isHolder) }
+    own.isEmpty && predecessors.isEmpty && addressStates.values.allSatisfy(\.isHolder)
+      && members.values.allSatisfy { $0.connections.isEmpty && $0.addressRoles.values.allSatisfy(\.isHolder) }
   }
 
   /// Whether the caller should read all open connections from the kernel, and pass them in ``Event/dumped(_:)``. The
@@ -282,7 +282,7 @@ public struct Connections: Sendable {
   /// events.
   public func needsDump(at now: Instant) -> Bool {
     guard let nextDump else { return true }
-    return !services.isEmpty && nextDump <= now
+    return !addressStates.isEmpty && nextDump <= now
   }
 }
 
@@ -296,25 +296,25 @@ extension Connections {
     settings = new
     // A reload may have removed this node from a virtual router. Retain the old settings of the addresses that it still
     // serves, so that their connections can finish.
-    for address in services.keys where new.addresses[address] == nil { settings.addresses[address] = old[address] }
-    for address in held where isTracked(address) && services[address] == nil {
-      services[address] = Service(isHolder: true, since: now, lastUseful: now)
+    for address in addressStates.keys where new.addresses[address] == nil { settings.addresses[address] = old[address] }
+    for address in held where isTracked(address) && addressStates[address] == nil {
+      addressStates[address] = AddressState(isHolder: true, since: now, lastUsefulAt: now)
       nextDump = nextDump.map { min($0, now) }
     }
-    for partner in new.partners where members[partner.node] == nil {
+    for memberLink in new.memberLinks where members[memberLink.node] == nil {
       streamNumber &+= Self.streamNumberSpacing
-      members[partner.node] = ListExchange(number: streamNumber, at: now)
+      members[memberLink.node] = ListExchange(number: streamNumber, at: now)
     }
     for node in Array(members.keys) {
-      let link = new.partners.first { $0.node == node }
+      let link = new.memberLinks.first { $0.node == node }
       members[node]?.connect(to: link)
     }
   }
 
   private mutating func hold(_ address: IPAddress, at now: Instant) {
-    guard services[address]?.isHolder != true else { return }
-    let takeover: Takeover = services[address] == nil ? .asNewcomer : .asKeeper
-    services[address] = Service(isHolder: true, since: now, lastUseful: now, takeover: takeover)
+    guard addressStates[address]?.isHolder != true else { return }
+    let takeover: Takeover = addressStates[address] == nil ? .asNewcomer : .asKeeper
+    addressStates[address] = AddressState(isHolder: true, since: now, lastUsefulAt: now, takeover: takeover)
     // Postpone the next dump. It would slow down the move, and would list connections from local programs to the
     // previous holder as if this node served them.
     nextDump = nextDump.map { max($0, now + Self.minDumpDelayAfterTakeover) }
@@ -325,9 +325,9 @@ extension Connections {
   private mutating func release(_ address: IPAddress, at now: Instant) {
     held.remove(address)
     let isPlanned = handovers.remove(address) != nil
-    guard services[address]?.isHolder == true else { return }
+    guard addressStates[address]?.isHolder == true else { return }
     predecessors[address] = nil
-    services[address] = Service(isHolder: false, since: now, lastUseful: now)
+    addressStates[address] = AddressState(isHolder: false, since: now, lastUsefulAt: now)
     nextDump = nextDump.map { min($0, now + Self.validity) }
     if !isPlanned, !own.keys.contains(where: { $0.address == address }) { abandon(address, at: now) }
   }
@@ -336,7 +336,7 @@ extension Connections {
   private mutating func abandon(_ address: IPAddress, at now: Instant) {
     let connections = own.keys.filter { $0.address == address }
     for connection in connections { own[connection] = nil }
-    if services.removeValue(forKey: address)?.isHolder == true {
+    if addressStates.removeValue(forKey: address)?.isHolder == true {
       // A holder's connections continue, but are no longer listed.
       changes += connections.map(ListMessage.Entry.ended)
     } else {
@@ -359,20 +359,20 @@ extension Connections {
     members = members.filter { _, member in member.link != nil || member.end != nil }
     predecessors = predecessors.filter { _, predecessor in now < predecessor.end }
     lost.forget(before: now - Self.retention) { [members, settings] address in
-      settings.addresses[address] == nil || members.values.contains { $0.standings[address]?.isHolder == true }
+      settings.addresses[address] == nil || members.values.contains { $0.addressRoles[address]?.isHolder == true }
     }
   }
 
   /// Abandons the addresses that this node no longer serves. For the others, queues any change of the address role for
   /// the members.
   private mutating func updateServices(isSuspended: Bool, at now: Instant) {
-    if services.keys.contains(where: isLinkDown) { interruption = now }
-    let isKeeping = services.values.contains { !$0.isHolder }
+    if addressStates.keys.contains(where: isLinkDown) { interruption = now }
+    let isKeeping = addressStates.values.contains { !$0.isHolder }
     let openByAddress = Dictionary(grouping: isKeeping ? Array(own.keys) : [], by: \.address)
-    for (address, service) in services {
+    for (address, state) in addressStates {
       var isServed = isTracked(address)
-      if isServed, !service.isHolder {
-        let isInOverlap = now - service.since < Self.overlap && !isSuspended
+      if isServed, !state.isHolder {
+        let isInOverlap = now - state.since < Self.overlap && !isSuspended
         let isNeeded = isInOverlap || openByAddress[address] != nil
         isServed = renewKeeping(address, at: now) && isNeeded
       }
@@ -380,31 +380,32 @@ extension Connections {
         abandon(address, at: now)
         continue
       }
-      let standing = ListMessage.Standing(isHolder: service.isHolder, nextHop: carrier(of: address)?.ownAddress)
-      if standing != service.published { changes.append(.serves(address, standing)) }
-      services[address]?.published = standing
+      let role = ListMessage.AddressRole(isHolder: state.isHolder, nextHop: addressInterface(of: address)?.ownAddress)
+      if role != state.published { changes.append(.serves(address, role)) }
+      addressStates[address]?.published = role
     }
   }
 
   private func isLinkDown(for address: IPAddress) -> Bool { interface(of: address)?.isUp == false }
 
-  /// Updates ``Service/lastUseful`` if the service is healthy, and packets of the old connections can still reach it.
+  /// Updates ``AddressState/lastUsefulAt`` if the service is healthy, and packets of the old connections can still
+  /// reach it.
   ///
   /// - Returns: Whether this node may go on keeping the address's connections.
   private mutating func renewKeeping(_ address: IPAddress, at now: Instant) -> Bool {
     // Give up if keeping does not work on this host, or if this node was stalled for so long that the holder has
     // already reset the connections.
     guard works, now - lastWork < Self.maxGap else { return false }
-    let holders = members.values.compactMap { $0.standings[address] }.filter(\.isHolder)
+    let holders = members.values.compactMap { $0.addressRoles[address] }.filter(\.isHolder)
     let isHealthy = settings.addresses[address]?.keeping != .briefly
-    let isForwarded = carrier(of: address) != nil && holders.contains { $0.nextHop != nil }
+    let isForwarded = addressInterface(of: address) != nil && holders.contains { $0.nextHop != nil }
     // Keep the connections while the link is down, too. If the switch has failed, no other node can take over, and this
     // node may hold the address again when the link returns.
-    if isHealthy, isForwarded || isLinkDown(for: address) { services[address]?.lastUseful = now }
+    if isHealthy, isForwarded || isLinkDown(for: address) { addressStates[address]?.lastUsefulAt = now }
     // Wait longer while there is no holder, because an election may take longer than the overlap.
     let limit = isHealthy && holders.isEmpty ? Self.extendedOverlap : Self.overlap
-    guard let service = services[address] else { return false }
-    return now - service.lastUseful < limit
+    guard let state = addressStates[address] else { return false }
+    return now - state.lastUsefulAt < limit
   }
 }
 
@@ -414,17 +415,19 @@ extension Connections {
   /// Adds a connection to this node's list if this node serves it. Not every reported connection qualifies: the kernel
   /// also reports outgoing connections from local programs to a virtual address on another node.
   private mutating func add(_ connection: ClientConnection, isResumed: Bool = false, at now: Instant) {
-    guard let service = services[connection.address], own[connection] == nil, own.count < Self.capacity else { return }
-    if !service.isHolder, !isResumed {
+    guard let state = addressStates[connection.address], own[connection] == nil, own.count < Self.capacity else {
+      return
+    }
+    if !state.isHolder, !isResumed {
       // A keeper lists a new connection only shortly after the move, when its handshake may have begun before the move.
-      let mayBeLateHandshake = !isNearby(connection) && now - service.since < Self.extendedOverlap
+      let mayBeLateHandshake = !isNearby(connection) && now - state.since < Self.extendedOverlap
       guard mayBeLateHandshake else { return }
     }
     let isServedByMember = isListedByMember(connection) && isNearby(connection)
     if isServedByMember { return }
     own[connection] = now
     if !isLocal(connection) { changes.append(.began(connection)) }
-    if !service.isHolder { nextRenewal = now }
+    if !state.isHolder { nextRenewal = now }
   }
 
   private mutating func remove(_ connection: ClientConnection) {
@@ -440,7 +443,7 @@ extension Connections {
   /// The time between two dumps. It is long on a holder, where a dump can take 250 ms under load. It is short on a node
   /// that holds nothing, because an admin may be waiting for a drain to finish.
   private var dumpInterval: Duration {
-    if services.values.allSatisfy(\.isHolder) { return .seconds(180) }
+    if addressStates.values.allSatisfy(\.isHolder) { return .seconds(180) }
     return held.isEmpty ? .seconds(5) : .seconds(60)
   }
 
@@ -454,7 +457,7 @@ extension Connections {
     for connection in open where !isListedByMember(connection) { add(connection, isResumed: isFirst, at: now) }
     if isFirst {
       // Delete the kernel's entries for addresses that this node does not serve. A killed vipd has left them behind.
-      forgotten += open.filter { connection in services[connection.address] == nil && !isNearby(connection) }
+      forgotten += open.filter { connection in addressStates[connection.address] == nil && !isNearby(connection) }
     }
   }
 
@@ -463,22 +466,22 @@ extension Connections {
     let needsWholeList = members.values.contains { $0.maySendList(at: now) }
     let whole = needsWholeList ? list : []
     return Array(members.keys).flatMap { node -> [OutgoingEnvelope] in
-      guard let partner = members[node]?.link,
+      guard let memberLink = members[node]?.link,
         let messages = members[node]?.messages(
           changes: changes, list: whole, isRenewal: isRenewal, validity: validity, at: now)
       else { return [] }
-      return messages.map(partner.seal)
+      return messages.map(memberLink.seal)
     }
   }
 
   /// This node's whole list.
   private var list: [ListMessage.Entry] {
-    let standings = services.compactMap { address, service -> ListMessage.Entry? in
-      guard let standing = service.published else { return nil }
-      return .serves(address, standing)
+    let addressRoles = addressStates.compactMap { address, state -> ListMessage.Entry? in
+      guard let role = state.published else { return nil }
+      return .serves(address, role)
     }
     let remoteConnections = own.keys.filter { !isLocal($0) }
-    return standings + remoteConnections.map(ListMessage.Entry.began)
+    return addressRoles + remoteConnections.map(ListMessage.Entry.began)
   }
 }
 
@@ -533,8 +536,8 @@ extension Connections {
   /// This applies only if this node recently stalled or lost its link. After a network partition, the connections on
   /// this node's side are still alive.
   private mutating func forgetInterrupted(_ address: IPAddress, at now: Instant) {
-    guard let interruption, now - interruption < Self.retention, let service = services[address] else { return }
-    guard service.isHolder else {
+    guard let interruption, now - interruption < Self.retention, let state = addressStates[address] else { return }
+    guard state.isHolder else {
       abandon(address, at: now)
       return
     }

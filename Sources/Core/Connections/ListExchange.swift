@@ -10,7 +10,7 @@ import VRRP
 
 struct ListExchange: Sendable {
   /// The member's role for each address that it holds or keeps.
-  private(set) var standings: [IPAddress: ListMessage.Standing] = [:]
+  private(set) var addressRoles: [IPAddress: ListMessage.AddressRole] = [:]
   /// The connections in the member's list.
   private(set) var connections: Set<ClientConnection> = []
   /// When the member's list expires; nil if it has expired, or none has arrived.
@@ -51,21 +51,21 @@ struct ListExchange: Sendable {
   private struct Stream {
     var number: UInt64
     var sequence: UInt64 = 0
-    var began: Instant
+    var beganAt: Instant
   }
 
   /// - Parameter number: a random number for the first incoming stream.
-  init(number: UInt64, at now: Instant) { incoming = Stream(number: number, began: now) }
+  init(number: UInt64, at now: Instant) { incoming = Stream(number: number, beganAt: now) }
 
   /// The number of the member's connections to addresses that it no longer holds.
   var oldConnectionCount: Int {
-    if standings.values.allSatisfy(\.isHolder) { return 0 }
-    return connections.count { connection in standings[connection.address]?.isHolder == false }
+    if addressRoles.values.allSatisfy(\.isHolder) { return 0 }
+    return connections.count { connection in addressRoles[connection.address]?.isHolder == false }
   }
 
-  mutating func connect(to partner: ListLink?) {
-    guard partner != link else { return }
-    link = partner
+  mutating func connect(to newLink: ListLink?) {
+    guard newLink != link else { return }
+    link = newLink
     // The member may have missed messages. Skipping a sequence number makes it ask for the whole list.
     outgoing?.sequence += 1
     mustReply = true
@@ -101,7 +101,7 @@ extension ListExchange {
     resets += wasResetAfterExpiry.filter(\.value).map { .reset($0.key) }
     wasResetAfterExpiry = [:]
     let abandoned = message.entries.flatMap { apply($0) }
-    let mayRequestList = isFirst || now - incoming.began >= Self.minRequestInterval
+    let mayRequestList = isFirst || now - incoming.beganAt >= Self.minRequestInterval
     if hasGap, mayRequestList { requestList(at: now) }
     return abandoned
   }
@@ -125,15 +125,15 @@ extension ListExchange {
     guard let end, end <= now else { return [] }
     self.end = nil
     // A member with an empty list sends no renewals, so its silence is normal.
-    guard !standings.isEmpty || !connections.isEmpty else { return [] }
-    return giveUp(Set(standings.keys).union(connections.map(\.address)), at: now)
+    guard !addressRoles.isEmpty || !connections.isEmpty else { return [] }
+    return giveUp(Set(addressRoles.keys).union(connections.map(\.address)), at: now)
   }
 
   /// Changes the copy of the member's list. Returns the connections that are lost through this entry.
   private mutating func apply(_ entry: ListMessage.Entry) -> [ClientConnection] {
     switch entry {
-    case .serves(let address, let standing):
-      if standings.count < Connections.capacity { standings[address] = standing }
+    case .serves(let address, let role):
+      if addressRoles.count < Connections.capacity { addressRoles[address] = role }
       unconfirmed?.addresses.remove(address)
     case .abandoned(let address): return remove([address])
     case .reset: break
@@ -151,7 +151,7 @@ extension ListExchange {
   }
 
   private mutating func remove(_ addresses: Set<IPAddress>) -> [ClientConnection] {
-    for address in addresses { standings[address] = nil }
+    for address in addresses { addressRoles[address] = nil }
     let removed = Array(connections.lazy.filter { addresses.contains($0.address) })
     if removed.count == connections.count {
       connections = []
@@ -165,8 +165,8 @@ extension ListExchange {
     mustReply = true
     // If no message of the requested stream has arrived yet, repeat that request instead of starting another stream.
     guard incoming.sequence > 0 else { return }
-    incoming = Stream(number: incoming.number &+ 1, began: now)
-    unconfirmed = (Set(standings.keys), connections)
+    incoming = Stream(number: incoming.number &+ 1, beganAt: now)
+    unconfirmed = (Set(addressRoles.keys), connections)
     hasGap = false
   }
 }
@@ -181,7 +181,7 @@ extension ListExchange {
   func maySendList(at now: Instant) -> Bool {
     guard isListDue else { return false }
     guard let outgoing else { return true }
-    return outgoing.number == Self.noStream || now - outgoing.began >= Self.minListInterval
+    return outgoing.number == Self.noStream || now - outgoing.beganAt >= Self.minListInterval
   }
 
   /// The messages to send now.
@@ -196,7 +196,7 @@ extension ListExchange {
     var entries = changes
     if isListDue {
       guard maySendList(at: now) else { return [] }
-      outgoing = Stream(number: wantedStream, began: now)
+      outgoing = Stream(number: wantedStream, beganAt: now)
       entries = list + [.complete]
     }
     guard var stream = outgoing else { return [] }

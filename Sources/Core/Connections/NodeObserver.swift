@@ -46,7 +46,7 @@ public struct NodeObserver: Sendable {
     return events
   }
 
-  private func events(for transition: Transition, of router: Router) -> [Connections.Event] {
+  private func events(for transition: Transition, of router: RouterController) -> [Connections.Event] {
     if transition.to == .active, let predecessor = transition.reason.otherRouter {
       return inheritance(from: router.node(at: predecessor.address), of: router)
     }
@@ -59,7 +59,7 @@ public struct NodeObserver: Sendable {
 
   /// Returns the events that tell ``Connections`` from which node the addresses are taken over. Even a silent
   /// predecessor may still serve connections, so their packets must be forwarded instead of refused.
-  private func inheritance(from predecessor: String?, of router: Router) -> [Connections.Event] {
+  private func inheritance(from predecessor: String?, of router: RouterController) -> [Connections.Event] {
     router.binding.places.map { place in
       let family = place.address.family
       let isOnOwnNetwork = place.interfaceIndex == router.binding.placement?.vrrpInterfaces[family]?.index
@@ -70,12 +70,12 @@ public struct NodeObserver: Sendable {
 
   /// Returns the event that suppresses TCP resets; nil if connections are not kept, or the last pause was too recent.
   /// After this node announces its addresses, packets of another node's connections may arrive before that node's list.
-  private mutating func pauseResets(of router: Router, at now: Instant) -> Connections.Event? {
+  private mutating func pauseResets(of router: RouterController, at now: Instant) -> Connections.Event? {
     guard router.configuration.keepsConnections else { return nil }
     if let last = lastResetPauses[router.vrid], now - last < Self.minResetPauseInterval { return nil }
     lastResetPauses[router.vrid] = now
     return .holdBackResets(addresses(of: router), until: now + Self.resetPause)
   }
 
-  private func addresses(of router: Router) -> [IPAddress] { router.configuration.addresses.map(\.ip) }
+  private func addresses(of router: RouterController) -> [IPAddress] { router.configuration.addresses.map(\.ip) }
 }

@@ -12,7 +12,7 @@ public enum Timing {
   /// event of its own.
   static let minHelloDistance = Duration.milliseconds(10)
   /// The delay before hellos are repeated after a role change, in case the first ones were lost. It is longer than
-  /// ``answerTime``, so that the repeated hellos can report whether any member has responded.
+  /// ``maxResponseTime``, so that the repeated hellos can report whether any member has responded.
   static let helloRepetition = Duration.milliseconds(200)
   /// How long to wait so that a member's next regular hello has arrived.
   static let nextHelloWait = PeerTiming.helloInterval * 3 / 2
@@ -23,7 +23,7 @@ public enum Timing {
   ///
   /// Each hello describes all virtual routers, 25 to an envelope, and each envelope that arrives can cause a new hello.
   /// Without this limit, a handover of hundreds leaves no CPU time for advertisements. It is zero for a single
-  /// envelope, and always less than ``answerTime``.
+  /// envelope, and always less than ``maxResponseTime``.
   static func longHelloDistance(routers: Int) -> Duration {
     minHelloDistance * (routers / 25)
   }
@@ -31,7 +31,7 @@ public enum Timing {
   // MARK: The election
 
   /// The time within which a member replies to a request, also on a busy host.
-  static let answerTime = Duration.milliseconds(150)
+  static let maxResponseTime = Duration.milliseconds(150)
   /// The maximum age of a hello whose request to take over, or to pin, is still obeyed. Older requests may be outdated,
   /// and the sender repeats a valid one in each hello.
   static let maxRequestAge = PeerTiming.helloInterval
@@ -66,7 +66,7 @@ public enum Timing {
   /// - Parameter afterRelease: whether the holder has advertised priority 0, and not just a lower priority.
   static func plainTakeoverTimeout(_ parameters: VirtualRouter.Parameters, afterRelease: Bool) -> Duration {
     let skewTime = parameters.version.maxSkewTime(at: parameters.interval) + .milliseconds(20)
-    return afterRelease ? min(skewTime, maxReleaseTime) : parameters.interval.duration * 3 + skewTime + answerTime
+    return afterRelease ? min(skewTime, maxReleaseTime) : parameters.interval.duration * 3 + skewTime + maxResponseTime
   }
 
   /// The wait after a failed transfer. It doubles, because each attempt may disturb clients.
@@ -86,7 +86,7 @@ public enum Timing {
   static let ownAddressGap = Duration.milliseconds(300)
   /// How long VRRP's network must be up before this node knows which peers run vipd. A peer that replies to probes, but
   /// has sent no hello by then, is persisted as a plain peer.
-  static let acquaintance = PeerTiming.peerTimeout
+  static let peerDiscoveryTime = PeerTiming.peerTimeout
 
   // MARK: Leases
 
@@ -102,7 +102,7 @@ public enum Timing {
   static let renewalSlack = Duration.milliseconds(900)
   /// How long the kernel may keep an address after its lifetime, if another address changed shortly before (measured
   /// for both families; `ADDRCONF_TIMER_FUZZ_MAX` in the kernel's net/ipv4/devinet.c).
-  static let kernelTardiness = Duration.seconds(1)
+  static let addressExpirySlack = Duration.seconds(1)
   /// The kernel has at least this time to confirm a renewal, also if the lease ends sooner.
   static let minConfirmationTime = Duration.seconds(1)
   /// The time between two probes of a silent holder's kernel while its lease is about to expire. It is short, because
@@ -120,7 +120,7 @@ public enum Timing {
   /// The lease of an address. If possible, it has ended before the peer with the highest priority takes over. At
   /// intervals up to a second that is not possible, and the peers wait: see `HolderProbe`.
   public static func lease(_ version: VRRPVersion, at interval: AdvertisementInterval) -> Duration {
-    let rest = version.activeDownInterval(of: .addressOwner, at: interval) - kernelTardiness
+    let rest = version.activeDownInterval(of: .addressOwner, at: interval) - addressExpirySlack
     return max(minLease, .seconds(rest.components.seconds))
   }
 
@@ -128,7 +128,7 @@ public enum Timing {
   /// The last renewal may have been somewhat before that advertisement, or up to an interval after it.
   public static func leaseEnd(_ version: VRRPVersion, at interval: AdvertisementInterval) -> ClosedRange<Duration> {
     let lease = lease(version, at: interval)
-    return lease - renewal...lease + kernelTardiness + interval.duration
+    return lease - renewal...lease + addressExpirySlack + interval.duration
   }
 
   // MARK: Announcements
@@ -145,7 +145,7 @@ public enum Timing {
   static let claimBurst = Duration.milliseconds(200)
   /// The period in which a holder defends its addresses only a limited number of times. DEFEND_INTERVAL of
   /// RFC 5227 §2.4
-  static let defenseMemory = Duration.seconds(10)
+  static let defenseWindow = Duration.seconds(10)
 }
 
 extension VirtualRouterConfiguration {

@@ -19,19 +19,19 @@ struct HookLease: Sendable {
   private static let maxHeartbeatGap = Duration.seconds(1)
 
   /// The latest target role that vipd has sent.
-  private var order: HookOrder?
+  private var order: TargetRole?
   private(set) var needsQuorum = false
   /// The target role that replaces vipd's after the Active role has expired; otherwise nil.
-  private(set) var substitute: HookOrder?
+  private(set) var substitute: TargetRole?
   /// Whether an expired Active role may be restored. False if vipd has since sent a target role that the helper
   /// refused, because the stored one is then out of date.
   private var mayResume = true
   private var hasDaemonExited = false
-  private var lastHeard = Instant(sinceBoot: .zero)
+  private var lastHeardAt = Instant(sinceBoot: .zero)
   private var leaseEnd: Instant?
   private var votesEnd = Instant(sinceBoot: .zero)
 
-  var effectiveOrder: HookOrder? { substitute ?? order }
+  var effectiveOrder: TargetRole? { substitute ?? order }
 
   /// When the hooks switch to the substitute role unless the lease is renewed; nil if no switch is pending.
   var deadline: Instant? {
@@ -45,7 +45,7 @@ struct HookLease: Sendable {
 
   // MARK: What vipd does
 
-  mutating func receive(_ new: HookOrder, needsQuorum: Bool, at now: Instant) {
+  mutating func receive(_ new: TargetRole, needsQuorum: Bool, at now: Instant) {
     order = new
     self.needsQuorum = needsQuorum
     substitute = nil
@@ -58,7 +58,7 @@ struct HookLease: Sendable {
   /// Renews the lease. Outside quorum mode, the second heartbeat after a stall also restores an expired Active role.
   /// The first one does not, because vipd may be about to report that it has lost the addresses.
   mutating func receiveHeartbeat(at now: Instant) {
-    if !needsQuorum, now - lastHeard < Self.maxHeartbeatGap { resume() }
+    if !needsQuorum, now - lastHeardAt < Self.maxHeartbeatGap { resume() }
     renew(at: now)
   }
 
@@ -94,7 +94,7 @@ struct HookLease: Sendable {
   }
 
   private mutating func renew(at now: Instant) {
-    lastHeard = now
+    lastHeardAt = now
     leaseEnd = order?.lease.map { lease in now + lease + Self.margin }
   }
 

@@ -16,7 +16,7 @@ import NetworkTypes
 import RouterTypes
 
 public struct HookSchedule: Sendable {
-  public enum Lane: Sendable, CaseIterable {
+  public enum QueueKind: Sendable, CaseIterable {
     case uninterruptible
     case interruptible
   }
@@ -24,7 +24,7 @@ public struct HookSchedule: Sendable {
   public enum Event: Sendable {
     /// vipd has sent a target role. `hooks` lists all of the virtual router's hooks that this helper is responsible for
     /// on this node, regardless of their roles.
-    case order(HookOrder, hooks: [Hook], needsQuorum: Bool)
+    case order(TargetRole, hooks: [Hook], needsQuorum: Bool)
     /// vipd has sent a target role for a virtual router whose definition the helper cannot find in the cluster file.
     case refusedOrder
     /// A quorum has voted for this node as the holder until the given time.
@@ -38,19 +38,19 @@ public struct HookSchedule: Sendable {
     /// they may renew the lease.
     case timer
     /// The running hook of a queue has finished, or was killed.
-    case finished(Lane, HookFailure?)
+    case finished(QueueKind, HookFailure?)
     /// Kill all running hooks, and discard the queued ones.
     case cancel
   }
 
   public enum Action: Sendable {
-    case start(Hook, for: HookOrder, in: Lane)
-    case kill(Lane)
+    case start(Hook, for: TargetRole, in: QueueKind)
+    case kill(QueueKind)
   }
 
   private struct Run {
     let hook: Hook
-    let order: HookOrder
+    let order: TargetRole
     let isFirstAttempt: Bool
     /// False if the queue was rebuilt for a newer target role after this hook started. The hook's result must then not
     /// advance the queue.
@@ -59,11 +59,11 @@ public struct HookSchedule: Sendable {
 
   private var lease = HookLease()
   private var hooks: [Hook] = []
-  private var queues: [Lane: HookQueue] = [:]
-  private var runs: [Lane: Run] = [:]
+  private var queues: [QueueKind: HookQueue] = [:]
+  private var runs: [QueueKind: Run] = [:]
   /// The target role that is passed to the hooks of the uninterruptible queue. If vipd repeats a role while that queue
   /// is busy, this stays unchanged, so that the waiting scripts still see the original transition.
-  private var scriptOrder: HookOrder?
+  private var scriptOrder: TargetRole?
   /// The scripts without `retry` that have started for the current role, and why some have failed.
   private var startedScripts: Set<Hook> = []
   private var scriptFailures: [Hook: String] = [:]
@@ -89,22 +89,24 @@ public struct HookSchedule: Sendable {
     case .daemonExited: lease.daemonExited(at: now)
     case .pause: lease.excusePause(at: now)
     case .timer: lease.expireIfDue(at: now)
-    case .finished(let lane, let failure): finishRun(in: lane, with: failure, at: now)
+    case .finished(let queueKind, let failure): finishRun(in: queueKind, with: failure, at: now)
     case .cancel:
       lease = HookLease()
       queues = [:]
-      return Lane.allCases.filter { runs[$0] != nil }.map(Action.kill)
+      return QueueKind.allCases.filter { runs[$0] != nil }.map(Action.kill)
     }
 
     guard let order = lease.effectiveOrder else { return [] }
     var actions: [Action] = []
     if isOrderNew || order.role != oldOrder?.role {
       begin(order, after: oldOrder)
-      actions += Lane.allCases.filter { mustInterrupt($0, for: order) }.map(Action.kill)
+      actions += QueueKind.allCases.filter { mustInterrupt($0, for: order) }.map(Action.kill)
     }
-    for lane in Lane.allCases {
-      let order = lane == .uninterruptible ? scriptOrder ?? order : order
-      if let hook = startRun(in: lane, for: order, at: now) { actions.append(.start(hook, for: order, in: lane)) }
+    for queueKind in QueueKind.allCases {
+      let order = queueKind == .uninterruptible ? scriptOrder ?? order : order
+      if let hook = startRun(in: queueKind, for: order, at: now) {
+        actions.append(.start(hook, for: order, in: queueKind))
+      }
     }
     return actions
   }
@@ -139,7 +141,7 @@ public struct HookSchedule: Sendable {
 
   // MARK: - Orders
 
-  private mutating func begin(_ order: HookOrder, after old: HookOrder?) {
+  private mutating func begin(_ order: TargetRole, after old: TargetRole?) {
     if order.role != old?.role || order.reinstallations != old?.reinstallations {
       let haveScriptsRun = order.isDone || order.haveScriptsRun == true
       let continuesEarlierHelper = old == nil && haveScriptsRun
@@ -150,19 +152,21 @@ public struct HookSchedule: Sendable {
       scriptOrder = order
     }
     let due = order.isDone ? [] : hooks.filter { $0.roles.contains(order.role) && !startedScripts.contains($0) }
-    for lane in Lane.allCases {
-      queues[lane] = HookQueue(due.filter { self.lane(of: $0) == lane })
-      runs[lane]?.isInQueue = false
+    for queueKind in QueueKind.allCases {
+      queues[queueKind] = HookQueue(due.filter { self.queueKind(of: $0) == queueKind })
+      runs[queueKind]?.isInQueue = false
     }
   }
 
-  private func lane(of hook: Hook) -> Lane { hook.runsOnce && !needsQuorum ? .uninterruptible : .interruptible }
+  private func queueKind(of hook: Hook) -> QueueKind {
+    hook.runsOnce && !needsQuorum ? .uninterruptible : .interruptible
+  }
 
-  private func mustInterrupt(_ lane: Lane, for order: HookOrder) -> Bool {
+  private func mustInterrupt(_ queueKind: QueueKind, for order: TargetRole) -> Bool {
     // In quorum mode, even the uninterruptible queue's script is killed. It may have started before a reload turned
     // quorum mode on.
-    guard lane == .interruptible || needsQuorum else { return false }
-    guard let run = runs[lane], run.order.isHolding != order.isHolding else { return false }
+    guard queueKind == .interruptible || needsQuorum else { return false }
+    guard let run = runs[queueKind], run.order.isHolding != order.isHolding else { return false }
     // In quorum mode, let a run-once script from the standby role finish if no hook of the Active role is waiting for
     // it.
     let isIdleTakeover = order.isHolding && queues[.interruptible]?.isInFirstRound != true
@@ -172,29 +176,29 @@ public struct HookSchedule: Sendable {
   // MARK: - Runs
 
   /// - Returns: The hook to start; nil if the queue is busy, or nothing is due.
-  private mutating func startRun(in lane: Lane, for order: HookOrder, at now: Instant) -> Hook? {
-    let isBusy = needsQuorum ? isRunningHook : runs[lane] != nil
+  private mutating func startRun(in queueKind: QueueKind, for order: TargetRole, at now: Instant) -> Hook? {
+    let isBusy = needsQuorum ? isRunningHook : runs[queueKind] != nil
     guard !isBusy else { return nil }
-    while let hook = queues[lane]?.dueHook(at: now) {
+    while let hook = queues[queueKind]?.dueHook(at: now) {
       if let failure = deferral(of: hook, at: now) {
-        queues[lane]?.finishTurn(with: failure, at: now)
+        queues[queueKind]?.finishTurn(with: failure, at: now)
         continue
       }
       if hook.runsOnce { startedScripts.insert(hook) }
-      runs[lane] = Run(hook: hook, order: order, isFirstAttempt: queues[lane]?.isInFirstRound == true)
+      runs[queueKind] = Run(hook: hook, order: order, isFirstAttempt: queues[queueKind]?.isInFirstRound == true)
       return hook
     }
     return nil
   }
 
-  private mutating func finishRun(in lane: Lane, with failure: HookFailure?, at now: Instant) {
-    guard let run = runs.removeValue(forKey: lane) else { return }
+  private mutating func finishRun(in queueKind: QueueKind, with failure: HookFailure?, at now: Instant) {
+    guard let run = runs.removeValue(forKey: queueKind) else { return }
     if startedScripts.contains(run.hook) { scriptFailures[run.hook] = failure?.cause }
     deferredRequests = deferredRequests.filter { _, entry in now < entry.until }
     if let failure, failure.retryAfter > .zero, !run.hook.runsOnce {
       deferredRequests[run.hook] = (now + failure.retryAfter, failure.cause)
     }
-    if run.isInQueue { queues[lane]?.finishTurn(with: run.hook.runsOnce ? nil : failure, at: now) }
+    if run.isInQueue { queues[queueKind]?.finishTurn(with: run.hook.runsOnce ? nil : failure, at: now) }
   }
 
   /// Returns a request's previous failure while its `Retry-After` delay forbids another attempt; otherwise nil.

@@ -8,7 +8,7 @@ import RouterTypes
 import VRRP
 
 /// The target role for the hooks of one virtual router, with details of the transition that led to it.
-public struct HookOrder: Codable, Sendable {
+public struct TargetRole: Codable, Sendable {
   public var virtualRouter: String
   /// The digest by which the helper finds the virtual router's definition.
   public var digest: String
@@ -58,7 +58,7 @@ public struct HookOrder: Codable, Sendable {
   var isTakeover: Bool { isHolding && from != .active && haveScriptsRun != true }
 
   /// Returns a copy of this target role that makes the helper run the Active role's hooks again.
-  public func repeated(includingAllScripts: Bool, reason: String) -> HookOrder {
+  public func repeated(includingAllScripts: Bool, reason: String) -> TargetRole {
     var order = self
     order.from = .active
     order.peer = nil

@@ -11,7 +11,7 @@ public struct EffectivePriority: Sendable, Hashable {
   public var adjustments: [TrackerWeight]
   /// Why a tracker keeps the node out of the election; nil if none does. A tracker that is not up does so if its weight
   /// is 0, or if its weight is negative and `releasesWhenUnhealthy` is set.
-  public var blocker: Blocker?
+  public var blocker: ParticipationBlocker?
 
   /// - Parameters:
   ///   - trackers: whether each tracker is up. One that was not checked yet is missing and counts as down, so that a

@@ -50,7 +50,7 @@ public struct Fitness: Sendable, Hashable {
 }
 
 /// Why a node does not take the addresses from a holder. The raw values are those of peers.proto.
-public enum Obstacle: UInt8, Sendable, Hashable {
+public enum HandoverObstacle: UInt8, Sendable, Hashable {
   /// The node's priority is not higher. RFC 9568 §6.4.2
   case priority = 0
   /// See ``Fitness/isEligible``.

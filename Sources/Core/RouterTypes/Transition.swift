@@ -36,7 +36,7 @@ public struct Transition: Sendable, Hashable {
     /// node's messages, or does not have this node in its configuration (one-way-link rule).
     case unheard(ActiveRouter)
     /// This node can no longer participate.
-    case blocker(Blocker)
+    case blocker(ParticipationBlocker)
     /// This node was Active, but did not run for this time (frozen, paused, or short of CPU time). Another node may
     /// have taken over.
     case absence(Duration)
@@ -65,12 +65,12 @@ public struct ActiveRouter: Sendable, Hashable {
   public var address: IPAddress
   public var priority: AdvertisedPriority
   /// When that advertisement arrived.
-  public var heard: Instant
+  public var lastHeardAt: Instant
 
-  public init(address: IPAddress, priority: AdvertisedPriority, heard: Instant) {
+  public init(address: IPAddress, priority: AdvertisedPriority, lastHeardAt: Instant) {
     self.address = address
     self.priority = priority
-    self.heard = heard
+    self.lastHeardAt = lastHeardAt
   }
 }
 
@@ -92,7 +92,7 @@ extension VirtualRouter.State {
 }
 
 /// Why a node does not participate in a virtual router's election, or participates only as the last resort.
-public enum Blocker: Sendable, Hashable {
+public enum ParticipationBlocker: Sendable, Hashable {
   /// vipd is starting or stopping.
   case stopped
   /// This node is drained. Unless the drain is forced, a holder keeps the addresses until another node takes
@@ -143,7 +143,7 @@ public enum Blocker: Sendable, Hashable {
   case witness
 }
 
-extension Blocker {
+extension ParticipationBlocker {
   /// Whether this host has lost its network.
   public var isCutOff: Bool {
     switch self {

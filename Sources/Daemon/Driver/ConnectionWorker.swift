@@ -23,7 +23,7 @@ actor ConnectionWorker {
   private let shared = Mutex(Shared())
   private var connections = Connections(seed: .random(in: 1 ... .max), at: .now())
   /// The connections whose changes the kernel reports; nil before the first event.
-  private var watched: (scope: ConnectionScope, marks: [UInt32])?
+  private var watched: (scope: ConnectionScope, keyIDs: [UInt32])?
   /// When the kernel's reports are read next; nil while the thread waits for the first one after a pause.
   private var nextReading: Instant? = .now()
   private var hasLostChanges = false
@@ -125,7 +125,7 @@ extension ConnectionWorker {
     if connections.needsDump(at: now) { dump(host, at: now) }
     perform(connections.work(at: now), host, at: now)
     // The marks change when a flood of envelopes begins or ends: during a flood, the kernel's filter passes none.
-    if let watched, watched.marks != connections.marks { watch(host, at: now) }
+    if let watched, watched.keyIDs != connections.keyIDs { watch(host, at: now) }
     if events.contains(.suspended) {
       host.prepareToEnd()
       nextCheck = now + Self.checkInterval
@@ -158,10 +158,10 @@ extension ConnectionWorker {
 
   /// Subscribes to the changes of the connections that matter now.
   private func watch(_ host: ConnectionHost, at now: Instant) {
-    let desired = (scope: connections.scope, marks: connections.marks)
+    let desired = (scope: connections.scope, keyIDs: connections.keyIDs)
     if let watched, watched == desired { return }
     watched = desired
-    host.watch(desired.scope, marks: desired.marks)
+    host.watch(desired.scope, keyIDs: desired.keyIDs)
     nextCheck = now
   }
 

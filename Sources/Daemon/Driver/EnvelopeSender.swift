@@ -65,7 +65,7 @@ final class EnvelopeSender {
     if let portFailure {
       reporter.logger.warning("\(portFailure)")
     } else {
-      reporter.logger.notice("UDP port \(EnvelopeCarrier.udpPort): no longer blocked")
+      reporter.logger.notice("UDP port \(EnvelopeTransport.udpPort): no longer blocked")
     }
     reporter.statusChanged()
   }

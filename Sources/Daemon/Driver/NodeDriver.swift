@@ -114,8 +114,8 @@ final class NodeDriver {
   }
 
   /// Takes the settings of a cluster file that belong to no virtual router.
-  func configure(standingMembers: [String: [IPAddress]], isSigning: Bool) {
-    node.standingMembers = standingMembers
+  func configure(permanentMembers: [String: [IPAddress]], isSigning: Bool) {
+    node.permanentMembers = permanentMembers
     self.isSigning = isSigning
   }
 

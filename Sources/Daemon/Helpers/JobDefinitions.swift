@@ -62,7 +62,7 @@ struct JobDefinitions {
   ///
   /// - Parameter known: the virtual router of the job's previous order. The file may have changed since.
   mutating func virtualRouter(
-    for order: HookOrder, known: ClusterConfiguration.VirtualRouterEntry?
+    for order: TargetRole, known: ClusterConfiguration.VirtualRouterEntry?
   ) throws(ControlFailure) -> ClusterConfiguration.VirtualRouterEntry {
     if let known, known.hookDigest == order.digest { return known }
     if virtualRouters[order.digest] == nil { try read() }

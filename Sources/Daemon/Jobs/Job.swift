@@ -24,7 +24,8 @@ public enum HelperKind: String, Sendable, Codable, CaseIterable {
   case docker
   /// Programs and trackers with `root: true` or a `user`.
   case root
-  /// The HTTP requests of `notify` and `alerts`. It starts no programs, so no script has the user that may read their tokens.
+  /// The HTTP requests of `notify` and `alerts`. It starts no programs, so no script has the user that may read their
+  /// tokens.
   case requests
 
   /// The name of its process and of its systemd unit.
@@ -67,7 +68,7 @@ enum Job: Codable, Sendable {
   /// Connect to the port of `verify` on the other nodes' own addresses once a second.
   case crossCheck(digest: String)
   /// Bring the hooks of a virtual router to a role.
-  case follow(HookOrder)
+  case follow(TargetRole)
   /// Unless this job is replaced, end the Active role of the job with the given ID at this time, when the quorum's
   /// votes expire.
   case limit(of: String, Instant)

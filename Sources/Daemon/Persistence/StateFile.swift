@@ -16,7 +16,7 @@ struct SavedState: Codable, Sendable, Hashable {
   /// The host's boot ID when the state was saved.
   var boot: String?
   var drain: DrainOrder?
-  var members: MemberMemory?
+  var members: PersistedState?
   /// The services in Swarm's routing mesh that trackers check. They are saved because vipd may restart while the Swarm
   /// has no leader, and Docker cannot list services then.
   var meshServices: [MeshService]?
@@ -53,15 +53,15 @@ extension SavedState {
         losses.append("all that this node knew about the members")
         return
       }
-      var memory = MemberMemory()
-      memory.vipds = read(.vipds, in: members, "the members with vipd") ?? []
-      memory.others = read(.others, in: members, "the members without vipd") ?? []
-      memory.isComplete = read(.isComplete, in: members, "whether all members were seen") ?? false
+      var persistedState = PersistedState()
+      persistedState.vipds = read(.vipds, in: members, "the members with vipd") ?? []
+      persistedState.others = read(.others, in: members, "the members without vipd") ?? []
+      persistedState.isComplete = read(.isComplete, in: members, "whether all members were seen") ?? false
       // In the file, pins keep their older name, "chosen", which other versions read too.
-      memory.pinned = read(.chosen, in: members, "a `vipctl move` to this node")
-      memory.demotions = read(.demotions, in: members, "a demotion, which has now ended")
-      memory.voters = read(.voters, in: members, "the lists of voters, which all nodes must confirm again")
-      state.members = memory
+      persistedState.pinned = read(.chosen, in: members, "a `vipctl move` to this node")
+      persistedState.demotions = read(.demotions, in: members, "a demotion, which has now ended")
+      persistedState.voters = read(.voters, in: members, "the lists of voters, which all nodes must confirm again")
+      state.members = persistedState
     }
 
     private mutating func read<Value: Decodable, Name>(

@@ -13,7 +13,7 @@ import ProblemTypes
 import Status
 import TextOutput
 
-struct DaemonCopy: Sendable {
+struct StatusInputs: Sendable {
   private let now = Instant.now()
   private let isStopped: Bool
   private let setup: RunningNode.Setup

@@ -133,7 +133,7 @@ public final class Daemon: Sendable {
         controlSocket: control.path, storage: stateFile,
         history: history,
         connections: try ConnectionWorker(
-          cluster: "\(loaded.cluster.name)", lists: host.connectionLane, logger: logger),
+          cluster: "\(loaded.cluster.name)", lists: host.connectionSockets, logger: logger),
         watchdog: ServiceManager.watchdog, exposedCredential: exposedCredential, diskProblem: { disk.problem }),
       loop: loop, host: host)
     // The threads for addresses and connections keep real-time scheduling too. All others get normal scheduling.

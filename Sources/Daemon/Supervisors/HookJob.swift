@@ -10,14 +10,14 @@ import VRRP
 
 struct HookJob: Sendable {
   let vrid: VRID
-  let order: HookOrder
+  let order: TargetRole
   /// When the order was given.
   let since = Instant.now()
   private var reports: [HelperKind: HookProgress] = [:]
   /// When a hook failed after all helpers had reported success; nil if that has not happened.
   private var failedSince: Instant?
 
-  init(_ order: HookOrder, of vrid: VRID, for helpers: [HelperKind]) {
+  init(_ order: TargetRole, of vrid: VRID, for helpers: [HelperKind]) {
     self.vrid = vrid
     self.order = order
     for kind in helpers { reports[kind] = .running }

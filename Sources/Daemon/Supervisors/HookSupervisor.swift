@@ -119,7 +119,7 @@ final class HookSupervisor {
     }
 
     let role = ClusterConfiguration.Role(state, isStopping: context.isStopping || entry == nil)
-    var order = HookOrder(
+    var order = TargetRole(
       virtualRouter: router.name, digest: digest, node: context.name.rawValue, role: role, from: oldState,
       priority: Int(priorityForScripts(in: router).rawValue), reason: reason, peer: peer,
       lease: router.lease, controlSocket: controlSocket)

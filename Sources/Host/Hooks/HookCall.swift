@@ -12,7 +12,7 @@ import VRRP
 
 struct HookCall: Sendable {
   let hook: Hook
-  let order: HookOrder
+  let order: TargetRole
   let router: ClusterConfiguration.VirtualRouterEntry
   /// The cluster's name.
   let cluster: String

@@ -1,4 +1,5 @@
-// Performs the actions of one virtual router's `HookSchedule` in a helper, and reports its progress. It decides nothing.
+// Performs the actions of one virtual router's `HookSchedule` in a helper, and reports its progress. It decides
+// nothing.
 
 import Configuration
 import HookScheduling
@@ -13,7 +14,7 @@ public final class HookRunner: Sendable {
     var schedule = HookSchedule()
     /// What came with the latest order.
     var context: Context?
-    var tasks: [HookSchedule.Lane: Task<Void, Never>] = [:]
+    var tasks: [HookSchedule.QueueKind: Task<Void, Never>] = [:]
   }
 
   private struct Context {
@@ -36,7 +37,7 @@ public final class HookRunner: Sendable {
   ///
   /// - Parameter report: gets each change of the progress, until the next order. It must not block.
   public func follow(
-    _ order: HookOrder, with hooks: [Hook], of router: ClusterConfiguration.VirtualRouterEntry, cluster: String,
+    _ order: TargetRole, with hooks: [Hook], of router: ClusterConfiguration.VirtualRouterEntry, cluster: String,
     report: @escaping @Sendable (HookProgress) -> Void
   ) {
     state.withLock { state in
@@ -56,10 +57,10 @@ public final class HookRunner: Sendable {
     }
     for action in actions {
       switch action {
-      case .start(let hook, let order, let lane):
+      case .start(let hook, let order, let queueKind):
         let call = HookCall(hook: hook, order: order, router: context.router, cluster: context.cluster)
-        state.tasks[lane] = Task { self.handle(.finished(lane, await call.perform())) }
-      case .kill(let lane): state.tasks[lane]?.cancel()
+        state.tasks[queueKind] = Task { self.handle(.finished(queueKind, await call.perform())) }
+      case .kill(let queueKind): state.tasks[queueKind]?.cancel()
       }
     }
   }

@@ -32,7 +32,7 @@ struct KernelOperation {
   /// The message begins with the port: "UDP port 9112: cannot open it".
   static let openUDPPort = KernelOperation(
     "open it",
-    [EADDRINUSE: "another program on this host uses it: `ss -uanp sport = :\(EnvelopeCarrier.udpPort)` shows which"])
+    [EADDRINUSE: "another program on this host uses it: `ss -uanp sport = :\(EnvelopeTransport.udpPort)` shows which"])
   static let openNetlinkSocket = KernelOperation("open a netlink socket", netlinkRemedies)
   static let readInterfaces = KernelOperation("read the interfaces", netlinkRemedies)
   static let changeAddresses = KernelOperation("change addresses", netlinkRemedies)

@@ -27,7 +27,7 @@ public final class LinuxHost: @unchecked Sendable {
   private let neighbors: [PacketSocket]
   private let envelopes: EnvelopeSockets
   /// The sockets for lists of connections. The thread that keeps connections reads them.
-  public let connectionLane: EnvelopeSockets
+  public let connectionSockets: EnvelopeSockets
   /// The sockets that receive VRRP packets, one for each address family that this host supports.
   private let receivers: [VRRPSocket]
   /// The sockets that sample the packets that `receivers` drop, up to the size of a small queue. Packets here do not
@@ -75,7 +75,7 @@ public final class LinuxHost: @unchecked Sendable {
     frameSender = try SocketDescriptor(AF_PACKET, SOCK_RAW, 0, for: .openPacketSocket, subject: "ARP and ND")
     neighbors = [try .forClaims(.ipv4), try .forClaims(.ipv6)]
     envelopes = try EnvelopeSockets(for: .states, families: receivers.map(\.family))
-    connectionLane = try EnvelopeSockets(for: .connections, families: receivers.map(\.family))
+    connectionSockets = try EnvelopeSockets(for: .connections, families: receivers.map(\.family))
     route = try NetlinkSocket(queueBytes: Self.requestQueueBytes)
     changes = try NetlinkSocket(groups: NetlinkSocket.linksAndAddresses, queueBytes: Self.changeQueueBytes)
     try requirePermissionToChangeAddresses()
@@ -461,7 +461,7 @@ extension LinuxHost {
   public var envelopeDescriptors: [CInt] { envelopes.descriptors }
 
   /// The number of UDP datagrams that the kernel's filter has dropped.
-  public var droppedEnvelopes: Int { envelopes.dropped + connectionLane.dropped }
+  public var droppedEnvelopes: Int { envelopes.dropped + connectionSockets.dropped }
 
   /// The next queued envelope; nil if there is none.
   ///
@@ -478,7 +478,7 @@ extension LinuxHost {
   ///
   /// - Throws: If another program has the port. Envelopes still travel as Ethernet frames then.
   public func openEnvelopePort(_ port: EnvelopePort) throws(HostNetworkFailure) {
-    try envelopes.open(port, before: connectionLane)
+    try envelopes.open(port, before: connectionSockets)
   }
 
   /// Sets which envelopes the kernel passes. Call this after ``openEnvelopePort(_:)``, on which it depends in a VRF.

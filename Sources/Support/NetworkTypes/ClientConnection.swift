@@ -39,7 +39,7 @@ public struct ConnectionScope: Sendable, Hashable {
 /// What the packet filter and the routing tables should do now.
 public struct ConnectionRules: Sendable, Hashable {
   /// The addresses that this host no longer holds, but whose old connections it serves.
-  public var kept: [IPAddress: Carrier] = [:]
+  public var kept: [IPAddress: AddressInterface] = [:]
   /// The connections to ``kept`` addresses whose clients are on this host, or behind another one of its interfaces.
   public var here: Set<ClientConnection> = []
   /// Connections that other nodes serve, and where to send their packets while this host has the address.
@@ -60,7 +60,7 @@ public struct ConnectionRules: Sendable, Hashable {
   public var lease: Duration
 
   /// The interface of a virtual address, and this host's own address there.
-  public struct Carrier: Sendable, Hashable {
+  public struct AddressInterface: Sendable, Hashable {
     public var name: String
     public var index: Int
     public var ownAddress: IPAddress

@@ -6,7 +6,7 @@
 // kernel also demands a ticket: a number that changes every second, and that only a node with the key can compute.
 
 /// The two ways in which the same envelope reaches another node. Either one is enough.
-public enum EnvelopeCarrier: String, Sendable, Hashable, CaseIterable {
+public enum EnvelopeTransport: String, Sendable, Hashable, CaseIterable {
   /// Works wherever IP does: routed networks, clouds, and tunnels.
   case udp
   /// Works if a host's firewall drops UDP, and on networks where the nodes have no addresses.
@@ -19,25 +19,25 @@ public enum EnvelopeCarrier: String, Sendable, Hashable, CaseIterable {
 
 /// A class of traffic between nodes. Each lane has sockets and keys of its own, so that a long list of connections
 /// never queues before a ballot.
-public enum EnvelopeLane: UInt8, Sendable, Hashable {
+public enum TrafficClass: UInt8, Sendable, Hashable {
   case states
   case connections
 }
 
 /// Where the kernel finds the fields by which it filters, in bytes from the start of an envelope.
 public enum EnvelopeOffset {
-  public static let mark = 0
-  public static let lane = 4
+  public static let keyID = 0
+  public static let trafficClass = 4
   public static let ticket = 8
 }
 
 /// One way by which envelopes arrive at this host.
 public struct EnvelopePath: Sendable, Hashable {
-  public var carrier: EnvelopeCarrier
+  public var transport: EnvelopeTransport
   public var interfaceIndex: Int
 
-  public init(_ carrier: EnvelopeCarrier, interfaceIndex: Int) {
-    self.carrier = carrier
+  public init(_ transport: EnvelopeTransport, interfaceIndex: Int) {
+    self.transport = transport
     self.interfaceIndex = interfaceIndex
   }
 }
@@ -72,7 +72,7 @@ public struct ReceivedEnvelope: Sendable, Hashable {
     case udp
     case ethernet(MACAddress)
 
-    public var carrier: EnvelopeCarrier {
+    public var transport: EnvelopeTransport {
       switch self {
       case .udp: .udp
       case .ethernet: .ethernet
@@ -86,10 +86,10 @@ public struct ReceivedEnvelope: Sendable, Hashable {
     self.interfaceIndex = interfaceIndex
   }
 
-  public var path: EnvelopePath { EnvelopePath(origin.carrier, interfaceIndex: interfaceIndex) }
+  public var path: EnvelopePath { EnvelopePath(origin.transport, interfaceIndex: interfaceIndex) }
 
-  /// The number that stands for the sender's key. The kernel compares it with ``EnvelopeFilter/marks``.
-  public var mark: UInt32 { UInt32(bigEndianBytes: bytes.dropFirst(EnvelopeOffset.mark).prefix(4)) }
+  /// The number that stands for the sender's key. The kernel compares it with ``EnvelopeFilter/keyIDs``.
+  public var keyID: UInt32 { UInt32(bigEndianBytes: bytes.dropFirst(EnvelopeOffset.keyID).prefix(4)) }
   /// The number that the kernel compares with ``EnvelopeFilter/requiredTickets``.
   public var ticket: UInt32 { UInt32(bigEndianBytes: bytes.dropFirst(EnvelopeOffset.ticket).prefix(4)) }
 }
@@ -97,18 +97,20 @@ public struct ReceivedEnvelope: Sendable, Hashable {
 /// The envelopes that the kernel passes to vipd. It drops all others, so that a flood does not wake the daemon.
 public struct EnvelopeFilter: Sendable, Hashable {
   /// Envelopes that start with one of these numbers pass. Each stands for a key that this node knows.
-  public var marks: [UInt32]
+  public var keyIDs: [UInt32]
   /// On these paths, envelopes with other marks pass too.
   public var openPaths: Set<EnvelopePath> = []
   /// On these paths, an envelope with a known mark also needs one of these tickets.
   public var requiredTickets: [EnvelopePath: Set<UInt32>] = [:]
 
-  public init(marks: [UInt32]) { self.marks = marks }
+  public init(keyIDs: [UInt32]) { self.keyIDs = keyIDs }
 
   /// Whether the kernel's filter program passes the envelope in the lane for states.
   public func passes(_ envelope: ReceivedEnvelope) -> Bool {
-    guard envelope.bytes.dropFirst(EnvelopeOffset.lane).first == EnvelopeLane.states.rawValue else { return false }
-    guard marks.contains(envelope.mark) else { return openPaths.contains(envelope.path) }
+    guard envelope.bytes.dropFirst(EnvelopeOffset.trafficClass).first == TrafficClass.states.rawValue else {
+      return false
+    }
+    guard keyIDs.contains(envelope.keyID) else { return openPaths.contains(envelope.path) }
     guard let tickets = requiredTickets[envelope.path] else { return true }
     return tickets.contains(envelope.ticket)
   }

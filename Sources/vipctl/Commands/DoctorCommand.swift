@@ -142,7 +142,7 @@ struct DoctorCommand: AsyncParsableCommand {
   }
 
   private func runDoctor(in context: DoctorContext) async -> [Problem] {
-    let doctor = Doctor(context, memory: memory.duration, listening: listen?.duration)
+    let doctor = Doctor(context, maxEventAge: memory.duration, listening: listen?.duration)
     if isatty(STDERR_FILENO) == 1, doctor.listening > .zero {
       Terminal.report("listening on the network for \(doctor.listening.inWords) …")
     }

@@ -139,7 +139,7 @@ struct InitCommand: AsyncParsableCommand {
   }
 
   private func firewallStep(_ opening: FirewallOpening) -> String {
-    let need = "Each node must accept IP protocol 112 and UDP port \(EnvelopeCarrier.udpPort) from the others."
+    let need = "Each node must accept IP protocol 112 and UDP port \(EnvelopeTransport.udpPort) from the others."
     guard !opening.commands.isEmpty else { return step("\(need) No firewall was found on this host.", []) }
     let lasting = opening.isTemporary ? ", and save the rules for the next boot" : ""
     return step("\(need) If this host's firewall drops them, run this\(lasting):", opening.commands)

@@ -11,10 +11,11 @@ import Testing
 struct LiveVerdictTests {
   @Test("The status, the probe, and the live page agree on each outage and its cause")
   func situations() async throws {
-    try await Cluster.with(text: Shop.file, on: Shop.layout) { cluster in
+    try await Cluster.with(text: ShopFixture.file, on: ShopFixture.layout) { cluster in
       try await cluster.holder(of: "ingress", is: "web1")
       try await cluster.holder(of: "mail", is: "web1")
-      try await Shop.read("fine", on: "web2", ["shop: OK", "10.0.10.39 healthy ingress web1"], probe: 0, cluster)
+      try await ShopFixture.read(
+        "fine", on: "web2", ["shop: OK", "10.0.10.39 healthy ingress web1"], probe: 0, cluster)
       let browser = Browser.isUnavailable ? nil : try await Browser(on: cluster["web2"])
       try browser?.open("http://127.0.0.1:9112/")
 
@@ -23,13 +24,13 @@ struct LiveVerdictTests {
       }
       try cluster.testbed.killHost(cluster["web1"])
       try await cluster.holder(of: "ingress", is: "web2")
-      let screen = try Shop.vipctl("status", on: "web2", cluster).output
+      let screen = try ShopFixture.vipctl("status", on: "web2", cluster).output
       #expect(!screen.contains("at the same time"), "\(screen)")
-      try await Shop.read(
+      try await ShopFixture.read(
         "host-dead", on: "web2", ["web1: it stopped answering", "shop: WARNING", "10.0.10.39 healthy ingress web2"],
         not: ["same time"], probe: 1, cluster, browser)
       try await cluster.wait(until: "web3 knows the move") {
-        try Shop.vipctl("history", on: "web3", cluster).output.screenWords.contains(
+        try ShopFixture.vipctl("history", on: "web3", cluster).output.screenWords.contains(
           "web1 → web2 web1 stopped answering")
       }
 
@@ -37,36 +38,41 @@ struct LiveVerdictTests {
       try await cluster["web1"].startHTTPService()
       try cluster.start("web1")
       try await cluster.holder(of: "ingress", is: "web1")
-      try await Shop.read("returned", on: "web2", ["shop: OK"], not: ["claimed"], probe: 0, cluster)
+      try await ShopFixture.read("returned", on: "web2", ["shop: OK"], not: ["claimed"], probe: 0, cluster)
 
-      #expect(try Shop.vipctl("drain", on: "web1", cluster).status.isSuccess)
-      try await Shop.read(
+      #expect(try ShopFixture.vipctl("drain", on: "web1", cluster).status.isSuccess)
+      try await ShopFixture.read(
         "drained", on: "web3",
         ["web1: drained by an admin (`vipctl resume` there)", "10.0.10.39 healthy ingress web2"],
         probe: 1, cluster, browser)
       try await cluster.wait(until: "web3 knows the move") {
-        try Shop.vipctl("history", on: "web3", cluster).output.screenWords.contains("web1 → web2 an admin drained web1")
+        try ShopFixture.vipctl("history", on: "web3", cluster).output.screenWords.contains(
+          "web1 → web2 an admin drained web1")
       }
 
-      for node in ["web1", "web2"] { #expect(try Shop.vipctl("drain", "--force", on: node, cluster).status.isSuccess) }
-      let last = try Shop.vipctl("drain", "--force", on: "web3", cluster)
+      for node in ["web1", "web2"] {
+        #expect(try ShopFixture.vipctl("drain", "--force", on: node, cluster).status.isSuccess)
+      }
+      let last = try ShopFixture.vipctl("drain", "--force", on: "web3", cluster)
       #expect(!last.status.isSuccess && last.output.screenWords.contains("no node holds it now"), "\(last)")
-      try await Shop.read(
+      try await ShopFixture.read(
         "all-drained", on: "web2",
         [
           "no node holds it: every node is drained (`vipctl resume` on one of them)",
           "shop: CRITICAL: 2 addresses are not held",
         ],
         probe: 2, cluster, browser)
-      let doctor = try Shop.vipctl("doctor", "--listen", "0", on: "web2", cluster).output.screenWords
+      let doctor = try ShopFixture.vipctl("doctor", "--listen", "0", on: "web2", cluster).output.screenWords
       #expect(doctor.contains("every node is drained"), "\(doctor)")
-      for node in ["web1", "web2", "web3"] { #expect(try Shop.vipctl("resume", on: node, cluster).status.isSuccess) }
+      for node in ["web1", "web2", "web3"] {
+        #expect(try ShopFixture.vipctl("resume", on: node, cluster).status.isSuccess)
+      }
       try await cluster.holder(of: "ingress", is: "web1")
 
       // `mail` does not need the proxy.
       let rules = "table inet t { chain c { type filter hook input priority 0; iif lo tcp dport 80 reject; }; }"
       #expect(try cluster["web2"].run("nft", ["-f", "-"], input: rules).status.isSuccess)
-      try await Shop.read(
+      try await ShopFixture.read(
         "proxy-dead", on: "web3",
         [
           "WARNING: the health check proxy fails on web2", "web2: proxy fails: ",
@@ -77,11 +83,11 @@ struct LiveVerdictTests {
       #expect(try cluster["web2"].run("nft", ["delete", "table", "inet", "t"]).status.isSuccess)
 
       try await cluster.stop("web3")
-      try await Shop.read("stopped", on: "web1", ["web3: vipd was stopped", "shop: WARNING"], probe: 1, cluster)
+      try await ShopFixture.read("stopped", on: "web1", ["web3: vipd was stopped", "shop: WARNING"], probe: 1, cluster)
       try cluster.start("web3")
 
       try cluster.testbed.cutLink(of: cluster["web2"])
-      try await Shop.read(
+      try await ShopFixture.read(
         "unplugged", on: "web2",
         ["web2: it is cut off from the other nodes, which may still be serving (ask web1, 10.0.10.31)"],
         not: ["no node holds it"], probe: 2, cluster, browser)

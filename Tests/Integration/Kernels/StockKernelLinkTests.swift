@@ -187,7 +187,7 @@ extension StockKernelLinkTests {
     }
   }
 
-  private static func converse(in cluster: Cluster) throws -> [Conversation] {
+  private static func converse(in cluster: Cluster) throws -> [EchoConnection] {
     try KeptConnections.addresses.flatMap { address in try cluster["client"].converse(with: address) }
   }
 }

@@ -1,5 +1,5 @@
-// One cluster on a distribution's own kernel, which has other features than that of a build machine. The suites in this folder run in
-// an emulated machine: `Tests/run integration kernels`.
+// One cluster on a distribution's own kernel, which has other features than that of a build machine. The suites in this
+// folder run in an emulated machine: `Tests/run integration kernels`.
 
 import TestTraits
 import Testbed
@@ -39,7 +39,7 @@ struct StockKernelTests {
   }
 
   /// Opens a connection to the address of each family.
-  private func converse(in cluster: Cluster) throws -> [Conversation] {
+  private func converse(in cluster: Cluster) throws -> [EchoConnection] {
     try KeptConnections.addresses.flatMap { address in try cluster["client"].converse(with: address) }
   }
 

@@ -1,5 +1,5 @@
-// Random scenarios, each with all checkers. The seeds are the same every time. `Tests/Tools/explore/run 1-100000` runs more seeds, and
-// `Tests/Tools/explore/run 4711` repeats one.
+// Random scenarios, each with all checkers. The seeds are the same every time. `Tests/Tools/explore/run 1-100000` runs
+// more seeds, and `Tests/Tools/explore/run 4711` repeats one.
 
 import SimulatedScenarios
 import Simulator
@@ -22,7 +22,7 @@ struct ExplorationTests {
       seed \(scenario.seed) violates \(rules.sorted())
       Reduced, as a file for Scenarios/ or for Tests/Tools/explore/run:
       \(reduced.text)
-      \(outcome.complaints.joined(separator: "\n"))
+      \(outcome.violations.joined(separator: "\n"))
       \(outcome.examination.transcript.text)
       """)
   }

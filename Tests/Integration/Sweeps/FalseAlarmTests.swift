@@ -1,4 +1,5 @@
-// Something stands still for less than two intervals, and nothing has failed. That must cost nothing, whatever the priorities are.
+// Something stands still for less than two intervals, and nothing has failed. That must cost nothing, whatever the
+// priorities are.
 
 import NetworkTypes
 import SimulatedScenarios
@@ -38,7 +39,7 @@ struct FalseAlarmTests {
       let begin = 10_000 + phase * 237
       let run = try run(pause, at: begin, begin + 3100, lasting: length)
       let comment: Comment = "\(length) ms\n\(run.text)"
-      #expect(run.outcome.complaints == [], comment)
+      #expect(run.outcome.violations == [], comment)
       #expect(!run.lines(after: begin).contains { $0.contains(/r: (backup|initialize|active|loses)/) }, comment)
       #expect(run.holders == ["n2"], comment)
     }
@@ -48,7 +49,7 @@ struct FalseAlarmTests {
     var outcome: Outcome
 
     var text: String { outcome.examination.transcript.text }
-    var holders: [String] { outcome.examination.picture.holders(outcome.examination.picture.vrids[0]) }
+    var holders: [String] { outcome.examination.model.holders(outcome.examination.model.vrids[0]) }
 
     func lines(after milliseconds: Int) -> [String] {
       outcome.examination.transcript.lines.filter { line in

@@ -5,7 +5,7 @@ import Simulator
 import Testing
 import VRRP
 
-struct MajoritySimulationTests {
+struct QuorumSimulationTests {
   private static let failures: [[ExternalEvent]] = [
     [.crash("n1")], [.kill("n1")], [.freeze("n1")], [.linkDown("n1")], [.partition([["n1"], ["n2", "n3"]])],
     [.cut(from: "n1", to: "n2", nil), .cut(from: "n1", to: "n3", nil)],
@@ -16,7 +16,7 @@ struct MajoritySimulationTests {
   @Test("A failed holder is replaced within 5 s, also with a witness", arguments: failures, intervals)
   func failure(_ events: [ExternalEvent], _ interval: AdvertisementInterval) {
     for witness in [nil, 3] {
-      var cluster = MajorityCluster(witness: witness, interval: interval)
+      var cluster = QuorumCluster(witness: witness, interval: interval)
       expect("n1", cluster)
       cluster.play(events, for: .seconds(5))
       expect("n2", cluster)
@@ -32,7 +32,7 @@ struct MajoritySimulationTests {
       .tracker("db", on: "n1", isUp: false),
     ], intervals)
   func plannedMove(_ event: ExternalEvent, _ interval: AdvertisementInterval) {
-    var cluster = MajorityCluster(interval: interval)
+    var cluster = QuorumCluster(interval: interval)
     cluster.play([event], for: .seconds(4))
     expect("n2", cluster, gap: .milliseconds(200))
   }
@@ -45,7 +45,7 @@ struct MajoritySimulationTests {
       [.kill("n2"), .start("n2"), .kill("n3"), .start("n3")], [.stall("n1", .seconds(1))],
     ], intervals)
   func undisturbed(_ events: [ExternalEvent], _ interval: AdvertisementInterval) {
-    var cluster = MajorityCluster(interval: interval)
+    var cluster = QuorumCluster(interval: interval)
     for events in [events, [.heal, .start("n2")]] {
       cluster.play(events, for: .seconds(8))
       expect("n1", cluster, gap: .zero)
@@ -54,7 +54,7 @@ struct MajoritySimulationTests {
 
   @Test("The first holder is the best node", arguments: intervals)
   func firstHolder(_ interval: AdvertisementInterval) {
-    var cluster = MajorityCluster(count: 3, witness: 3, interval: interval)
+    var cluster = QuorumCluster(count: 3, witness: 3, interval: interval)
     cluster.play(
       cluster.names.map(ExternalEvent.crash) + [.start("n1"), .start("n2"), .cut(from: "n1", to: "n2", nil)],
       for: .seconds(6))
@@ -65,14 +65,14 @@ struct MajoritySimulationTests {
 
   @Test("Neither half of a split cluster holds the address")
   func noHolder() {
-    var halves = MajorityCluster(count: 4)
+    var halves = QuorumCluster(count: 4)
     halves.play([.partition([["n1", "n2"], ["n3", "n4"]])], for: .seconds(10))
     #expect(halves.holders.isEmpty)
   }
 
   @Test("A witness does not hold the address, even if all other nodes are drained")
   func witnessNeverHolds() {
-    var drained = MajorityCluster(witness: 3)
+    var drained = QuorumCluster(witness: 3)
     drained.play([.drain("n2", isForced: true), .drain("n1", isForced: true)], for: .seconds(10))
     #expect(drained.holders.isEmpty)
   }
@@ -81,7 +81,7 @@ struct MajoritySimulationTests {
     "Two of three nodes are replaced, one file after another, and then the old ones are not needed",
     arguments: [[1, 2, 3], [3, 2, 1]])
   func otherVoters(_ order: [Int]) {
-    var cluster = MajorityCluster(spares: 2)
+    var cluster = QuorumCluster(spares: 2)
     for (new, file) in [(4, [1, 2, 4]), (5, [1, 4, 5])] {
       cluster.play([cluster.reload(new, with: file), .start("n\(new)")], for: .seconds(5))
       for node in order + [4] {
@@ -95,7 +95,7 @@ struct MajoritySimulationTests {
 
   @Test("A node with a new file gets no majority from new nodes alone")
   func twoFiles() {
-    var cluster = MajorityCluster(spares: 2)
+    var cluster = QuorumCluster(spares: 2)
     let reloads = [3, 4, 5].map { cluster.reload($0, with: [3, 4, 5]) }
     cluster.play(
       [.partition([["n1", "n2"], ["n3", "n4", "n5"]])] + reloads + [.start("n4"), .start("n5")], for: .seconds(15))
@@ -106,7 +106,7 @@ struct MajoritySimulationTests {
   func rare(_ order: RareOrder) { #expect(order.violation == nil) }
 
   private func expect(
-    _ holder: String, _ cluster: MajorityCluster, gap: Duration? = nil,
+    _ holder: String, _ cluster: QuorumCluster, gap: Duration? = nil,
     sourceLocation: SourceLocation = #_sourceLocation
   ) {
     let isRight = cluster.holders == [holder] && cluster.violation == nil && cluster.gap <= gap ?? cluster.gap

@@ -3,10 +3,10 @@
 import SimulatedScenarios
 import Testing
 
-struct MajoritySweepTests {
+struct QuorumSweepTests {
   @Test("Random clusters never have two holders; `Tests/Tools/explore/run majority SEED` repeats one")
   func drawn() {
-    for seed: UInt64 in 1...10 { #expect(MajorityCluster.drawn(seed: seed).violation == nil, "majority \(seed)") }
+    for seed: UInt64 in 1...10 { #expect(QuorumCluster.drawn(seed: seed).violation == nil, "majority \(seed)") }
   }
 
   @Test("Random votes never give two holders; `Tests/Tools/explore/run votes SEED` repeats one")

@@ -15,7 +15,7 @@ struct SilentHolderTests {
           expect r unheld for at most 100ms
           expect r held twice for at most 0s
         """
-      #expect(try complaints(interval, events) == [], "phase \(phase)")
+      #expect(try violations(interval, events) == [], "phase \(phase)")
     }
   }
 
@@ -29,7 +29,7 @@ struct SilentHolderTests {
           expect r moves n1 > n2
           expect r unheld for at most 100ms
         """
-      #expect(try complaints(interval, events) == [], "delayed at \(begin) ms")
+      #expect(try violations(interval, events) == [], "delayed at \(begin) ms")
     }
   }
 
@@ -43,7 +43,7 @@ struct SilentHolderTests {
         expect r unheld for at most 0s
         expect r held twice for at most 0s
       """
-    #expect(try complaints(interval, events) == [])
+    #expect(try violations(interval, events) == [])
   }
 
   @Test(
@@ -57,11 +57,11 @@ struct SilentHolderTests {
         at \(kill + pause)ms: start n1
           expect n1 keeps r
         """
-      #expect(try complaints(80, events) == [], "killed at \(kill) ms")
+      #expect(try violations(80, events) == [], "killed at \(kill) ms")
     }
   }
 
-  private func complaints(_ interval: Int, _ events: String) throws -> [String] {
+  private func violations(_ interval: Int, _ events: String) throws -> [String] {
     try Scenario(
       text: """
         node n1 10.0.10.31
@@ -74,6 +74,6 @@ struct SilentHolderTests {
         end 50s
 
         """
-    ).run(detail: .nothing).complaints
+    ).run(detail: .nothing).violations
   }
 }

@@ -1,5 +1,5 @@
-// Each way in which one node can lose packets, on each node and with each holder. The promise for one fault is exact: clients are served again
-// soon, and then the address stays where it is.
+// Each way in which one node can lose packets, on each node and with each holder. The promise for one fault is exact:
+// clients are served again soon, and then the address stays where it is.
 
 import SimulatedScenarios
 import Testing
@@ -42,17 +42,17 @@ struct SingleFaultTests {
       let outcome = try Scenario(text: text).run()
       let run = outcome.examination
       let comment: Comment = "\(fault.testDescription)\n\(run.transcript.text)"
-      #expect(outcome.complaints == [], comment)
-      #expect(run.history.spells(of: run.picture.vrids[0]).allSatisfy { $0.begin.sinceBoot < .seconds(26) }, comment)
-      let reached = try #require(run.picture.neighbors["laptop"]?.values.first)
-      #expect(reached != fault.victim && run.picture.holders(run.picture.vrids[0]).contains(reached), comment)
+      #expect(outcome.violations == [], comment)
+      #expect(run.history.spells(of: run.model.vrids[0]).allSatisfy { $0.begin.sinceBoot < .seconds(26) }, comment)
+      let reached = try #require(run.model.neighbors["laptop"]?.values.first)
+      #expect(reached != fault.victim && run.model.holders(run.model.vrids[0]).contains(reached), comment)
       // Only if there are two nodes, or one is deaf, can a second holder not be told from a healthy one.
       if count > 2, !fault.testDescription.hasSuffix("receives nothing") {
-        #expect(run.picture.holders(run.picture.vrids[0]).count == 1, comment)
+        #expect(run.model.holders(run.model.vrids[0]).count == 1, comment)
       }
       if let victim = fault.victim, victim != start.holder, count > 2 {
         #expect(
-          run.history.spells(of: run.picture.vrids[0]).dropFirst().allSatisfy { $0.holders.contains(start.holder) },
+          run.history.spells(of: run.model.vrids[0]).dropFirst().allSatisfy { $0.holders.contains(start.holder) },
           comment)
       }
     }

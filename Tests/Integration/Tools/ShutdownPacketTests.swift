@@ -9,7 +9,7 @@ import Testing
 @testable import ClusterSupport
 
 @Suite("The last packets of a stop", .runsClusters, .printsDaemonLogs)
-struct FarewellTests {
+struct ShutdownPacketTests {
   @Test(
     "vipd sends priority 0 before it removes the addresses, and leaves nothing behind",
     arguments: [SIGTERM, SIGINT])
@@ -38,8 +38,8 @@ struct FarewellTests {
       try await wire.stop()
 
       let packets = try wire.fields(["frame.time_epoch"], of: priorityZero)
-      // One for each family, and one to the successor at the end. On a busy machine, the last one may use the direct path, which
-      // the capture leaves out.
+      // One for each family, and one to the successor at the end. On a busy machine, the last one may use the direct
+      // path, which the capture leaves out.
       #expect((2...3).contains(packets.count))
       let removals = try removalTimes(kernel.log)
       let times = packets.compactMap { $0["frame.time_epoch"].flatMap(timeOfDay) }.sorted()

@@ -4,7 +4,7 @@ import FoundationEssentials
 import Testbed
 import Testing
 
-enum Shop {
+enum ShopFixture {
   static let file = """
     cluster: shop
     nodes: [{name: web1, address: 10.0.10.31}, {name: web2, address: 10.0.10.32}, {name: web3, address: 10.0.10.33}]

@@ -1,8 +1,8 @@
 // The advertisement parser.
 //
-// The first byte of an input controls the harness, and the rest is the message. Bit 0: IPv6. Bits 1 and 2: the checksum is left
-// as it is, or corrected with or without the pseudo-header; random bytes almost never have a valid one. Bit 3: sent to the
-// multicast group.
+// The first byte of an input controls the harness, and the rest is the message. Bit 0: IPv6. Bits 1 and 2: the checksum
+// is left as it is, or corrected with or without the pseudo-header; random bytes almost never have a valid one. Bit 3:
+// sent to the multicast group.
 
 import NetworkTypes
 import VRRP
@@ -11,61 +11,64 @@ enum AdvertisementTarget: FuzzTarget {
   static let name = "advertisement"
   static let words: [String] = []
 
-  /// Advertisements of each version and family, to a peer and to the group, with each way to correct the checksum. One is CARP.
+  /// Advertisements of each version and family, to a peer and to the group, with each way to correct the checksum. One
+  /// is CARP.
   static var seeds: [[UInt8]] {
     var seeds: [[UInt8]] = [[0], [2, 0x31], [0, 0x21, 1, 0, 7] + [UInt8](repeating: 0, count: 32)]
     for mode in UInt8(0)..<16 {
       for (priority, count) in [(UInt8(200), 1), (0, 1), (255, 3)] {
-        seeds.append([mode] + message(.v3, priority, addresses: count, Carrier(mode: mode)))
+        seeds.append([mode] + message(.v3, priority, addresses: count, Datagram(mode: mode)))
         guard mode & 1 == 0 else { continue }
-        seeds.append([mode] + message(.v2, priority, addresses: count, Carrier(mode: mode)))
+        seeds.append([mode] + message(.v2, priority, addresses: count, Datagram(mode: mode)))
       }
     }
     return seeds
   }
 
   private static func message(
-    _ version: VRRPVersion, _ priority: UInt8, addresses count: Int, _ carrier: Carrier
+    _ version: VRRPVersion, _ priority: UInt8, addresses count: Int, _ datagram: Datagram
   ) -> [UInt8] {
     guard let vrid = VRID(rawValue: 12) else { return [] }
     let password = SimplePassword("secret")
     let addresses = (0..<count).map { index -> IPAddress in
-      carrier.source.family == .ipv4
+      datagram.source.family == .ipv4
         ? .v4(IPv4Address(rawValue: 0x0a00_0a27 + UInt32(index)))
         : .v6(IPv6Address(rawValue: UInt128(index == 0 ? 0xfe80 : 0xfd10) << 112 | 0x39))
     }
     return Advertisement(
       version: version, vrid: vrid, priority: AdvertisedPriority(fieldValue: priority), interval: .oneSecond,
       addresses: addresses, password: version == .v2 && count == 1 ? password : nil
-    ).encode(from: carrier.source, to: carrier.destination, checksum: .rfc9568)
+    ).encode(from: datagram.source, to: datagram.destination, checksum: .rfc9568)
   }
 
   static func check(_ input: [UInt8]) throws(Violation) {
     guard let mode = input.first else { return }
-    let carrier = Carrier(mode: mode)
-    let message = carrier.withChecksum(Array(input.dropFirst()))
-    switch decode(message, carrier) {
-    case .success(let decoded): try check(decoded, of: message, carrier)
-    case .failure(let discarded): try check(discarded, of: message, carrier)
+    let datagram = Datagram(mode: mode)
+    let message = datagram.withChecksum(Array(input.dropFirst()))
+    switch decode(message, datagram) {
+    case .success(let decoded): try check(decoded, of: message, datagram)
+    case .failure(let discarded): try check(discarded, of: message, datagram)
     }
   }
 
-  private static func decode(_ message: [UInt8], _ carrier: Carrier) -> Result<DecodedAdvertisement, DiscardedMessage> {
+  private static func decode(_ message: [UInt8], _ datagram: Datagram) -> Result<DecodedAdvertisement, DiscardedMessage>
+  {
     Result { () throws(DiscardedMessage) in
-      try Advertisement.decode(message, source: carrier.source, destination: carrier.destination)
+      try Advertisement.decode(message, source: datagram.source, destination: datagram.destination)
     }
   }
 
   /// A parsed advertisement is valid, and encoding it gives the same message.
-  private static func check(_ decoded: DecodedAdvertisement, of message: [UInt8], _ carrier: Carrier) throws(Violation)
+  private static func check(_ decoded: DecodedAdvertisement, of message: [UInt8], _ datagram: Datagram)
+    throws(Violation)
   {
     let advertisement = decoded.advertisement
     let message = Array(message.dropLast(decoded.isSigned ? Signature.length : 0))
     try require((1...255).contains(advertisement.addresses.count), "\(advertisement.addresses.count) addresses")
-    try require(advertisement.addresses.allSatisfy { $0.family == carrier.source.family }, "addresses of two families")
+    try require(advertisement.addresses.allSatisfy { $0.family == datagram.source.family }, "addresses of two families")
     try require(
-      carrier.source.family == .ipv4 || advertisement.addresses[0].isLinkLocal, "the first address is not link-local")
-    let again = advertisement.encode(from: carrier.source, to: carrier.destination, checksum: decoded.checksumForm)
+      datagram.source.family == .ipv4 || advertisement.addresses[0].isLinkLocal, "the first address is not link-local")
+    let again = advertisement.encode(from: datagram.source, to: datagram.destination, checksum: decoded.checksumForm)
     try require(again.count == message.count, "\(message.count) bytes became \(again.count)")
     var expected = message
     switch (advertisement.version, advertisement.password) {
@@ -76,7 +79,7 @@ enum AdvertisementTarget: FuzzTarget {
     // Ignored bits can differ, and then the checksum differs too.
     (expected[6], expected[7]) = (again[6], again[7])
     try require(again == expected, "\(message) became \(again)")
-    switch decode(again, carrier) {
+    switch decode(again, datagram) {
     case .success(let third):
       try require(
         third.advertisement == advertisement, "\(advertisement), encoded again, reads as \(third.advertisement)")
@@ -86,7 +89,8 @@ enum AdvertisementTarget: FuzzTarget {
   }
 
   /// Checks that the reason for the discard is correct.
-  private static func check(_ discarded: DiscardedMessage, of message: [UInt8], _ carrier: Carrier) throws(Violation) {
+  private static func check(_ discarded: DiscardedMessage, of message: [UInt8], _ datagram: Datagram) throws(Violation)
+  {
     try require(
       discarded.vrid == (message.count > 1 ? VRID(rawValue: message[1]) : nil), "the VRID differs from the message")
     let isVersion2 = message.first.map { $0 >> 4 == 2 } ?? false
@@ -94,19 +98,20 @@ enum AdvertisementTarget: FuzzTarget {
       switch discarded.reason {
       case .length:
         message.count < 8
-          || message.count != 8 + Int(message[3]) * carrier.source.family.addressBytes + (isVersion2 ? 8 : 0)
+          || message.count != 8 + Int(message[3]) * datagram.source.family.addressBytes + (isVersion2 ? 8 : 0)
       case .carp: message.count == 36 && message[0] == 0x21 && message[3] == 7
-      case .version: message[0] >> 4 != 3 && (!isVersion2 || carrier.source.family == .ipv6)
+      case .version: message[0] >> 4 != 3 && (!isVersion2 || datagram.source.family == .ipv6)
       case .type: message[0] & 0x0f != 1
       case .checksum:
-        !carrier.verifies(
-          carrier.source.family == .ipv6 ? message : Array(message.prefix((isVersion2 ? 16 : 8) + Int(message[3]) * 4)))
+        !datagram.verifies(
+          datagram.source.family == .ipv6 ? message : Array(message.prefix((isVersion2 ? 16 : 8) + Int(message[3]) * 4))
+        )
       case .vrid: message[1] == 0
       case .addressCount: message[3] == 0
       case .interval: (isVersion2 || message[4] & 0x0f == 0) && message[5] == 0
       case .intervalMismatch: isVersion2 && message[5] > 40
       case .authentication: isVersion2 && message[4] > 1
-      case .linkLocal: carrier.source.family == .ipv6 && (message[8] != 0xfe || message[9] & 0xc0 != 0x80)
+      case .linkLocal: datagram.source.family == .ipv6 && (message[8] != 0xfe || message[9] & 0xc0 != 0x80)
       case .ttl, .peer, .destination, .unsigned, .unknownKey, .signature, .stale, .replay: false
       }
     try require(isTrue, "wrong reason \(discarded.reason): \(message)")
@@ -114,7 +119,7 @@ enum AdvertisementTarget: FuzzTarget {
 }
 
 /// The datagram that carries a message.
-private struct Carrier {
+private struct Datagram {
   let mode: UInt8
   let source: IPAddress
   let destination: IPAddress

@@ -38,7 +38,8 @@ public enum EnvelopeTarget: FuzzTarget {
     guard var victim else { throw Violation(description: "the fixture is invalid") }
 
     let answers = victim.deliver(body)
-    try require(answers.isEmpty && victim.node.members[0].heard == nil, "an envelope without the key has had an effect")
+    try require(
+      answers.isEmpty && victim.node.members[0].lastHeardAt == nil, "an envelope without the key has had an effect")
 
     for part in PeerMessage.bodies(of: Hello(), status: StatusPart.all(of: input)) { victim.deliver(sealing: part) }
     try require(victim.node.members[0].status.encoded == input, "the status has not arrived")
@@ -149,14 +150,14 @@ private struct Victim {
     self.configuration = configuration
     self.key = key
     let routers = configuration.virtualRouters(for: configuration.nodes[0].name)
-    node = Node(name: "a", configurations: routers, keys: ClusterKeys(key), memory: .init(), seed: 1)
+    node = Node(name: "a", configurations: routers, keys: ClusterKeys(key), persistedState: .init(), seed: 1)
     connections = Connections(seed: 1, at: now)
     let interface = NetworkInterface(
       index: 2, name: "eth0", hardwareAddress: nil, isUp: true,
       addresses: [HeldAddress(address: address, isOurs: false)])
     handle(.start([interface]))
     for envelope in run(for: .seconds(6)) {
-      let content = Envelope(envelope.bytes)?.open(with: EnvelopeKey(key, lane: .states, to: Self.member))
+      let content = Envelope(envelope.bytes)?.open(with: EnvelopeKey(key, trafficClass: .states, to: Self.member))
       guard let message = content.flatMap(PeerMessage.init(decoding:)) else { continue }
       echo = PeerMessage.Echo(message.stamp)
       ballotStamp = message.ballot?.content.stamp ?? ballotStamp
@@ -200,16 +201,16 @@ private struct Victim {
   mutating func deliver(sealing body: [UInt8]) {
     stamp.microseconds += 1
     let content = PeerMessage.encode(body, stamp: stamp, echo: echo)
-    deliver(Envelope.seal(content, from: Self.member, with: EnvelopeKey(key, lane: .states, to: Self.own)))
+    deliver(Envelope.seal(content, from: Self.member, with: EnvelopeKey(key, trafficClass: .states, to: Self.own)))
   }
 
   /// The list is in the stream that the node asks for, unless it names another one.
   mutating func deliver(list: [UInt8]) {
-    let memberKey = EnvelopeKey(key, lane: .connections, to: Self.member)
+    let memberKey = EnvelopeKey(key, trafficClass: .connections, to: Self.member)
     let request = connections.work(at: now).envelopes.compactMap { Envelope($0.bytes)?.open(with: memberKey) }.last
     let stream = request.flatMap(ListMessage.init(decoding:))?.wantedStream ?? 0
     let start = ListMessage(stream: stream, wantedStream: 0, sequence: 0, validity: .zero, entries: [])
-    let ownKey = EnvelopeKey(key, lane: .connections, to: Self.own)
+    let ownKey = EnvelopeKey(key, trafficClass: .connections, to: Self.own)
     connections.handle(.envelope(Envelope.seal(start.encoded + list, from: Self.member, with: ownKey)), at: now)
     _ = connections.work(at: now)
   }

@@ -23,21 +23,21 @@ public struct Blueprint: Equatable, Sendable {
     public var vrid: VRID
     public var addresses: [InterfaceAddress]
     /// The nodes that participate, with their priorities.
-    var members: [Member]
+    var candidates: [Candidate]
     var interval: AdvertisementInterval = .oneSecond
     public var settings = VirtualRouterSettings.simulated()
     var trackers: [TrackerWeight] = []
     /// What a demotion costs; nil without `failover: true`.
     var demotionStep: Int?
     /// The interface that has the addresses. Default: the one that VRRP uses.
-    var carrier: String?
+    var addressInterface: String?
     /// Only for version 2.
     var password: SimplePassword?
     /// Nil without a notify script.
     public var notify: ScriptTimes?
   }
 
-  public struct Member: Equatable, Sendable {
+  public struct Candidate: Equatable, Sendable {
     var node: String
     var priority: Priority
   }
@@ -53,19 +53,19 @@ public struct Blueprint: Equatable, Sendable {
 
   public func configurations(for node: String) -> [VirtualRouterConfiguration] {
     routers.compactMap { router in
-      router.members.first { $0.node == node }.map { configuration(of: router, for: $0) }
+      router.candidates.first { $0.node == node }.map { configuration(of: router, for: $0) }
     }
   }
 
-  private func configuration(of router: RouterPlan, for member: Member) -> VirtualRouterConfiguration {
-    let index = nodes.firstIndex { $0.name == member.node }
+  private func configuration(of router: RouterPlan, for candidate: Candidate) -> VirtualRouterConfiguration {
+    let index = nodes.firstIndex { $0.name == candidate.node }
     let me = index.map { nodes[$0] }
     let families = IPFamily.allCases.compactMap { family -> FamilyConfiguration? in
       let addresses = router.addresses.filter { $0.family == family }.map {
-        VirtualAddress($0, interface: router.carrier)
+        VirtualAddress($0, interface: router.addressInterface)
       }
       guard !addresses.isEmpty, let local = me?.address(family) else { return nil }
-      let peers = router.members.filter { $0.node != member.node }.compactMap { other in
+      let peers = router.candidates.filter { $0.node != candidate.node }.compactMap { other in
         nodes.first { $0.name == other.node }?.address(family).map {
           Peer(node: other.node, address: $0, healthyPriority: router.healthyPriority(of: other))
         }
@@ -77,13 +77,13 @@ public struct Blueprint: Equatable, Sendable {
         peers: peers, addresses: addresses)
     }
     return VirtualRouterConfiguration(
-      name: router.name, vrid: router.vrid, settings: router.settings, priority: member.priority,
+      name: router.name, vrid: router.vrid, settings: router.settings, priority: candidate.priority,
       interval: router.interval, families: families, trackers: router.trackers, demotionStep: router.demotionStep,
       password: router.password,
       hookTimeout: router.notify == nil ? nil : .seconds(30),
       restartTime: router.notify == nil || router.trackers.isEmpty ? nil : .seconds(3),
       firstAddresses: nodes.reduce(into: [:]) { addresses, node in
-        if router.members.contains(where: { $0.node == node.name }) { addresses[node.name] = node.addresses }
+        if router.candidates.contains(where: { $0.node == node.name }) { addresses[node.name] = node.addresses }
       })
   }
 }
@@ -94,9 +94,9 @@ extension Blueprint.NodePlan {
 
 extension Blueprint.RouterPlan {
   /// A member's priority while all its trackers are up.
-  fileprivate func healthyPriority(of member: Blueprint.Member) -> Priority {
-    guard member.priority != .addressOwner else { return .addressOwner }
-    return Priority(clamping: trackers.map(\.weight).filter { $0 > 0 }.reduce(Int(member.priority.rawValue), +))
+  fileprivate func healthyPriority(of candidate: Blueprint.Candidate) -> Priority {
+    guard candidate.priority != .addressOwner else { return .addressOwner }
+    return Priority(clamping: trackers.map(\.weight).filter { $0 > 0 }.reduce(Int(candidate.priority.rawValue), +))
   }
 }
 

@@ -4,13 +4,13 @@ import NetworkTypes
 import Simulator
 import VRRP
 
-/// An invariant that every run must keep. Checkers see only the trace and the `ClusterPicture` that is made from it, not the
-/// simulator.
+/// An invariant that every run must keep. Checkers see only the trace and the `ClusterModel` that is made from it, not
+/// the simulator.
 public protocol Checker: Sendable {
   /// Checks one step.
-  /// - Parameter picture: the cluster after the step.
+  /// - Parameter model: the cluster after the step.
   /// - Returns: a message for each violation.
-  mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String]
+  mutating func observe(_ step: Step, _ model: ClusterModel) -> [String]
 }
 
 /// A virtual router on one node, which most checkers use as a key.
@@ -30,7 +30,7 @@ public struct Violation: Sendable, Hashable, CustomStringConvertible {
 }
 
 public struct CheckedSimulation: Sendable {
-  public private(set) var picture: ClusterPicture
+  public private(set) var model: ClusterModel
   public private(set) var violations: [Violation] = []
   public private(set) var transcript: Transcript
   /// Which nodes held each virtual router's addresses, and when.
@@ -47,9 +47,9 @@ public struct CheckedSimulation: Sendable {
   ) {
     simulation = Simulation(cluster, random: random)
     simulation.attacker = RandomAttacker()
-    picture = ClusterPicture(cluster)
+    model = ClusterModel(cluster)
     transcript = Transcript(of: cluster, detail: detail)
-    history = HoldingHistory(picture.vrids)
+    history = HoldingHistory(model.vrids)
     self.checkers = checkers
   }
 
@@ -76,18 +76,18 @@ public struct CheckedSimulation: Sendable {
   ///
   /// - Parameter reloads: give all nodes the same file.
   mutating func runFinalCheck(reloads: [ExternalEvent] = []) {
-    violations += FinalCheck.violations(of: simulation, picture, reloads: reloads)
+    violations += FinalCheck.violations(of: simulation, model, reloads: reloads)
   }
 
   /// Adds a violation that only a comparison with another run shows.
   mutating func report(_ violation: Violation) { violations.append(violation) }
 
   private mutating func observe(_ step: Step) {
-    picture.take(step)
+    model.take(step)
     transcript.record(step)
-    history.record(step, picture)
+    history.record(step, model)
     for index in checkers.indices {
-      for words in checkers[index].observe(step, picture) {
+      for words in checkers[index].observe(step, model) {
         violations.append(Violation(time: step.time, rule: "\(type(of: checkers[index]))", words: words))
       }
     }

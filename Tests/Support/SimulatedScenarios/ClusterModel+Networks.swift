@@ -4,11 +4,11 @@ import NetworkTypes
 import Simulator
 import VRRP
 
-extension ClusterPicture {
+extension ClusterModel {
   /// Whether the node's link to a network is up.
   ///
   /// - Parameter network: the name of the interface; nil for the VRRP network.
-  public func hasLink(_ node: NodePicture, on network: String?) -> Bool {
+  public func hasLink(_ node: NodeModel, on network: String?) -> Bool {
     guard let network, network != networks.names[0] else { return node.hasLink }
     return !node.downLinks.contains(network)
   }
@@ -20,14 +20,14 @@ extension ClusterPicture {
   }
 
   /// Whether two hosts receive each other's frames on any network.
-  func connects(_ one: NodePicture, _ other: NodePicture) -> Bool {
+  func connects(_ one: NodeModel, _ other: NodeModel) -> Bool {
     networks.names.contains {
       hasLink(one, on: $0) && hasLink(other, on: $0) && networks.connects(one.name, other.name, on: $0)
     }
   }
 
   /// Whether clients on the network of the addresses reach this node.
-  func reachesClients(_ node: NodePicture, on network: String) -> Bool {
+  func reachesClients(_ node: NodeModel, on network: String) -> Bool {
     node.hasPower && hasLink(node, on: network)
       && clients.allSatisfy { networks.connects(node.name, $0, on: network) }
   }

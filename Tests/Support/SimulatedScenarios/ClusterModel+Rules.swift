@@ -5,9 +5,9 @@ import RouterTypes
 import Simulator
 import VRRP
 
-extension ClusterPicture {
+extension ClusterModel {
   /// The priority in the election, calculated from the cluster file; nil if the node does not participate.
-  public func effectivePriority(_ node: NodePicture, _ vrid: VRID) -> Int? {
+  public func effectivePriority(_ node: NodeModel, _ vrid: VRID) -> Int? {
     guard node.isRunning, node.knowsLink || isIsolated(node, vrid), let configuration = node.configuration(of: vrid)
     else { return nil }
     if node.drain == true { return nil }
@@ -19,7 +19,7 @@ extension ClusterPicture {
       if !isUp, tracker.weight == 0 || tracker.weight < 0 && configuration.releasesWhenUnhealthy { return nil }
       if (tracker.weight > 0) == isUp { sum += tracker.weight }
     }
-    if node.chosen.contains(vrid), sum >= healthyPriority(configuration) { sum = 254 }
+    if node.pinned.contains(vrid), sum >= healthyPriority(configuration) { sum = 254 }
     return node.drain == nil ? Swift.min(Swift.max(sum, 1), 254) : 1
   }
 
@@ -30,7 +30,7 @@ extension ClusterPicture {
       effectivePriority(node, vrid).flatMap { isNamedByAll(node, vrid) ? (node: node, priority: $0) : nil }
     }
     return contenders.filter { holder in
-      let others = contenders.filter { speakAlike($0.node, holder.node, vrid) && $0.priority > holder.priority }
+      let others = contenders.filter { areCompatible($0.node, holder.node, vrid) && $0.priority > holder.priority }
       let rivals = others.filter { mayPreempt($0.node, $0.priority, holder.node, holder.priority, vrid) }
       // The holder stays valid if it is as healthy as each rival, and a node at least as good as that rival is still
       // waiting for its failback delay. Otherwise the addresses would move twice.
@@ -46,7 +46,7 @@ extension ClusterPicture {
 
   /// Whether every other participating node has this node configured as a peer. Nodes do not accept an unconfigured
   /// host as their holder.
-  public func isNamedByAll(_ node: NodePicture, _ vrid: VRID) -> Bool {
+  public func isNamedByAll(_ node: NodeModel, _ vrid: VRID) -> Bool {
     nodes.allSatisfy { other in
       guard other.name != node.name, effectivePriority(other, vrid) != nil, let file = other.configuration(of: vrid)
       else {
@@ -64,19 +64,21 @@ extension ClusterPicture {
 
   /// Whether every configuration of this virtual router lists all nodes that run it, or ran it before a reload.
   func filesNameAll(_ vrid: VRID) -> Bool {
-    let members = nodes.filter { $0.configuration(of: vrid) != nil || $0.removed.contains { $0.vrid == vrid } }
+    let candidates = nodes.filter { $0.configuration(of: vrid) != nil || $0.removed.contains { $0.vrid == vrid } }
     return nodes.allSatisfy { node in
       guard let peers = node.configuration(of: vrid)?.families.flatMap(\.peers) else { return true }
-      return members.allSatisfy { member in member.name == node.name || peers.contains { $0.node == member.name } }
+      return candidates.allSatisfy { candidate in
+        candidate.name == node.name || peers.contains { $0.node == candidate.name }
+      }
     }
   }
 
   /// Whether `node` eventually takes over from `holder`, if there are no other nodes.
-  private func mayPreempt(_ node: NodePicture, _ priority: Int, _ holder: NodePicture, _ theirs: Int, _ vrid: VRID)
+  private func mayPreempt(_ node: NodeModel, _ priority: Int, _ holder: NodeModel, _ theirs: Int, _ vrid: VRID)
     -> Bool
   {
     guard priority > theirs, let configuration = node.configuration(of: vrid) else { return false }
-    if priority == 255 || node.chosen.contains(vrid) { return true }
+    if priority == 255 || node.pinned.contains(vrid) { return true }
     switch configuration.preemption {
     case .immediate, .after:
       let awaitsFile =
@@ -87,10 +89,10 @@ extension ClusterPicture {
     }
   }
 
-  private func isDamped(_ node: NodePicture, _ vrid: VRID) -> Bool { node.damped[vrid].map { time < $0 } ?? false }
+  private func isDamped(_ node: NodeModel, _ vrid: VRID) -> Bool { node.damped[vrid].map { time < $0 } ?? false }
 
   /// Whether trackers have taken more from a holder's priority than from another node's.
-  private func isWorseOff(_ holder: NodePicture, _ theirs: Int, than node: NodePicture, _ priority: Int, _ vrid: VRID)
+  private func isWorseOff(_ holder: NodeModel, _ theirs: Int, than node: NodeModel, _ priority: Int, _ vrid: VRID)
     -> Bool
   {
     guard let its = holder.configuration(of: vrid), let own = node.configuration(of: vrid) else { return false }
@@ -98,7 +100,7 @@ extension ClusterPicture {
   }
 
   /// Whether a node with this priority is healthy, as its hellos say.
-  public func isHealthy(_ node: NodePicture, at priority: Int, _ vrid: VRID) -> Bool {
+  public func isHealthy(_ node: NodeModel, at priority: Int, _ vrid: VRID) -> Bool {
     node.configuration(of: vrid).map { priority >= healthyPriority($0) } ?? true
   }
 
@@ -108,7 +110,7 @@ extension ClusterPicture {
   }
 
   /// Whether the node's own configuration and `file` disagree about the node's priority, as happens during a rollout.
-  func hasAnotherFile(_ node: NodePicture, than file: VirtualRouterConfiguration, _ vrid: VRID) -> Bool {
+  func hasAnotherFile(_ node: NodeModel, than file: VirtualRouterConfiguration, _ vrid: VRID) -> Bool {
     let known = file.families.flatMap(\.peers).first { $0.node == node.name }?.healthyPriority
     guard let known, let its = node.configuration(of: vrid) else { return false }
     return Int(known.rawValue) != healthyPriority(its)

@@ -14,8 +14,8 @@ import RouterTypes
 import Simulator
 import VRRP
 
-public struct ClusterPicture: Sendable {
-  public private(set) var nodes: [NodePicture]
+public struct ClusterModel: Sendable {
+  public private(set) var nodes: [NodeModel]
   /// All VRIDs that any node has in its configuration.
   public private(set) var vrids: [VRID] = []
   public let clients: [String]
@@ -27,7 +27,7 @@ public struct ClusterPicture: Sendable {
   /// When the network last changed, or a process or host last stopped or continued.
   public private(set) var lastInterruption = Instant(sinceBoot: .zero)
   /// The simulated networks and the state of their links.
-  private(set) var networks: NetworkPicture { didSet { calmPeriods.note(networks.carriesFrames, at: time) } }
+  private(set) var networks: NetworkModel { didSet { calmPeriods.note(networks.carriesFrames, at: time) } }
   /// The periods in which the networks delivered all frames, except perhaps VRRP.
   private var calmPeriods = [Period(begin: Instant(sinceBoot: .zero))]
   /// When the last attack ends.
@@ -46,11 +46,11 @@ public struct ClusterPicture: Sendable {
   private var readinessEnd = Instant(sinceBoot: .zero)
   public private(set) var longestInterval: Duration
   private var longestDelay: Duration = .zero
-  private var languages: [VRID: Set<Language>] = [:]
-  private var vridsOfManyLanguages: [VRID] = []
-  private var misunderstandings: [VRID: Instant] = [:]
+  private var allWireSettings: [VRID: Set<WireSettings>] = [:]
+  private var vridsWithMixedWireSettings: [VRID] = []
+  private var incompatibilities: [VRID: Instant] = [:]
 
-  public struct NodePicture: Sendable {
+  public struct NodeModel: Sendable {
     public var name: String
     /// The virtual routers in the configuration that vipd uses on this node.
     public var virtualRouters: [VirtualRouterConfiguration]
@@ -64,7 +64,7 @@ public struct ClusterPicture: Sendable {
     /// Set while the node is drained. True if the drain is forced.
     public var drain: Bool?
     /// The virtual routers that an admin has moved to this node.
-    public var chosen: Set<VRID> = []
+    public var pinned: Set<VRID> = []
     /// vipd was killed, or has stopped without a successor, and has not been started again.
     public var wasKilled = false
     /// Whether vipd has shut down cleanly without a successor, leaving its addresses in the kernel until their lease
@@ -125,20 +125,20 @@ public struct ClusterPicture: Sendable {
   }
 
   public init(_ cluster: SimulatedCluster) {
-    nodes = cluster.nodes.map { NodePicture(name: $0.name, virtualRouters: $0.virtualRouters) }
+    nodes = cluster.nodes.map { NodeModel(name: $0.name, virtualRouters: $0.virtualRouters) }
     clients = cluster.clients
-    networks = NetworkPicture(cluster)
+    networks = NetworkModel(cluster)
     longestInterval = .zero
     for node in nodes { note(node.virtualRouters) }
   }
 
   public var worstLatency: Duration { networks.worstLatency }
 
-  public subscript(name: String) -> NodePicture? { nodes.indices.first { nodes[$0].name == name }.map { nodes[$0] } }
+  public subscript(name: String) -> NodeModel? { nodes.indices.first { nodes[$0].name == name }.map { nodes[$0] } }
 
   /// Whether vipd cannot be expected to have the right addresses now: it was killed, is frozen or hung, or has only
   /// just resumed. True for all nodes during a stall.
-  public func isAbsent(_ node: NodePicture) -> Bool {
+  public func isAbsent(_ node: NodeModel) -> Bool {
     node.wasKilled || node.isFrozen || node.isHanging || node.lastThaw == time || time <= stalledUntil
   }
 
@@ -147,13 +147,13 @@ public struct ClusterPicture: Sendable {
 
   /// Whether the node has lost its link to the VRRP network, while all its virtual addresses are on other interfaces.
   /// An isolated holder keeps the addresses until another host claims them.
-  public func isIsolated(_ node: NodePicture, _ vrid: VRID) -> Bool {
+  public func isIsolated(_ node: NodeModel, _ vrid: VRID) -> Bool {
     !node.knowsLink && node.configuration(of: vrid)?.addresses.allSatisfy { $0.interface != nil } == true
   }
 
   /// Whether two nodes were on the VRRP network together for long enough to exchange hellos. Until then, they cannot
   /// recognize each other on other networks.
-  public func haveMet(_ one: NodePicture, _ other: NodePicture) -> Bool {
+  public func haveMet(_ one: NodeModel, _ other: NodeModel) -> Bool {
     one.linkedPeriods.contains { mine in
       other.linkedPeriods.contains { theirs in
         calmPeriods.contains { calm in
@@ -164,7 +164,7 @@ public struct ClusterPicture: Sendable {
   }
 
   /// Whether a node has been on the VRRP network long enough to know which members run another VRRP implementation.
-  func knowsOthers(_ node: NodePicture) -> Bool {
+  func knowsOthers(_ node: NodeModel) -> Bool {
     node.linkedPeriods.contains { ($0.end ?? time) - $0.begin >= .seconds(3) }
   }
 
@@ -178,13 +178,13 @@ public struct ClusterPicture: Sendable {
 
 // MARK: - Nodes that discard each other's advertisements
 
-extension ClusterPicture {
+extension ClusterModel {
   /// Whether two nodes accept each other's advertisements for this virtual router. They do not while a cluster is
   /// changed to another version or transport, one node after the other. Until all nodes have changed, each group elects
   /// its own holder.
-  public func speakAlike(_ one: NodePicture, _ other: NodePicture, _ vrid: VRID) -> Bool {
+  public func areCompatible(_ one: NodeModel, _ other: NodeModel, _ vrid: VRID) -> Bool {
     guard let mine = one.configuration(of: vrid), let theirs = other.configuration(of: vrid) else { return false }
-    return mine.language == theirs.language
+    return mine.wireSettings == theirs.wireSettings
   }
 
   /// Whether two nodes can agree on one holder through hellos, even if their wire settings are incompatible. That
@@ -200,9 +200,9 @@ extension ClusterPicture {
 
   /// The participating nodes, grouped by whose advertisements they accept.
   public func electorates(_ vrid: VRID) -> [[String]] {
-    var electorates: [[NodePicture]] = []
+    var electorates: [[NodeModel]] = []
     for node in nodes where effectivePriority(node, vrid) != nil {
-      if let index = electorates.firstIndex(where: { speakAlike($0[0], node, vrid) }) {
+      if let index = electorates.firstIndex(where: { areCompatible($0[0], node, vrid) }) {
         electorates[index].append(node)
       } else {
         electorates.append([node])
@@ -213,46 +213,46 @@ extension ClusterPicture {
 
   /// Whether an advertisement that arrives now may legitimately be discarded, because the nodes' wire settings are
   /// incompatible, or were when it was sent.
-  public func mayMisunderstand(_ vrid: VRID) -> Bool { misunderstandings[vrid].map { time <= $0 } ?? false }
+  public func mayMisunderstand(_ vrid: VRID) -> Bool { incompatibilities[vrid].map { time <= $0 } ?? false }
 
   /// When two running nodes last discarded each other's advertisements; nil if they never did.
-  public func lastMisunderstanding(_ vrid: VRID) -> Instant? { misunderstandings[vrid] }
+  public func lastIncompatibility(_ vrid: VRID) -> Instant? { incompatibilities[vrid] }
 
   /// Extends the time in which advertisements may be discarded, if wire settings were incompatible before this step.
   /// Such advertisements may still be in flight, or queued for a frozen node.
-  private mutating func noteMisunderstandings(until now: Instant) {
+  private mutating func noteIncompatibilities(until now: Instant) {
     let isAnyFrozen = nodes.contains(where: \.isFrozen)
-    for vrid in vridsOfManyLanguages {
-      let languages = nodes.filter { $0.isRunning || $0.isStopping }.compactMap { node in
-        (node.configuration(of: vrid) ?? node.removed.first { $0.vrid == vrid })?.language
+    for vrid in vridsWithMixedWireSettings {
+      let allWireSettings = nodes.filter { $0.isRunning || $0.isStopping }.compactMap { node in
+        (node.configuration(of: vrid) ?? node.removed.first { $0.vrid == vrid })?.wireSettings
       }
-      let isDivided = languages.dropFirst().contains { $0 != languages[0] }
-      if isDivided || (isAnyFrozen && mayMisunderstand(vrid)) { misunderstandings[vrid] = now + worstLatency }
+      let isDivided = allWireSettings.dropFirst().contains { $0 != allWireSettings[0] }
+      if isDivided || (isAnyFrozen && mayMisunderstand(vrid)) { incompatibilities[vrid] = now + worstLatency }
     }
   }
 
   /// Tolerates discarded advertisements briefly after a reload changes a node's wire settings. Advertisements with the
   /// old settings may still be in flight, even from a node that has since stopped.
-  private mutating func noteChangedLanguages(_ name: String, _ notice: TraceEvent.Notice) {
+  private mutating func noteChangedWireSettings(_ name: String, _ notice: TraceEvent.Notice) {
     guard case .reloaded(let configurations) = notice, let node = self[name] else { return }
     for new in configurations {
-      guard let old = node.configuration(of: new.vrid), old.language != new.language else { continue }
-      misunderstandings[new.vrid] = time + worstLatency
+      guard let old = node.configuration(of: new.vrid), old.wireSettings != new.wireSettings else { continue }
+      incompatibilities[new.vrid] = time + worstLatency
     }
   }
 
   /// Records which VRIDs have ever had differing wire settings. Only those are compared at each step, because comparing
   /// all would be slow.
-  private mutating func noteLanguages(of configurations: [VirtualRouterConfiguration]) {
+  private mutating func noteWireSettings(of configurations: [VirtualRouterConfiguration]) {
     for configuration in configurations {
-      languages[configuration.vrid, default: []].insert(configuration.language)
+      allWireSettings[configuration.vrid, default: []].insert(configuration.wireSettings)
     }
-    vridsOfManyLanguages = languages.filter { $0.value.count > 1 }.keys.sorted()
+    vridsWithMixedWireSettings = allWireSettings.filter { $0.value.count > 1 }.keys.sorted()
   }
 }
 
 /// The settings that must match for two routers to accept each other's advertisements: RX-2, RX-10, RX-11.
-private struct Language: Sendable, Hashable {
+private struct WireSettings: Sendable, Hashable {
   var version: VRRPVersion
   var transport: Transport
   /// The interval and the password must match only in version 2. They are nil in version 3.
@@ -261,17 +261,18 @@ private struct Language: Sendable, Hashable {
 }
 
 extension VirtualRouterConfiguration {
-  fileprivate var language: Language {
+  fileprivate var wireSettings: WireSettings {
     switch settings.version {
-    case .v2: Language(version: settings.version, transport: settings.transport, interval: interval, password: password)
-    case .v3: Language(version: settings.version, transport: settings.transport)
+    case .v2:
+      WireSettings(version: settings.version, transport: settings.transport, interval: interval, password: password)
+    case .v3: WireSettings(version: settings.version, transport: settings.transport)
     }
   }
 }
 
 // MARK: - Settling
 
-extension ClusterPicture {
+extension ClusterModel {
   /// Whether all nodes can exchange hellos, even if VRRP is blocked, and no attacker or manually added address
   /// interferes.
   public var carriesFrames: Bool {
@@ -343,7 +344,7 @@ extension ClusterPicture {
     }
     let lease = mayWait ? longestLease : .zero
     // Nodes with different versions or transports wait for each other's hellos.
-    let hello = vridsOfManyLanguages.isEmpty ? .zero : max(.seconds(1), longestInterval) + .milliseconds(100)
+    let hello = vridsWithMixedWireSettings.isEmpty ? .zero : max(.seconds(1), longestInterval) + .milliseconds(100)
     // Allow extra time at short intervals: a successor that still follows an earlier holder takes over only when the
     // request is repeated.
     let elections = max(longestInterval * 9, longestInterval * 4 + .milliseconds(250))
@@ -362,7 +363,7 @@ extension ClusterPicture {
   private mutating func note(_ configurations: [VirtualRouterConfiguration]) {
     vrids = Set(nodes.flatMap { $0.virtualRouters.map(\.vrid) }).sorted()
     noteTimes(of: configurations)
-    noteLanguages(of: configurations)
+    noteWireSettings(of: configurations)
   }
 
   private mutating func noteTimes(of configurations: [VirtualRouterConfiguration]) {
@@ -384,10 +385,10 @@ extension ClusterPicture {
 
 // MARK: - Trace events
 
-extension ClusterPicture {
+extension ClusterModel {
   /// Updates the state with the events of one step.
   public mutating func take(_ step: Step) {
-    noteMisunderstandings(until: step.time)
+    noteIncompatibilities(until: step.time)
     time = step.time
     for event in step.trace { take(event) }
   }
@@ -402,7 +403,7 @@ extension ClusterPicture {
     case .noticed(let name, let notice):
       lastDisturbance = time
       let now = time
-      noteChangedLanguages(name, notice)
+      noteChangedWireSettings(name, notice)
       change(name) { $0.take(notice, at: now) }
       for node in nodes where node.name == name { note(node.virtualRouters) }
     case .transition(let name, let vrid, let transition):
@@ -503,7 +504,7 @@ extension ClusterPicture {
     }
   }
 
-  private mutating func change(_ name: String, _ body: (inout NodePicture) -> Void) {
+  private mutating func change(_ name: String, _ body: (inout NodeModel) -> Void) {
     for index in nodes.indices where nodes[index].name == name {
       body(&nodes[index])
       let node = nodes[index]
@@ -512,7 +513,7 @@ extension ClusterPicture {
   }
 }
 
-extension ClusterPicture.NodePicture {
+extension ClusterModel.NodeModel {
   fileprivate mutating func take(_ notice: TraceEvent.Notice, at now: Instant) {
     lastChange = now
     switch notice {
@@ -537,7 +538,7 @@ extension ClusterPicture.NodePicture {
       removed = (virtualRouters + removed).filter { old in !configurations.contains { $0.vrid == old.vrid } }
       virtualRouters = configurations
     case .drained(let isForced): drain = isForced
-    case .pinned(let vrids): chosen = vrids
+    case .pinned(let vrids): pinned = vrids
     case .damped(let ends): damped = ends
     case .demoted: break  // `ownTrouble` follows.
     case .ownTrouble(let isThere): hasOwnTrouble = isThere

@@ -1,5 +1,5 @@
-// What a cluster file means that has only nodes, addresses, and health checks. The daemon's own parser says that, so the
-// simulations follow each change of a default.
+// What a cluster file means that has only nodes, addresses, and health checks. The daemon's own parser says that, so
+// the simulations follow each change of a default.
 
 import Configuration
 import NetworkTypes
@@ -13,7 +13,7 @@ extension Blueprint {
     var blueprint = self
     for index in routers.indices {
       let views = cluster.nodes.map { node in cluster.virtualRouters(for: node.name)[index] }
-      blueprint.routers[index].members = zip(nodes, views).map { Member(node: $0.name, priority: $1.priority) }
+      blueprint.routers[index].candidates = zip(nodes, views).map { Candidate(node: $0.name, priority: $1.priority) }
       blueprint.routers[index].interval = views[0].interval
       blueprint.routers[index].settings = views[0].settings
       blueprint.routers[index].trackers = views[0].trackers

@@ -15,56 +15,55 @@ struct FinalCheck {
   private static let handoverTime = Duration.milliseconds(10)
 
   private var simulation: Simulation
-  private var picture: ClusterPicture
+  private var model: ClusterModel
 
   /// Repairs the remaining faults in a copy of the simulation, and reports each address that does not end up on exactly
   /// one host.
   ///
   /// - Parameter reloads: the events that give all nodes the same configuration.
-  static func violations(of simulation: Simulation, _ picture: ClusterPicture, reloads: [ExternalEvent]) -> [Violation]
-  {
-    var check = FinalCheck(simulation: simulation, picture: picture)
+  static func violations(of simulation: Simulation, _ model: ClusterModel, reloads: [ExternalEvent]) -> [Violation] {
+    var check = FinalCheck(simulation: simulation, model: model)
     for event in check.repairs + reloads { check.simulation.schedule(event, at: simulation.now) }
     let deadline = check.deadline
-    let earlier = check.complaints(at: deadline - handoverTime)
-    let lasting = check.complaints(at: deadline).filter { address, _ in earlier[address] != nil }
+    let earlier = check.violations(at: deadline - handoverTime)
+    let lasting = check.violations(at: deadline).filter { address, _ in earlier[address] != nil }
     return lasting.values.sorted().map { Violation(time: deadline, rule: "FinalCheck", words: $0) }
   }
 
   private var repairs: [ExternalEvent] {
     var repairs: [ExternalEvent] = [.heal, .quality(LinkQuality())]
-    for node in picture.nodes {
+    for node in model.nodes {
       if node.hasFirewall { repairs.append(.firewall(node.name, isUp: false)) }
       if node.isFrozen { repairs.append(.thaw(node.name)) }
       if node.isHanging { repairs.append(.hang(node.name, isHanging: false)) }
       if node.hasManualAddresses { repairs.append(.manual(node.name, isThere: false)) }
-      repairs += picture.networks.names.map { .on(network: $0, .linkUp(node.name)) }
+      repairs += model.networks.names.map { .on(network: $0, .linkUp(node.name)) }
     }
-    return repairs + picture.networks.names.map { .on(network: $0, .unknownHost(isThere: false)) }
+    return repairs + model.networks.names.map { .on(network: $0, .unknownHost(isThere: false)) }
   }
 
   /// When the cluster must have recovered: 5 s after the last fault, or five intervals if that is longer. VRRP alone
   /// needs up to four intervals to detect a dead holder. RFC 9568 §6.1
   private var deadline: Instant {
-    let lastFault = max(simulation.now, picture.stalledUntil, picture.attackEnd)
-    return lastFault + max(.seconds(1), picture.longestInterval) * 5
+    let lastFault = max(simulation.now, model.stalledUntil, model.attackEnd)
+    return lastFault + max(.seconds(1), model.longestInterval) * 5
   }
 
-  private mutating func complaints(at time: Instant) -> [IPAddress: String] {
-    while let step = simulation.next(until: time) { picture.take(step) }
-    var complaints: [IPAddress: String] = [:]
+  private mutating func violations(at time: Instant) -> [IPAddress: String] {
+    while let step = simulation.next(until: time) { model.take(step) }
+    var violations: [IPAddress: String] = [:]
     for address in holdableAddresses {
       let holders = simulation.kernels(with: address)
-      if holders.count != 1 { complaints[address] = "\(address) is on \(holders) instead of one host" }
+      if holders.count != 1 { violations[address] = "\(address) is on \(holders) instead of one host" }
     }
-    return complaints
+    return violations
   }
 
   /// The addresses of all virtual routers in which at least one node participates, according to its configuration and
   /// health checks.
   private var holdableAddresses: [IPAddress] {
-    picture.nodes.flatMap { node in
-      let routers = node.virtualRouters.filter { picture.effectivePriority(node, $0.vrid) != nil }
+    model.nodes.flatMap { node in
+      let routers = node.virtualRouters.filter { model.effectivePriority(node, $0.vrid) != nil }
       return routers.flatMap(\.addresses).map(\.address).map(\.ip)
     }
   }

@@ -44,11 +44,11 @@ public struct HoldingHistory: Sendable {
       .reduce(.zero, +)
   }
 
-  mutating func record(_ step: Step, _ picture: ClusterPicture) {
+  mutating func record(_ step: Step, _ model: ClusterModel) {
     for case .moved(_, let move) in step.trace where move.from != move.to { moves.append((step.time, move)) }
     guard step.trace.contains(where: \.mayMoveAddresses) else { return }
-    for vrid in picture.vrids {
-      let holders = picture.holders(vrid)
+    for vrid in model.vrids {
+      let holders = model.holders(vrid)
       guard spells[vrid]?.last?.holders != holders else { continue }
       if spells[vrid]?.last?.begin == step.time { spells[vrid]?.removeLast() }
       spells[vrid, default: []].append(Spell(begin: step.time, holders: holders))

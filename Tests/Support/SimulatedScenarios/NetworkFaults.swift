@@ -1,5 +1,5 @@
-// Random faults of single networks, unknown hosts, and attackers, for some of the scenarios that ScenarioGenerator draws. The numbers
-// are of their own, so that all other scenarios stay as they are.
+// Random faults of single networks, unknown hosts, and attackers, for some of the scenarios that ScenarioGenerator
+// draws. The numbers are of their own, so that all other scenarios stay as they are.
 
 import NetworkTypes
 import Simulator
@@ -49,9 +49,9 @@ struct NetworkFaults {
   private mutating func spreadRouters() {
     for index in scenario.blueprint.routers.indices {
       let number = random.below(4)
-      if scenario.blueprint.routers[index].carrier == nil, number < 2 { continue }
+      if scenario.blueprint.routers[index].addressInterface == nil, number < 2 { continue }
       let network = "eth\(max(number - 1, 1))"
-      scenario.blueprint.routers[index].carrier = network
+      scenario.blueprint.routers[index].addressInterface = network
       if !networks.contains(network) { networks.append(network) }
     }
     guard random.happens(perMille: 500) else { return }
@@ -114,14 +114,14 @@ extension NetworkFaults {
 extension NetworkFaults {
   /// Often the node that holds a virtual router's addresses while nothing else happens.
   private mutating func drawNode() -> String {
-    let holder = one(of: scenario.blueprint.routers).members.max { $0.priority < $1.priority }?.node
+    let holder = one(of: scenario.blueprint.routers).candidates.max { $0.priority < $1.priority }?.node
     return random.happens(perMille: 500) ? holder ?? nodes[0] : one(of: nodes)
   }
 
   private mutating func drawFault(longestAttack: Duration) {
     // Often the network of a virtual router's addresses.
-    let carrier = one(of: scenario.blueprint.routers).carrier ?? "eth0"
-    let network = random.happens(perMille: 500) ? carrier : one(of: networks)
+    let addressInterface = one(of: scenario.blueprint.routers).addressInterface ?? "eth0"
+    let network = random.happens(perMille: 500) ? addressInterface : one(of: networks)
     let node = drawNode()
     func on(_ incident: ExternalEvent) -> ExternalEvent { .on(network: network, incident) }
     switch random.below(9) {

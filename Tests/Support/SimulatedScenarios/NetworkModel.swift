@@ -5,7 +5,7 @@ import RouterTypes
 import Simulator
 import VRRP
 
-struct NetworkPicture: Sendable {
+struct NetworkModel: Sendable {
   private var networks: Networks
   /// Whether every frame reaches every endpoint of every network, once and in order.
   private(set) var isWhole = true

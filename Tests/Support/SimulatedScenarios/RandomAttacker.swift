@@ -1,5 +1,5 @@
-// An attacker on a simulated network. It sees broadcast frames there, and sends packets of all kinds to the hosts: repeated and forged envelopes,
-// claims to addresses, and advertisements.
+// An attacker on a simulated network. It sees broadcast frames there, and sends packets of all kinds to the hosts:
+// repeated and forged envelopes, claims to addresses, and advertisements.
 
 import Failover
 import NetworkTypes
@@ -18,10 +18,10 @@ struct RandomAttacker: Attacker {
     /// The last envelopes that it has seen.
     var envelopes: [[UInt8]] = []
 
-    private static let memory = 1000
+    private static let maxRecordedEnvelopes = 1000
 
     mutating func see(_ envelope: [UInt8]) {
-      if envelopes.count >= Self.memory { envelopes.removeFirst(Self.memory / 2) }
+      if envelopes.count >= Self.maxRecordedEnvelopes { envelopes.removeFirst(Self.maxRecordedEnvelopes / 2) }
       envelopes.append(envelope)
     }
   }
@@ -71,8 +71,8 @@ extension Simulation {
     }
   }
 
-  /// An advertisement from another member's address, with a lower priority than the holder's. A higher one makes every VRRP router
-  /// yield.
+  /// An advertisement from another member's address, with a lower priority than the holder's. A higher one makes every
+  /// VRRP router yield.
   private mutating func forgeAdvertisement(to victim: Int, _ random: inout SplitMix64) {
     guard let configuration = hosts[victim].configurations.first, let family = configuration.families.first,
       let holder = hosts.lazy.compactMap({ $0.vipd?.routers[configuration.vrid]?.configuration }).map(\.priority).min(),
@@ -106,12 +106,12 @@ extension Simulation {
       report.addresses = configuration.addresses.map { AddressDigest($0.address.ip) }
       return report
     }
-    let key = EnvelopeKey(ClusterKey(using: &attacker.random), lane: .states, to: member.ownAddress)
+    let key = EnvelopeKey(ClusterKey(using: &attacker.random), trafficClass: .states, to: member.ownAddress)
     let stamp = PeerMessage.Stamp(incarnation: attacker.random.next(), microseconds: attacker.random.next())
     for body in PeerMessage.bodies(of: Hello(requestsReply: flag(), routers: routers)) {
       var sealed = Envelope.seal(PeerMessage.encode(body, stamp: stamp, echo: nil), from: member.address, with: key)
       if let seen, flag() {
-        for start in [EnvelopeOffset.mark, EnvelopeOffset.ticket] {
+        for start in [EnvelopeOffset.keyID, EnvelopeOffset.ticket] {
           sealed[start..<start + 4] = seen[start..<start + 4]
         }
       }

@@ -16,10 +16,11 @@ extension Scenario {
   /// A planned move of a calm cluster is rare among random faults.
   private mutating func appendPlannedMove(using random: inout SplitMix64) {
     let router = random.one(of: blueprint.routers)
-    let preferred = given(router.members.max { $0.priority < $1.priority }).node
+    let preferred = given(router.candidates.max { $0.priority < $1.priority }).node
     let failedChecks = router.trackers.map { ExternalEvent.tracker($0.tracker, on: preferred, isUp: false) }
     let commands: [ExternalEvent] = [
-      .stop(preferred), .drain(preferred, isForced: false), .move(preferred, to: random.one(of: router.members).node),
+      .stop(preferred), .drain(preferred, isForced: false),
+      .move(preferred, to: random.one(of: router.candidates).node),
     ]
     insert(random.one(of: failedChecks + [random.one(of: commands)]), at: end)
   }

@@ -5,7 +5,8 @@ import Simulator
 import VRRP
 
 extension Scenario {
-  /// Whether an attacker is on a network that VRRP does not use. On VRRP's own network, it can do what plain VRRP allows.
+  /// Whether an attacker is on a network that VRRP does not use. On VRRP's own network, it can do what plain VRRP
+  /// allows.
   private var hasPublicAttacker: Bool {
     let attacked = script.compactMap(\.attackedNetwork)
     return !attacked.isEmpty && !attacked.contains("eth0")
@@ -21,11 +22,11 @@ extension Scenario {
   func violationByAttacker(_ run: CheckedSimulation) -> Violation? {
     guard hasPublicAttacker, run.violations.isEmpty, !script.contains(where: \.isIncomparable) else { return nil }
     let calm = withoutAttacks.run(detail: .nothing, checkers: []).examination
-    for vrid in run.picture.vrids {
+    for vrid in run.model.vrids {
       let begin = Instant(sinceBoot: .zero)
       let end = Instant(sinceBoot: end)
       let more = run.history.unheld(vrid, from: begin, to: end) - calm.history.unheld(vrid, from: begin, to: end)
-      guard more > run.picture.longestLease else { continue }
+      guard more > run.model.longestLease else { continue }
       return Violation(
         time: end, rule: "Attack", words: "VRID \(vrid): no holder for \(more) longer than without the attacker")
     }
@@ -42,8 +43,8 @@ extension Scenario.Entry {
     }
   }
 
-  /// If packets are lost at random, two runs differ anyway. And a node that has the addresses by hand serves, although vipd did not
-  /// install them.
+  /// If packets are lost at random, two runs differ anyway. And a node that has the addresses by hand serves, although
+  /// vipd did not install them.
   fileprivate var isIncomparable: Bool {
     switch happening {
     case .incident(.manual): true

@@ -35,7 +35,7 @@ public struct Scenario: Equatable, Sendable {
     /// The priority of this node.
     case priority(Priority)
     /// The priorities of all nodes.
-    case priorities([Blueprint.Member])
+    case priorities([Blueprint.Candidate])
     /// Another weight for a tracker, or a new tracker.
     case weight(tracker: String, Int)
     /// The file no longer has this node.
@@ -53,7 +53,8 @@ public struct Scenario: Equatable, Sendable {
     case unheld(router: String, atMost: Duration)
     /// Until the next entry, several nodes hold the addresses for at most this time.
     case contested(router: String, atMost: Duration)
-    /// Until the next entry, the history gets one entry for each step from one of these holders to the next, and no other.
+    /// Until the next entry, the history gets one entry for each step from one of these holders to the next, and no
+    /// other.
     case moves(router: String, [String])
     /// After this time, the client's neighbor table leads to this node.
     case found(client: String, router: String, at: String, within: Duration)
@@ -66,7 +67,7 @@ public struct Outcome: Sendable {
   /// Messages for expectations that were not met.
   var unmetExpectations: [String] = []
 
-  public var complaints: [String] { examination.violations.map(\.description) + unmetExpectations }
+  public var violations: [String] { examination.violations.map(\.description) + unmetExpectations }
 }
 
 extension Scenario {
@@ -144,13 +145,13 @@ extension Scenario {
   private func unmetExpectation(
     _ expectation: Expectation, _ entry: Entry, until end: Duration, _ examination: CheckedSimulation
   ) -> String? {
-    let picture = examination.picture
+    let model = examination.model
     let begin = Instant(sinceBoot: entry.time)
     let end = Instant(sinceBoot: end)
     func isMet(_ condition: Bool, _ fact: String) -> String? { condition ? nil : "\(expectation.text), but \(fact)" }
     switch expectation {
     case .held(let nodes, let router, _):
-      let active = picture.active(vrid(of: router))
+      let active = model.active(vrid(of: router))
       return isMet(active == nodes, "\(active) are Active")
     case .kept(let node, let router):
       let spells = examination.history.spells(of: vrid(of: router))
@@ -171,7 +172,7 @@ extension Scenario {
       return isMet(steps == zip(holders, holders.dropFirst()).map { [$0, $1] }, "the history has \(steps)")
     case .found(let client, let router, let node, _):
       let addresses = blueprint.routers.first { $0.name == router }?.addresses.map(\.ip) ?? []
-      let found = addresses.map { picture.neighbors[client]?[$0] ?? "no node" }
+      let found = addresses.map { model.neighbors[client]?[$0] ?? "no node" }
       return isMet(found.allSatisfy { $0 == node }, "the client found \(found)")
     }
   }
@@ -192,8 +193,8 @@ extension Blueprint {
     case .preemption(let preemption): routers[index].preemption = preemption
     case .addresses(let addresses): routers[index].addresses = addresses
     case .priority(let priority):
-      for member in routers[index].members.indices where routers[index].members[member].node == node {
-        routers[index].members[member].priority = priority
+      for candidate in routers[index].candidates.indices where routers[index].candidates[candidate].node == node {
+        routers[index].candidates[candidate].priority = priority
       }
     case .weight(let tracker, let weight):
       if !routers[index].trackers.contains(where: { $0.tracker == tracker }) {
@@ -202,12 +203,12 @@ extension Blueprint {
       for place in routers[index].trackers.indices where routers[index].trackers[place].tracker == tracker {
         routers[index].trackers[place].weight = weight
       }
-    case .priorities(let members): routers[index].members = members
+    case .priorities(let candidates): routers[index].candidates = candidates
     case .version(let version):
       routers[index].version = version
       if version == .v3 { routers[index].password = nil }
     case .transport(let transport): routers[index].transport = transport
-    case .without(let node): routers[index].members.removeAll { $0.node == node }
+    case .without(let node): routers[index].candidates.removeAll { $0.node == node }
     case .removal: routers.remove(at: index)
     }
   }

@@ -73,7 +73,8 @@ public struct ScenarioGenerator {
 extension ScenarioGenerator {
   private mutating func drawCluster() {
     let families: [IPFamily] = one(of: [[.ipv4], [.ipv4], [.ipv6], [.ipv4, .ipv6]])
-    // The nodes have a different order in each family, so that code which compares the wrong family decides a tie differently.
+    // The nodes have a different order in each family, so that code which compares the wrong family decides a tie
+    // differently.
     let count = 2 + random.below(4)
     let shift = random.below(count)
     scenario.blueprint.nodes = (0..<count).map { index in
@@ -99,16 +100,16 @@ extension ScenarioGenerator {
     }
     let ties = chance(200)
     let nodes = scenario.blueprint.nodes.map(\.name)
-    let members = nodes.map { node in
+    let candidates = nodes.map { node in
       let number = ties ? 100 : chance(30) ? 254 : 1 + random.below(254)
-      return Blueprint.Member(node: node, priority: Priority(clamping: number))
+      return Blueprint.Candidate(node: node, priority: Priority(clamping: number))
     }
     var router = Blueprint.RouterPlan(
       name: "r\(index + 1)", vrid: given(VRID(rawValue: UInt8(12 + index))),
-      addresses: addresses.map { given(InterfaceAddress($0)) }, members: members, interval: interval)
+      addresses: addresses.map { given(InterfaceAddress($0)) }, candidates: candidates, interval: interval)
     router.preemption = drawPreemption()
     if chance(350) { router.transport = .multicast }
-    if isElsewhere { router.carrier = "eth1" }
+    if isElsewhere { router.addressInterface = "eth1" }
     if families == [.ipv4], interval.centiseconds.isMultiple(of: 100), chance(600) {
       router.version = .v2
       if chance(500) { router.password = given(SimplePassword("s3cret")) }
@@ -118,7 +119,7 @@ extension ScenarioGenerator {
       router.trackers.append(TrackerWeight(tracker: tracker, weight: weight))
     }
     router.releasesWhenUnhealthy = chance(150)
-    if chance(30) { router.members[random.below(nodes.count)].priority = .addressOwner }
+    if chance(30) { router.candidates[random.below(nodes.count)].priority = .addressOwner }
     return router
   }
 
@@ -322,7 +323,7 @@ extension ScenarioGenerator {
   private mutating func drawReload(on first: String) {
     guard rollout.isEmpty else { return rollOut() }
     let router = one(of: scenario.blueprint.routers)
-    if router.members.count > 1, chance(150) { return drawLeave(of: router) }
+    if router.candidates.count > 1, chance(150) { return drawLeave(of: router) }
     let change = drawChange(of: router)
     happen(.reload(first, router: router.name, change))
     if chance(200) {
@@ -338,7 +339,7 @@ extension ScenarioGenerator {
 
   /// Removes one node from the file. All nodes read the new file one after another, in any order and with any pauses.
   private mutating func drawLeave(of router: Blueprint.RouterPlan) {
-    let node = one(of: router.members.map(\.node))
+    let node = one(of: router.candidates.map(\.node))
     for reader in shuffled(scenario.blueprint.nodes.map(\.name)) {
       happen(.reload(reader, router: router.name, .without(node)))
       drawPause()
@@ -352,7 +353,7 @@ extension ScenarioGenerator {
     case 3: .addresses(Array(router.addresses.dropLast(router.addresses.count { !$0.ip.isLinkLocal } > 1 ? 1 : 0)))
     case 4: .addresses(router.addresses + [anotherAddress(for: router)])
     case 5: .priority(drawPriority())
-    case 6: .priorities(router.members.map { Blueprint.Member(node: $0.node, priority: drawPriority()) })
+    case 6: .priorities(router.candidates.map { Blueprint.Candidate(node: $0.node, priority: drawPriority()) })
     case 7, 8: .weight(tracker: one(of: ["docker", "proxy"]), chance(200) ? 0 : random.below(400) - 254)
     case 9: .version(router.version == .v2 ? .v3 : versionTwo(for: router) ?? .v3)
     case 10: .transport(router.transport == .unicast ? .multicast : .unicast)
@@ -362,8 +363,8 @@ extension ScenarioGenerator {
 
   private mutating func drawPriority() -> Priority { Priority(clamping: 1 + random.below(254)) }
 
-  /// Version 2 only supports whole seconds, and its routers discard each other's advertisements until all have the new interval
-  /// (RX-11).
+  /// Version 2 only supports whole seconds, and its routers discard each other's advertisements until all have the new
+  /// interval (RX-11).
   private mutating func drawInterval(of router: Blueprint.RouterPlan) -> AdvertisementInterval {
     let unit = interval.centiseconds.isMultiple(of: 100) ? 100 : 1
     let part = 1 + random.below(3)
@@ -376,7 +377,7 @@ extension ScenarioGenerator {
   /// Each virtual router has its own, because a file may not use the same address twice.
   private func anotherAddress(for router: Blueprint.RouterPlan) -> InterfaceAddress {
     let number = 60 + Int(router.vrid.rawValue)
-    let network = router.carrier == nil ? 10 : 20
+    let network = router.addressInterface == nil ? 10 : 20
     return given(
       InterfaceAddress(
         router.addresses.last?.family == .ipv6 ? "fd\(network)::\(number)/64" : "10.0.\(network).\(number)/24"))

@@ -1,17 +1,17 @@
-// Reads scenarios from text. There is one statement per line, and `#` begins a comment. Durations are 3s, 2.5s, 20ms, 300us.
+// Reads scenarios from text. There is one statement per line, and `#` begins a comment. Durations are 3s, 2.5s, 20ms,
+// 300us.
 //
 //   seed 7
 //   node swarm1 10.0.10.31,fd10::31 eth1 10.0.20.31
-//   router ingress vrid 12 addresses 10.0.10.39/24 members swarm1:200,swarm2:150 interval 1s preempt true track docker:-120
-//   client laptop
-//   at 5s: on eth1 partition swarm1 | swarm2 laptop
-//   at 10s: crash swarm1
+//   router ingress vrid 12 addresses 10.0.10.39/24 members swarm1:200,swarm2:150 interval 1s preempt true track
+//   docker:-120 client laptop at 5s: on eth1 partition swarm1 | swarm2 laptop at 10s: crash swarm1
 //     expect swarm2 active for ingress within 3.4s
 //   end 20s
 //
-// The first addresses of a node are on the network that VRRP uses. Events are written like `ExternalEvent.description`. `preempt` is
-// true, false, or a delay. A router keeps connections unless it has `connections ignore`, and `notify start 1s stop 3s` gives it a script.
-// `demotion 21` stands for `verify: {failover: true}`, with the priority that a demotion costs.
+// The first addresses of a node are on the network that VRRP uses. Events are written like `ExternalEvent.description`.
+// `preempt` is true, false, or a delay. A router keeps connections unless it has `connections ignore`, and `notify
+// start 1s stop 3s` gives it a script. `demotion 21` stands for `verify: {failover: true}`, with the priority that a
+// demotion costs.
 
 import NetworkTypes
 import RouterTypes
@@ -185,12 +185,12 @@ extension Words {
   mutating func router() throws -> Blueprint.RouterPlan {
     let name = try next()
     try expect("vrid")
-    var router = Blueprint.RouterPlan(name: name, vrid: try vrid(), addresses: [], members: [])
+    var router = Blueprint.RouterPlan(name: name, vrid: try vrid(), addresses: [], candidates: [])
     while !isEmpty {
       switch try next() {
       case "addresses": router.addresses = try list()
       case "members":
-        router.members = try members()
+        router.candidates = try candidates()
       case "interval": router.interval = try interval()
       case "preempt": router.preemption = try preemption()
       case "track":
@@ -201,7 +201,7 @@ extension Words {
         router.keepsConnections = false
       case "demotion": router.demotionStep = try number()
       case "notify": router.notify = try scriptTimes()
-      case "carrier": router.carrier = try next()
+      case "carrier": router.addressInterface = try next()
       case "transport":
         router.transport = try transport()
       case "when_all_fail":
@@ -218,11 +218,11 @@ extension Words {
   }
 
   /// `swarm1:200,swarm2:150`
-  private mutating func members() throws -> [Blueprint.Member] {
+  private mutating func candidates() throws -> [Blueprint.Candidate] {
     try next().split(separator: ",").map { text in
       let parts = text.split(separator: ":")
       guard parts.count == 2 else { throw error("'\(text)' must be NODE:PRIORITY") }
-      return Blueprint.Member(node: String(parts[0]), priority: try priority(parts[1]))
+      return Blueprint.Candidate(node: String(parts[0]), priority: try priority(parts[1]))
     }
   }
 
@@ -339,7 +339,7 @@ extension Words {
     case "interval": return .interval(try interval())
     case "preempt": return .preemption(try preemption())
     case "addresses": return .addresses(try list())
-    case "priorities": return .priorities(try members())
+    case "priorities": return .priorities(try candidates())
     case "version": return .version(try version())
     case "transport": return .transport(try transport())
     case "priority": return .priority(try priority(try next()))

@@ -27,7 +27,7 @@ extension Scenario {
 extension Blueprint.RouterPlan {
   fileprivate var text: String {
     var words = ["router \(name) vrid \(vrid) addresses \(list(addresses))"]
-    words.append("members \(list(members))")
+    words.append("members \(list(candidates))")
     words.append("interval \(interval.duration.text)")
     words.append("preempt \(settings.preemption.text)")
     words += trackers.map { "track \($0.tracker):\($0.weight)" }
@@ -36,14 +36,14 @@ extension Blueprint.RouterPlan {
     if !settings.keepsConnections { words.append("connections ignore") }
     if let demotionStep { words.append("demotion \(demotionStep)") }
     if let notify { words.append("notify start \(notify.start.text) stop \(notify.stop.text)") }
-    if let carrier { words.append("carrier \(carrier)") }
+    if let addressInterface { words.append("carrier \(addressInterface)") }
     if settings.version == .v2 { words.append("version 2") }
     if let password { words.append("password \(password.text)") }
     return words.joined(separator: " ")
   }
 }
 
-extension Blueprint.Member: CustomStringConvertible {
+extension Blueprint.Candidate: CustomStringConvertible {
   public var description: String { "\(node):\(priority)" }
 }
 
@@ -77,7 +77,7 @@ extension Scenario.Change {
     case .preemption(let preemption): "preempt \(preemption.text)"
     case .addresses(let addresses): "addresses \(list(addresses))"
     case .priority(let priority): "priority \(priority)"
-    case .priorities(let members): "priorities \(list(members))"
+    case .priorities(let candidates): "priorities \(list(candidates))"
     case .version(let version): "version \(version.rawValue)"
     case .transport(.unicast): "transport unicast"
     case .transport(.multicast): "transport multicast"

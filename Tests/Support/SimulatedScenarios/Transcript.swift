@@ -180,7 +180,7 @@ public struct Transcript: Sendable {
     }
   }
 
-  private func words(_ blocker: Blocker) -> String {
+  private func words(_ blocker: ParticipationBlocker) -> String {
     switch blocker {
     case .stopped: "stops"
     case .drained: "is drained"

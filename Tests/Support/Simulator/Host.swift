@@ -38,7 +38,7 @@ public struct Host: Sendable {
   var isStopping = false
   /// Saved to files, so that they outlive vipd.
   var drain: Drain?
-  var memory = MemberMemory()
+  var persistedState = PersistedState()
   /// How often vipd was started.
   private var starts: UInt64 = 0
   /// vipd was started again before it had ended.
@@ -85,7 +85,7 @@ public struct Host: Sendable {
     /// When their lease ends; nil for never.
     var end: Instant?
     /// How much later the kernel removes them: up to a second.
-    var tardiness: Duration?
+    var expiryDelay: Duration?
   }
 
   enum Input: Sendable {
@@ -135,7 +135,7 @@ public struct Host: Sendable {
     held = [:]
     manual = []
     drain = nil
-    memory.demotions = nil
+    persistedState.demotions = nil
     replaceHelpers()
     loseProcess()
   }
@@ -162,7 +162,8 @@ public struct Host: Sendable {
     replaceHelpers()
     var random = SplitMix64(seed: UInt64(number) << 32 + starts)
     return Node(
-      name: name, configurations: configurations, keys: ClusterKeys(.simulated), memory: memory, seed: random.next())
+      name: name, configurations: configurations, keys: ClusterKeys(.simulated), persistedState: persistedState,
+      seed: random.next())
   }
 }
 

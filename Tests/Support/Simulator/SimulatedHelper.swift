@@ -1,5 +1,5 @@
-// The helper that runs one virtual router's notify script on one host. `HookSchedule` decides, as in the daemon, and the
-// script only takes time.
+// The helper that runs one virtual router's notify script on one host. `HookSchedule` decides, as in the daemon, and
+// the script only takes time.
 
 import Configuration
 import HookScheduling
@@ -25,8 +25,8 @@ struct SimulatedHelper: Sendable {
 
   let times: ScriptTimes
   private var schedule = HookSchedule()
-  private var lastOrder: HookOrder?
-  private var run: (lane: HookSchedule.Lane, end: Instant)?
+  private var lastOrder: TargetRole?
+  private var run: (queueKind: HookSchedule.QueueKind, end: Instant)?
   /// The roles for which the script has started since ``takeStartedRoles()``.
   private var startedRoles: [ClusterConfiguration.Role] = []
 
@@ -39,7 +39,7 @@ struct SimulatedHelper: Sendable {
   mutating func follow(
     _ transition: Transition, of router: VirtualRouterConfiguration, isStopping: Bool, at now: Instant
   ) {
-    let order = HookOrder(
+    let order = TargetRole(
       virtualRouter: router.name, digest: "", node: "", role: .init(transition.to, isStopping: isStopping),
       from: transition.from, priority: 0, reason: "", peer: nil, lease: router.lease, controlSocket: "")
     give(order, at: now)
@@ -53,7 +53,7 @@ struct SimulatedHelper: Sendable {
   mutating func advance(to now: Instant) {
     if let ended = run, ended.end <= now {
       run = nil
-      handle(.finished(ended.lane, nil), at: now)
+      handle(.finished(ended.queueKind, nil), at: now)
     }
     handle(.timer, at: now)
   }
@@ -61,8 +61,8 @@ struct SimulatedHelper: Sendable {
   mutating func handle(_ event: HookSchedule.Event, at now: Instant) {
     for action in schedule.handle(event, at: now) {
       switch action {
-      case .start(_, let order, let lane):
-        run = (lane, now + (order.isHolding ? times.start : times.stop))
+      case .start(_, let order, let queueKind):
+        run = (queueKind, now + (order.isHolding ? times.start : times.stop))
         startedRoles.append(order.role)
       case .kill: run?.end = now
       }
@@ -71,7 +71,7 @@ struct SimulatedHelper: Sendable {
 
   mutating func takeStartedRoles() -> [ClusterConfiguration.Role] { exchange(&startedRoles, with: []) }
 
-  private mutating func give(_ order: HookOrder, at now: Instant) {
+  private mutating func give(_ order: TargetRole, at now: Instant) {
     lastOrder = order
     handle(.order(order, hooks: [Self.script], needsQuorum: false), at: now)
   }

@@ -88,9 +88,9 @@ extension Simulation {
   mutating func checkLease(_ vrid: VRID, on node: Int) {
     guard let holding = hosts[node].held[vrid], let end = holding.end else { return }
     guard end <= now else { return queue.add(.leaseEnd(vrid, node: node), at: end) }
-    let tardiness = holding.tardiness ?? random.duration(upTo: .seconds(1))
-    hosts[node].held[vrid]?.tardiness = tardiness
-    guard end + tardiness <= now else { return queue.add(.leaseEnd(vrid, node: node), at: end + tardiness) }
+    let expiryDelay = holding.expiryDelay ?? random.duration(upTo: .seconds(1))
+    hosts[node].held[vrid]?.expiryDelay = expiryDelay
+    guard end + expiryDelay <= now else { return queue.add(.leaseEnd(vrid, node: node), at: end + expiryDelay) }
     hosts[node].held[vrid] = nil
     trace.append(.expired(hosts[node].name, vrid, holding.addresses))
     deliver(.addresses, to: node)
@@ -136,7 +136,8 @@ private struct RecordingKernel: AddressKernel {
 // MARK: - The network
 
 extension Simulation {
-  /// Whether an interface can send and receive frames. Not a method of the host, which Swift would copy for each packet.
+  /// Whether an interface can send and receive frames. Not a method of the host, which Swift would copy for each
+  /// packet.
   func hasLink(_ node: Int, on interface: Int) -> Bool {
     hosts[node].hasPower && !hosts[node].downLinks.contains(interface)
   }
@@ -196,7 +197,7 @@ extension Simulation {
       }
       if destination == .broadcast { attacker?.see(envelope.bytes, on: interface) }
     }
-    guard carriers.contains(origin.carrier) else { return }
+    guard transports.contains(origin.transport) else { return }
     let received = ReceivedEnvelope(envelope.bytes, from: origin, interfaceIndex: interface)
     for receiver in receivers {
       for arrival in transmit(from: node, to: receiver, on: interface, .ipv4).arrivals {
@@ -208,7 +209,7 @@ extension Simulation {
   /// Requests to take over are part of the run's transcript; other hellos are not.
   private mutating func note(_ bytes: [UInt8], from node: Int) {
     guard let envelope = Envelope(bytes), let receiver = owners[envelope.receiver],
-      let content = envelope.open(with: EnvelopeKey(.simulated, lane: .states, to: envelope.receiver))
+      let content = envelope.open(with: EnvelopeKey(.simulated, trafficClass: .states, to: envelope.receiver))
     else { return }
     for router in PeerMessage(decoding: content)?.hello?.routers ?? [] where router.request == .takeOver {
       trace.append(.named(hosts[node].name, successor: hosts[receiver].name, router.vrid))

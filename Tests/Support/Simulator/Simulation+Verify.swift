@@ -66,7 +66,7 @@ extension Simulation {
     }
   }
 
-  private func evidence(in router: Router, of vipd: Node, on holder: Int) -> DemotionRule.Evidence {
+  private func evidence(in router: RouterController, of vipd: Node, on holder: Int) -> DemotionRule.Evidence {
     let standbys = router.members.states.filter { $0.isAlive(at: now) }
     let liveNodes = [holder] + standbys.map { networks.number(of: $0.node) }
     var evidence = DemotionRule.Evidence(tenure: now - router.roleHistory.since)

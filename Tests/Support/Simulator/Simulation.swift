@@ -1,5 +1,6 @@
-// A whole cluster in virtual time. Every node is a `Node`, as in the daemon, and every message is encoded and decoded. Only the
-// kernels, the network, and the scripts are simulated. The same cluster, events, and seed always give exactly the same run.
+// A whole cluster in virtual time. Every node is a `Node`, as in the daemon, and every message is encoded and decoded.
+// Only the kernels, the network, and the scripts are simulated. The same cluster, events, and seed always give exactly
+// the same run.
 
 import Configuration
 import Failover
@@ -28,7 +29,7 @@ public struct Simulation: Sendable {
   var unknownHosts: Set<Int> = []
   public var attacker: (any Attacker)?
   /// Those that the networks pass.
-  public var carriers = Set(EnvelopeCarrier.allCases)
+  public var transports = Set(EnvelopeTransport.allCases)
   var queue = EventQueue()
   var random: SplitMix64
   var trace: [TraceEvent] = []
@@ -58,7 +59,8 @@ public struct Simulation: Sendable {
     if hosts.flatMap(\.configurations).contains(where: { $0.demotionStep != nil }) { queue.add(.verify, at: now) }
   }
 
-  /// Schedules an event, which must not be in the past. Events at the same time happen in the order in which they were scheduled.
+  /// Schedules an event, which must not be in the past. Events at the same time happen in the order in which they were
+  /// scheduled.
   public mutating func schedule(_ incident: ExternalEvent, at time: Instant) {
     precondition(time >= now, "\(incident) at \(time), but it is \(now) already")
     queue.add(.incident(incident), at: time)
@@ -76,8 +78,8 @@ public struct Simulation: Sendable {
   private mutating func advance(until limit: Instant) -> Bool {
     let event = queue.nextTime ?? limit + .seconds(1)
     let deadline = earliestDeadline
-    // At the same time, the event comes before deadlines, even overdue ones: the daemon also reads everything that has arrived
-    // first.
+    // At the same time, the event comes before deadlines, even overdue ones: the daemon also reads everything that has
+    // arrived first.
     if let deadline, max(deadline.time, now) < event, deadline.time <= limit {
       now = max(now, deadline.time)
       serveDeadline(of: deadline.host)
@@ -283,7 +285,8 @@ extension Simulation {
     case .reload:
       let configurations = hosts[node].configurations
       trace.append(.noticed(name, .reloaded(configurations)))
-      // Check new trackers before the file takes effect. An unchecked tracker counts as down, and could move the addresses.
+      // Check new trackers before the file takes effect. An unchecked tracker counts as down, and could move the
+      // addresses.
       var reports: [String: Bool] = [:]
       for tracker in configurations.trackerNames where hosts[node].vipd?.conditions.trackers[tracker] == nil {
         reports[tracker] = hosts[node].trackers[tracker] ?? true
@@ -422,11 +425,11 @@ extension Simulation {
   private mutating func perform(_ directive: DaemonDirective, on node: Int) {
     switch directive {
     case .moved(let move): trace.append(.moved(hosts[node].name, move))
-    case .remember(let memory):
-      if memory.pinned != hosts[node].memory.pinned {
-        trace.append(.noticed(hosts[node].name, .pinned(memory.pinned ?? [])))
+    case .remember(let persistedState):
+      if persistedState.pinned != hosts[node].persistedState.pinned {
+        trace.append(.noticed(hosts[node].name, .pinned(persistedState.pinned ?? [])))
       }
-      hosts[node].memory = memory
+      hosts[node].persistedState = persistedState
     case .recheck: break
     case .drainEnded: hosts[node].drain = nil
     case .transition(let transition, let configuration, _):
@@ -476,7 +479,7 @@ extension Simulation {
   }
 }
 
-extension Router {
+extension RouterController {
   /// See ``TraceEvent/Notice/ownTrouble(_:)``.
   fileprivate var hasOwnTrouble: Bool {
     blocker == .firewall || !participation.ignoredTrackers.isEmpty || election.phase.isBackingOff

@@ -67,7 +67,7 @@ struct InitTests {
       let written = Configuration.ClusterFile.parse(text: text, fileName: "f")
       #expect(written.diagnostics.isEmpty)
       let router = try #require(written.get().virtualRouters.first)
-      let priorities = router.members.map { Int($0.priority.rawValue) }
+      let priorities = router.candidates.map { Int($0.priority.rawValue) }
       #expect(router.trackers.count { priorities[0] + $0.weight < priorities[nodeCount - 1] } == 3)
     }
   }

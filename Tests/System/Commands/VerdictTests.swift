@@ -1,4 +1,5 @@
-// What an admin reads first when woken at night: the same words in `vipctl status`, `vipctl probe`, and `vipctl doctor`.
+// What an admin reads first when woken at night: the same words in `vipctl status`, `vipctl probe`, and `vipctl
+// doctor`.
 
 import ProblemTypes
 import Status
@@ -21,17 +22,17 @@ struct VerdictTests {
       try await cluster.wait(until: "vipd answers") { (try? cluster.status("n1")) != nil }
       #expect(try cluster.status("n1").summary?.level == .starting)
       try await cluster.holder(is: "n1")
-      let probe = try Shop.vipctl("probe", on: "n1", cluster)
+      let probe = try ShopFixture.vipctl("probe", on: "n1", cluster)
       #expect(probe.output.contains("UNKNOWN - system-test: 10.0.10.39 is not checked yet"), "\(probe)")
       #expect(try cluster.status("n1").summary?.problems == [])
       try cluster["n1"].write("", toRun: "go")
-      try await Shop.read("started", on: "n1", ["OK, 10.0.10.39 is healthy"], probe: 0, cluster)
+      try await ShopFixture.read("started", on: "n1", ["OK, 10.0.10.39 is healthy"], probe: 0, cluster)
     }
   }
 
   @Test("A firewall rule that two standbys lack is one line, one finding, and one alert, on every node")
   func firewall() async throws {
-    try await Cluster.with(text: Shop.file, on: Shop.layout, daemons: false) { cluster in
+    try await Cluster.with(text: ShopFixture.file, on: ShopFixture.layout, daemons: false) { cluster in
       // The messages must not name the nodes in the order in which they were first heard.
       for node in ["web1", "web3", "web2"] {
         try cluster.start(node)
@@ -60,14 +61,15 @@ struct VerdictTests {
 
   @Test("A file with the example's addresses is named as the cause")
   func uneditedFile() async throws {
-    try await Cluster.with(text: Shop.file, on: Shop.layout, daemons: false) { cluster in
-      try cluster["web1"].write(Shop.file.replacing("10.0.10.", with: "192.168.20."), toRun: "example.yaml")
+    try await Cluster.with(text: ShopFixture.file, on: ShopFixture.layout, daemons: false) { cluster in
+      try cluster["web1"].write(ShopFixture.file.replacing("10.0.10.", with: "192.168.20."), toRun: "example.yaml")
       try cluster.doctor.makeConfigurationPrivate(on: "web1")
       try cluster["web1"].perform("mkdir -p /etc/vipd && cp /run/example.yaml /etc/vipd/vipd.yaml")
       #expect(
-        try Shop.vipctl("check", on: "web1", cluster).output.contains("this host is not one of the cluster's nodes"))
+        try ShopFixture.vipctl("check", on: "web1", cluster).output.contains(
+          "this host is not one of the cluster's nodes"))
       try cluster["web1"].spawn(Programs.beside("vipd"), ["--config", "/run/example.yaml", "--node", "web1"])
-      try await Shop.read(
+      try await ShopFixture.read(
         "unedited", on: "web1",
         ["web1: no interface has this node's address 192.168.20.31"],
         not: ["cut off", "no interface holds"], probe: 2, cluster)

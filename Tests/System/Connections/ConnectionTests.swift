@@ -1,4 +1,5 @@
-// Open connections while addresses move: they continue after a planned move, and their clients are told after a failure.
+// Open connections while addresses move: they continue after a planned move, and their clients are told after a
+// failure.
 
 import ProblemTypes
 import Status
@@ -13,7 +14,7 @@ struct ConnectionTests {
   @Test("No connection breaks while the address moves through three nodes", arguments: [false, true])
   func circle(isBehindNAT: Bool) async throws {
     try await KeptConnections.withCluster(isBehindNAT: isBehindNAT) { cluster in
-      var all: [Conversation] = []
+      var all: [EchoConnection] = []
       func check(holder: String) async throws {
         try await cluster.holder(is: holder)
         for address in KeptConnections.addresses {

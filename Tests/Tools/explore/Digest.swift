@@ -20,7 +20,7 @@ func printDigests(of seeds: ClosedRange<UInt64>) -> Never {
   let files = SmallFile.names(in: directory).filter { $0.hasSuffix(".txt") }.sorted()
   printDigest(of: "scenarios", files) { _ = scenario(in: "\(directory)/\($0)").run(detail: .nothing) }
   printDigest(of: "random clusters", seeds) { _ = ScenarioGenerator.scenario(seed: $0).run(detail: .nothing) }
-  printDigest(of: "clusters in quorum mode", seeds) { _ = MajorityCluster.drawn(seed: $0) }
+  printDigest(of: "clusters in quorum mode", seeds) { _ = QuorumCluster.drawn(seed: $0) }
   exit(0)
 }
 

@@ -1,7 +1,7 @@
 // `explore FIRST-LAST`: simulates every seed of a range with all checkers, and prints the progress and the failures.
 // ExplorationTests does the same for a fixed set of seeds. `explore FILE` runs one scenario, and prints the transcript.
-// For `when_cut_off: release`: `explore majority FIRST-LAST` with whole nodes, `explore votes FIRST-LAST` with the vote alone, and
-// `explore orders DEPTH` for every order of events.
+// For `when_cut_off: release`: `explore majority FIRST-LAST` with whole nodes, `explore votes FIRST-LAST` with the vote
+// alone, and `explore orders DEPTH` for every order of events.
 
 import CLinux
 import Glibc
@@ -13,7 +13,7 @@ import Simulator
     let words = CommandLine.arguments.dropFirst()
     if let path = words.first, path.hasSuffix(".txt") { runFile(path) }
     if words.first == "digest", let seeds = words.last.flatMap(range(of:)) { printDigests(of: seeds) }
-    if words.count == 2, let kind = words.first, let range = words.last.flatMap(range(of:)) { runMajority(kind, range) }
+    if words.count == 2, let kind = words.first, let range = words.last.flatMap(range(of:)) { runQuorum(kind, range) }
     guard let range = range(of: words.first ?? "1-20000"), words.count <= 1 else {
       fail(
         "usage: explore [[majority | votes | digest] FIRST-LAST | orders DEPTH | FILE.txt], for example: explore 1-20000"
@@ -36,7 +36,7 @@ import Simulator
 }
 
 /// Returns if it does not know the kind.
-private func runMajority(_ kind: String, _ range: ClosedRange<UInt64>) {
+private func runQuorum(_ kind: String, _ range: ClosedRange<UInt64>) {
   if kind == "orders" {
     let orders = AllOrders(depth: Int(range.upperBound))
     print(orders.violation ?? "\(orders.count) orders, none with two holders")
@@ -44,17 +44,17 @@ private func runMajority(_ kind: String, _ range: ClosedRange<UInt64>) {
   }
   guard kind == "votes" || kind == "majority" else { return }
   let failures = explore(range) {
-    kind == "votes" ? DrawnVote.violation(seed: $0) : MajorityCluster.drawn(seed: $0).violation
+    kind == "votes" ? DrawnVote.violation(seed: $0) : QuorumCluster.drawn(seed: $0).violation
   }
-  if kind == "majority", let first = failures.first { print(MajorityCluster.drawn(seed: first.seed).transcript) }
+  if kind == "majority", let first = failures.first { print(QuorumCluster.drawn(seed: first.seed).transcript) }
   print("\(range.count) seeds, \(failures.count) violated an invariant")
   exit(failures.isEmpty ? 0 : 1)
 }
 
 private func runFile(_ path: String) -> Never {
   let outcome = scenario(in: path).run()
-  print(outcome.examination.transcript.text + outcome.complaints.joined(separator: "\n"))
-  exit(outcome.complaints.isEmpty ? 0 : 1)
+  print(outcome.examination.transcript.text + outcome.violations.joined(separator: "\n"))
+  exit(outcome.violations.isEmpty ? 0 : 1)
 }
 
 /// Reads a scenario's file, or exits with an error.
@@ -85,7 +85,8 @@ private struct Failure: Sendable {
   var rule: String
 }
 
-/// Uses a process for each core, not a thread: without threads, `run` can build with reference counts that are not atomic.
+/// Uses a process for each core, not a thread: without threads, `run` can build with reference counts that are not
+/// atomic.
 private func explore(_ range: ClosedRange<UInt64>, _ violation: (UInt64) -> String?) -> [Failure] {
   var ends: [CInt] = [0, 0]
   guard pipe(&ends) == 0, let results = fdopen(ends[0], "r") else { fail("pipe: \(String(cString: strerror(errno)))") }
@@ -118,7 +119,7 @@ private func report(_ failure: Failure) -> String {
   let reduced = ScenarioGenerator.scenario(seed: failure.seed).reduced()
   let outcome = reduced.run()
   return """
-    seed \(failure.seed): \(outcome.complaints.joined(separator: "\n"))
+    seed \(failure.seed): \(outcome.violations.joined(separator: "\n"))
     To repeat: Tests/Tools/explore/run \(failure.seed)
     Reduced, as a file for Tests/Simulation/Scenarios:
     \(reduced.text)

@@ -24,7 +24,7 @@ struct LabelTests {
   }
 
   private func orders(in cluster: ClusterConfiguration) -> [String] {
-    cluster.virtualRouters.map { router in router.members.map(\.node.rawValue).joined() }
+    cluster.virtualRouters.map { router in router.candidates.map(\.node.rawValue).joined() }
   }
 
   @Test("Each address is a virtual router, which is named after it")
@@ -81,7 +81,7 @@ struct LabelTests {
     func places(_ label: String) throws -> Set<String> {
       Set(
         LabelTable(try file(), services: services(["web": label])).cluster.virtualRouters.map {
-          "\($0.name) \($0.addresses) \($0.members[0])"
+          "\($0.name) \($0.addresses) \($0.candidates[0])"
         })
     }
     #expect(try places(label).isSubset(of: places("10.0.0.60,10.0.0.61,10.0.0.62")))
@@ -181,7 +181,7 @@ struct LabelTests {
       .cluster.virtualRouters[1]
     #expect(alone.name == amongOthers.name)
     #expect(alone.vrid == amongOthers.vrid)
-    #expect(alone.members == amongOthers.members)
+    #expect(alone.candidates == amongOthers.candidates)
   }
 
   @Test(

@@ -97,7 +97,7 @@ import VRRP
             """)
       ).virtualRouters.first)
     #expect(router.interval.centiseconds == 25)
-    #expect(router.members.map(\.node.rawValue) == ["b", "a"])
+    #expect(router.candidates.map(\.node.rawValue) == ["b", "a"])
     #expect(router.interface == "ens160")
     #expect(router.preemption == .after(.seconds(30)))
     #expect(router.checksum == .rfc9568)
@@ -202,8 +202,8 @@ import VRRP
 
   @Test func theReverseOrderReversesTheRoles() throws {
     let cluster = try load(example: "two-addresses").get()
-    let red = cluster.virtualRouters[0].members.map { "\($0.node) \($0.priority)" }
-    let blue = cluster.virtualRouters[1].members.map { "\($0.node) \($0.priority)" }
+    let red = cluster.virtualRouters[0].candidates.map { "\($0.node) \($0.priority)" }
+    let blue = cluster.virtualRouters[1].candidates.map { "\($0.node) \($0.priority)" }
     #expect(red == ["node1 250", "node2 240", "node3 230"])
     #expect(blue == ["node2 250", "node1 240", "node3 230"])
   }

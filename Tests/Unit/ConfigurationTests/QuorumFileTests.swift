@@ -4,7 +4,7 @@ import Configuration
 import Testing
 import VRRP
 
-struct MajorityFileTests {
+struct QuorumFileTests {
   private func file(_ key: String = "preempt: true", witness: String = "{name: w, address: 10.0.0.3, witness: true}, ")
     -> String
   {

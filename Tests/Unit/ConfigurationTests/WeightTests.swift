@@ -5,7 +5,8 @@ import NetworkTypes
 import Testing
 import VRRP
 
-/// A cluster with these priorities and tracker weights. An empty list leaves the priorities out; nil leaves the weight out.
+/// A cluster with these priorities and tracker weights. An empty list leaves the priorities out; nil leaves the weight
+/// out.
 private func weighted(_ priorities: [Int], nodes: Int? = nil, weights: [Int?]) -> String {
   let nodeLines = (0..<(nodes ?? priorities.count)).map { index in
     let priority = priorities.isEmpty ? "" : ", priority: \(priorities[index])"
@@ -44,9 +45,9 @@ private func router(_ text: String) throws -> ClusterConfiguration.VirtualRouter
         + "  - {name: c, address: 10.0.0.3, priority: 50}",
       trackers: "",
       routers: "virtual_routers:\n  - {name: web, vrid: 1, addresses: [10.0.0.99/24], nodes: [c, b, a]}")
-    let members = try router(text).members
-    #expect(members.map(\.node.rawValue) == ["c", "b", "a"])
-    #expect(members.map(\.priority.rawValue) == [100, 50, 255])
+    let candidates = try router(text).candidates
+    #expect(candidates.map(\.node.rawValue) == ["c", "b", "a"])
+    #expect(candidates.map(\.priority.rawValue) == [100, 50, 255])
   }
 
   @Test("With when_all_fail: release, any failure moves the address, whatever the weight")
@@ -60,8 +61,8 @@ private func router(_ text: String) throws -> ClusterConfiguration.VirtualRouter
     #expect(findings("release").allSatisfy { !$0.contains("can move the address") && !$0.contains("too small") })
   }
 
-  /// Without a `weight`, a node with a failed tracker must rank below every node with fewer failed trackers. If that does not
-  /// hold for every combination of failures, the file gets a warning.
+  /// Without a `weight`, a node with a failed tracker must rank below every node with fewer failed trackers. If that
+  /// does not hold for every combination of failures, the file gets a warning.
   @Test func automaticWeightsKeepTheirPromiseOrWarn() throws {
     var random = SplitMix64(seed: 1)
     var kept = 0
@@ -85,8 +86,10 @@ private func router(_ text: String) throws -> ClusterConfiguration.VirtualRouter
   /// Tries every set of failed automatic trackers on every pair of nodes. The other trackers are up.
   private func promiseHolds(in router: ClusterConfiguration.VirtualRouterEntry) -> Bool {
     let automatic = router.trackers.filter(\.isAutomatic).map(\.tracker)
-    let outcomes = router.members.flatMap { member in
-      subsets(of: automatic).map { (member.node, $0.count, router.effectivePriority(of: member.priority, failed: $0)) }
+    let outcomes = router.candidates.flatMap { candidate in
+      subsets(of: automatic).map {
+        (candidate.node, $0.count, router.effectivePriority(of: candidate.priority, failed: $0))
+      }
     }
     return outcomes.allSatisfy { node, failures, priority in
       outcomes.allSatisfy { otherNode, otherFailures, otherPriority in

@@ -347,7 +347,7 @@ struct KeepalivedConversionTests {
     let conversion = convert((1...3).map { instance($0) + second($0) })
     #expect(conversion.text.contains("nodes: [n3, n2, n1]"), "\(conversion.text)")
     let routers = conversion.configuration?.virtualRouters
-    #expect(routers?.map { $0.members[0].node.rawValue } == ["n1", "n3"])
+    #expect(routers?.map { $0.candidates[0].node.rawValue } == ["n1", "n3"])
   }
 
   @Test("IPv6 addresses beside an IPv4 election: version 3 for both, and a note to stop keepalived first")

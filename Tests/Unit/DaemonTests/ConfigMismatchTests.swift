@@ -1,4 +1,5 @@
-// The problems that a node reports about peers with another configuration, and about advertisements that it must discard.
+// The problems that a node reports about peers with another configuration, and about advertisements that it must
+// discard.
 
 import NetworkTypes
 import Status
@@ -10,58 +11,61 @@ import VRRP
 @testable import Daemon
 
 @Suite(.usesRealTime) struct ConfigMismatchTests {
-  private func problems(_ bench: Bench) async -> [String] { await bench.agent.status().health.problems.map(\.sentence) }
+  private func problems(_ harness: Harness) async -> [String] {
+    await harness.runningNode.status().health.problems.map(\.sentence)
+  }
 
   private func priority(_ value: UInt8) -> AdvertisedPriority { AdvertisedPriority(fieldValue: value) }
 
   @Test("A different interval or address list is reported once, until it is resolved; the advertisements still count")
   func intervalAndAddresses() async throws {
-    let bench = try Bench(Bench.clusterFile(interval: "20s"))
-    let first = bench.agent.events.nextNumber
-    bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 4000, addresses: ["10.0.0.9", "10.0.0.8"])
-    bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 4000, addresses: ["10.0.0.9", "10.0.0.8"])
-    try await eventually("received") { await bench.agent.status().peers.first?.advertisementsReceived == 2 }
+    let harness = try Harness(Harness.clusterFile(interval: "20s"))
+    let first = harness.runningNode.events.nextNumber
+    harness.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 4000, addresses: ["10.0.0.9", "10.0.0.8"])
+    harness.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 4000, addresses: ["10.0.0.9", "10.0.0.8"])
+    try await eventually("received") { await harness.runningNode.status().peers.first?.advertisementsReceived == 2 }
     let words = [
       "ingress: n2 (10.0.0.2) advertises every 40s, but this node's file says 20s: 'interval' must be the same on all nodes",
       "ingress: n2 (10.0.0.2) has 10.0.0.8, which this node's file does not have: 'addresses' must be the same on all nodes",
     ]
-    #expect(await problems(bench) == words)
-    let peer = try #require(await bench.agent.status().peers.first)
+    #expect(await problems(harness) == words)
+    let peer = try #require(await harness.runningNode.status().peers.first)
     #expect(peer.mismatches == words)
     #expect(peer.interval == .seconds(40) && peer.protocolVersion == 3 && peer.hopLimit == 255)
     #expect(
-      await bench.agent.status().virtualRouters.first?.activeRouter?.node == "n2", "its advertisements still count")
+      await harness.runningNode.status().virtualRouters.first?.activeRouter?.node == "n2",
+      "its advertisements still count")
 
-    bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 2000)
-    try await eventually("resolved") { await problems(bench).isEmpty }
-    let reported = (bench.agent.events.events(from: first, limit: 256) ?? []).map(\.event.message)
+    harness.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 2000)
+    try await eventually("resolved") { await problems(harness).isEmpty }
+    let reported = (harness.runningNode.events.events(from: first, limit: 256) ?? []).map(\.event.message)
     #expect(
       reported.filter { $0.hasPrefix("ingress: n2") } == words + ["ingress: n2 (10.0.0.2) and this node match again"])
-    await bench.end()
+    await harness.end()
   }
 
   @Test("Two address owners are reported with their names")
   func twoOwners() async throws {
-    let bench = try Bench(Bench.clusterFile(interval: "40s", priorities: [255, 150, 100]))
-    bench.hear(from: "10.0.0.2", priority: priority(255), centiseconds: 4000)
+    let harness = try Harness(Harness.clusterFile(interval: "40s", priorities: [255, 150, 100]))
+    harness.hear(from: "10.0.0.2", priority: priority(255), centiseconds: 4000)
     try await eventually("reported") {
-      await problems(bench) == [
+      await problems(harness) == [
         "ingress: n2 (10.0.0.2) and this node both have priority 255, but only one node can own the addresses "
           + "(use 255 only for the host that permanently has them, or for none)"
       ]
     }
-    bench.hear(from: "10.0.0.3", priority: priority(100), centiseconds: 4000)
+    harness.hear(from: "10.0.0.3", priority: priority(100), centiseconds: 4000)
     try await eventually("the other Active Router is reported") {
-      await problems(bench).contains(
+      await problems(harness).contains(
         "ingress: n3 (10.0.0.3) advertises priority 100, though this node owns the addresses (priority 255)")
     }
-    await bench.end()
+    await harness.end()
   }
 
   struct DiscardCase: Sendable, CustomTestStringConvertible {
     var testDescription: String
     var keys: [String]
-    var hear: @Sendable (Bench) -> Void
+    var hear: @Sendable (Harness) -> Void
     var reason: String
   }
 
@@ -107,20 +111,20 @@ import VRRP
     "Discarded advertisements of a peer are reported in the status, with the values of both sides",
     arguments: discardCases)
   func refused(_ example: DiscardCase) async throws {
-    let bench = try Bench(Bench.clusterFile(interval: "1s", keys: example.keys))
-    example.hear(bench)
+    let harness = try Harness(Harness.clusterFile(interval: "1s", keys: example.keys))
+    example.hear(harness)
     try await eventually("reported") {
-      await problems(bench) == ["ingress: advertisements of n2 (10.0.0.2) are discarded: \(example.reason)"]
+      await problems(harness) == ["ingress: advertisements of n2 (10.0.0.2) are discarded: \(example.reason)"]
     }
-    await bench.end()
+    await harness.end()
   }
 
   @Test("Discarded packets of unknown senders are counted, but are not a problem in the status")
   func stranger() async throws {
-    let bench = try Bench(Bench.clusterFile(interval: "1s"))
-    bench.hear(from: "10.0.0.66", priority: priority(254), centiseconds: 100, filtered: true)
-    try await eventually("counted") { await bench.agent.status().virtualRouters.first?.discarded["peer"] == 1 }
-    #expect(await problems(bench).isEmpty)
-    await bench.end()
+    let harness = try Harness(Harness.clusterFile(interval: "1s"))
+    harness.hear(from: "10.0.0.66", priority: priority(254), centiseconds: 100, filtered: true)
+    try await eventually("counted") { await harness.runningNode.status().virtualRouters.first?.discarded["peer"] == 1 }
+    #expect(await problems(harness).isEmpty)
+    await harness.end()
   }
 }

@@ -272,7 +272,8 @@ import TextOutput
         client.send("GET /v1/status HTTP/1.1\r\nHost: vipd\r\nConnection: close\r\n\r\n")
         clients.append(client)
       }
-      // This request needs no status, and its connection comes after all others, so the server has received their requests.
+      // This request needs no status, and its connection comes after all others, so the server has received their
+      // requests.
       #expect(try await server.ask("GET", "/").status == 200)
       server.daemon.thaw()
       for client in clients { #expect(try await RawAnswer(client.everything()).status == 200) }
@@ -318,7 +319,7 @@ import TextOutput
       "localhost:9112", "127.0.0.1", "127.0.0.1:", "127.0.0.1:99999", ":9112", "", "[::1]", "::1:-1", "127.0.0.1:http",
     ])
   func refusesAnAddressThatIsNone(listen: String) {
-    let text = Bench.clusterFile(more: "control: {listen: \"\(listen)\"}")
+    let text = Harness.clusterFile(more: "control: {listen: \"\(listen)\"}")
     let outcome = ClusterFile.parse(text: text, fileName: "vipd.yaml")
     #expect(outcome.configuration == nil)
     #expect(outcome.diagnostics.contains { $0.description.contains("'listen'") })

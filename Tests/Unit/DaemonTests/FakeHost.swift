@@ -238,11 +238,11 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
 }
 
 /// A driver with its own loop and thread.
-final class Bench: Sendable {
+final class Harness: Sendable {
   let host: FakeHost
   let loop: EpollLoop
   private let hasEnded = DispatchSemaphore(value: 0)
-  let agent: RunningNode
+  let runningNode: RunningNode
   let file: String
 
   /// This node is 10.0.0.1. Its peers are 10.0.0.2 and 10.0.0.3.
@@ -296,14 +296,14 @@ final class Bench: Sendable {
       source: source, configuration: try LoadedConfiguration(source), node: NodeName("n1")!, version: "test",
       logger: logger, connect: { Self.startHelper($0, source) }, controlSocket: "/nonexistent", storage: storage,
       watchdog: watchdog)
-    agent = try RunningNode(setup, loop: loop, host: host)
-    let agent = agent
+    runningNode = try RunningNode(setup, loop: loop, host: host)
+    let runningNode = runningNode
     let loop = loop
-    loop.execute { agent.assumeIsolated { try? $0.start() } }
+    loop.execute { runningNode.assumeIsolated { try? $0.start() } }
     DispatchQueue(label: "vrrp").async { [hasEnded] in
       loop.run()
       // As vipd does before it exits. The helpers' jobs would keep the node and its descriptors alive.
-      let helpers = agent.assumeIsolated { $0.helpers }
+      let helpers = runningNode.assumeIsolated { $0.helpers }
       Task { for helper in helpers { await helper.finish() } }
       hasEnded.signal()
     }
@@ -329,7 +329,8 @@ final class Bench: Sendable {
     }
   }
 
-  /// Waits for the last programs too. The driver cannot be asked about them: it answers nothing after its loop has ended.
+  /// Waits for the last programs too. The driver cannot be asked about them: it answers nothing after its loop has
+  /// ended.
   func endAndWait() async throws {
     await end()
     try await eventually("the driver has ended") { isOver }
@@ -337,7 +338,7 @@ final class Bench: Sendable {
 
   private var isOver: Bool { hasEnded.wait(timeout: .now()) == .success }
 
-  func end() async { await agent.stop(because: "the test is over") }
+  func end() async { await runningNode.stop(because: "the test is over") }
 
   func rewriteFile(_ text: String) { Self.write(text, to: file) }
 

@@ -48,8 +48,8 @@ struct HookTests {
 
   private func priority(_ value: UInt8) -> AdvertisedPriority { AdvertisedPriority(fieldValue: value) }
 
-  private func isActive(_ bench: Bench) async -> Bool {
-    await bench.agent.status().virtualRouters.first?.state == .active
+  private func isActive(_ harness: Harness) async -> Bool {
+    await harness.runningNode.status().virtualRouters.first?.state == .active
   }
 
   @Test("Hooks get each role in order, one at a time, as text and as JSON, including the last one")
@@ -58,20 +58,20 @@ struct HookTests {
       "echo \"$1 $VIPD_FROM $VIPD_STATE $VIPD_VIRTUAL_ROUTER $VIPD_VRID $VIPD_NODE [$VIPD_PEER] $VIPD_ADDRESSES\" >>heard\n"
         + "echo \"$VIPD_REASON\" >>heard; cat >>heard; sleep 0.05; echo end $1 >>heard")
     let keys = ["notify: [[\(listener.program), one], [\(listener.program), two]]"]
-    let bench = try Bench(Bench.clusterFile(interval: "40s", keys: keys))
+    let harness = try Harness(Harness.clusterFile(interval: "40s", keys: keys))
     func reaches(_ role: String) async throws {
       try await eventually("the hooks have run for \(role)") {
-        await bench.agent.status().hooks?.contains { $0.role == role && $0.isDone } == true
+        await harness.runningNode.status().hooks?.contains { $0.role == role && $0.isDone } == true
       }
     }
     try await reaches("backup")
     // Skew_Time depends on the last holder's interval.
-    bench.hear(from: "10.0.0.2", priority: priority(250))
-    bench.hear(from: "10.0.0.2", priority: .releasing)
+    harness.hear(from: "10.0.0.2", priority: priority(250))
+    harness.hear(from: "10.0.0.2", priority: .releasing)
     try await reaches("active")
-    bench.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 4000)
+    harness.hear(from: "10.0.0.2", priority: priority(250), centiseconds: 4000)
     try await reaches("backup")
-    try await bench.endAndWait()
+    try await harness.endAndWait()
 
     let lines = listener.heard.split(separator: "\n").map(String.init)
     let reported = lines.filter { $0.contains("[") && !$0.hasPrefix("{") || $0.hasPrefix("end") }
@@ -101,67 +101,67 @@ struct HookTests {
   @Test("After another node was Active too, the holder's hook runs again, so that its changes are the last")
   func afterConflict() async throws {
     let listener = try Listener("echo \"$VIPD_FROM $VIPD_STATE $VIPD_REASON\" >>heard")
-    let bench = try Bench(
-      Bench.clusterFile(
+    let harness = try Harness(
+      Harness.clusterFile(
         interval: "2s", priorities: [255, 150, 100], keys: ["notify: {run: [\(listener.program)], retry: true}"]))
-    try await eventually("Active") { await isActive(bench) }
+    try await eventually("Active") { await isActive(harness) }
     // The last advertisement of the previous holder must not make the hook run again.
-    bench.hear(from: "10.0.0.2", priority: priority(50))
-    try await eventually("received") { await bench.agent.node.routers[0].advertiser[.ipv4].received == 1 }
-    #expect(await bench.agent.node.routers[0].hooks.nextRepetition == nil)
-    bench.hear(from: "10.0.0.2", priority: priority(50))
+    harness.hear(from: "10.0.0.2", priority: priority(50))
+    try await eventually("received") { await harness.runningNode.node.routers[0].advertiser[.ipv4].received == 1 }
+    #expect(await harness.runningNode.node.routers[0].hooks.nextRepetition == nil)
+    harness.hear(from: "10.0.0.2", priority: priority(50))
     try await eventually("the hook ran again", within: .seconds(30)) {
       listener.heard.contains("active active another node was Active too")
     }
-    try await bench.endAndWait()
+    try await harness.endAndWait()
   }
 
   @Test("A failover does not wait for hooks, and a failed hook is reported")
   func failure() async throws {
     let listener = try Listener("echo no such luck; until [ -e go ]; do sleep 0.01; done; exit 3")
-    let bench = try Bench(Bench.clusterFile(keys: ["notify: [\(listener.program)]"]))
-    let first = bench.agent.events.nextNumber
-    try await eventually("Active") { await isActive(bench) }
+    let harness = try Harness(Harness.clusterFile(keys: ["notify: [\(listener.program)]"]))
+    let first = harness.runningNode.events.nextNumber
+    try await eventually("Active") { await isActive(harness) }
     #expect(
-      bench.agent.events.events(from: first, limit: 100)?.contains { $0.event.kind == .hook } == false,
+      harness.runningNode.events.events(from: first, limit: 100)?.contains { $0.event.kind == .hook } == false,
       "the hook is still running")
     close(open("\(listener.directory)/go", O_CREAT | O_CLOEXEC, 0o644))
     try await eventually("the failure is reported") {
-      bench.agent.events.events(from: first, limit: 100)?.contains {
+      harness.runningNode.events.events(from: first, limit: 100)?.contains {
         $0.event.kind == .hook
           && $0.event.message
             == "ingress: notify \(listener.program): exit status 3 as user \(Account.ownName): “no such luck”"
       } ?? false
     }
-    try await bench.endAndWait()
+    try await harness.endAndWait()
   }
 
   @Test("If the addresses leave and return during a run that fails, a successful run leaves no warning")
   func returnDuringRun() async throws {
     let listener = try Listener("[ -e go ] && exit; echo first >heard; until [ -e go ]; do sleep 0.01; done; exit 3")
     let keys = ["notify: {run: [\(listener.program)], when: [active]}", "timeout: 5m"]
-    let bench = try Bench(Bench.clusterFile(keys: keys))
+    let harness = try Harness(Harness.clusterFile(keys: keys))
     try await eventually("the script runs") { !listener.heard.isEmpty }
-    let before = try #require(await bench.agent.status().virtualRouters.first?.transitions)
-    bench.hear(from: "10.0.0.2", priority: priority(250))
+    let before = try #require(await harness.runningNode.status().virtualRouters.first?.transitions)
+    harness.hear(from: "10.0.0.2", priority: priority(250))
     try await eventually("the addresses have left and returned") {
-      let status = await bench.agent.status()
+      let status = await harness.runningNode.status()
       return status.virtualRouters[0].transitions >= before + 2 && status.hooks?.first?.role == "active"
     }
 
     close(open("\(listener.directory)/go", O_CREAT | O_CLOEXEC, 0o644))
-    try await eventually("the script has run again") { await bench.agent.status().hooks?.first?.isDone == true }
-    #expect(await bench.agent.status().hooks?.first?.warning == nil)
-    try await bench.endAndWait()
+    try await eventually("the script has run again") { await harness.runningNode.status().hooks?.first?.isDone == true }
+    #expect(await harness.runningNode.status().hooks?.first?.warning == nil)
+    try await harness.endAndWait()
   }
 
   @Test("A helper runs only what its own cluster file has for it, whatever vipd asks", arguments: HelperKind.allCases)
   func refusal(_ kind: HelperKind) async throws {
     @Sendable func file(_ program: String) -> ClusterSource {
       ClusterSource(
-        name: "/bin/sh", text: Bench.clusterFile(keys: ["track: [a]"], more: "trackers: {a: {script: [\(program)]}}"))
+        name: "/bin/sh", text: Harness.clusterFile(keys: ["track: [a]"], more: "trackers: {a: {script: [\(program)]}}"))
     }
-    let link = HelperLink(kind, logger: .init(label: "link")) { Bench.startHelper($0, file("/bin/true")) }
+    let link = HelperLink(kind, logger: .init(label: "link")) { Harness.startHelper($0, file("/bin/true")) }
     let hasRun = Mutex<[String: Bool]>([:])
     for program in ["/bin/true", "/bin/false"] {
       let digest = try file(program).outcome().get().trackers[0].digest
@@ -176,19 +176,19 @@ struct HookTests {
 
   @Test("Other managers of the Swarm neither apply an edit on disk, nor hide that it was rejected")
   func managersReuseText() async throws {
-    let bench = try Bench()
-    let digest = await bench.agent.status().configuration?.digest
-    bench.rewriteFile(Bench.clusterFile(keys: ["prempt: false"]))
-    await bench.agent.requestReload()
-    bench.rewriteFile(Bench.clusterFile(addresses: "[10.0.0.8/24]"))
-    await bench.agent.requestReload(for: .managers)
-    let file = try #require(await bench.agent.status().configuration)
+    let harness = try Harness()
+    let digest = await harness.runningNode.status().configuration?.digest
+    harness.rewriteFile(Harness.clusterFile(keys: ["prempt: false"]))
+    await harness.runningNode.requestReload()
+    harness.rewriteFile(Harness.clusterFile(addresses: "[10.0.0.8/24]"))
+    await harness.runningNode.requestReload(for: .managers)
+    let file = try #require(await harness.runningNode.status().configuration)
     #expect(file.digest == digest && file.rejected != nil)
 
-    await bench.agent.requestReload()
-    let reloaded = try #require(await bench.agent.status().configuration)
+    await harness.runningNode.requestReload()
+    let reloaded = try #require(await harness.runningNode.status().configuration)
     #expect(reloaded.digest != digest && reloaded.rejected == nil)
-    try await bench.endAndWait()
+    try await harness.endAndWait()
   }
 
   @Test("The history keeps the last 1,000 transitions, also on disk")
@@ -232,14 +232,14 @@ struct HookTests {
 
   @Test("A transition of both families is one entry in the history")
   func families() async throws {
-    var own = Bench.eth0
-    own.addresses.append(Bench.held("fd00::1/64"))
-    let bench = try Bench(
-      Bench.clusterFile(addresses: "[10.0.0.9/24, \"fd00::9/64\"]"), interfaces: [own])
-    try await eventually("Active") { await isActive(bench) }
-    await bench.end()
-    try await eventually("it has left") { bench.agent.history.log.transitions.count == 3 }
-    #expect(bench.agent.history.log.transitions.map(\.to) == [.backup, .active, .initialize])
-    #expect(bench.agent.history.log.transitions.allSatisfy { $0.kind == .transition && !$0.message.isEmpty })
+    var own = Harness.eth0
+    own.addresses.append(Harness.held("fd00::1/64"))
+    let harness = try Harness(
+      Harness.clusterFile(addresses: "[10.0.0.9/24, \"fd00::9/64\"]"), interfaces: [own])
+    try await eventually("Active") { await isActive(harness) }
+    await harness.end()
+    try await eventually("it has left") { harness.runningNode.history.log.transitions.count == 3 }
+    #expect(harness.runningNode.history.log.transitions.map(\.to) == [.backup, .active, .initialize])
+    #expect(harness.runningNode.history.log.transitions.allSatisfy { $0.kind == .transition && !$0.message.isEmpty })
   }
 }

@@ -1,5 +1,5 @@
-// What neighboring versions of vipd exchange on one host: the state file, and the messages to and from helpers. The texts here were
-// written by version 0.1, and must never be changed to make a test pass.
+// What neighboring versions of vipd exchange on one host: the state file, and the messages to and from helpers. The
+// texts here were written by version 0.1, and must never be changed to make a test pass.
 
 import HostTools
 import NetworkTypes
@@ -57,7 +57,7 @@ struct OtherVersionTests {
   @Test("A helper refuses a job that it does not know, and goes on with the next one")
   func unknownJob() throws {
     let channel = JobChannel<[String: [String: Int]], Job.Result>(
-      Bench.startHelper(.checks, ClusterSource(file: "/nonexistent")))
+      Harness.startHelper(.checks, ClusterSource(file: "/nonexistent")))
     var failures: [String] = []
     for job in ["new", "swarm"] { channel.send(JobMessage(id: job, serial: 1, content: [job: [:]])) }
     while failures.count < 2 {

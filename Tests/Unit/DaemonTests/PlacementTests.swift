@@ -14,7 +14,7 @@ import VRRP
     _ index: Int, _ name: String, up: Bool = true, _ addresses: String...
   ) -> NetworkInterface {
     NetworkInterface(
-      index: index, name: name, hardwareAddress: nil, isUp: up, addresses: addresses.map { Bench.held($0) })
+      index: index, name: name, hardwareAddress: nil, isUp: up, addresses: addresses.map { Harness.held($0) })
   }
 
   private static func configuration(speakOn: String? = nil, carryOn: String? = nil) -> VirtualRouterConfiguration {
@@ -32,8 +32,8 @@ import VRRP
     var testDescription: String
     var configuration: VirtualRouterConfiguration
     var interfaces: [NetworkInterface]
-    var outcome: Result<[Int], Blocker>
-    var vrrpFailure: Blocker?
+    var outcome: Result<[Int], ParticipationBlocker>
+    var vrrpFailure: ParticipationBlocker?
   }
 
   static let rows: [Row] = [
@@ -122,7 +122,7 @@ import VRRP
   func prefixLength() {
     func placed(_ text: String, beside own: String...) -> String {
       let interface = NetworkInterface(
-        index: 2, name: "eth0", hardwareAddress: nil, isUp: true, addresses: own.map { Bench.held($0) })
+        index: 2, name: "eth0", hardwareAddress: nil, isUp: true, addresses: own.map { Harness.held($0) })
       return VirtualAddress(InterfaceAddress(text)!).placed(on: interface).address.description
     }
     #expect(placed("10.0.0.9/24", beside: "10.0.0.1/24") == "10.0.0.9/24")
@@ -135,7 +135,7 @@ import VRRP
 
   @Test("A virtual router is placed on the host's interfaces, or gets the blocker that prevents it", arguments: rows)
   func place(_ row: Row) {
-    let outcome = Result { () throws(Blocker) in
+    let outcome = Result { () throws(ParticipationBlocker) in
       let placement = try Placement(of: row.configuration, on: row.interfaces)
       #expect(placement.vrrpFailure == row.vrrpFailure)
       return placement.vrrpInterfaces.values.map(\.index) + placement.addressInterfaces.values.map(\.index)

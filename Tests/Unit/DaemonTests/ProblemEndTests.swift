@@ -12,37 +12,39 @@ import VRRP
 @testable import Status
 
 @Suite(.usesRealTime) struct ProblemEndTests {
-  private func kinds(_ bench: Bench) async -> [Problem.Kind] { await bench.agent.status().health.problems.map(\.kind) }
+  private func kinds(_ harness: Harness) async -> [Problem.Kind] {
+    await harness.runningNode.status().health.problems.map(\.kind)
+  }
 
   /// A better node advertises until this one has yielded.
-  private func expectNoProblemAsBackup(_ bench: Bench) async throws {
+  private func expectNoProblemAsBackup(_ harness: Harness) async throws {
     try await eventually("it is a Backup") {
-      bench.hear(from: "10.0.0.2", priority: .contending(.pinned), centiseconds: 100)
-      return await bench.agent.status().virtualRouters.first?.state == .backup
+      harness.hear(from: "10.0.0.2", priority: .contending(.pinned), centiseconds: 100)
+      return await harness.runningNode.status().virtualRouters.first?.state == .backup
     }
-    #expect(await kinds(bench) == [])
-    await bench.end()
+    #expect(await kinds(harness) == [])
+    await harness.end()
   }
 
   @Test("A failure to send is no longer reported once the node is a Backup")
   func advertisementsThatCannotBeSent() async throws {
-    let bench = try Bench(Bench.clusterFile(interval: "1s"))
-    bench.host.failSending(HostNetworkFailure(subject: "eth0", operation: "send", cause: "no buffer", code: ENOBUFS))
-    try await eventually("reported") { await kinds(bench) == [.notSent] }
-    try await expectNoProblemAsBackup(bench)
+    let harness = try Harness(Harness.clusterFile(interval: "1s"))
+    harness.host.failSending(HostNetworkFailure(subject: "eth0", operation: "send", cause: "no buffer", code: ENOBUFS))
+    try await eventually("reported") { await kinds(harness) == [.notSent] }
+    try await expectNoProblemAsBackup(harness)
   }
 
   @Test("An address conflict is no longer reported once the node is a Backup")
   func claimToTheVirtualAddress() async throws {
-    let bench = try Bench(Bench.clusterFile(interval: "1s"))
+    let harness = try Harness(Harness.clusterFile(interval: "1s"))
     let claim = GratuitousARP(
       address: IPv4Address(rawValue: 0x0a00_0009), hardwareAddress: MACAddress(bytes: [2, 0, 0, 0, 0, 9])!)
-    try await bench.becomesActive()
+    try await harness.becomesActive()
     try await eventually("reported") {
-      bench.host.claim([ReceivedFrame(bytes: claim.frame, interfaceIndex: 2)])
-      try await eventually("read") { bench.host.claimsWaiting == 0 }
-      return await kinds(bench) == [.addressConflict]
+      harness.host.claim([ReceivedFrame(bytes: claim.frame, interfaceIndex: 2)])
+      try await eventually("read") { harness.host.claimsWaiting == 0 }
+      return await kinds(harness) == [.addressConflict]
     }
-    try await expectNoProblemAsBackup(bench)
+    try await expectNoProblemAsBackup(harness)
   }
 }

@@ -16,7 +16,7 @@ struct WatchdogTests {
     }
     let count = Count()
     // Without interfaces, only the watchdog's own timer wakes up the thread.
-    let bench = try Bench(
+    let harness = try Harness(
       interfaces: [], watchdog: Watchdog(timeout: .milliseconds(40)) { count.fed.add(1, ordering: .relaxed) })
     try await eventually("several keep-alives") { count.fed.load(ordering: .relaxed) >= 5 }
     // While the thread is blocked, no other thread may send keep-alives.
@@ -24,13 +24,13 @@ struct WatchdogTests {
       let fed = Atomic(-1)
     }
     let stall = Stall()
-    bench.loop.execute {
+    harness.loop.execute {
       let before = count.fed.load(ordering: .relaxed)
       usleep(200_000)
       stall.fed.store(count.fed.load(ordering: .relaxed) - before, ordering: .relaxed)
     }
     try await eventually("the thread continues") { stall.fed.load(ordering: .relaxed) >= 0 }
     #expect(stall.fed.load(ordering: .relaxed) == 0)
-    await bench.end()
+    await harness.end()
   }
 }

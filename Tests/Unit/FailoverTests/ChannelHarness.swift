@@ -1,5 +1,5 @@
-// Real nodes that exchange only envelopes, on two networks where every host sees every frame. The attackers are real nodes too: they have
-// a member's cluster file, and another key.
+// Real nodes that exchange only envelopes, on two networks where every host sees every frame. The attackers are real
+// nodes too: they have a member's cluster file, and another key.
 
 import NetworkTypes
 import ProtocolFixtures
@@ -9,8 +9,9 @@ import VRRP
 @testable import Failover
 @testable import Peers
 
-struct ChannelBench {
-  /// The network of the first addresses, and the one of the virtual address. They are also the indices of the interfaces.
+struct ChannelHarness {
+  /// The network of the first addresses, and the one of the virtual address. They are also the indices of the
+  /// interfaces.
   static let (inner, outer) = (1, 2)
 
   var hosts: [Host] = []
@@ -24,7 +25,7 @@ struct ChannelBench {
 
   struct Host {
     var node: Node?
-    var memory: MemberMemory
+    var persistedState: PersistedState
     /// The network to which each interface is connected.
     var wiring: [Int: Int]
     var filter: EnvelopeFilter?
@@ -47,11 +48,11 @@ struct ChannelBench {
   }
 
   /// `n1` and `n2`, after they have met. `n1` is the holder.
-  static func pair() -> ChannelBench {
-    var bench = ChannelBench()
-    for number in 1...2 { bench.start(file(of: number)) }
-    bench.run(for: .seconds(6))
-    return bench
+  static func pair() -> ChannelHarness {
+    var harness = ChannelHarness()
+    for number in 1...2 { harness.start(file(of: number)) }
+    harness.run(for: .seconds(6))
+    return harness
   }
 
   /// Adds a host.
@@ -59,7 +60,7 @@ struct ChannelBench {
   /// - Parameter bootTime: by the host's own wall clock.
   mutating func start(
     _ file: VirtualRouterConfiguration, keys: ClusterKeys? = ClusterKeys(TestNode.key),
-    memory: MemberMemory = MemberMemory(), bootTime: Duration = .zero,
+    persistedState: PersistedState = PersistedState(), bootTime: Duration = .zero,
     wiring: [Int: Int] = [inner: inner, outer: outer]
   ) {
     starts += 1
@@ -71,9 +72,10 @@ struct ChannelBench {
         hardwareAddress: MACAddress(bytes: [2, 0, 0, 0, UInt8(index), UInt8(starts)]),
         isUp: true, addresses: [HeldAddress(address: InterfaceAddress(address)!, isOurs: false)])
     }
-    var node = Node(name: "n\(number)", configurations: [file], keys: keys, memory: memory, seed: starts)
+    var node = Node(
+      name: "n\(number)", configurations: [file], keys: keys, persistedState: persistedState, seed: starts)
     node.setBootTime(bootTime)
-    hosts.append(Host(node: node, memory: memory, wiring: wiring))
+    hosts.append(Host(node: node, persistedState: persistedState, wiring: wiring))
     tell(hosts.count - 1, .start(interfaces))
   }
 
@@ -109,7 +111,7 @@ struct ChannelBench {
       switch directive {
       case .sockets(.sendEnvelopes(let envelopes)): for envelope in envelopes { send(envelope, from: host) }
       case .sockets(.listen(let filter, _)): hosts[host].filter = filter
-      case .daemon(.remember(let memory)): hosts[host].memory = memory
+      case .daemon(.remember(let persistedState)): hosts[host].persistedState = persistedState
       case .daemon(.recheck): hosts[host].rechecks += 1
       case .kernel(.want(let wanted)):
         var report = KernelReport(number: wanted.number)

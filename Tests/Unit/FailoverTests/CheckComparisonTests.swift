@@ -11,107 +11,107 @@ import Testing
 struct CheckComparisonTests {
   @Test("Nothing moves at the failure or at the recovery, with or without `rise` and `fall`", arguments: [false, true])
   func shared(hasHysteresis: Bool) {
-    var bench = ChannelBench.checked()
-    bench.poll(0, passes: false)
-    #expect(bench.hosts.map(\.rechecks) == [1, 1, 1])
-    bench.poll(0, passes: false)
-    for standby in 1...2 { bench.poll(standby, passes: false, isUp: hasHysteresis) }
-    bench.run(for: .seconds(3))
-    for _ in 1...2 { bench.poll(1, passes: true) }
-    bench.run(for: .milliseconds(500))
-    bench.poll(0, passes: true, isUp: !hasHysteresis)
-    bench.run(for: .seconds(3))
-    #expect(bench.holders == [0] && bench.hosts[1].node?.routers[0].roleHistory.takeoverReason == nil)
+    var harness = ChannelHarness.checked()
+    harness.poll(0, passes: false)
+    #expect(harness.hosts.map(\.rechecks) == [1, 1, 1])
+    harness.poll(0, passes: false)
+    for standby in 1...2 { harness.poll(standby, passes: false, isUp: hasHysteresis) }
+    harness.run(for: .seconds(3))
+    for _ in 1...2 { harness.poll(1, passes: true) }
+    harness.run(for: .milliseconds(500))
+    harness.poll(0, passes: true, isUp: !hasHysteresis)
+    harness.run(for: .seconds(3))
+    #expect(harness.holders == [0] && harness.hosts[1].node?.routers[0].roleHistory.takeoverReason == nil)
   }
 
   @Test("The holder's own failure moves the address to the best node whose check passes", arguments: [1, 2])
   func local(successor: Int) {
-    var bench = ChannelBench.checked()
-    for _ in 1...2 { bench.poll(0, passes: false) }
-    bench.poll(2, passes: true)
-    #expect(bench.holders == [0])
-    bench.poll(1, passes: successor == 1)
-    #expect(bench.holders == [successor])
+    var harness = ChannelHarness.checked()
+    for _ in 1...2 { harness.poll(0, passes: false) }
+    harness.poll(2, passes: true)
+    #expect(harness.holders == [0])
+    harness.poll(1, passes: successor == 1)
+    #expect(harness.holders == [successor])
   }
 
   @Test("A preferred node whose check has failed all along does not get the address during the comparison")
   func secondFailure() {
-    var bench = ChannelBench.checked()
-    for _ in 1...2 { bench.poll(0, passes: false) }
-    bench.poll(1, passes: true)
-    bench.run(for: .seconds(30))
-    for _ in 1...2 { bench.poll(1, passes: false) }
-    #expect(bench.holders == [1])
-    bench.poll(2, passes: true)
-    #expect(bench.holders == [2])
+    var harness = ChannelHarness.checked()
+    for _ in 1...2 { harness.poll(0, passes: false) }
+    harness.poll(1, passes: true)
+    harness.run(for: .seconds(30))
+    for _ in 1...2 { harness.poll(1, passes: false) }
+    #expect(harness.holders == [1])
+    harness.poll(2, passes: true)
+    #expect(harness.holders == [2])
   }
 
   @Test("A holder whose service hangs does not wait for one more timeout")
   func hangingHolder() {
-    var bench = ChannelBench.checked()
-    bench.poll(0, passes: false)
-    bench.poll(1, passes: true)
-    bench.run(for: Timing.recheckMargin)
-    #expect(bench.holders == [1])
+    var harness = ChannelHarness.checked()
+    harness.poll(0, passes: false)
+    harness.poll(1, passes: true)
+    harness.run(for: Timing.recheckMargin)
+    #expect(harness.holders == [1])
   }
 
   @Test("A standby that gives no result delays the move by the check's timeout")
   func silentStandby() {
-    var bench = ChannelBench.checked()
-    bench.poll(0, passes: false)
-    bench.run(for: .milliseconds(900))
-    #expect(bench.holders == [0])
-    bench.run(for: .milliseconds(300))
-    #expect(bench.holders == [1])
+    var harness = ChannelHarness.checked()
+    harness.poll(0, passes: false)
+    harness.run(for: .milliseconds(900))
+    #expect(harness.holders == [0])
+    harness.run(for: .milliseconds(300))
+    #expect(harness.holders == [1])
   }
 
   @Test(
     "A drain, a stop, and a process that has exited do not wait",
     arguments: [NodeEvent.drain(Drain(isForced: false)), .stop, .tracker("process", isUp: false)])
   func facts(_ event: NodeEvent) {
-    var bench = ChannelBench.checked()
-    bench.poll(0, passes: false)
-    bench.tell(0, event)
-    bench.run(for: .milliseconds(30))
-    #expect(bench.holders == [1])
+    var harness = ChannelHarness.checked()
+    harness.poll(0, passes: false)
+    harness.tell(0, event)
+    harness.run(for: .milliseconds(30))
+    #expect(harness.holders == [1])
   }
 
   @Test("A check with weight 0 does not wait")
   func weightZero() {
-    var bench = ChannelBench.checked(weight: 0)
-    bench.poll(0, passes: false)
-    #expect(bench.holders == [1])
+    var harness = ChannelHarness.checked(weight: 0)
+    harness.poll(0, passes: false)
+    #expect(harness.holders == [1])
   }
 
   @Test("A pin and the old holder's connections outlast a shared failure, but the connections not a local one")
   func afterMove() {
-    var bench = ChannelBench.checked()
-    bench.tell(0, .move([vrid(12)], to: "n2"))
-    bench.run(for: .seconds(1))
+    var harness = ChannelHarness.checked()
+    harness.tell(0, .move([vrid(12)], to: "n2"))
+    harness.run(for: .seconds(1))
     for host in 0...2 {
-      bench.poll(host, passes: false)
-      #expect(bench.hosts[0].node?.routers[0].isFailureShared == true)
+      harness.poll(host, passes: false)
+      #expect(harness.hosts[0].node?.routers[0].isFailureShared == true)
     }
-    bench.run(for: .seconds(2))
-    #expect(bench.holders == [1])
-    for _ in 1...2 { bench.poll(1, passes: true) }
-    bench.poll(0, passes: false)
-    #expect(bench.hosts[0].node?.routers[0].isFailureShared == false)
+    harness.run(for: .seconds(2))
+    #expect(harness.holders == [1])
+    for _ in 1...2 { harness.poll(1, passes: true) }
+    harness.poll(0, passes: false)
+    #expect(harness.hosts[0].node?.routers[0].isFailureShared == false)
   }
 }
 
-extension ChannelBench {
-  fileprivate static func checked(weight: Int = -120) -> ChannelBench {
-    var bench = ChannelBench()
+extension ChannelHarness {
+  fileprivate static func checked(weight: Int = -120) -> ChannelHarness {
+    var harness = ChannelHarness()
     for host in 0...2 {
       var file = file(of: host + 1, among: [1, 2, 3])
       file.trackers = [TrackerWeight(tracker: "web", weight: weight), TrackerWeight(tracker: "process", weight: -120)]
-      bench.start(file)
-      bench.tell(host, .tracker("process", isUp: true))
-      bench.poll(host, passes: true)
+      harness.start(file)
+      harness.tell(host, .tracker("process", isUp: true))
+      harness.poll(host, passes: true)
     }
-    bench.run(for: .seconds(3))
-    return bench
+    harness.run(for: .seconds(3))
+    return harness
   }
 
   fileprivate var holders: [Int] { hosts.indices.filter(isActive) }

@@ -74,9 +74,9 @@ struct ConnectionsTests {
     var cluster = ListCluster(open: 1...3)
     let copy = try #require(cluster.sent.last { receiver(of: $0) == 1 })
     for _ in 0...500 { cluster.tell(1, .envelope(copy)) }
-    #expect(cluster.nodes[1]?.marks == [])
+    #expect(cluster.nodes[1]?.keyIDs == [])
     cluster.run(for: .seconds(2))
-    #expect(cluster.nodes[1]?.marks.count == 1)
+    #expect(cluster.nodes[1]?.keyIDs.count == 1)
   }
 
   @Test(
@@ -240,11 +240,11 @@ private func connection(_ port: Int) -> ClientConnection {
 
 private func settings(_ node: Int, _ keeping: ConnectionSettings.Keeping = .untilTheyEnd) -> ConnectionSettings {
   func hardware(_ node: Int) -> MACAddress { MACAddress(bytes: [2, 0, 0, 0, 0, UInt8(node)])! }
-  func key(to node: Int) -> EnvelopeKey { EnvelopeKey(TestNode.key, lane: .connections, to: host(node)) }
+  func key(to node: Int) -> EnvelopeKey { EnvelopeKey(TestNode.key, trafficClass: .connections, to: host(node)) }
   let own = HeldAddress(address: InterfaceAddress(address: host(node), prefixLength: 24)!, isOurs: false)
   return ConnectionSettings(
     addresses: [virtual: .init(interfaceIndex: 2, keeping: keeping)],
-    partners: (0..<3).filter { $0 != node }.map {
+    memberLinks: (0..<3).filter { $0 != node }.map {
       .init(
         node: "\($0)",
         ownAddress: host(node), interfaceIndex: 2, path: .ethernet(from: hardware(node), to: hardware($0)),

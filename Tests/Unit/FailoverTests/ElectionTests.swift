@@ -11,7 +11,7 @@ import VRRP
 @Suite("The election's rules")
 struct ElectionTests {
   /// A node with priority 100 and an interval of 1 s. Times are in milliseconds.
-  private struct Bench {
+  private struct Harness {
     var election = Election(VirtualRouter(configuration().parameters, priority: priority(100)))
     var conditions = ElectionConditions()
 
@@ -32,10 +32,10 @@ struct ElectionTests {
       .Action]
     {
       let router = ActiveRouter(
-        address: address(node), priority: AdvertisedPriority(fieldValue: field), heard: time(now))
-      let sighting = Election.Sighting(
+        address: address(node), priority: AdvertisedPriority(fieldValue: field), lastHeardAt: time(now))
+      let observed = Election.ObservedRouter(
         router, interval: every(100), healthyPriority: priority(healthy ?? max(field, 1)))
-      return election.handle(.advertisement(sighting), under: conditions, at: time(now))
+      return election.handle(.advertisement(observed), under: conditions, at: time(now))
     }
 
     /// A hello of a member that has been there for a while, and receives this node.
@@ -48,7 +48,7 @@ struct ElectionTests {
         healthyPriority: priority(max(field + penalty, 1)),
         interval: every(100))
       var member = MemberState(
-        node: node, address: address(node), report: report, time: time(now), since: time(0), confirmed: time(now - 1))
+        node: node, address: address(node), report: report, time: time(now), since: time(0), confirmedAt: time(now - 1))
       edit(&member)
       conditions.members = conditions.members.filter { $0.node != node } + [member]
       return election.handle(.hello(member), under: conditions, at: time(now))
@@ -57,121 +57,121 @@ struct ElectionTests {
 
   @Test("Rule 1: a holder's hello counts as its advertisement, from the time when that was sent")
   func helloCounts() {
-    var bench = Bench(as: .backup)
-    _ = bench.hello(200, at: 2000) { ($0.report.isHolder, $0.report.silence) = (true, .milliseconds(400)) }
-    #expect(bench.election.stateMachine.deadline == at(.microseconds(5_209_375)))
-    _ = bench.hear(200, at: 2600)
-    _ = bench.hello(200, at: 2700) { ($0.report.isHolder, $0.report.silence) = (true, .milliseconds(1100)) }
+    var harness = Harness(as: .backup)
+    _ = harness.hello(200, at: 2000) { ($0.report.isHolder, $0.report.silence) = (true, .milliseconds(400)) }
+    #expect(harness.election.stateMachine.deadline == at(.microseconds(5_209_375)))
+    _ = harness.hear(200, at: 2600)
+    _ = harness.hello(200, at: 2700) { ($0.report.isHolder, $0.report.silence) = (true, .milliseconds(1100)) }
     #expect(
-      bench.election.stateMachine.deadline == at(.microseconds(6_209_375)), "an older one does not shorten the timer")
+      harness.election.stateMachine.deadline == at(.microseconds(6_209_375)), "an older one does not shorten the timer")
   }
 
   @Test("Rule 1: a node that yields to a holder's first hello after a stall waits a whole Active_Down_Interval")
   func hellosAfterStall() {
-    var bench = Bench(as: .active)
-    _ = bench.update(at: 3000)
+    var harness = Harness(as: .active)
+    _ = harness.update(at: 3000)
     // The member answers the requests in its queue before it advertises again. Its last advertisement was at 0 s.
     for now in [3700, 3720] {
-      _ = bench.hello(200, at: now) { member in
+      _ = harness.hello(200, at: now) { member in
         member.report.isHolder = true
         member.report.silence = .milliseconds(now)
       }
     }
-    _ = bench.update(at: 7300)
-    #expect(bench.role == .backup)
-    _ = bench.update(at: 7310)
-    #expect(bench.role == .active, "the member has stalled again")
+    _ = harness.update(at: 7300)
+    #expect(harness.role == .backup)
+    _ = harness.update(at: 7310)
+    #expect(harness.role == .active, "the member has stalled again")
   }
 
   @Test("Rule 2: a holder that receives nothing is replaced, whatever its priority")
   func deafHolder() {
-    var bench = Bench(as: .backup, failback: .never)
-    _ = bench.hello(200, at: 3000) { ($0.report.isHolder, $0.hearing, $0.confirmed) = (true, .nothing, nil) }
-    _ = bench.hear(200, at: 3500)
-    _ = bench.update(at: 3700)
-    _ = bench.hear(200, at: 4500)
-    #expect(bench.role == .active)
+    var harness = Harness(as: .backup, failback: .never)
+    _ = harness.hello(200, at: 3000) { ($0.report.isHolder, $0.hearing, $0.confirmedAt) = (true, .nothing, nil) }
+    _ = harness.hear(200, at: 3500)
+    _ = harness.update(at: 3700)
+    _ = harness.hear(200, at: 4500)
+    #expect(harness.role == .active)
   }
 
   /// A holder that has just got this fitness and has asked the better one of two members.
-  private func leavingHolder(priority: UInt8, because blocker: Blocker?) -> Bench {
-    var bench = Bench(as: .active)
-    _ = bench.hello(90, at: 1100)
-    _ = bench.hello(80, from: "low", at: 1100)
-    bench.conditions.fitness = Fitness(priority: priority, penalty: 100 - priority)
-    bench.conditions.blocker = blocker
-    #expect(bench.update(at: 1200) == [] && bench.election.request(to: address("high")) == .prepare)
-    return bench
+  private func leavingHolder(priority: UInt8, because blocker: ParticipationBlocker?) -> Harness {
+    var harness = Harness(as: .active)
+    _ = harness.hello(90, at: 1100)
+    _ = harness.hello(80, from: "low", at: 1100)
+    harness.conditions.fitness = Fitness(priority: priority, penalty: 100 - priority)
+    harness.conditions.blocker = blocker
+    #expect(harness.update(at: 1200) == [] && harness.election.request(to: address("high")) == .prepare)
+    return harness
   }
 
   @Test(
     "Rule 3: each reason to leave takes the same steps",
     arguments: [(50, nil), (1, .drained(isForced: false)), (0, .trackerDown("disk")), (0, .stopped)]
-      as [(UInt8, Blocker?)])
-  func steps(priority: UInt8, blocker: Blocker?) {
-    var bench = leavingHolder(priority: priority, because: blocker)
-    let actions = bench.hello(90, at: 1210) { $0.report.isReady = true }
+      as [(UInt8, ParticipationBlocker?)])
+  func steps(priority: UInt8, blocker: ParticipationBlocker?) {
+    var harness = leavingHolder(priority: priority, because: blocker)
+    let actions = harness.hello(90, at: 1210) { $0.report.isReady = true }
     #expect(actions == [.advertise(AdvertisedPriority(fieldValue: priority))])
-    #expect(bench.election.request(to: address("high")) == .takeOver)
+    #expect(harness.election.request(to: address("high")) == .takeOver)
 
-    _ = bench.hear(90, at: 1301)
-    _ = bench.hello(90, at: 1302) { member in
+    _ = harness.hear(90, at: 1301)
+    _ = harness.hello(90, at: 1302) { member in
       member.report.isHolder = true
       member.report.isInstalling = true
     }
-    #expect(bench.role == .active)
-    _ = bench.hello(90, at: 1303) { $0.report.isHolder = true }
-    #expect(bench.role == (priority == 0 ? .initialize : .backup))
+    #expect(harness.role == .active)
+    _ = harness.hello(90, at: 1303) { $0.report.isHolder = true }
+    #expect(harness.role == (priority == 0 ? .initialize : .backup))
   }
 
   @Test("Rule 3: after a fault, the next candidate replaces a successor that is not ready")
   func unreadySuccessor() {
-    var bench = leavingHolder(priority: 50, because: nil)
-    _ = bench.update(at: 1700)
-    #expect(bench.election.request(to: address("low")) == .prepare)
+    var harness = leavingHolder(priority: 50, because: nil)
+    _ = harness.update(at: 1700)
+    #expect(harness.election.request(to: address("low")) == .prepare)
   }
 
   @Test("Rule 3: a drain is aborted if the successor is not ready")
   func drainWithUnreadySuccessor() {
-    var bench = leavingHolder(priority: 1, because: .drained(isForced: false))
-    _ = bench.hello(90, at: 3000)
-    _ = bench.hello(80, from: "low", at: 3000)
-    #expect(bench.update(at: 3700).last == .aborted(.member(address("high")), .notReady))
-    #expect(bench.election.phase.handover == nil && bench.role == .active)
+    var harness = leavingHolder(priority: 1, because: .drained(isForced: false))
+    _ = harness.hello(90, at: 3000)
+    _ = harness.hello(80, from: "low", at: 3000)
+    #expect(harness.update(at: 3700).last == .aborted(.member(address("high")), .notReady))
+    #expect(harness.election.phase.handover == nil && harness.role == .active)
   }
 
   @Test("Rule 3: after a failed transfer, the same handover waits for 30 s")
   func backoff() {
-    var bench = leavingHolder(priority: 1, because: .drained(isForced: false))
+    var harness = leavingHolder(priority: 1, because: .drained(isForced: false))
     var idleSeconds = 0
     for now in stride(from: 2000, through: 40_000, by: 1000) {
-      _ = bench.hello(90, at: now) { $0.report.isReady = true }
-      _ = bench.update(at: now)
-      if bench.election.phase.handover == nil { idleSeconds += 1 } else if idleSeconds > 0 { break }
+      _ = harness.hello(90, at: now) { $0.report.isReady = true }
+      _ = harness.update(at: now)
+      if harness.election.phase.handover == nil { idleSeconds += 1 } else if idleSeconds > 0 { break }
     }
     #expect(idleSeconds == 30)
   }
 
   @Test("Rule 3: if the best peer sends no hellos, it sees the lower priority at once")
   func plainSuccessor() {
-    var bench = Bench(as: .active)
-    bench.conditions.bestPlainPeer = 90
-    _ = bench.hello(80, from: "low", at: 1100)
-    bench.conditions.fitness = Fitness(priority: 50, penalty: 50)
-    #expect(bench.update(at: 1200) == [.advertise(.contending(priority(50)))])
-    #expect(bench.election.phase.handover?.successor == .plainVRRP)
-    _ = bench.hear(90, at: 5000)
-    #expect(bench.role == .backup)
+    var harness = Harness(as: .active)
+    harness.conditions.bestPlainPeer = 90
+    _ = harness.hello(80, from: "low", at: 1100)
+    harness.conditions.fitness = Fitness(priority: 50, penalty: 50)
+    #expect(harness.update(at: 1200) == [.advertise(.contending(priority(50)))])
+    #expect(harness.election.phase.handover?.successor == .plainVRRP)
+    _ = harness.hear(90, at: 5000)
+    #expect(harness.role == .backup)
   }
 
   @Test("Rule 3: the successor takes over at once, and its predecessor's last advertisement does not undo that")
   func named() {
-    var bench = Bench(as: .backup)
-    _ = bench.hello(80, penalty: 120, at: 1000) { $0.report.isHolder = true }
-    _ = bench.update(at: 4000)
-    #expect(bench.role == .backup, "it does not preempt a member")
-    _ = bench.hello(80, penalty: 120, at: 4100) { ($0.report.isHolder, $0.report.request) = (true, .takeOver) }
-    #expect(bench.hear(200, at: 4101) == [] && bench.role == .active)
+    var harness = Harness(as: .backup)
+    _ = harness.hello(80, penalty: 120, at: 1000) { $0.report.isHolder = true }
+    _ = harness.update(at: 4000)
+    #expect(harness.role == .backup, "it does not preempt a member")
+    _ = harness.hello(80, penalty: 120, at: 4100) { ($0.report.isHolder, $0.report.request) = (true, .takeOver) }
+    #expect(harness.hear(200, at: 4101) == [] && harness.role == .active)
   }
 
   @Test(
@@ -181,21 +181,21 @@ struct ElectionTests {
       (.never, 200, .active),
     ])
   func plainHolder(_ failback: Fitness.Failback, _ healthy: Int, _ role: StateName) {
-    var bench = Bench(as: .backup, failback: failback)
-    for now in [1000, 2000, 3000] { _ = bench.hear(80, of: UInt8(healthy), at: now) }
-    _ = bench.update(at: 3610)
-    #expect(bench.role == role)
+    var harness = Harness(as: .backup, failback: failback)
+    for now in [1000, 2000, 3000] { _ = harness.hear(80, of: UInt8(healthy), at: now) }
+    _ = harness.update(at: 3610)
+    #expect(harness.role == role)
   }
 
   @Test("FSM-5: priority 0 of a third router starts no election, and a repetition does not restart Skew_Time")
   func thirdRelease() {
-    var bench = Bench(as: .backup)
-    _ = bench.hear(200, at: 1000)
-    _ = bench.hear(0, from: "low", at: 1100)
-    #expect(bench.election.stateMachine.deadline == at(.microseconds(4_609_375)))
-    _ = bench.hear(0, at: 1200)
-    _ = bench.hear(0, at: 1500)
-    #expect(bench.election.stateMachine.deadline == at(.microseconds(1_809_375)))
+    var harness = Harness(as: .backup)
+    _ = harness.hear(200, at: 1000)
+    _ = harness.hear(0, from: "low", at: 1100)
+    #expect(harness.election.stateMachine.deadline == at(.microseconds(4_609_375)))
+    _ = harness.hear(0, at: 1200)
+    _ = harness.hear(0, at: 1500)
+    #expect(harness.election.stateMachine.deadline == at(.microseconds(1_809_375)))
   }
 
   @Test(
@@ -205,73 +205,74 @@ struct ElectionTests {
       (.members, 20, .active),
     ])
   func oneWay(_ hearing: Hello.Hearing, _ penalty: Int, _ role: StateName) {
-    var bench = Bench(as: .active)
+    var harness = Harness(as: .active)
     for now in [1500, 1600, 1700] {
-      #expect(bench.role == .active, "it has had no time to answer")
-      _ = bench.hello(50, penalty: UInt8(penalty), at: now) {
-        ($0.report.isHolder, $0.hearing, $0.roleSince, $0.confirmed) = (true, hearing, time(1500), time(900))
+      #expect(harness.role == .active, "it has had no time to answer")
+      _ = harness.hello(50, penalty: UInt8(penalty), at: now) {
+        ($0.report.isHolder, $0.hearing, $0.roleSince, $0.confirmedAt) = (true, hearing, time(1500), time(900))
       }
     }
-    #expect(bench.role == role)
+    #expect(harness.role == role)
   }
 
   @Test("Rules 5 and 9: a Backup waits for the probe, and for its majority")
   func waiting() {
-    var bench = Bench(as: .backup)
-    #expect(bench.update(.wait, at: 5000) == [] && bench.election.deadline(.wait) == nil)
-    bench.conditions.hasQuorum = false
-    #expect(bench.update(at: 5100) == [] && bench.election.phase.awaitsQuorum)
-    bench.conditions.hasQuorum = true
-    _ = bench.update(at: 5200)
-    #expect(bench.role == .active)
+    var harness = Harness(as: .backup)
+    #expect(harness.update(.wait, at: 5000) == [] && harness.election.deadline(.wait) == nil)
+    harness.conditions.hasQuorum = false
+    #expect(harness.update(at: 5100) == [] && harness.election.phase.awaitsQuorum)
+    harness.conditions.hasQuorum = true
+    _ = harness.update(at: 5200)
+    #expect(harness.role == .active)
   }
 
   @Test(
     "Rule 3: a holder that leaves serves until another router advertises, or until any would have",
     arguments: [true, false])
   func leaving(hasSuccessor: Bool) {
-    var bench = Bench(as: .active)
-    bench.conditions.fitness = .absent
-    #expect(bench.update(at: 1100) == [.advertise(.releasing)] && bench.role == .active)
-    #expect(bench.election.deadline(.byTimer) == time(2120))
-    let actions = hasSuccessor ? bench.hear(1, at: 1200) : bench.update(at: 2120)
+    var harness = Harness(as: .active)
+    harness.conditions.fitness = .absent
+    #expect(harness.update(at: 1100) == [.advertise(.releasing)] && harness.role == .active)
+    #expect(harness.election.deadline(.byTimer) == time(2120))
+    let actions = hasSuccessor ? harness.hear(1, at: 1200) : harness.update(at: 2120)
     #expect(actions == [.transition(Transition(from: .active, to: .initialize, reason: .blocker(.stopped)))])
   }
 
   @Test("Rule 7: a holder steps back after it has stood still for too long")
   func givingUp() {
-    var bench = Bench(as: .active)
-    #expect(bench.update(at: 3900) == [.advertise(.contending(priority(100)))])
+    var harness = Harness(as: .active)
+    #expect(harness.update(at: 3900) == [.advertise(.contending(priority(100)))])
     #expect(
-      bench.hear(50, at: 6900) == [.transition(Transition(from: .active, to: .backup, reason: .absence(.seconds(3))))])
+      harness.hear(50, at: 6900) == [.transition(Transition(from: .active, to: .backup, reason: .absence(.seconds(3))))]
+    )
   }
 
   @Test("Rule 9: a holder gives up without its quorum")
   func lostQuorum() {
-    var bench = Bench(as: .active)
-    bench.conditions.hasQuorum = false
+    var harness = Harness(as: .active)
+    harness.conditions.hasQuorum = false
     #expect(
-      bench.update(at: 1100) == [
+      harness.update(at: 1100) == [
         .advertise(.releasing), .transition(Transition(from: .active, to: .backup, reason: .noQuorum)),
       ])
   }
 
   @Test("A holder that wakes just in time does not step back a moment later, before its next advertisement")
   func wakesInTime() {
-    var bench = Bench(as: .active)
-    _ = bench.update(at: 3900)
+    var harness = Harness(as: .active)
+    _ = harness.update(at: 3900)
     for milliseconds in [6890, 6910] {
-      _ = bench.election.handle(.conditions, under: bench.conditions, at: time(milliseconds))
+      _ = harness.election.handle(.conditions, under: harness.conditions, at: time(milliseconds))
     }
-    #expect(bench.election.phase.role == .active)
+    #expect(harness.election.phase.role == .active)
   }
 
   @Test("FSM-12: at most one reply in 10 ms. A router that yields advertises once more, to the winner")
   func replies() {
-    var bench = Bench(as: .active)
-    let replies = [1100, 1105, 1110].map { bench.hear(50, at: $0).contains(.advertise(.contending(priority(100)))) }
+    var harness = Harness(as: .active)
+    let replies = [1100, 1105, 1110].map { harness.hear(50, at: $0).contains(.advertise(.contending(priority(100)))) }
     #expect(replies == [true, false, true])
-    #expect(bench.hear(200, at: 1200).first == .farewell(priority(100), to: address("high")))
+    #expect(harness.hear(200, at: 1200).first == .farewell(priority(100), to: address("high")))
   }
 }
 

@@ -7,7 +7,7 @@ import Testing
 import VRRP
 
 @Suite("Advertisements that are forged or missing")
-struct DoubtTests {
+struct ForgedOrMissingAdvertisementTests {
   private static let key = Signing.Key(id: 1, text: 0..<32)!
 
   @Test(

@@ -262,8 +262,8 @@ struct IsolationTests {
   }
 
   /// A node that resumes as the holder, while only VRRP's own network has failed.
-  private func resumed(_ memory: MemberMemory) throws -> TestNode {
-    var node = TestNode([isolated(12)], memory: memory)
+  private func resumed(_ persistedState: PersistedState) throws -> TestNode {
+    var node = TestNode([isolated(12)], persistedState: persistedState)
     let place = AddressPlacement(address: try #require(InterfaceAddress("10.0.0.32/24")), interfaceIndex: 1)
     _ = node.change(at: at(.zero)) { interfaces in
       interfaces[0].addresses.append(
@@ -276,9 +276,9 @@ struct IsolationTests {
 
   @Test("A holder keeps the addresses if all members understand hellos, whatever unknown hosts claim")
   func keeps() throws {
-    var memory = MemberMemory()
-    memory.isComplete = true
-    var node = try resumed(memory)
+    var persistedState = PersistedState()
+    persistedState.isComplete = true
+    var node = try resumed(persistedState)
     #expect(node.states == [.active])
     for second in 1...10 {
       _ = node.handle(.deadline, at: at(.seconds(second)))
@@ -292,10 +292,10 @@ struct IsolationTests {
     "If a member runs another VRRP implementation, or may do so, this node does not participate",
     arguments: [true, false])
   func leaves(isKnown: Bool) throws {
-    var memory = MemberMemory()
-    memory.isComplete = isKnown
-    if isKnown { memory.others = [primaryAddress(of: "low", .ipv4)] }
-    let node = try resumed(memory)
+    var persistedState = PersistedState()
+    persistedState.isComplete = isKnown
+    if isKnown { persistedState.others = [primaryAddress(of: "low", .ipv4)] }
+    let node = try resumed(persistedState)
     #expect(node.states == [.initialize])
     #expect(node.node.routers[0].blocker == .interfaceDown("eth1"))
   }

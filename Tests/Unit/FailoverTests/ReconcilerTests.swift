@@ -8,7 +8,7 @@ import VRRP
 
 @Suite("The reconciler")
 struct ReconcilerTests {
-  private struct Bench {
+  private struct Harness {
     var reconciler = Reconciler()
     var kernel = TestKernel([], at: at(.zero))
     var report: KernelReport?
@@ -51,104 +51,104 @@ struct ReconcilerTests {
 
   @Test("It installs, renews, and removes, each in one exchange, and confirms the lease")
   func life() {
-    var bench = Bench()
-    #expect(bench.want([39, 40], until: 2900, at: 0) == ["install 10.0.0.39/24 10.0.0.40/24 for 2"])
-    #expect(bench.report?.leaseEnd == at(.seconds(2)))
-    #expect(bench.want([39, 40], until: 2900, at: 100) == [])
-    #expect(bench.want([39, 40], until: 3500, at: 600) == ["renew 10.0.0.39/24 10.0.0.40/24 for 2"])
-    #expect(bench.want([40], until: 3500, at: 700) == ["remove 10.0.0.39/24"])
-    #expect(bench.want([40], until: nil, at: 800) == ["renew 10.0.0.40/24"])
-    #expect(bench.report?.leaseEnd == nil)
+    var harness = Harness()
+    #expect(harness.want([39, 40], until: 2900, at: 0) == ["install 10.0.0.39/24 10.0.0.40/24 for 2"])
+    #expect(harness.report?.leaseEnd == at(.seconds(2)))
+    #expect(harness.want([39, 40], until: 2900, at: 100) == [])
+    #expect(harness.want([39, 40], until: 3500, at: 600) == ["renew 10.0.0.39/24 10.0.0.40/24 for 2"])
+    #expect(harness.want([40], until: 3500, at: 700) == ["remove 10.0.0.39/24"])
+    #expect(harness.want([40], until: nil, at: 800) == ["renew 10.0.0.40/24"])
+    #expect(harness.report?.leaseEnd == nil)
   }
 
   @Test("A desired state with too little time left for a lease installs nothing")
   func tooLate() {
-    var bench = Bench()
-    #expect(bench.want([39], until: 2900, at: 2000) == [])
-    #expect(bench.report?.leaseEnd == nil)
+    var harness = Harness()
+    #expect(harness.want([39], until: 2900, at: 2000) == [])
+    #expect(harness.report?.leaseEnd == nil)
   }
 
   @Test("An address that is gone is installed again, with the cause", arguments: [(500, false), (2500, true)])
   func repair(_ time: Int, hasExpired: Bool) {
-    var bench = Bench()
-    _ = bench.want([39], until: 2900, at: 0)
-    bench.see([])
-    #expect(bench.want([39], until: time + 2900, at: time) == ["install 10.0.0.39/24 for 2"])
+    var harness = Harness()
+    _ = harness.want([39], until: 2900, at: 0)
+    harness.see([])
+    #expect(harness.want([39], until: time + 2900, at: time) == ["install 10.0.0.39/24 for 2"])
     let lost = [held(39).address]
-    #expect(bench.report?.outcomes[vrid(39)]?.repair == (hasExpired ? .expired(lost) : .removed(lost)))
+    #expect(harness.report?.outcomes[vrid(39)]?.repair == (hasExpired ? .expired(lost) : .removed(lost)))
   }
 
   @Test("It removes what an earlier vipd has left of the file's addresses, and touches nothing else")
   func leftovers() {
-    var bench = Bench([held(39), held(40, isOurs: false), held(41)])
-    #expect(bench.want([40], until: 2900, at: 0) == ["remove 10.0.0.39/24"])
-    #expect(bench.report?.leftovers == [held(39).address])
-    #expect(bench.want([], until: nil, at: 100) == [])
+    var harness = Harness([held(39), held(40, isOurs: false), held(41)])
+    #expect(harness.want([40], until: 2900, at: 0) == ["remove 10.0.0.39/24"])
+    #expect(harness.report?.leftovers == [held(39).address])
+    #expect(harness.want([], until: nil, at: 100) == [])
   }
 
   @Test("The rules for connections learn of an address that an earlier vipd has installed, and of one that has expired")
   func connections() {
-    var bench = Bench([held(39)])
-    _ = bench.want([39], until: 2900, at: 0)
-    let places = bench.kernel.held
-    bench.see([])
-    bench.kernel.held = places
-    #expect(bench.want([], until: nil, at: 3000) == [] && places.count == 1 && bench.kernel.held.isEmpty)
+    var harness = Harness([held(39)])
+    _ = harness.want([39], until: 2900, at: 0)
+    let places = harness.kernel.held
+    harness.see([])
+    harness.kernel.held = places
+    #expect(harness.want([], until: nil, at: 3000) == [] && places.count == 1 && harness.kernel.held.isEmpty)
   }
 
   @Test("A renewal that fails confirms nothing, and is a refusal when the lease is about to end")
   func failedRenewal() {
-    var bench = Bench()
-    _ = bench.want([39], until: 2900, at: 0)
-    bench.kernel.failure = failure
-    _ = bench.want([39], until: 3500, at: 600)
-    #expect(bench.report?.leaseEnd == at(.seconds(2)) && bench.report?.outcomes == [:])
-    _ = bench.want([39], until: 4700, at: 1800)
-    #expect(bench.report?.outcomes[vrid(39)]?.refusals == [ip("10.0.0.39"): failure.description])
+    var harness = Harness()
+    _ = harness.want([39], until: 2900, at: 0)
+    harness.kernel.failure = failure
+    _ = harness.want([39], until: 3500, at: 600)
+    #expect(harness.report?.leaseEnd == at(.seconds(2)) && harness.report?.outcomes == [:])
+    _ = harness.want([39], until: 4700, at: 1800)
+    #expect(harness.report?.outcomes[vrid(39)]?.refusals == [ip("10.0.0.39"): failure.description])
   }
 
   @Test("A removal that fails is repeated, and is not confirmed until then")
   func failedRemoval() {
-    var bench = Bench()
-    _ = bench.want([41], until: nil, at: 0)
-    bench.kernel.failure = failure
-    #expect(bench.want([], until: nil, at: 100) == ["remove 10.0.0.41/24"] && bench.report?.isComplete == false)
-    bench.kernel.failure = nil
-    #expect(bench.want([], until: nil, at: 600) == ["remove 10.0.0.41/24"] && bench.report?.isComplete == true)
+    var harness = Harness()
+    _ = harness.want([41], until: nil, at: 0)
+    harness.kernel.failure = failure
+    #expect(harness.want([], until: nil, at: 100) == ["remove 10.0.0.41/24"] && harness.report?.isComplete == false)
+    harness.kernel.failure = nil
+    #expect(harness.want([], until: nil, at: 600) == ["remove 10.0.0.41/24"] && harness.report?.isComplete == true)
   }
 
   @Test(
     "With a majority, a lease that the kernel may have started too late is shortened or ended",
     arguments: [(500, "renew 10.0.0.39/24 for 1"), (1500, "remove 10.0.0.39/24")])
   func slowKernel(_ delay: Int, _ correction: String) {
-    var bench = Bench()
-    bench.kernel.delay = .milliseconds(delay)
-    #expect(bench.want([39], until: 2300, isStrict: true, at: 0) == ["install 10.0.0.39/24 for 2", correction])
+    var harness = Harness()
+    harness.kernel.delay = .milliseconds(delay)
+    #expect(harness.want([39], until: 2300, isStrict: true, at: 0) == ["install 10.0.0.39/24 for 2", correction])
   }
 
   @Test(
     "Addresses that have become the host's source address are installed again behind its own, at most once a second")
   func demotion() {
     let addresses = [held(39, isSecondary: false), held(40)]
-    var bench = Bench(addresses)
+    var harness = Harness(addresses)
     #expect(
-      bench.want([39, 40], until: nil, at: 0) == [
+      harness.want([39, 40], until: nil, at: 0) == [
         "remove 10.0.0.39/24 10.0.0.40/24", "install 10.0.0.39/24 10.0.0.40/24",
       ])
-    bench.see(addresses)
-    #expect(bench.want([39, 40], until: nil, at: 500) == [] && bench.report?.isComplete == false)
-    #expect(bench.want([39, 40], until: nil, at: 1000).count == 2)
+    harness.see(addresses)
+    #expect(harness.want([39, 40], until: nil, at: 500) == [] && harness.report?.isComplete == false)
+    #expect(harness.want([39, 40], until: nil, at: 1000).count == 2)
   }
 
   @Test("It announces the present hardware address, and only for an address that the kernel has")
   func announcements() {
-    var bench = Bench()
-    bench.kernel.failure = failure
-    _ = bench.want([40], until: nil, at: 0)
-    #expect(bench.report?.outcomes[vrid(40)]?.refusals == [ip("10.0.0.40"): failure.description])
-    bench.see([held(39)], hardware: 7)
-    bench.reconciler.announce(
-      ["10.0.0.39", "10.0.0.40"].map { Announcement(address: ip($0), interfaceIndex: 1) }, on: &bench.kernel)
-    #expect(bench.kernel.calls == ["announce 10.0.0.39 at 02:00:00:00:00:07"])
+    var harness = Harness()
+    harness.kernel.failure = failure
+    _ = harness.want([40], until: nil, at: 0)
+    #expect(harness.report?.outcomes[vrid(40)]?.refusals == [ip("10.0.0.40"): failure.description])
+    harness.see([held(39)], hardware: 7)
+    harness.reconciler.announce(
+      ["10.0.0.39", "10.0.0.40"].map { Announcement(address: ip($0), interfaceIndex: 1) }, on: &harness.kernel)
+    #expect(harness.kernel.calls == ["announce 10.0.0.39 at 02:00:00:00:00:07"])
   }
 }

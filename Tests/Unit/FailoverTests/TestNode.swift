@@ -21,8 +21,10 @@ struct TestNode {
   static let own = [InterfaceAddress("10.0.0.2/24"), InterfaceAddress("fd00::2/64"), InterfaceAddress("fe80::2/64")]
 
   /// The node's own addresses are on both interfaces. A virtual router without an interface uses eth0.
-  init(_ configurations: [VirtualRouterConfiguration], memory: MemberMemory = MemberMemory()) {
-    node = Node(name: we, configurations: configurations, keys: ClusterKeys(Self.key), memory: memory, seed: 1 << 60)
+  init(_ configurations: [VirtualRouterConfiguration], persistedState: PersistedState = PersistedState()) {
+    node = Node(
+      name: we, configurations: configurations, keys: ClusterKeys(Self.key), persistedState: persistedState,
+      seed: 1 << 60)
     interfaces = [(1, "eth0"), (2, "eth1")].map { index, name in
       NetworkInterface(
         index: index, name: name, hardwareAddress: Self.hardwareAddress, isUp: true,

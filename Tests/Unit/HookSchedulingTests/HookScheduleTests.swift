@@ -14,8 +14,8 @@ struct HookScheduleTests {
     private let hooks: [Hook]
     private let needsQuorum: Bool
     private var now = Instant(sinceBoot: .seconds(100))
-    private var lanes: [String: HookSchedule.Lane] = [:]
-    private var lastOrder = HookOrder(
+    private var queueKinds: [String: HookSchedule.QueueKind] = [:]
+    private var lastOrder = TargetRole(
       virtualRouter: "r", digest: "", node: "a", role: .backup, from: .backup, priority: 100, reason: "", peer: nil,
       lease: .seconds(3), controlSocket: "")
 
@@ -41,7 +41,7 @@ struct HookScheduleTests {
     }
 
     func finish(_ name: String, _ failure: HookFailure? = nil) throws -> [String] {
-      handle(.finished(try #require(lanes[name]), failure))
+      handle(.finished(try #require(queueKinds[name]), failure))
     }
 
     func wait(_ seconds: Double) -> [String] {
@@ -51,8 +51,8 @@ struct HookScheduleTests {
 
     func handle(_ event: HookSchedule.Event) -> [String] {
       schedule.handle(event, at: now).map { action in
-        guard case .start(let hook, let order, let lane) = action else { return "kill" }
-        lanes[hook.command[0]] = lane
+        guard case .start(let hook, let order, let queueKind) = action else { return "kill" }
+        queueKinds[hook.command[0]] = queueKind
         return "\(hook.command[0]) \(order.role.rawValue)"
       }
     }
@@ -86,7 +86,7 @@ struct HookScheduleTests {
   }
 
   @Test("A script that hangs does not delay a hook with `retry`")
-  func lanes() throws {
+  func queueKinds() throws {
     let helper = Helper("script", "claim")
     #expect(helper.order(.backup) == ["script backup", "claim backup"])
     #expect(helper.order(.active) == ["kill"])

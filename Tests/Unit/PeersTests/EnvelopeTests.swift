@@ -1,5 +1,5 @@
-// Envelopes and their messages on the wire: what is read is what was written, only the right key opens it, and what a newer version
-// adds is skipped.
+// Envelopes and their messages on the wire: what is read is what was written, only the right key opens it, and what a
+// newer version adds is skipped.
 
 import NetworkTypes
 import Peers
@@ -15,7 +15,7 @@ struct EnvelopeTests {
   private static let digits = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
   private static let clusterKey = ClusterKey(hexadecimal: digits)!
   private static let sender = ip("10.0.0.31")
-  private static let key = EnvelopeKey(clusterKey, lane: .states, to: ip("10.0.0.32"))
+  private static let key = EnvelopeKey(clusterKey, trafficClass: .states, to: ip("10.0.0.32"))
 
   private static func bytes(_ hexadecimal: String) -> [UInt8] {
     let digits = hexadecimal.compactMap(\.hexDigitValue)
@@ -41,7 +41,7 @@ struct EnvelopeTests {
         router.addresses = (0..<addresses).map { AddressDigest(.v4(IPv4Address(rawValue: UInt32($0)))) }
         return router
       })
-    hello.carriers = [.udp]
+    hello.transports = [.udp]
     hello.clock = 2
     hello.signingKey = 4
     hello.lacksKey = true
@@ -59,11 +59,11 @@ struct EnvelopeTests {
 
   private static let list = {
     let connection = ClientConnection(from: (ip("10.0.0.7"), 4711), to: (ip("10.0.0.39"), 443))
-    let standing = ListMessage.Standing(isHolder: true, nextHop: ip("10.0.0.31"))
+    let role = ListMessage.AddressRole(isHolder: true, nextHop: ip("10.0.0.31"))
     return ListMessage(
       stream: 1, wantedStream: 2, sequence: 3, validity: .seconds(3),
       entries: [
-        .serves(ip("10.0.0.39"), standing), .began(connection), .ended(connection), .abandoned(ip("10.0.0.39")),
+        .serves(ip("10.0.0.39"), role), .began(connection), .ended(connection), .abandoned(ip("10.0.0.39")),
         .reset(ip("fd00::39")), .complete,
       ])
   }()
@@ -120,8 +120,8 @@ struct EnvelopeTests {
       #expect(Envelope(Array(sealed[..<index])) == nil)
     }
     let others = [
-      EnvelopeKey(Self.clusterKey, lane: .states, to: Self.sender),
-      EnvelopeKey(Self.clusterKey, lane: .connections, to: Self.key.receiver),
+      EnvelopeKey(Self.clusterKey, trafficClass: .states, to: Self.sender),
+      EnvelopeKey(Self.clusterKey, trafficClass: .connections, to: Self.key.receiver),
     ]
     #expect(others.allSatisfy { $0.cipherKey != Self.key.cipherKey && Envelope(sealed)?.open(with: $0) == nil })
   }

@@ -54,7 +54,7 @@ struct FitnessTests {
     #expect(effective.priority.description == row.columns[3])
     #expect(effective.adjustments.map(\.tracker).joined(separator: " ") == row.columns[4])
     let blocker = row.columns.count > 5 ? row.columns[5] : ""
-    let expected: Blocker? = states[blocker] == nil ? .trackerUnchecked(blocker) : .trackerDown(blocker)
+    let expected: ParticipationBlocker? = states[blocker] == nil ? .trackerUnchecked(blocker) : .trackerDown(blocker)
     #expect(effective.blocker == (blocker.isEmpty ? nil : expected))
   }
 
@@ -79,7 +79,9 @@ struct FitnessTests {
       priority: 200,
       trackers: [TrackerWeight(tracker: "bonus", weight: 10), TrackerWeight(tracker: "docker", weight: -20)])
     own.releasesWhenUnhealthy = true
-    func blocker(_ trackers: [String: Bool]) -> Blocker? { EffectivePriority(of: own, trackers: trackers).blocker }
+    func blocker(_ trackers: [String: Bool]) -> ParticipationBlocker? {
+      EffectivePriority(of: own, trackers: trackers).blocker
+    }
     #expect(blocker(["bonus": false, "docker": true]) == nil)
     #expect(blocker(["bonus": true, "docker": false]) == .unhealthy("docker"))
     #expect(blocker(["bonus": true]) == .trackerUnchecked("docker"))

@@ -111,7 +111,7 @@ struct ClusterChecks {
     // A script's arguments may name nodes for many other reasons.
     if case .script = tracker.kind { return nil }
     let routers = cluster.virtualRouters.filter { router in router.trackers.contains { $0.tracker == tracker.name } }
-    var runners = Set(routers.flatMap { $0.members.isEmpty ? cluster.defaultMembers : $0.members }.map(\.node))
+    var runners = Set(routers.flatMap { $0.candidates.isEmpty ? cluster.defaultCandidates : $0.candidates }.map(\.node))
     if !tracker.nodes.isEmpty { runners.formIntersection(tracker.nodes) }
     guard runners.count > 1 else { return nil }
     let probed = Self.possibleHosts(of: tracker.kind).compactMap { IPAddress($0) }

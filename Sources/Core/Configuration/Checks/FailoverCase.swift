@@ -107,7 +107,8 @@ extension ClusterConfiguration {
   public func failoverCases(of router: VirtualRouterEntry) -> [FailoverCase] {
     let nodeSpecific = router.trackers.filter { !$0.nodes.isEmpty }
     func routerSeen(by node: NodeName) -> VirtualRouterEntry { nodeSpecific.isEmpty ? router : router.on(node) }
-    let ranking = router.members.compactMap { member in rank(member, in: routerSeen(by: member.node)) }.sorted(by: >)
+    let ranking = router.candidates.compactMap { candidate in rank(candidate, in: routerSeen(by: candidate.node)) }
+      .sorted(by: >)
     return ranking.enumerated().map { index, holder in
       let next = ranking.dropFirst(index + 1).first
       let trackersOfOtherNodes = nodeSpecific.filter { !$0.nodes.contains(holder.name) }.map(\.tracker)
@@ -117,12 +118,12 @@ extension ClusterConfiguration {
   }
 
   /// The member's rank while all trackers of `router` are up; nil if it cannot participate.
-  private func rank(_ member: Participant, in router: VirtualRouterEntry) -> FailoverCase.RankedNode? {
-    guard let priority = router.effectivePriority(of: member.priority, failed: []),
-      let family = router.families.first, let node = node(named: member.node),
+  private func rank(_ candidate: Participant, in router: VirtualRouterEntry) -> FailoverCase.RankedNode? {
+    guard let priority = router.effectivePriority(of: candidate.priority, failed: []),
+      let family = router.families.first, let node = node(named: candidate.node),
       let address = address(of: node, in: router, family)
     else { return nil }
-    return FailoverCase.RankedNode(name: member.node, base: member.priority, priority: priority, address: address)
+    return FailoverCase.RankedNode(name: candidate.node, base: candidate.priority, priority: priority, address: address)
   }
 }
 

@@ -27,7 +27,7 @@ enum PriorityRules {
   /// order, so the first node is preferred even if the priorities are explicit.
   ///
   /// An address owner keeps priority 255: the addresses are on its interface, wherever it is listed.
-  static func members(_ nodes: [ClusterConfiguration.NodeEntry]) -> [ClusterConfiguration.Participant] {
+  static func candidates(_ nodes: [ClusterConfiguration.NodeEntry]) -> [ClusterConfiguration.Participant] {
     var priorities = nodes.map(\.priority).filter { $0 != .addressOwner }.sorted(by: >)
     return nodes.map { node in
       let priority = node.priority == .addressOwner ? node.priority : priorities.removeFirst()
@@ -38,7 +38,9 @@ enum PriorityRules {
 
 extension ClusterConfiguration.VirtualRouterEntry {
   /// The priorities that trackers can change: all but that of an address owner.
-  var contendingPriorities: [Int] { members.filter { $0.priority != .addressOwner }.map { Int($0.priority.rawValue) } }
+  var contendingPriorities: [Int] {
+    candidates.filter { $0.priority != .addressOwner }.map { Int($0.priority.rawValue) }
+  }
 
   /// The smallest loss of priority that puts the first node behind the last one.
   private var step: Int { (contendingPriorities.max() ?? 0) - (contendingPriorities.min() ?? 0) + 1 }

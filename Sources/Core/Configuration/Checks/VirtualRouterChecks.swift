@@ -29,7 +29,7 @@ struct VirtualRouterChecks {
     var checks = VirtualRouterChecks(cluster: cluster, router: router, yaml: yaml)
     checks.checkReferences()
     checks.checkHooks()
-    checks.checkMemberCount()
+    checks.checkCandidateCount()
     checks.checkFamilies()
     checks.checkNetworks()
     checks.checkVersion()
@@ -52,7 +52,7 @@ struct VirtualRouterChecks {
   // MARK: Nodes and trackers
 
   private mutating func checkReferences() {
-    checkNodeNames(router.members.map(\.node), in: yaml["nodes"])
+    checkNodeNames(router.candidates.map(\.node), in: yaml["nodes"])
     let tracked = router.trackers.map(\.tracker)
     problems.add(
       NameChecks.references(tracked, in: yaml["track"], known: cluster.trackers.map(\.name), noun: "tracker"))
@@ -62,8 +62,8 @@ struct VirtualRouterChecks {
     problems.add(NameChecks.references(names, in: list, known: cluster.nodes.map(\.name), noun: "node"))
   }
 
-  private mutating func checkMemberCount() {
-    if router.members.count == 1, cluster.nodes.count > 1 {
+  private mutating func checkCandidateCount() {
+    if router.candidates.count == 1, cluster.nodes.count > 1 {
       problems.warn(
         "virtual router '\(router.name)' has only one node, so no other node can take over",
         at: yaml["nodes"]?.keyPosition, hint: "list a second node")
@@ -71,10 +71,11 @@ struct VirtualRouterChecks {
   }
 
   private mutating func checkListedWitnesses() {
-    for (member, place) in zip(router.members, yaml.entries(of: "nodes")) {
-      guard let node = cluster.node(named: member.node), node.isWitness else { continue }
+    for (candidate, place) in zip(router.candidates, yaml.entries(of: "nodes")) {
+      guard let node = cluster.node(named: candidate.node), node.isWitness else { continue }
       problems.error(
-        "'\(member.node)' is a witness, and cannot hold an address", at: place, hint: "it votes without being listed")
+        "'\(candidate.node)' is a witness, and cannot hold an address", at: place, hint: "it votes without being listed"
+      )
     }
   }
 
@@ -97,11 +98,11 @@ struct VirtualRouterChecks {
         "with priority 255, '\(owner.name)' would hold the addresses as a replica too", at: yaml["track"],
         hint: "give it 254 or less")
     }
-    for member in candidates {
-      let hasCheck = checks.contains { check in check.nodes.isEmpty || check.nodes.contains(member.name) }
+    for candidate in candidates {
+      let hasCheck = checks.contains { check in check.nodes.isEmpty || check.nodes.contains(candidate.name) }
       guard !hasCheck else { continue }
       problems.error(
-        "'\(member.name)' has no check with 'primary', so it could hold the addresses without a database",
+        "'\(candidate.name)' has no check with 'primary', so it could hold the addresses without a database",
         at: yaml["track"], hint: "remove 'nodes' from the tracker")
     }
     if router.keepsConnections {
@@ -125,7 +126,7 @@ struct VirtualRouterChecks {
     for (program, place) in zip(router.notify, places) {
       checkNodeNames(program.nodes, in: place["nodes"])
       guard let request = program.request else { continue }
-      let holders = router.members.isEmpty ? cluster.defaultMembers : router.members
+      let holders = router.candidates.isEmpty ? cluster.defaultCandidates : router.candidates
       problems.checkRequest(request, at: place["http"], senders: holders.map(\.node).filter(program.runs))
     }
   }
@@ -171,8 +172,8 @@ struct VirtualRouterChecks {
     for (virtual, place) in zip(router.addresses, yaml.entries(of: "addresses")) {
       let address = virtual.address
       guard virtual.interface == nil, address.showsNetwork else { continue }
-      let members = cluster.participants(in: router)
-      let outside = members.filter { node in
+      let participants = cluster.participants(in: router)
+      let outside = participants.filter { node in
         node.address(address.family) != nil && node.address(in: address) == nil
       }
       guard !outside.isEmpty else { continue }
@@ -182,7 +183,7 @@ struct VirtualRouterChecks {
       }
       problems.warn(
         "not in the network of \(address): \(names.joined(separator: ", "))", at: place,
-        hint: outside.count < members.count
+        hint: outside.count < participants.count
           ? "add the node's address in that network: address: [\(outside[0].addresses[0]), …]"
           : "vipd installs it on the interface that has an address in that network; if there is none, correct the prefix length, or"
             + " name the interface: {address: \(address), interface: eth1}")

@@ -15,7 +15,7 @@ public struct ClusterConfiguration: Sendable, Hashable {
   /// The virtual routers, in the file's order: at least one, unless there are ``labels``. Names, VRIDs and addresses
   /// are unique.
   public var virtualRouters: [VirtualRouterEntry]
-  /// Whether the virtual routers prefer different nodes. The order of their `members` already reflects that.
+  /// Whether the virtual routers prefer different nodes. The order of their `candidates` already reflects that.
   public var spreads = false
   /// The addresses that Docker's services and containers may ask for; nil for none. ``LabelTable`` adds their virtual
   /// routers.

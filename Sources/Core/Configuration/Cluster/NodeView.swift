@@ -15,12 +15,12 @@ extension ClusterConfiguration {
   /// One node's part in a virtual router; nil if the node is neither a member nor a voter.
   private func configuration(of router: VirtualRouterEntry, for ownNode: NodeEntry) -> VirtualRouterConfiguration? {
     var router = router
-    let membership = router.members.first { $0.node == ownNode.name }
+    let ownCandidate = router.candidates.first { $0.node == ownNode.name }
     let quorumRule = router.term.map { term in
-      QuorumRule(voters: voters(on: router), isWitness: membership == nil, term: term)
+      QuorumRule(voters: voters(on: router), isWitness: ownCandidate == nil, term: term)
     }
-    guard membership != nil || quorumRule != nil else { return nil }
-    if membership == nil {
+    guard ownCandidate != nil || quorumRule != nil else { return nil }
+    if ownCandidate == nil {
       // This node only votes.
       router.trackers = []
       router.routes = []
@@ -31,11 +31,11 @@ extension ClusterConfiguration {
       vrid: router.vrid,
       advertisedVRID: router.advertisedVRID,
       settings: router.settings,
-      priority: membership?.priority ?? .least,
+      priority: ownCandidate?.priority ?? .least,
       interval: router.interval,
       families: router.families.compactMap { familyConfiguration(of: router, family: $0, for: ownNode) },
       trackers: router.on(ownNode.name).trackerWeights,
-      demotionStep: membership?.priority == .addressOwner ? nil : router.demotionStep,
+      demotionStep: ownCandidate?.priority == .addressOwner ? nil : router.demotionStep,
       password: router.password?.text,
       routes: router.routes.map(router.withSource),
       hookTimeout: router.notify.isEmpty ? nil : router.timeout,
@@ -48,7 +48,7 @@ extension ClusterConfiguration {
 
   /// The addresses, by node name, of the nodes that exchange messages even without a common virtual router. With
   /// `labels`, these are all nodes: a node that sees no label may have no virtual router, but must not look dead.
-  public var standingMembers: [String: [IPAddress]] { labels == nil ? [:] : firstAddresses(of: nodes) }
+  public var permanentMembers: [String: [IPAddress]] { labels == nil ? [:] : firstAddresses(of: nodes) }
 
   /// Each node's first address of each family, by the node's name.
   private func firstAddresses(of nodes: [NodeEntry]) -> [String: [IPAddress]] {
@@ -70,7 +70,7 @@ extension ClusterConfiguration {
     guard let localAddress = address(of: ownNode, in: router, family) else { return nil }
     let peers = participants(in: router).compactMap { peer -> Peer? in
       guard peer.name != ownNode.name, let address = address(of: peer, in: router, family) else { return nil }
-      let priority = router.members.first { $0.node == peer.name }?.priority
+      let priority = router.candidates.first { $0.node == peer.name }?.priority
       return Peer(
         node: peer.name.rawValue, address: address,
         healthyPriority: priority.flatMap { router.on(peer.name).effectivePriority(of: $0, failed: []) })
@@ -103,10 +103,11 @@ extension ClusterConfiguration {
   }
 
   /// The nodes that participate in `router`, or vote on it. In a configuration that is not resolved yet, a virtual
-  /// router without `members` has all nodes but the witnesses.
+  /// router without `candidates` has all nodes but the witnesses.
   public func participants(in router: VirtualRouterEntry) -> [NodeEntry] {
     if router.needsQuorum { return nodes }
-    return router.members.isEmpty ? nodes.filter { !$0.isWitness } : router.members.compactMap { node(named: $0.node) }
+    return router.candidates.isEmpty
+      ? nodes.filter { !$0.isWitness } : router.candidates.compactMap { node(named: $0.node) }
   }
 
   /// Whether the advertisements of two virtual routers never meet, so that they may have the same VRID.

@@ -13,9 +13,9 @@ extension ClusterConfiguration {
       let addresses = nodes[index].addresses
       cluster.nodes[index].addresses = IPFamily.allCases.flatMap { family in addresses.filter { $0.family == family } }
     }
-    for (index, members) in resolvedMembers.enumerated() {
+    for (index, candidates) in resolvedCandidates.enumerated() {
       var router = virtualRouters[index]
-      router.members = members
+      router.candidates = candidates
       // The default weight depends on whether a tracker is `primary`, so that is resolved first.
       router.trackers = router.trackers.map { resolve($0.tracker, automaticWeight: 0) }
       let automaticWeight = router.automaticWeight
@@ -40,20 +40,20 @@ extension ClusterConfiguration {
   }
 
   /// The members of each virtual router, with their priorities.
-  private var resolvedMembers: [[Participant]] {
-    let routersWithoutList = virtualRouters.count { $0.members.isEmpty }
+  private var resolvedCandidates: [[Participant]] {
+    let routersWithoutList = virtualRouters.count { $0.candidates.isEmpty }
     let candidates = nodes.filter { !$0.isWitness }
     var orders = ArraySlice(spread(0..<routersWithoutList, over: candidates))
     return virtualRouters.map { router in
-      guard router.members.isEmpty else {
-        return PriorityRules.members(router.members.compactMap { node(named: $0.node) })
+      guard router.candidates.isEmpty else {
+        return PriorityRules.candidates(router.candidates.compactMap { node(named: $0.node) })
       }
-      return spreads ? PriorityRules.members(orders.removeFirst()) : defaultMembers
+      return spreads ? PriorityRules.candidates(orders.removeFirst()) : defaultCandidates
     }
   }
 
   /// The members of a virtual router without its own list of `nodes`.
-  var defaultMembers: [Participant] {
+  var defaultCandidates: [Participant] {
     nodes.filter { !$0.isWitness }.map { Participant(node: $0.name, priority: $0.priority) }
   }
 

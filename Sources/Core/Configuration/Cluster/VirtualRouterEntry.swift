@@ -20,7 +20,7 @@ extension ClusterConfiguration {
     /// The file's interval; nil for the default.
     var configuredInterval: AdvertisementInterval?
     /// The nodes that participate, in order of preference. At least one.
-    public var members: [Participant]
+    public var candidates: [Participant]
     /// The health checks that count for this virtual router, in the file's order.
     public var trackers: [TrackedBy] = []
     /// The key `verify`. See ``ClusterConfiguration/verification(of:)``.
@@ -39,12 +39,12 @@ extension ClusterConfiguration {
     /// The time limit of each hook in ``notify``.
     public var timeout = Duration.seconds(30)
 
-    public init(name: VirtualRouterName, vrid: VRID, addresses: [VirtualAddress], members: [Participant]) {
+    public init(name: VirtualRouterName, vrid: VRID, addresses: [VirtualAddress], candidates: [Participant]) {
       self.name = name
       self.vrid = vrid
       advertisedVRID = vrid
       self.addresses = addresses
-      self.members = members
+      self.candidates = candidates
     }
 
     /// The time between advertisements. The default is that of RFC 9568 §6.1. VRRPv2 supports only whole seconds.

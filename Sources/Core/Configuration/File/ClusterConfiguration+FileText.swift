@@ -17,7 +17,7 @@ extension ClusterConfiguration {
     if !virtualRouters.isEmpty { lines.append("virtual_routers:") }
     for var router in virtualRouters {
       // An empty list leaves out the key `nodes`.
-      if router.members == defaultMembers, !spreads { router.members = [] }
+      if router.candidates == defaultCandidates, !spreads { router.candidates = [] }
       for (index, line) in VirtualRouterEntry.keys.lines(for: router).enumerated() {
         let indentation = index == 0 ? "  - " : "    "
         lines.append(indentation + line)
@@ -44,7 +44,7 @@ extension ClusterConfiguration.Tracker {
 extension ClusterConfiguration.VirtualRouterEntry {
   /// A hash that identifies the addresses with their hooks in another process that reads the same file.
   public var hookDigest: String {
-    var part = Self(name: name, vrid: advertisedVRID, addresses: addresses, members: [])
+    var part = Self(name: name, vrid: advertisedVRID, addresses: addresses, candidates: [])
     part.notify = notify
     part.timeout = timeout
     part.needsQuorum = needsQuorum

@@ -10,7 +10,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
   static let keys = Mapping(
     path: "virtual_routers", title: "Virtual router options",
     defaults: Self(
-      name: valid(VirtualRouterName("unnamed")), vrid: valid(VRID(rawValue: 1)), addresses: [], members: []),
+      name: valid(VirtualRouterName("unnamed")), vrid: valid(VRID(rawValue: 1)), addresses: [], candidates: []),
     keys: [
       Key(
         "name", \.name, .name(), isRequired: true, example: "ingress", "The name shown in status, logs, and hooks."),
@@ -35,7 +35,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
           + "moves an address only with `failover`. It is off by default, because MySQL and fail2ban penalize empty connections."
       ),
       Key(
-        "nodes", \.members, .list(of: memberFormat), example: "[swarm2, swarm1]",
+        "nodes", \.candidates, .list(of: candidateFormat), example: "[swarm2, swarm1]",
         "The nodes that participate, in order of preference. Default: all, in the file's order."),
       Key(
         "interface", \.interface, .optional(.interface), example: "ens160",
@@ -112,7 +112,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
     .map({ ClusterConfiguration.TrackedBy(tracker: $0, weight: 0) }, back: { $0.tracker })
 
   /// A name in `nodes`. The priority is a placeholder, which `ClusterConfiguration.resolved` replaces.
-  private static let memberFormat = Format<NodeName>.name()
+  private static let candidateFormat = Format<NodeName>.name()
     .map({ ClusterConfiguration.Participant(node: $0, priority: .addressOwner) }, back: { $0.node })
 
   static let intervalFormat = Format<AdvertisementInterval> { node in

@@ -162,8 +162,8 @@ public struct LabelTable: Sendable {
     return Refusal(reason: "vipd knows no \(address.family.label) address of any node", advice: Self.familyAdvice)
   }
 
-  /// Whether the admin has set aside exactly this address. A label that matches it is no typo, so it counts as much as a
-  /// line in the cluster file.
+  /// Whether the admin has set aside exactly this address. A label that matches it is no typo, so it counts as much as
+  /// a line in the cluster file.
   private func isNamedAlone(_ address: IPAddress) -> Bool {
     file.labels?.ranges.contains { $0.addresses.map(\.ip) == [address] } == true
   }
@@ -183,7 +183,7 @@ public struct LabelTable: Sendable {
     // The last byte of the address selects the preferred node.
     let order = spread([Int(ip.lastByte)], over: nodes(with: ip.family))[0]
     var router = ClusterConfiguration.VirtualRouterEntry(
-      name: name, vrid: slot.vrid, addresses: addresses, members: PriorityRules.members(order))
+      name: name, vrid: slot.vrid, addresses: addresses, candidates: PriorityRules.candidates(order))
     router.configuredInterval = file.labels?.interval
     // Without a running container, a node stays out. An unhealthy container outweighs a Swarm without a quorum.
     router.trackers = [.init(tracker: router.containerTracker, weight: 0)]

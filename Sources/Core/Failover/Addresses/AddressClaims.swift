@@ -48,7 +48,7 @@ public struct AddressClaim: Sendable, Hashable {
 /// The latest claims, and the addresses that are watched.
 public struct AddressClaims: Sendable {
   /// When and how often one claim was received.
-  public struct Sightings: Sendable, Hashable {
+  public struct Observations: Sendable, Hashable {
     public var first: Instant
     public var last: Instant
     /// Number of frames that were read. During a flood only a sample is read.
@@ -64,7 +64,7 @@ public struct AddressClaims: Sendable {
   }
 
   /// The current claims. The keys have no ``AddressClaim/node``, because a member may be recognized only later.
-  private(set) var known: [AddressClaim: Sightings] = [:]
+  private(set) var known: [AddressClaim: Observations] = [:]
   /// When to log each delayed claim. A claim that may come from a member is delayed, because the member's next hello
   /// may explain it.
   private var unreported: [AddressClaim: Instant] = [:]
@@ -118,21 +118,21 @@ public struct AddressClaims: Sendable {
   }
 
   /// The known claims, oldest first.
-  public func sorted(_ members: Members) -> [(claim: AddressClaim, sightings: Sightings)] {
-    known.map { (claim: $0.key.named(members), sightings: $0.value) }
-      .sorted { ($0.sightings.first, $0.claim.text) < ($1.sightings.first, $1.claim.text) }
+  public func sorted(_ members: Members) -> [(claim: AddressClaim, observations: Observations)] {
+    known.map { (claim: $0.key.named(members), observations: $0.value) }
+      .sorted { ($0.observations.first, $0.claim.text) < ($1.observations.first, $1.claim.text) }
   }
 
   /// Records that a claim was received. A new claim is dropped if ``capacity`` is reached.
   ///
   /// - Returns: Whether the claim is new.
   public mutating func record(_ claim: AddressClaim, at now: Instant) -> Bool {
-    if let sightings = known[claim] {
-      known[claim] = Sightings(first: sightings.first, last: now, count: sightings.count + 1)
+    if let observations = known[claim] {
+      known[claim] = Observations(first: observations.first, last: now, count: observations.count + 1)
       return false
     }
     guard known.count < Self.capacity else { return false }
-    known[claim] = Sightings(first: now, last: now, count: 1)
+    known[claim] = Observations(first: now, last: now, count: 1)
     return true
   }
 
@@ -291,7 +291,7 @@ public struct AddressClaims: Sendable {
 
   /// The state of the member whose host has this hardware address; nil if there is none, or it is not alive.
   private static func aliveMember(
-    with hardwareAddress: MACAddress, in router: Router, among members: Members, at now: Instant
+    with hardwareAddress: MACAddress, in router: RouterController, among members: Members, at now: Instant
   ) -> MemberState? {
     guard let member = members.first(where: { $0.paths.has(hardwareAddress) }) else { return nil }
     guard let state = router.members[member.node], state.isAlive(at: now) else { return nil }

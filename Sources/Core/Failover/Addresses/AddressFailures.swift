@@ -22,7 +22,7 @@ public struct AddressFailures: Sendable {
   private static let minBackoff = Duration.seconds(5)
   private static let maxBackoff = Duration.seconds(300)
 
-  var blocker: Blocker? {
+  var blocker: ParticipationBlocker? {
     guard let first = refusals.min(by: { $0.key < $1.key }) else { return nil }
     return .addressesRefused(first.value)
   }

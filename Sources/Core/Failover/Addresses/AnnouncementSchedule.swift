@@ -9,7 +9,7 @@ struct AnnouncementSchedule: Sendable, Hashable {
   /// The intervals between the repetitions that remain after ``next``.
   private var following: [Duration]
   private var last: Instant
-  /// When this node answered other hosts' claims, within the last ``Timing/defenseMemory``.
+  /// When this node answered other hosts' claims, within the last ``Timing/defenseWindow``.
   private var defenses: [Instant] = []
 
   static let maxDefenses = 3
@@ -41,10 +41,10 @@ struct AnnouncementSchedule: Sendable, Hashable {
   /// host's burst of claims. At most 3 bursts in 10 s get an immediate announcement, because two hosts that react to
   /// each other's claims would never stop. RFC 5227 §2.4
   mutating func defend(at now: Instant) -> Bool {
-    defenses.removeAll { now - $0 >= Timing.defenseMemory }
+    defenses.removeAll { now - $0 >= Timing.defenseWindow }
     if let latest = defenses.last, now - latest < Timing.claimBurst { return false }
     guard defenses.count < Self.maxDefenses else {
-      next = min(next, defenses[0] + Timing.defenseMemory)
+      next = min(next, defenses[0] + Timing.defenseWindow)
       return false
     }
     defenses.append(now)

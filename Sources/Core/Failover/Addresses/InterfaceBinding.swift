@@ -9,7 +9,7 @@ public struct InterfaceBinding: Sendable {
   /// The interfaces in use or, if there are no usable ones now, the last ones that were.
   public private(set) var placement: Placement?
   /// Why there are no usable interfaces now.
-  private(set) var placementFailure: Blocker?
+  private(set) var placementFailure: ParticipationBlocker?
   /// Each virtual address with the interface and prefix length to install it with; empty without usable interfaces.
   public private(set) var places: [AddressPlacement] = []
   /// When a holder stops waiting for the host's own address to return; nil if it is not waiting.
@@ -29,17 +29,19 @@ public struct InterfaceBinding: Sendable {
   }
 
   /// Why the interfaces keep this node out of the election; nil also while a holder waits for its own address.
-  var blocker: Blocker? { deadline == nil ? placementFailure : nil }
+  var blocker: ParticipationBlocker? { deadline == nil ? placementFailure : nil }
 
   /// Why VRRP can be neither sent nor received, although the addresses have their interfaces.
-  public var vrrpFailure: Blocker? { placementFailure == nil ? placement?.vrrpFailure : nil }
+  public var vrrpFailure: ParticipationBlocker? { placementFailure == nil ? placement?.vrrpFailure : nil }
 
   /// Why this host serves only one family; nil also while a holder waits for its own address.
-  public var familyFailure: Blocker? { placementFailure == nil && deadline == nil ? placement?.familyFailure : nil }
+  public var familyFailure: ParticipationBlocker? {
+    placementFailure == nil && deadline == nil ? placement?.familyFailure : nil
+  }
 
   /// Returns the root cause of a blocker: if the host's own address is missing and its interface is down, the interface
   /// is reported. systemd-networkd and NetworkManager remove a host's address when its link goes down.
-  func cause(of blocker: Blocker, on host: HostInterfaces) -> Blocker {
+  func cause(of blocker: ParticipationBlocker, on host: HostInterfaces) -> ParticipationBlocker {
     guard case .addressNotHeld = blocker, let used = placement?.vrrpInterfaces.values.map(\.index) else {
       return blocker
     }
@@ -53,7 +55,7 @@ public struct InterfaceBinding: Sendable {
   ///
   /// - Returns: The change to which a holder must react; nil if there is none.
   mutating func move(
-    to result: Result<Placement, Blocker>, for configuration: VirtualRouterConfiguration, isHolder: Bool,
+    to result: Result<Placement, ParticipationBlocker>, for configuration: VirtualRouterConfiguration, isHolder: Bool,
     at now: Instant
   ) -> Change? {
     let wasComplete = placementFailure == nil && placement?.familyFailure == nil
@@ -114,7 +116,7 @@ public struct InterfaceBinding: Sendable {
   }
 }
 
-extension Blocker {
+extension ParticipationBlocker {
   fileprivate var isAboutOwnAddress: Bool {
     switch self {
     case .addressNotHeld, .addressNotOn: true

@@ -82,7 +82,7 @@ struct Leases: Sendable {
   mutating func handleDeadline(at now: Instant) -> Bool {
     if let stallTime, stallTime <= now {
       // If this timer is late too, the whole machine has stalled, not only the reconciler. Restart the wait then.
-      if now - stallTime > Timing.answerTime {
+      if now - stallTime > Timing.maxResponseTime {
         unconfirmedSince = now
       } else {
         areStalled = true

@@ -14,11 +14,11 @@ public struct Placement: Sendable, Hashable {
   /// The interface that carries each virtual address. Those that this host cannot serve now are in ``missing``.
   public var addressInterfaces: [VirtualAddress: NetworkInterface]
   /// Why this host cannot serve each of the remaining virtual addresses.
-  var missing: [VirtualAddress: Blocker] = [:]
+  var missing: [VirtualAddress: ParticipationBlocker] = [:]
   /// Why VRRP can be neither sent nor received, if the addresses are on other interfaces, which work.
-  public var vrrpFailure: Blocker?
+  public var vrrpFailure: ParticipationBlocker?
   /// Why this host serves only one of the two families. The other family's addresses are not in ``addressInterfaces``.
-  public var familyFailure: Blocker?
+  public var familyFailure: ParticipationBlocker?
 
   /// Finds the interfaces of one virtual router.
   ///
@@ -26,14 +26,14 @@ public struct Placement: Sendable, Hashable {
   /// - Throws: The first problem, in configuration order, that keeps the node from holding any of the addresses.
   public init(
     of configuration: VirtualRouterConfiguration, on interfaces: [NetworkInterface], virtual: Set<IPAddress> = []
-  ) throws(Blocker) {
+  ) throws(ParticipationBlocker) {
     let virtual = virtual.union(configuration.addresses.map(\.ip))
     vrrpInterfaces = [:]
     primaryAddresses = [:]
     addressInterfaces = [:]
-    var firstFailure: Blocker?
+    var firstFailure: ParticipationBlocker?
     for family in configuration.families {
-      do throws(Blocker) {
+      do throws(ParticipationBlocker) {
         let interface = try Self.vrrpInterface(of: family, interfaces)
         try Self.requireNeighbors(in: family, of: configuration, on: interface)
         let usesLinkLocal = configuration.transport == .multicast && family.family == .ipv6
@@ -53,7 +53,8 @@ public struct Placement: Sendable, Hashable {
   /// ``vrrpFailure`` or ``familyFailure``.
   ///
   /// - Throws: `failure`, if VRRP can run in no family and the addresses depend on VRRP's interface.
-  private mutating func continueDespite(_ failure: Blocker, _ configuration: VirtualRouterConfiguration) throws(Blocker)
+  private mutating func continueDespite(_ failure: ParticipationBlocker, _ configuration: VirtualRouterConfiguration)
+    throws(ParticipationBlocker)
   {
     // Link-local addresses do not count: every IPv6 list has one, and it is not needed on other networks.
     let needed = configuration.addresses.filter { $0.interface != nil || !$0.ip.isLinkLocal }
@@ -77,7 +78,7 @@ public struct Placement: Sendable, Hashable {
         addressInterfaces[address] = vrrpInterfaces[family.family]
         continue
       }
-      do throws(Blocker) {
+      do throws(ParticipationBlocker) {
         addressInterfaces[address] = try Self.usable(name, interfaces)
       } catch {
         missing[address] = error
@@ -86,13 +87,15 @@ public struct Placement: Sendable, Hashable {
   }
 
   /// Throws the first missing address's blocker if only link-local addresses, or none, are left to serve.
-  private func requireAny(of configuration: VirtualRouterConfiguration) throws(Blocker) {
+  private func requireAny(of configuration: VirtualRouterConfiguration) throws(ParticipationBlocker) {
     guard let first = configuration.addresses.lazy.compactMap({ missing[$0] }).first else { return }
     if !addressInterfaces.contains(where: { !$0.key.ip.isLinkLocal }) { throw first }
   }
 
   /// Marks an address as missing, because it belongs to a network that this host does not have.
-  mutating func remove(_ address: VirtualAddress, of configuration: VirtualRouterConfiguration) throws(Blocker) {
+  mutating func remove(_ address: VirtualAddress, of configuration: VirtualRouterConfiguration)
+    throws(ParticipationBlocker)
+  {
     addressInterfaces[address] = nil
     missing[address] = .networkMissing(address.address.description)
     try requireAny(of: configuration)
@@ -100,7 +103,7 @@ public struct Placement: Sendable, Hashable {
 
   private static func vrrpInterface(
     of family: FamilyConfiguration, _ interfaces: [NetworkInterface]
-  ) throws(Blocker) -> NetworkInterface {
+  ) throws(ParticipationBlocker) -> NetworkInterface {
     let holders = interfaces.filter { $0.holds(family.localAddress) }
     let candidates = family.interface.map { name in holders.filter { $0.name == name } } ?? holders
     // Prefer an interface that reaches other hosts: with an unnumbered link, the same address is also on lo.
@@ -120,7 +123,7 @@ public struct Placement: Sendable, Hashable {
   /// the configuration allows it (RFC 9568 §5.1.1.3). Without this check, each node would hear no peer, and take over.
   private static func requireNeighbors(
     in family: FamilyConfiguration, of configuration: VirtualRouterConfiguration, on interface: NetworkInterface
-  ) throws(Blocker) {
+  ) throws(ParticipationBlocker) {
     guard !interface.isLocalOnly else {
       throw .addressOnLoopback(interface: interface.name, family.localAddress.description)
     }
@@ -137,7 +140,7 @@ public struct Placement: Sendable, Hashable {
   /// node.
   private static func linkLocalAddress(
     of interface: NetworkInterface, except virtual: Set<IPAddress>
-  ) throws(Blocker) -> IPAddress {
+  ) throws(ParticipationBlocker) -> IPAddress {
     let own = interface.addresses.filter { held in
       // `isOurs` is false for a virtual address that an admin added, so `virtual` is checked too.
       held.ip.isLinkLocal && held.isUsable && !held.isOurs
@@ -150,7 +153,9 @@ public struct Placement: Sendable, Hashable {
     return address
   }
 
-  private static func usable(_ name: String, _ interfaces: [NetworkInterface]) throws(Blocker) -> NetworkInterface {
+  private static func usable(_ name: String, _ interfaces: [NetworkInterface]) throws(ParticipationBlocker)
+    -> NetworkInterface
+  {
     guard let interface = interfaces.first(where: { $0.name == name }) else { throw .interfaceMissing(name) }
     guard interface.isUp else { throw .interfaceDown(name) }
     return interface
@@ -181,7 +186,7 @@ extension Placement {
   }
 }
 
-extension Blocker: Error {}
+extension ParticipationBlocker: Error {}
 
 extension VirtualRouterConfiguration {
   /// Sets the source addresses for advertisements, which only the host knows.

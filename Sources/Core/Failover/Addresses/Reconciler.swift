@@ -309,7 +309,8 @@ public struct Reconciler: Sendable {
     if !unwanted.isEmpty { _ = kernel.changeRoutes(removing: unwanted, installing: [], lease: nil) }
     for holding in desired.holdings where !holding.routes.isEmpty {
       // The kernel expires routes on time, unlike addresses, so a route's lease can include the slack for late expiry.
-      let lease = holding.end.flatMap { end in QuorumRule.lease(until: end + Timing.kernelTardiness, at: kernel.now) }
+      let lease = holding.end.flatMap { end in QuorumRule.lease(until: end + Timing.addressExpirySlack, at: kernel.now)
+      }
       guard lease != nil || holding.end == nil else { continue }
       let failures = kernel.changeRoutes(removing: [], installing: holding.routes, lease: lease)
       report.outcomes[holding.vrid, default: .init()].routeFailures = failures.map(\.description)

@@ -37,7 +37,7 @@ public struct Election: Sendable {
     /// would look like a silent holder.
     case timer(HolderProbe.Permission)
     /// An advertisement that has passed all receive checks.
-    case advertisement(Sighting)
+    case advertisement(ObservedRouter)
     /// A member's hello has arrived. The conditions of this event already include the member's new state.
     indirect case hello(MemberState)
     /// vipd has started, and the kernel still has the addresses from its previous run (restart rule).
@@ -45,7 +45,7 @@ public struct Election: Sendable {
     /// Applies the VRRP parameters of a configuration. A holder advertises immediately, even if they are unchanged.
     case parameters(VirtualRouter.Parameters)
     /// Ends the present role immediately, without a handover. The node may rejoin the election at the next event.
-    case interrupt(Blocker)
+    case interrupt(ParticipationBlocker)
 
     var isRestartAsHolder: Bool {
       if case .restartedAsHolder = self { true } else { false }
@@ -62,7 +62,7 @@ public struct Election: Sendable {
     /// Repeat the announcement, because another Active Router may have drawn clients to its own host.
     case announceAgain
     /// A handover was aborted, and this node stays the holder.
-    case aborted(Successor, Obstacle)
+    case aborted(Successor, HandoverObstacle)
     /// The role has changed. This is always the last action.
     indirect case transition(Transition)
 
@@ -72,7 +72,7 @@ public struct Election: Sendable {
   }
 
   /// Another Active Router, as its advertisement or its hello shows it.
-  public struct Sighting: Sendable {
+  public struct ObservedRouter: Sendable {
     public var router: ActiveRouter
     public var interval: AdvertisementInterval
     /// The priority that the router has while all its trackers are up. A lower one shows that it is unhealthy.
@@ -108,7 +108,7 @@ public struct Election: Sendable {
     switch event {
     case .conditions: break
     case .timer(let permission): fireTimers(permission, at: now)
-    case .advertisement(let sighting): receive(sighting, at: now)
+    case .advertisement(let observed): receive(observed, at: now)
     case .hello(let member): receive(member, at: now)
     case .restartedAsHolder: if phase.role == .backup { takeOver(because: .resumption, at: now) }
     case .parameters(let parameters): adopt(parameters, at: now)
@@ -186,7 +186,7 @@ extension Election {
       stopAdvertising(at: now)
       stepDown(for: nil, because: .noQuorum, at: now)
     } else if isAdvertising, absence >= conditions.maxAbsence {
-      if let wakeUp = tenure.lastWakeUp, now - wakeUp < Timing.answerTime { return }
+      if let wakeUp = tenure.lastWakeUp, now - wakeUp < Timing.maxResponseTime { return }
       stepDown(for: nil, because: .absence(absence), at: now)
     } else if stateMachine.deadline.isDue(at: now) {
       phase.updateTenure { $0.lastWakeUp = now }
@@ -204,7 +204,7 @@ extension Election {
     // Active_Down_Timer starts now. After a stall, the successor's next hello may describe the same old advertisement
     // again. If that set the timer back, this node would take over a second time.
     var followed = successor
-    followed?.heard = now
+    followed?.lastHeardAt = now
     becomeStandby(followed.map(KnownHolder.following) ?? .nobody, because: reason, at: now)
   }
 
@@ -231,7 +231,9 @@ extension Election {
     if isAdvertising { takeOver(because: .addressOwner, at: now) }
   }
 
-  private mutating func becomeInactive(because blocker: Blocker, successor: ActiveRouter? = nil, at now: Instant) {
+  private mutating func becomeInactive(
+    because blocker: ParticipationBlocker, successor: ActiveRouter? = nil, at now: Instant
+  ) {
     run(.shutdown, at: now)
     reason = .blocker(blocker)
     phase = .inactive(blocker, successor: successor)
@@ -259,7 +261,7 @@ extension Election {
     }
   }
 
-  private var blocker: Blocker { conditions.blocker ?? .stopped }
+  private var blocker: ParticipationBlocker { conditions.blocker ?? .stopped }
 }
 
 // MARK: - The handover rule
@@ -344,7 +346,8 @@ extension Election {
     }
     if let electable {
       let priority = conditions.members.current(electable, at: now)?.report.fitness.priority ?? Priority.least.rawValue
-      let successor = ActiveRouter(address: electable, priority: AdvertisedPriority(fieldValue: priority), heard: now)
+      let successor = ActiveRouter(
+        address: electable, priority: AdvertisedPriority(fieldValue: priority), lastHeardAt: now)
       stepDown(for: successor, because: .superseded(successor), at: now)
       return
     }
@@ -364,8 +367,8 @@ extension Election {
   /// The release step: handles another Active Router that appears during the transfer, and steps down if it is the
   /// successor or wins the election. For a member, this waits for a hello that confirms that its kernel has the
   /// addresses, because it starts advertising before they are installed.
-  private mutating func meetInTransfer(_ sighting: Sighting, from member: MemberState?, at now: Instant) {
-    let other = sighting.router
+  private mutating func meetInTransfer(_ observed: ObservedRouter, from member: MemberState?, at now: Instant) {
+    let other = observed.router
     guard other.priority != .releasing else { return }
     // Do not wait for a hello from a member whose vipd has left the election: the advertisement may come from a
     // keepalived that has replaced vipd on that host.
@@ -374,9 +377,9 @@ extension Election {
 
     if !isAdvertising || phase.handover?.successor == .member(other.address) {
       stepDown(for: other, because: .superseded(other), at: now)
-      run(sighting.event(preemptMode: false), at: now)
+      run(observed.event(preemptMode: false), at: now)
     } else {
-      contest(sighting, at: now)
+      contest(observed, at: now)
     }
   }
 
@@ -384,7 +387,7 @@ extension Election {
   ///
   /// The holder tries the next candidate if it must leave, or if it was only guessing that a plain peer would take
   /// over. Otherwise (in a drain, a move, or a failback), or if no candidate is left, it aborts the handover.
-  private mutating func fail(_ handover: Handover, because obstacle: Obstacle, at now: Instant) {
+  private mutating func fail(_ handover: Handover, because obstacle: HandoverObstacle, at now: Instant) {
     let passedOver = handover.passedOver.union([handover.successor])
     let goesOn = handover.successor == .plainVRRP || mustLeave(for: handover.successor, at: now)
     if goesOn, let next = chooseSuccessor(for: leavingFitness, except: passedOver, at: now) {
@@ -397,7 +400,7 @@ extension Election {
 
   /// Ends a failed handover. If this node remains the holder, it retries after a backoff, provided that the reason for
   /// the handover still exists. A drain or a move is not undone here; the command that started it does that.
-  private mutating func abort(_ handover: Handover, because obstacle: Obstacle, at now: Instant) {
+  private mutating func abort(_ handover: Handover, because obstacle: HandoverObstacle, at now: Instant) {
     endWithoutSuccessor(at: now)
     guard let tenure = phase.tenure else { return }
     publishFitness(at: now)
@@ -516,11 +519,11 @@ extension Election {
 // MARK: - Receiving advertisements and hellos
 
 extension Election {
-  private mutating func receive(_ sighting: Sighting, at now: Instant) {
+  private mutating func receive(_ observed: ObservedRouter, at now: Instant) {
     let wasAdvertising = isAdvertising
     let losingPriority = stateMachine.priority
-    consider(sighting, from: conditions.members.current(sighting.router.address, at: now), at: now)
-    if wasAdvertising, phase.role == .backup { actions.append(.farewell(losingPriority, to: sighting.router.address)) }
+    consider(observed, from: conditions.members.current(observed.router.address, at: now), at: now)
+    if wasAdvertising, phase.role == .backup { actions.append(.farewell(losingPriority, to: observed.router.address)) }
   }
 
   private mutating func receive(_ member: MemberState, at now: Instant) {
@@ -535,26 +538,26 @@ extension Election {
   /// Handles the hello of a member that is a holder. The hello may make this node yield (one-way-link rule), otherwise
   /// counts as an advertisement (hello-as-advertisement rule), and may ask this node to take over (handover rule).
   private mutating func receive(fromHolder member: MemberState, at now: Instant) {
-    let sighting = member.sighting(at: now)
+    let observed = member.observedRouter(at: now)
     if let tenure = phase.tenure, isAdvertising {
       // A hello from before this node's takeover cannot show whether the member knows of that takeover.
       guard member.time > tenure.since else { return }
       if mustYield(to: member, holdingSince: tenure.since) {
-        stepDown(for: sighting.router, because: .unheard(sighting.router), at: now)
+        stepDown(for: observed.router, because: .unheard(observed.router), at: now)
         return
       }
     }
-    consider(sighting, from: member, at: now)
+    consider(observed, from: member, at: now)
 
     guard phase.role == .backup, acceptsRequest(of: member, at: now) else { return }
-    let predecessor: KnownHolder = member.isActive ? .preempting(sighting.router) : .releasing(sighting.router)
+    let predecessor: KnownHolder = member.isActive ? .preempting(observed.router) : .releasing(observed.router)
     takeOver(because: reasonToReplace(predecessor), at: now)
   }
 
   private mutating func receive(fromStandby member: MemberState, at now: Instant) {
     switch phase.knownHolder {
     case .following(let holder), .preempting(let holder):
-      if holder.address == member.address, holder.heard < member.time { acceptResignation(of: holder, at: now) }
+      if holder.address == member.address, holder.lastHeardAt < member.time { acceptResignation(of: holder, at: now) }
     case .nobody: shareSilence(of: member, at: now)
     case .releasing, .resigned, nil: break
     }
@@ -571,7 +574,7 @@ extension Election {
       return
     }
     shortenTimerToSkewTime(after: holder, interval: silence.interval, at: now)
-    phase.learn(.releasing(ActiveRouter(address: holder.address, priority: .releasing, heard: now)))
+    phase.learn(.releasing(ActiveRouter(address: holder.address, priority: .releasing, lastHeardAt: now)))
   }
 
   /// Shared-silence rule: backdates this standby's timer to when a standby with a lower priority began to wait.
@@ -616,35 +619,35 @@ extension Election {
     return missesThisNode && servesAsWell
   }
 
-  private mutating func consider(_ sighting: Sighting, from member: MemberState?, at now: Instant) {
+  private mutating func consider(_ observed: ObservedRouter, from member: MemberState?, at now: Instant) {
     // Deaf-holder rule: ignore a holder that receives nothing. A standby needs stronger evidence for that than a
     // holder, because the standby would go on to take the addresses, whereas the holder merely keeps them.
     let isDeaf = isAdvertising ? member?.seemsDeaf : member?.isDeaf
-    if isDeaf == true, sighting.router.priority != .releasing {
+    if isDeaf == true, observed.router.priority != .releasing {
       if isAdvertising { actions.append(.announceAgain) }
       return
     }
     switch phase {
     case .inactive: break
-    case .standby(let known), .awaitingQuorum(_, let known): follow(sighting, from: member, after: known)
+    case .standby(let known), .awaitingQuorum(_, let known): follow(observed, from: member, after: known)
     case .handingOver(_, let handover) where handover.isTransferring || !isAdvertising:
-      meetInTransfer(sighting, from: member, at: now)
+      meetInTransfer(observed, from: member, at: now)
     case .holding, .handingOver:
       // Do not contest a node that is handing over to this one: it advertises until this node confirms the takeover.
-      if member?.report.request != .takeOver { contest(sighting, at: now) }
+      if member?.report.request != .takeOver { contest(observed, at: now) }
     }
   }
 
   /// Updates a standby's timer and its known holder after an Active Router's advertisement or hello. RFC 9568 §6.4.2
-  private mutating func follow(_ sighting: Sighting, from member: MemberState?, after known: KnownHolder) {
+  private mutating func follow(_ observed: ObservedRouter, from member: MemberState?, after known: KnownHolder) {
     guard case .backup(let oldTimer, let interval) = stateMachine.state else { return }
-    let other = sighting.router
-    let preemptMode = preempts(sighting, member)
+    let other = observed.router
+    let preemptMode = preempts(observed, member)
     let isPreempted = preemptMode && other.priority.fieldValue < stateMachine.priority.rawValue
-    guard known.isSuperseded(by: other, isPreempted: isPreempted, memory: interval.duration * 3) else { return }
+    guard known.isSuperseded(by: other, isPreempted: isPreempted, holderTimeout: interval.duration * 3) else { return }
 
     var updated = stateMachine
-    _ = updated.handle(sighting.event(preemptMode: preemptMode), at: other.heard)
+    _ = updated.handle(observed.event(preemptMode: preemptMode), at: other.lastHeardAt)
     if other.priority == .releasing {
       stateMachine = updated
       phase.learn(.releasing(other))
@@ -665,18 +668,18 @@ extension Election {
 
   /// Whether this standby preempts the given holder (the RFC's Preempt_Mode). A member normally hands over by itself
   /// (handover rule), so it is preempted only if it is less healthy than this node and does not receive its hellos.
-  private func preempts(_ sighting: Sighting, _ member: MemberState?) -> Bool {
-    guard case .contending(let priority) = sighting.router.priority else { return false }
-    guard let member else { return conditions.fitness.shouldReplace(Fitness(priority, of: sighting.healthyPriority)) }
+  private func preempts(_ observed: ObservedRouter, _ member: MemberState?) -> Bool {
+    guard case .contending(let priority) = observed.router.priority else { return false }
+    guard let member else { return conditions.fitness.shouldReplace(Fitness(priority, of: observed.healthyPriority)) }
     return !member.receivesThisNode && conditions.fitness.rescues(from: member.report.fitness)
   }
 
   /// Resolves a conflict between this holder and another Active Router. If the other one wins by priority or address,
   /// this node steps down. Otherwise it announces again, and advertises so that the other one yields. RFC 9568 §6.4.3
-  private mutating func contest(_ sighting: Sighting, at now: Instant) {
-    let reply = stateMachine.handle(sighting.event(preemptMode: false), at: now)
+  private mutating func contest(_ observed: ObservedRouter, at now: Instant) {
+    let reply = stateMachine.handle(observed.event(preemptMode: false), at: now)
     guard isAdvertising else {
-      stepDown(for: sighting.router, because: .superseded(sighting.router), at: now)
+      stepDown(for: observed.router, because: .superseded(observed.router), at: now)
       return
     }
     actions.append(.announceAgain)
@@ -785,7 +788,7 @@ extension Election {
   }
 }
 
-extension Election.Sighting {
+extension Election.ObservedRouter {
   fileprivate func event(preemptMode: Bool) -> VirtualRouter.Event {
     .advertisement(router.priority, interval, sender: router.address, preemptMode: preemptMode)
   }
@@ -796,13 +799,13 @@ extension KnownHolder {
   ///
   /// - Parameters:
   ///   - isPreempted: whether the standby would preempt `other`.
-  ///   - memory: after this time without an advertisement, the known router no longer counts.
-  fileprivate func isSuperseded(by other: ActiveRouter, isPreempted: Bool, memory: Duration) -> Bool {
-    guard let known = router, other.heard - known.heard < memory else { return true }
+  ///   - holderTimeout: after this time without an advertisement, the known router no longer counts.
+  fileprivate func isSuperseded(by other: ActiveRouter, isPreempted: Bool, holderTimeout: Duration) -> Bool {
+    guard let known = router, other.lastHeardAt - known.lastHeardAt < holderTimeout else { return true }
     let isSameRouter = known.address == other.address
     let startsElection = isPreempted || other.priority == .releasing
     // A hello can describe an advertisement that is older than the last one received.
-    let isNewer = other.heard >= known.heard
+    let isNewer = other.lastHeardAt >= known.lastHeardAt
     switch self {
     // While a partition heals, the loser's last advertisements must not start an election.
     case .following where startsElection: return isSameRouter

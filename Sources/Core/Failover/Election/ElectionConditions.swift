@@ -8,7 +8,7 @@ import VRRP
 public struct ElectionConditions: Sendable {
   public var fitness = Fitness.absent
   /// Why the priority is 0, or why this node is the last resort.
-  public var blocker: Blocker?
+  public var blocker: ParticipationBlocker?
   /// The highest priority that this node may advertise. See ``PortProbation``.
   public var maxAdvertisedPriority = UInt8.max
   /// Whether `vipctl move` has pinned the addresses to this node. This affects only the reason reported for a takeover.

@@ -59,7 +59,7 @@ struct HandoverBackoff: Sendable {
 
   var motive: Motive?
   var failed: Successor
-  var obstacle: Obstacle
+  var obstacle: HandoverObstacle
   var length: Duration
   /// When the backoff ends; nil once it is over. The other fields are kept, so that the next backoff can be longer.
   var end: Instant?

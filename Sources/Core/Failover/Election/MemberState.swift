@@ -18,9 +18,9 @@ public struct MemberState: Sendable {
   /// Like ``since``, but also reset whenever the member becomes or stops being the holder.
   public var roleSince: Instant
   /// The send time of the latest hello from this node that the member has acknowledged; nil if there is none.
-  public var confirmed: Instant?
+  public var confirmedAt: Instant?
   /// When the member last said that it lacks an address family.
-  public var lackedFamily: Instant?
+  public var lackedFamilyAt: Instant?
   public var hearing = Hello.Hearing.members
   /// Whether this node's configuration lists the member in the virtual router. A member that was recently removed may
   /// still be sending hellos.
@@ -29,7 +29,7 @@ public struct MemberState: Sendable {
   public var hasSameFile = true
 
   public init(
-    node: String, address: IPAddress, report: Hello.RouterReport, time: Instant, since: Instant, confirmed: Instant?
+    node: String, address: IPAddress, report: Hello.RouterReport, time: Instant, since: Instant, confirmedAt: Instant?
   ) {
     self.node = node
     self.address = address
@@ -37,7 +37,7 @@ public struct MemberState: Sendable {
     self.time = time
     self.since = since
     roleSince = since
-    self.confirmed = confirmed
+    self.confirmedAt = confirmedAt
   }
 
   public func isAlive(at now: Instant) -> Bool { now - time < PeerTiming.peerTimeout }
@@ -57,29 +57,29 @@ public struct MemberState: Sendable {
   public var roleBegin: Instant { report.roleAge.map { time - $0 } ?? roleSince }
 
   /// Converts a holder's hello into the equivalent advertisement (hello-as-advertisement rule).
-  func sighting(at now: Instant) -> Election.Sighting {
+  func observedRouter(at now: Instant) -> Election.ObservedRouter {
     let priority = AdvertisedPriority(fieldValue: report.fitness.priority)
-    let router = ActiveRouter(address: address, priority: priority, heard: isActive ? time - report.silence : now)
-    return Election.Sighting(router, interval: report.interval, healthyPriority: report.healthyPriority)
+    let router = ActiveRouter(address: address, priority: priority, lastHeardAt: isActive ? time - report.silence : now)
+    return Election.ObservedRouter(router, interval: report.interval, healthyPriority: report.healthyPriority)
   }
 
   /// Whether the member has acknowledged a hello that this node sent at `time` or later. The comparison allows for
   /// envelopes rounding times down to microseconds.
   func hasConfirmed(_ time: Instant) -> Bool {
-    guard let confirmed else { return false }
-    return confirmed + .microseconds(1) > time
+    guard let confirmedAt else { return false }
+    return confirmedAt + .microseconds(1) > time
   }
 
   /// Whether the member has acknowledged none of the hellos sent since `begin`, although it has had enough time.
   func hasMissedAll(since begin: Instant) -> Bool {
-    time - max(begin, since) >= Timing.answerTime && !hasConfirmed(begin)
+    time - max(begin, since) >= Timing.maxResponseTime && !hasConfirmed(begin)
   }
 
   /// Whether the member acknowledges this node's hellos. A member that has only just appeared is assumed to do so.
   var receivesThisNode: Bool { !hasMissedAll(since: time - PeerTiming.peerTimeout) }
 
   /// Whether the member reports that it receives no packets at all, although this node has had time to respond to it.
-  var seemsDeaf: Bool { hearing == .nothing && time - since >= Timing.answerTime }
+  var seemsDeaf: Bool { hearing == .nothing && time - since >= Timing.maxResponseTime }
 
   /// Whether the member has seemed deaf for so long that no loss of a few packets explains it.
   var isDeaf: Bool { seemsDeaf && !receivesThisNode }

@@ -11,7 +11,7 @@ import VRRP
 /// The rare, large cases are `indirect`, because each event reads the phase many times, and each read copies it.
 public enum Phase: Sendable {
   /// The node does not participate. `successor` is the router to which it has left the addresses.
-  case inactive(Blocker, successor: ActiveRouter?)
+  case inactive(ParticipationBlocker, successor: ActiveRouter?)
   case standby(KnownHolder)
   /// A standby that takes over, for this reason, as soon as it has the votes.
   indirect case awaitingQuorum(Transition.Reason, KnownHolder)

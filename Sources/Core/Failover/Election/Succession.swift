@@ -44,7 +44,7 @@ public func successor(of holder: Fitness, among candidates: [Candidate]) -> Cand
 extension Fitness {
   /// Why this node does not replace the holder; nil if the addresses should move here. `preempt` protects only a holder
   /// that is as healthy as this node.
-  public func obstacle(toReplacing holder: Fitness) -> Obstacle? {
+  public func obstacle(toReplacing holder: Fitness) -> HandoverObstacle? {
     guard priority > holder.priority else { return .priority }
     guard isEligible else { return .ineligible }
     if isHealthier(than: holder) { return nil }

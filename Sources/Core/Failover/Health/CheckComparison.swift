@@ -87,7 +87,7 @@ struct CheckComparison: Sendable {
   private mutating func beginRound(isOwnFailureNew: Bool, at now: Instant) {
     // Derive the number from the clock, so that it differs from those used before a restart. Zero means "no request".
     let number = max(1, UInt32(truncatingIfNeeded: Int(now.sinceBoot / .microseconds(1))))
-    let deadline = now + own.timeout + Timing.answerTime
+    let deadline = now + own.timeout + Timing.maxResponseTime
     round = Round(number: number, begin: now, isOwnFailureNew: isOwnFailureNew, deadline: deadline)
   }
 

@@ -15,12 +15,12 @@ public struct FlapDamping: Sendable {
   /// that point are not counted as a failure.
   private var down: Set<String>?
   /// When `down` last changed.
-  private var changed: Instant
+  private var changedAt: Instant
   /// The present outage. One fault often concerns several trackers, so all that go down before anything recovers count
   /// once.
-  private var outage: Outage?
+  private var failureState: FailureState?
 
-  private enum Outage { case counted, uncounted }
+  private enum FailureState { case counted, uncounted }
 
   /// The name under which a fault of this host's network is recorded, as if it were a tracker. No real tracker has this
   /// name.
@@ -31,40 +31,40 @@ public struct FlapDamping: Sendable {
   private static let maxDelay = Duration.seconds(600)
   private static let maxDoublings = 6
   /// After this time without a change, earlier failures no longer count.
-  private static let memory = Duration.seconds(3600)
+  private static let failureWindow = Duration.seconds(3600)
 
-  init(since start: Instant) { changed = start }
+  init(since start: Instant) { changedAt = start }
 
   /// Records which trackers are down, and counts a failure if an outage begins.
   ///
   /// - Parameter isPlanned: whether the node is drained, or its service is being stopped. That is not a failure.
   mutating func record(down new: Set<String>, isPlanned: Bool, at now: Instant) {
-    if let old = down, outage == nil, !new.isSubset(of: old) {
-      failures = now - changed < Self.memory ? failures + 1 : 1
-      outage = .counted
+    if let old = down, failureState == nil, !new.isSubset(of: old) {
+      failures = now - changedAt < Self.failureWindow ? failures + 1 : 1
+      failureState = .counted
     }
     // Take the failure back if the outage turns out to be planned. One tracker may go down before another one reports
     // that the service is being stopped on purpose.
-    if isPlanned, outage == .counted {
+    if isPlanned, failureState == .counted {
       failures -= 1
-      outage = .uncounted
+      failureState = .uncounted
     }
-    if let old = down, !old.isSubset(of: new) { outage = nil }
+    if let old = down, !old.isSubset(of: new) { failureState = nil }
     if new != down {
       down = new
-      changed = now
+      changedAt = now
     }
   }
 
-  mutating func restartDelay(at now: Instant) { changed = now }
+  mutating func restartDelay(at now: Instant) { changedAt = now }
 
   /// When this node may preempt a healthy holder; nil if it always may.
   ///
   /// - Parameter firstStep: the delay of `preempt`.
   func end(firstStep: Duration) -> Instant? {
-    guard failures > 1 else { return firstStep > .zero ? changed + firstStep : nil }
+    guard failures > 1 else { return firstStep > .zero ? changedAt + firstStep : nil }
     let doublings = min(failures - 2, Self.maxDoublings)
     let doubled = max(firstStep * 2, Self.minSecondStep) * (1 << doublings)
-    return changed + max(firstStep, min(doubled, Self.maxDelay))
+    return changedAt + max(firstStep, min(doubled, Self.maxDelay))
   }
 }

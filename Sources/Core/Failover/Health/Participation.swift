@@ -13,7 +13,7 @@ public struct Participation: Sendable {
   /// if a tracker causes one.
   public private(set) var health: EffectivePriority
   /// Why the node does not participate, or only as a last resort; nil if it participates normally.
-  public private(set) var blocker: Blocker?
+  public private(set) var blocker: ParticipationBlocker?
   /// The priority that the node has, or would have if it participated.
   public private(set) var priority: Priority
   /// When the node may take over from a healthy holder; nil if it always may.
@@ -43,7 +43,7 @@ public struct Participation: Sendable {
   /// The inputs to the assessment that come from the other parts of the virtual router.
   struct Situation {
     /// Why the configuration or the host's state keeps this node out of the election, or makes it the last resort.
-    var blocker: Blocker?
+    var blocker: ParticipationBlocker?
     var isHolder: Bool
     /// See ``Fitness/isEligible``.
     var isEligible: Bool
@@ -78,7 +78,7 @@ public struct Participation: Sendable {
     health = trackerHealth
     if demotion != nil, let step = configuration.demotionStep { health.demote(by: step) }
 
-    let drain = node.drain.map { Blocker.drained(isForced: $0.isForced) }
+    let drain = node.drain.map { ParticipationBlocker.drained(isForced: $0.isForced) }
     let blockers = [situation.blocker, health.blocker, drain].compactMap(\.self)
     blocker = blockers.first { !$0.isLastResort } ?? blockers.first
 

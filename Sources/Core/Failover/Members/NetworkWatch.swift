@@ -78,7 +78,7 @@ struct NetworkWatch: Sendable {
   ///
   /// - Parameter unansweredSince: when this node began to send requests to which no member has responded.
   func hearing(unansweredSince: Instant?, at now: Instant) -> Hello.Hearing {
-    guard let unansweredSince, now - unansweredSince >= Timing.answerTime else { return .members }
+    guard let unansweredSince, now - unansweredSince >= Timing.maxResponseTime else { return .members }
     return served.allSatisfy { silence(on: $0, at: now) >= PeerTiming.peerTimeout } ? .nothing : .noMember
   }
 
@@ -100,7 +100,7 @@ extension Placement {
   /// An address that matches no network of this host normally goes on VRRP's interface. But if a member is attached to
   /// that network, this host should be too, so the address is marked as missing.
   init(of configuration: VirtualRouterConfiguration, on host: HostInterfaces, virtual: Set<IPAddress>, members: Members)
-    throws(Blocker)
+    throws(ParticipationBlocker)
   {
     try self.init(of: configuration, on: host.interfaces, virtual: virtual)
     for address in configuration.addresses

@@ -25,7 +25,7 @@ public struct OneWayLink: Sendable, Hashable {
   }
 }
 
-extension Router {
+extension RouterController {
   /// All one-way links that this node knows of.
   public func oneWayLinks(among all: Members, at now: Instant) -> [OneWayLink] {
     guard role != .initialize, !isRemoved else { return [] }

@@ -1,7 +1,8 @@
 // The state that a node persists across restarts, and the detection of plain peers, which depends on that state.
 //
-// `MemberMemory` is the persisted value: which peers run vipd, and the pins, demotions, and lists of voters. `Memory`
-// tracks changes to it. At the end of each event, `Node` calls `takeChange`, and tells the daemon to save the result.
+// `PersistedState` is the persisted value: which peers run vipd, and the pins, demotions, and lists of voters.
+// `Persistence` tracks changes to it. At the end of each event, `Node` calls `takeChange`, and tells the daemon to save
+// the result.
 //
 // A peer whose host replies to probes, but which sends no hellos, is taken to be a plain peer. That matters when VRRP's
 // network loses its link: hellos on another interface can replace advertisements only if every peer understands them.
@@ -13,7 +14,7 @@ import VRRP
 
 /// The state that a node persists across restarts. It contains no secrets. Other versions of vipd read it too, so new
 /// properties must be optional, and existing ones must never change.
-public struct MemberMemory: Codable, Sendable, Hashable {
+public struct PersistedState: Codable, Sendable, Hashable {
   /// The first addresses of the members that run vipd.
   public var vipds: Set<IPAddress> = []
   /// The first addresses of the plain peers: their hosts reply to probes, but they send no hellos.
@@ -37,9 +38,9 @@ public struct MemberMemory: Codable, Sendable, Hashable {
   public init() {}
 }
 
-/// Keeps the ``MemberMemory`` up to date, and knows whether it must be saved.
-struct Memory: Sendable {
-  private(set) var value: MemberMemory
+/// Keeps the ``PersistedState`` up to date, and knows whether it must be saved.
+struct Persistence: Sendable {
+  private(set) var value: PersistedState
   /// The names of the peers with which this node can speak only VRRP: those that may be up but are not known to run
   /// vipd, and those with a different cluster key. One of them may be the best Backup.
   private(set) var plainPeers: Set<String> = []
@@ -51,19 +52,19 @@ struct Memory: Sendable {
   private(set) var allSendHellos = false
   private var isSaved = true
 
-  init(_ value: MemberMemory) { self.value = value }
+  init(_ value: PersistedState) { self.value = value }
 
   /// Returns the state to save if it has changed since the last call; otherwise nil.
-  mutating func takeChange() -> MemberMemory? {
+  mutating func takeChange() -> PersistedState? {
     defer { isSaved = true }
     return isSaved ? nil : value
   }
 
   mutating func remember(vipdsAmong members: Members) {
     let addresses = Set(members.filter { $0.isConfigured && $0.runsVipd }.map(\.address))
-    change { memory in
-      memory.vipds = addresses
-      memory.others.subtract(addresses)
+    change { persistedState in
+      persistedState.vipds = addresses
+      persistedState.others.subtract(addresses)
     }
   }
 
@@ -90,21 +91,21 @@ struct Memory: Sendable {
     -> Bool
   {
     let configured = members.filter(\.isConfigured)
-    let others = configured.filter { !$0.runsVipd && $0.answered != nil }
-    if let linkedSince, now - linkedSince >= Timing.acquaintance {
-      change { memory in
-        memory.isComplete = true
-        memory.others.formUnion(others.map(\.address))
+    let others = configured.filter { !$0.runsVipd && $0.probeReplyAt != nil }
+    if let linkedSince, now - linkedSince >= Timing.peerDiscoveryTime {
+      change { persistedState in
+        persistedState.isComplete = true
+        persistedState.others.formUnion(others.map(\.address))
       }
     }
     let before = (plainPeers, hasSilentPeer, allSendHellos)
-    let answering = others.filter { member in now - (member.answered ?? now) < PeerTiming.peerTimeout }
+    let answering = others.filter { member in now - (member.probeReplyAt ?? now) < PeerTiming.peerTimeout }
     plainPeers = Set(answering.map(\.node))
     plainPeers.formUnion(configured.filter { $0.hasKeyMismatch(at: now) }.map(\.node))
     // Probes do not reach a peer behind a router, so assume that such a peer is up.
     plainPeers.formUnion(configured.filter { !$0.runsVipd && !host.isNeighbor($0) }.map(\.node))
     hasSilentPeer = configured.contains { member in
-      let mayBeUp = member.answered.isWithinPeerTimeout(of: now) || !host.isNeighbor(member)
+      let mayBeUp = member.probeReplyAt.isWithinPeerTimeout(of: now) || !host.isNeighbor(member)
       return mayBeUp && !member.isAlive(at: now)
     }
     let knowsMembers = value.isComplete || configured.isEmpty || configured.contains(where: \.runsVipd)
@@ -114,7 +115,7 @@ struct Memory: Sendable {
     return before != (plainPeers, hasSilentPeer, allSendHellos)
   }
 
-  private mutating func change(_ edit: (inout MemberMemory) -> Void) {
+  private mutating func change(_ edit: (inout PersistedState) -> Void) {
     let before = value
     edit(&value)
     if value != before { isSaved = false }

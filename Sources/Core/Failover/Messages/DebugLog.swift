@@ -23,7 +23,7 @@ public struct DebugLog: Sendable {
     return lines.filter { !known.contains($0) }
   }
 
-  private static func ownState(in router: Router) -> String {
+  private static func ownState(in router: RouterController) -> String {
     var parts = ["this node is \(router.role.rawValue)", words(for: router.participation.fitness)]
     if router.election.phase.awaitsQuorum { parts.append("waits for a quorum") }
     if router.health.comparison.request != 0 { parts.append("has asked all nodes to repeat their checks") }
@@ -49,7 +49,7 @@ public struct DebugLog: Sendable {
     "\(fitness.isHealthy ? "healthy" : "drained or unhealthy"), priority \(fitness.priority)"
   }
 
-  private static func words(for handover: Handover, in router: Router) -> String {
+  private static func words(for handover: Handover, in router: RouterController) -> String {
     let successor =
       switch handover.successor {
       case .member(let address): router.name(of: address)

@@ -32,7 +32,7 @@ public struct MessageFormatter {
     case .addressOwner: "priority 255: this node owns the addresses"
     case .noAdvertisement: "no advertisement was received"
     case .silence(let predecessor):
-      "no advertisement from \(name(of: predecessor.address)) for \((now - predecessor.heard).inWords)"
+      "no advertisement from \(name(of: predecessor.address)) for \((now - predecessor.lastHeardAt).inWords)"
     case .released(let predecessor): "\(name(of: predecessor.address)) released the role"
     case .preemption(let predecessor):
       "\(name(of: predecessor.address)) advertised priority \(predecessor.priority.fieldValue), which is lower than this node's"

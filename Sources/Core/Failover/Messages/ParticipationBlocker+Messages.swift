@@ -5,7 +5,7 @@ import RouterTypes
 import TextOutput
 import VRRP
 
-extension Blocker {
+extension ParticipationBlocker {
   /// The blocker in words, with advice if there is any.
   public var sentence: String { problem.sentence }
 
@@ -66,7 +66,7 @@ extension Blocker {
   }
 }
 
-extension Router {
+extension RouterController {
   /// Whether this virtual router comes from a Docker service's label, and this node stays out of the election because
   /// the service has no running container here. That is normal, and not a fault.
   public var lacksContainer: Bool {
@@ -76,14 +76,14 @@ extension Router {
 }
 
 extension VirtualRouterConfiguration {
-  fileprivate func lacksContainer(_ blocker: Blocker) -> Bool {
+  fileprivate func lacksContainer(_ blocker: ParticipationBlocker) -> Bool {
     switch blocker {
     case .trackerDown, .trackerUnchecked: settings.service != nil
     default: false
     }
   }
 
-  public func sentence(for blocker: Blocker) -> String {
+  public func sentence(for blocker: ParticipationBlocker) -> String {
     lacksContainer(blocker) ? "no running container of \(settings.service ?? name) is known here" : blocker.sentence
   }
 }

@@ -34,7 +34,7 @@ public struct CommandChecks {
           + " (first remove it from the file and reload all nodes, then add it to \(configuration.name) and reload them again; a restart is no safer)"
       }
       guard let router = node.routers[configuration.vrid], router.blocker == nil else { continue }
-      do throws(Blocker) {
+      do throws(ParticipationBlocker) {
         let placement = try Placement(of: configuration, on: node.host.interfaces)
         if let failure = placement.familyFailure, !router.lacksFamily {
           return "\(configuration.name) would lack an address family on this node: \(failure.sentence)"
@@ -73,7 +73,7 @@ public struct CommandChecks {
     return obstacles.isEmpty ? nil : obstacles.joined(separator: "; ")
   }
 
-  private func drainObstacle(in router: Router) -> String? {
+  private func drainObstacle(in router: RouterController) -> String? {
     var drained = Fitness(.least, of: router.configuration.healthyPriority)
     drained.isHealthy = false
     let peers = node.members.filter { mayHold($0, in: router) }
@@ -181,7 +181,7 @@ public struct CommandChecks {
   // MARK: Members
 
   /// Why a member would be a poor successor; nil if it is alive and healthy.
-  private func weakness(of member: Member, in router: Router) -> String? {
+  private func weakness(of member: Member, in router: RouterController) -> String? {
     guard let state = router.members[member.node], state.isAlive(at: now) else {
       return "\(member.node) does not answer" + (member.runsVipd ? "" : ", or runs another VRRP implementation")
     }
@@ -191,7 +191,7 @@ public struct CommandChecks {
 
   /// Whether the configuration lets a member hold the addresses. A witness, which is recognized by having no priority,
   /// only votes.
-  private func mayHold(_ member: Member, in router: Router) -> Bool {
+  private func mayHold(_ member: Member, in router: RouterController) -> Bool {
     guard member.isConfigured else { return false }
     return router.configuration.families[0].peers.contains { peer in
       let isWitness = router.quorum != nil && peer.healthyPriority == nil

@@ -58,7 +58,7 @@ public indirect enum DaemonDirective: Sendable, Hashable {
   /// Run these polled checks now. Each is answered by ``NodeEvent/tracker(_:_:)``, even if its result is the same.
   case recheck(trackers: [String])
   /// Persist this state for the next start of vipd.
-  case remember(MemberMemory)
+  case remember(PersistedState)
   case drainEnded
   /// A member has appeared, or its status has changed.
   case membersChanged

@@ -23,11 +23,11 @@ public struct Node: Sendable {
   private(set) var leases = Leases()
   private var networks = NetworkWatch()
   private var hellos = HelloSchedule()
-  private var memory: Memory
+  private var persistence: Persistence
   private var outbox = Outbox()
   /// Nodes that exchange hellos even if they share no virtual router, each with its first address of each family.
   /// A change takes effect with the next ``NodeEvent/start(_:)`` or ``NodeEvent/file(_:trackers:)``.
-  public var standingMembers: [String: [IPAddress]] = [:]
+  public var permanentMembers: [String: [IPAddress]] = [:]
 
   /// A node that does nothing before ``NodeEvent/start(_:)``.
   ///
@@ -35,16 +35,17 @@ public struct Node: Sendable {
   ///   - name: its name in the cluster file.
   ///   - configurations: each VRID at most once.
   ///   - keys: nil for a plain VRRP router, which does not talk to the other nodes.
-  ///   - memory: the state that an earlier vipd persisted with its last ``DaemonDirective/remember(_:)``.
+  ///   - persistedState: the state that an earlier vipd persisted with its last ``DaemonDirective/remember(_:)``.
   ///   - seed: a random number.
   public init(
-    name: String, configurations: [VirtualRouterConfiguration], keys: ClusterKeys?, memory: MemberMemory, seed: UInt64
+    name: String, configurations: [VirtualRouterConfiguration], keys: ClusterKeys?, persistedState: PersistedState,
+    seed: UInt64
   ) {
     let conditions = NodeConditions(name: name, seed: seed)
     self.conditions = conditions
-    self.memory = Memory(memory)
+    self.persistence = Persistence(persistedState)
     members = Members(keys: keys, incarnation: seed)
-    routers = Routers(configurations.map { Router($0, conditions, since: Instant(sinceBoot: .zero)) })
+    routers = Routers(configurations.map { RouterController($0, conditions, since: Instant(sinceBoot: .zero)) })
   }
 
   /// Handles an event that happened at `now`, and returns directives in order.
@@ -54,7 +55,7 @@ public struct Node: Sendable {
     case .start(let interfaces): start(interfaces, at: now)
     case .stop:
       conditions.isStarted = false
-      updateNodeFacts(at: now)
+      updateNodeEnvironment(at: now)
     case .deadline: serveDeadlines(at: now)
     case .refresh:
       for index in routers.indices { pass(.refresh, to: index, at: now) }
@@ -72,17 +73,17 @@ public struct Node: Sendable {
 
     case .tracker(let name, let result):
       conditions.record([name: result])
-      updateNodeFacts(at: now)
+      updateNodeEnvironment(at: now)
     // Ignore a reload while vipd is stopping. If it removed the successor, the handover would end too early.
     case .file(let configurations, let trackers): if conditions.isStarted { apply(configurations, trackers, at: now) }
     case .drain(let drain):
       conditions.drain = drain
       // Only a resume clears pins here. A drain may fail, so it keeps the pin until the addresses have moved.
       for index in routers.indices where drain == nil { pass(.resume, to: index, at: now) }
-      updateNodeFacts(at: now)
+      updateNodeEnvironment(at: now)
     case .drainFailed(let earlier):
       conditions.drain = earlier
-      updateNodeFacts(at: now)
+      updateNodeEnvironment(at: now)
     case .demotion(let demotion, let vrid):
       if let index = routers.index(of: vrid) { pass(.demotion(demotion), to: index, at: now) }
     case .move(let vrids, let node):
@@ -105,14 +106,14 @@ public struct Node: Sendable {
       updateTakeoverScripts(at: now)
     case .notJoined(let failures):
       let hasChanged = reception.recordJoined(except: failures, at: now)
-      if hasChanged { updateNodeFacts(at: now) }
+      if hasChanged { updateNodeEnvironment(at: now) }
     case .notSent(let vrid, let family, let reason, let isFiltered, let isTotal):
       outbox.logOccasionally(reason, at: now)
       let problem = Problem(isFiltered ? .firewall : .notSent, "cannot send advertisements: \(reason)")
       if let index = routers.index(of: vrid) { pass(.notSent(problem, family, isTotal: isTotal), to: index, at: now) }
     case .udpRefused(let isRefused):
       conditions.isUDPRefused = isRefused
-      updateNodeFacts(at: now)
+      updateNodeEnvironment(at: now)
     }
     followUp(at: now)
     return outbox.takeDirectives()
@@ -213,21 +214,23 @@ public struct Node: Sendable {
 
   /// Binds each virtual router to its interfaces, and updates the multicast groups and the members. Each router then
   /// gets the result in a single event, so that its election never sees a partial update.
-  private mutating func setUp(_ pairs: [(router: Router, setup: RouterSetup)], isStart: Bool = false, at now: Instant) {
+  private mutating func setUp(
+    _ pairs: [(router: RouterController, setup: RouterSetup)], isStart: Bool = false, at now: Instant
+  ) {
     let linkLocals = pairs.map(\.setup.configuration).linkLocals
     let setups = pairs.map { router, setup in
       var setup = setup
       let configuration = setup.configuration
-      let placement = Result { () throws(Blocker) in
+      let placement = Result { () throws(ParticipationBlocker) in
         try Placement(of: configuration, on: host, virtual: linkLocals, members: members)
       }
       let explained = placement.mapError { setup.binding.cause(of: $0, on: host) }
       setup.bindingChange = setup.binding.move(to: explained, for: configuration, isHolder: router.isActive, at: now)
-      setup.savedVoters = memory.value.voters?[configuration.vrid]
+      setup.savedVoters = persistence.value.voters?[configuration.vrid]
       guard isStart else { return setup }
       setup.hasLeasedAddresses = setup.binding.places.contains { host.present.has($0) && host.present.isLeased($0) }
-      setup.wasPinned = memory.value.pinned?.contains(configuration.vrid) == true
-      setup.savedDemotion = memory.value.demotions?[configuration.vrid]
+      setup.wasPinned = persistence.value.pinned?.contains(configuration.vrid) == true
+      setup.savedDemotion = persistence.value.demotions?[configuration.vrid]
       return setup
     }
     reception.joinGroups(of: setups, &outbox)
@@ -236,7 +239,7 @@ public struct Node: Sendable {
     var updated = pairs.map(\.router)
     for (index, setup) in setups.enumerated() {
       let isWaiting = updated[index].role == .initialize && !setup.hasLeasedAddresses
-      updated[index].handle(.setup(setup, nodeFacts(of: setup, isWaiting: isWaiting)), &outbox, at: now)
+      updated[index].handle(.setup(setup, nodeEnvironment(of: setup, isWaiting: isWaiting)), &outbox, at: now)
     }
     routers = Routers(updated)
     rememberVoters()
@@ -247,16 +250,17 @@ public struct Node: Sendable {
     var roster = members.roster
     let file = setups.filter { !$0.isRemoved }.map(\.configuration)
     roster.read(file, leaving: setups.filter(\.isRemoved).map(\.configuration), of: conditions.name)
-    roster.add(standingMembers, besides: conditions.name)
+    roster.add(permanentMembers, besides: conditions.name)
     let unreachable = Set(members.filter { $0.interfaceIndex == nil }.map(\.node))
     members.update(
-      to: roster, on: ChannelHost(host.interfaces, served: networks.served), knownVipds: memory.value.vipds, at: now)
+      to: roster, on: ChannelHost(host.interfaces, served: networks.served), knownVipds: persistence.value.vipds,
+      at: now)
     // If a member that no interface led to is reachable again, request hellos now instead of waiting for the next ones.
     if members.contains(where: { $0.interfaceIndex != nil && unreachable.contains($0.node) }) {
       outbox.request([.hellos, .replyRequests])
     }
     hellos.setRunning(!members.isEmpty, at: now)
-    _ = memory.findPlainPeers(among: members, on: host, linkedSince: networks.linkedSince, at: now)
+    _ = persistence.findPlainPeers(among: members, on: host, linkedSince: networks.linkedSince, at: now)
   }
 
   /// Reacts to a possible change of the kernel's addresses: sends the desired state again, warns about virtual
@@ -282,7 +286,7 @@ public struct Node: Sendable {
       guard routers[index].awaitsKernel || report.outcomes[vrid] != nil else { continue }
       pass(.kernel(report.outcomes[vrid], hasAddresses: report.installed.contains(vrid)), to: index, at: now)
     }
-    if leases.areStalled != wereStalled { updateNodeFacts(at: now) }
+    if leases.areStalled != wereStalled { updateNodeEnvironment(at: now) }
   }
 
   // MARK: - The virtual routers
@@ -296,8 +300,8 @@ public struct Node: Sendable {
     }
   }
 
-  private mutating func updateNodeFacts(at now: Instant) {
-    for index in routers.indices { pass(.nodeFacts(nodeFacts(of: index)), to: index, at: now) }
+  private mutating func updateNodeEnvironment(at now: Instant) {
+    for index in routers.indices { pass(.nodeEnvironment(nodeEnvironment(of: index)), to: index, at: now) }
   }
 
   private mutating func updateTakeoverScripts(at now: Instant) {
@@ -309,22 +313,22 @@ public struct Node: Sendable {
     }
     guard timeouts != conditions.takeoverScripts else { return }
     conditions.takeoverScripts = timeouts
-    updateNodeFacts(at: now)
+    updateNodeEnvironment(at: now)
   }
 
-  private func nodeFacts(of index: Int) -> NodeFacts {
-    nodeFacts(of: routers[index].setup, isWaiting: routers[index].role == .initialize)
+  private func nodeEnvironment(of index: Int) -> NodeEnvironment {
+    nodeEnvironment(of: routers[index].setup, isWaiting: routers[index].role == .initialize)
   }
 
   /// - Parameter isWaiting: whether the virtual router does not participate yet.
-  private func nodeFacts(of setup: RouterSetup, isWaiting: Bool) -> NodeFacts {
-    let withoutVRRP = memory.allSendHellos ? nil : setup.binding.vrrpFailure
-    let stall: Blocker? = leases.areStalled ? .leaseNotRenewed : nil
-    return NodeFacts(
+  private func nodeEnvironment(of setup: RouterSetup, isWaiting: Bool) -> NodeEnvironment {
+    let withoutVRRP = persistence.allSendHellos ? nil : setup.binding.vrrpFailure
+    let stall: ParticipationBlocker? = leases.areStalled ? .leaseNotRenewed : nil
+    return NodeEnvironment(
       conditions: conditions,
       obstacle: withoutVRRP ?? reception.obstacle(for: setup, mayWait: isWaiting) ?? stall,
       hasHeardNobody: networks.hasHeardNobody(on: setup.binding.placement) && members.contains(where: host.isNeighbor),
-      plainPeers: memory.plainPeers, hasSilentPeer: memory.hasSilentPeer)
+      plainPeers: persistence.plainPeers, hasSilentPeer: persistence.hasSilentPeer)
   }
 
   /// Lets each holder whose deadline has passed check whether it must step down. This runs before every event, so that
@@ -344,11 +348,11 @@ public struct Node: Sendable {
     if let end = conditions.drain?.end, end <= now {
       conditions.drain = nil
       outbox.add(.daemon(.drainEnded))
-      updateNodeFacts(at: now)
+      updateNodeEnvironment(at: now)
     }
     let wereStalled = leases.areStalled
     if leases.handleDeadline(at: now) { outbox.request(.desiredState) }
-    if leases.areStalled != wereStalled { updateNodeFacts(at: now) }
+    if leases.areStalled != wereStalled { updateNodeEnvironment(at: now) }
     reception.retry(&outbox, at: now)
     if let due = claims.nextDeadline, due <= now { claims.handleDeadline(routers, members, host, &outbox, at: now) }
   }
@@ -359,7 +363,7 @@ public struct Node: Sendable {
     // Probe less often if there are many virtual routers, so that the replies stay below the rate limit of
     // `AddressClaims`.
     let pause = max(Timing.leaseProbe, .milliseconds(2) * routers.count)
-    pass(.probeSent(hostAnswer: suspects.compactMap(\.answered).max(), pause: pause), to: index, at: now)
+    pass(.probeSent(hostAnswer: suspects.compactMap(\.probeReplyAt).max(), pause: pause), to: index, at: now)
     guard !claims.isPaused else {
       pass(.probeAnswered(suspects: suspects, isAssumed: true), to: index, at: now)
       return
@@ -374,7 +378,7 @@ public struct Node: Sendable {
   // MARK: - Packets
 
   private mutating func recordTraffic(on interface: Int, at now: Instant) {
-    if networks.recordTraffic(on: interface, at: now) { updateNodeFacts(at: now) }
+    if networks.recordTraffic(on: interface, at: now) { updateNodeEnvironment(at: now) }
   }
 
   private mutating func receive(_ datagram: ReceivedDatagram, at now: Instant) {
@@ -408,13 +412,15 @@ public struct Node: Sendable {
     recordTraffic(on: envelope.interfaceIndex, at: now)
     guard let delivery = members.receive(envelope, at: now) else { return }
     let member = delivery.member
-    if members[member].appeared == now {
+    if members[member].appearedAt == now {
       claims.watch(routers, members, host, &outbox, at: now)
       hellos.setRunning(true, at: now)
     }
     // Classify the peers again, because a first envelope shows that a supposed plain peer runs vipd.
-    if members.hasChanges, memory.findPlainPeers(among: members, on: host, linkedSince: networks.linkedSince, at: now) {
-      updateNodeFacts(at: now)
+    if members.hasChanges,
+      persistence.findPlainPeers(among: members, on: host, linkedSince: networks.linkedSince, at: now)
+    {
+      updateNodeEnvironment(at: now)
     }
     switch delivery.content {
     case .hello(let hello, let made, let hasOtherNetworks):
@@ -442,7 +448,7 @@ public struct Node: Sendable {
   private mutating func receive(_ ballot: RouterBallot, from member: Int, at now: Instant) {
     guard let index = routers.index(of: ballot.vrid) else { return }
     pass(.ballot(ballot.content, from: members[member]), to: index, at: now)
-    if routers[index].quorum?.voting.lists != memory.value.voters?[ballot.vrid] { rememberVoters() }
+    if routers[index].quorum?.voting.lists != persistence.value.voters?[ballot.vrid] { rememberVoters() }
   }
 
   // MARK: - Hellos and ballots
@@ -499,9 +505,9 @@ public struct Node: Sendable {
     members.expire(at: now)
     members.forgetReplacedVipds(at: now) { [routers] node in routers.lastAdvertisement(of: node) }
     probe(members.claimDueProbes(at: now))
-    let arePeersNew = memory.findPlainPeers(among: members, on: host, linkedSince: networks.linkedSince, at: now)
+    let arePeersNew = persistence.findPlainPeers(among: members, on: host, linkedSince: networks.linkedSince, at: now)
     if networks.needsCounters(at: now) { outbox.add(.kernel(.countTraffic)) }
-    if arePeersNew { updateNodeFacts(at: now) }
+    if arePeersNew { updateNodeEnvironment(at: now) }
     for index in routers.indices { pass(.tick(members), to: index, at: now) }
   }
 
@@ -514,7 +520,7 @@ public struct Node: Sendable {
     for index in routers.voting where !routers[index].isRemoved {
       voters[routers[index].vrid] = routers[index].quorum?.voting.lists
     }
-    memory.remember(voters: voters)
+    persistence.remember(voters: voters)
   }
 
   // MARK: - At the end of each event
@@ -538,7 +544,7 @@ public struct Node: Sendable {
     if routers.forgetRemoved() { reception.setFilter(for: routers.map(\.configuration), &outbox) }
     if members.hasChanges { publishMembers(at: now) }
     if outbox.take(.settings), conditions.isStarted { publishSettings() }
-    if let value = memory.takeChange() { outbox.add(.daemon(.remember(value))) }
+    if let value = persistence.takeChange() { outbox.add(.daemon(.remember(value))) }
   }
 
   private mutating func sendDesiredState(at now: Instant) {
@@ -558,15 +564,15 @@ public struct Node: Sendable {
     if let filter = changes.filter { outbox.addFirst(.sockets(.listen(filter, members.ports))) }
     guard changes.isChannelNew else { return }
     outbox.request(.settings)
-    memory.remember(vipdsAmong: members)
+    persistence.remember(vipdsAmong: members)
   }
 
   private mutating func publishSettings() {
     let pinned = routers.indices.filter { routers[$0].participation.isPinned }
-    memory.remember(pinned: Set(pinned.map { routers[$0].vrid }))
+    persistence.remember(pinned: Set(pinned.map { routers[$0].vrid }))
     var demotions: [VRID: Demotion] = [:]
     for index in routers.indices { demotions[routers[index].vrid] = routers[index].participation.demotion }
-    memory.remember(demotions: demotions)
+    persistence.remember(demotions: demotions)
     outbox.addFirst(.connections(.settingsChanged))
   }
 }

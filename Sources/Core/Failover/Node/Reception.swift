@@ -166,7 +166,7 @@ public struct Reception: Sendable {
   ///
   /// - Parameter mayWait: whether a join that is still pending blocks the virtual router. False if the router already
   ///   participates, or continues as the holder after a restart.
-  func obstacle(for router: RouterSetup, mayWait: Bool) -> Blocker? {
+  func obstacle(for router: RouterSetup, mayWait: Bool) -> ParticipationBlocker? {
     guard router.configuration.transport == .multicast else { return nil }
     let memberships = router.binding.memberships
     if let reason = memberships.lazy.compactMap({ failures[$0] }).first { return .groupJoinFailed(reason) }

@@ -39,7 +39,7 @@ public struct Quorum: Sendable {
   public var hookEnd: Instant? {
     guard let end else { return nil }
     guard let leaseEnd = voting.leaseEnd else { return end }
-    return leaseEnd + Timing.kernelTardiness
+    return leaseEnd + Timing.addressExpirySlack
   }
 
   var deadline: Instant? { earliest(voting.nextRound, end) }
@@ -53,7 +53,7 @@ public struct Quorum: Sendable {
   /// The address that identifies a member in the lists of voters; nil if it does not vote. A member that was removed
   /// from the configuration keeps voting as long as an older list contains it.
   public func voter(_ member: Member) -> IPAddress? {
-    guard member.isConfigured || member.removed != nil else { return nil }
+    guard member.isConfigured || member.removedAt != nil else { return nil }
     let known = member.isConfigured ? voters : voting.voters.filter { !voting.lists.isInFile($0.address) }
     return known.first { $0.node == member.node }?.address
   }

@@ -100,7 +100,7 @@ public struct Voting: Sendable {
     /// The voter's latest ballot, when that arrived, and the last stamp that this node had made by then.
     var latest: (ballot: Ballot, time: Instant, ownStampAtArrival: UInt64)?
     /// When the voter last replied in time for a vote to count.
-    var answered: Instant?
+    var respondedAt: Instant?
     /// The end of this node's promise to the voter.
     var promiseEnd: Instant?
     /// Whether that promise is only assumed, because an earlier vipd may have made it.
@@ -119,7 +119,7 @@ public struct Voting: Sendable {
   /// seconds. So a reply must come early enough to leave a lease of 2 s.
   private static let maxReplyTime = Duration.milliseconds(250)
   /// How long a voter counts as reachable after its last response: two rounds, plus the time for a response.
-  public static let answerValidity = round * 2 + maxReplyTime
+  public static let responseValidity = round * 2 + maxReplyTime
   /// For how long a quorum makes this node the holder, counted from the oldest ask.
   private static let holdingTime = Duration.seconds(2)
   /// For this long after a restart, a yes that the previous vipd has sent may still complete another node's quorum.
@@ -238,7 +238,7 @@ public struct Voting: Sendable {
     var answer: Ballot.Flags = []
     if isLatest(received, of: index) {
       seats[index].latest = (received, now, stamp.microseconds)
-      if now - received.echo.time < Self.maxReplyTime { seats[index].answered = now }
+      if now - received.echo.time < Self.maxReplyTime { seats[index].respondedAt = now }
       if received.flags.contains(.release) { seats[index].promiseEnd = nil }  // Release rule
       endAssumedPromises(after: received, of: index)
       if received.flags.contains(.ask),
@@ -415,8 +415,8 @@ extension Voting {
 
   /// Whether a voter has answered in one of the last two rounds.
   func answers(_ index: Int, at now: Instant) -> Bool {
-    guard let answered = seats[index].answered else { return false }
-    return now - answered < Self.answerValidity
+    guard let respondedAt = seats[index].respondedAt else { return false }
+    return now - respondedAt < Self.responseValidity
   }
 
   /// The priority in this node's ballots; nil unless this node is a candidate, and is electable.

@@ -39,9 +39,9 @@ public struct Sender: Sendable {
   /// The maximum number of unknown senders to record. A limit is needed because any host can send to a multicast group.
   static let maxUnknown = 32
   /// How long a discarded packet is reported in status.
-  public static let memory = Duration.seconds(60)
+  public static let reportTimeout = Duration.seconds(60)
 
-  fileprivate var lastHeard: Instant { heard?.last ?? discarded?.at ?? Instant(sinceBoot: .zero) }
+  fileprivate var lastHeardAt: Instant { heard?.last ?? discarded?.at ?? Instant(sinceBoot: .zero) }
 }
 
 /// The counters of one virtual router in one family.
@@ -239,7 +239,7 @@ public struct Advertiser: Sendable {
     if let index = senders.indices.first(where: { senders[$0].address == address }) { return index }
     let unknown = senders.indices.filter { configuration.peer(at: senders[$0].address) == nil }
     if configuration.peer(at: address) == nil, unknown.count >= Sender.maxUnknown,
-      let oldest = unknown.min(by: { senders[$0].lastHeard < senders[$1].lastHeard })
+      let oldest = unknown.min(by: { senders[$0].lastHeardAt < senders[$1].lastHeardAt })
     {
       senders.remove(at: oldest)
     }

@@ -66,7 +66,7 @@ public struct HookState: Sendable {
     guard let timeout = configuration.hookTimeout else { return }
     // Wait longer than the time between hellos, so that the other holder's packets keep postponing the repetitions
     // until the split brain is over.
-    let soon = now + max(configuration.memory, Timing.nextHelloWait)
+    let soon = now + max(configuration.holderTimeout, Timing.nextHelloWait)
     repetitions = [soon, soon + timeout / 4, soon + timeout]
   }
 
@@ -80,5 +80,5 @@ public struct HookState: Sendable {
 
 extension VirtualRouterConfiguration {
   /// An Active Router that sends no advertisement for this time is considered gone.
-  public var memory: Duration { interval.duration * 3 }
+  public var holderTimeout: Duration { interval.duration * 3 }
 }

@@ -29,7 +29,7 @@ struct MoveCauses {
     case .silence where state?.report.fitness.participates == false, .released:
       return reportedFault ?? "\(predecessor) released it"
     case .silence(let holder):
-      return seemsIsolated(since: holder.heard)
+      return seemsIsolated(since: holder.lastHeardAt)
         ? "\(nodeName) no longer heard any other node" : "\(predecessor) stopped answering"
     case .preemption(let holder), .moved(let holder):
       return Self.cause(
@@ -97,7 +97,7 @@ struct MoveCauses {
   /// Whether the other standbys have fallen silent together with the holder. The fault is then probably on this node.
   private func seemsIsolated(since silenceBegin: Instant) -> Bool {
     let firstRequestAt = HolderProbe.firstHelloRequest(after: silenceBegin, inputs.configuration.interval)
-    guard now - firstRequestAt >= Timing.answerTime else { return false }
+    guard now - firstRequestAt >= Timing.maxResponseTime else { return false }
     let others = inputs.members.states.filter { $0.isStandby(at: now) && $0.report.fitness.participates }
     return !others.isEmpty && others.allSatisfy { $0.time < firstRequestAt }
   }

@@ -19,7 +19,7 @@ import RouterTypes
 import VRRP
 
 /// All state of one virtual router on this node.
-public struct Router: Sendable {
+public struct RouterController: Sendable {
   private(set) var inputs: RouterInputs
   private(set) var silenceWatch = SilenceWatch()
   /// The vote on this virtual router; nil unless the holder needs a quorum.
@@ -52,7 +52,7 @@ public struct Router: Sendable {
     let wasActive = isActive
     // After a stall, another node may have served the addresses. `connections: keep` must learn that before an overdue
     // announcement brings that node's clients here.
-    if let tenure = election.phase.tenure, now - tenure.lastAdvertisement > configuration.memory {
+    if let tenure = election.phase.tenure, now - tenure.lastAdvertisement > configuration.holderTimeout {
       reportContest(&outbox, at: now)
     }
     let electionEvent = record(event, &outbox, at: now)
@@ -68,19 +68,19 @@ public struct Router: Sendable {
   }
 
   /// Sets the wall clock, which signed advertisements need. No decision depends on it.
-  mutating func setBootTime(_ time: Duration) { inputs.nodeFacts.conditions.bootTime = time }
+  mutating func setBootTime(_ time: Duration) { inputs.nodeEnvironment.conditions.bootTime = time }
 }
 
 // MARK: - 1. Recording the input
 
-extension Router {
+extension RouterController {
   /// Passes an event to the parts that it concerns, and returns the corresponding event for the election.
   private mutating func record(_ event: RouterEvent, _ outbox: inout Outbox, at now: Instant) -> Election.Event {
     switch event {
-    case .setup(let setup, let nodeFacts):
-      update(nodeFacts, &outbox, at: now)
+    case .setup(let setup, let nodeEnvironment):
+      update(nodeEnvironment, &outbox, at: now)
       return apply(setup, &outbox, at: now)
-    case .nodeFacts(let nodeFacts): update(nodeFacts, &outbox, at: now)
+    case .nodeEnvironment(let nodeEnvironment): update(nodeEnvironment, &outbox, at: now)
     case .deadline:
       for timer in Timer.allCases where deadline(of: timer, at: now).isDue(at: now) { expire(timer, &outbox, at: now) }
       return .timer(silenceWatch.takeoverPermission(in: election, at: now))
@@ -121,10 +121,10 @@ extension Router {
     return .conditions
   }
 
-  private mutating func update(_ nodeFacts: NodeFacts, _ outbox: inout Outbox, at now: Instant) {
-    let isUDPRefused = nodeFacts.conditions.isUDPRefused
+  private mutating func update(_ nodeEnvironment: NodeEnvironment, _ outbox: inout Outbox, at now: Instant) {
+    let isUDPRefused = nodeEnvironment.conditions.isUDPRefused
     if isUDPRefused != conditions.isUDPRefused { health.recordHellos(areRefused: isUDPRefused, at: now) }
-    inputs.nodeFacts = nodeFacts
+    inputs.nodeEnvironment = nodeEnvironment
     outbox.request(.settings)
   }
 
@@ -155,7 +155,7 @@ extension Router {
   }
 
   /// Ends the present role immediately, without a handover.
-  private mutating func interrupt(because blocker: Blocker, _ outbox: inout Outbox, at now: Instant) {
+  private mutating func interrupt(because blocker: ParticipationBlocker, _ outbox: inout Outbox, at now: Instant) {
     perform(election.handle(.interrupt(blocker), under: election.conditions, at: now), &outbox, at: now)
     heldAddresses.forgetRefusals()
   }
@@ -173,7 +173,7 @@ extension Router {
     }
     guard inputs.isFromPeer(received) else { return .conditions }
     return .advertisement(
-      inputs.members.sighting(of: received, in: inputs.configuration, holder: election.holder, at: now))
+      inputs.members.observedRouter(of: received, in: inputs.configuration, holder: election.holder, at: now))
   }
 
   private mutating func receiveHello(_ report: Hello.RouterReport, from origin: RouterMembers.Origin, at now: Instant)
@@ -203,7 +203,7 @@ extension Router {
 
 // MARK: - 2 and 3. Assessing health, and running the election
 
-extension Router {
+extension RouterController {
   /// Assesses this node's health, and passes it to the election with the event. Health depends on the role, so both are
   /// repeated until the role stays the same.
   private mutating func runElection(on firstEvent: Election.Event, _ outbox: inout Outbox, at now: Instant) {
@@ -281,7 +281,7 @@ extension Router {
 
 // MARK: - 4. Deriving the outputs
 
-extension Router {
+extension RouterController {
   private mutating func deriveOutputs(_ outbox: inout Outbox, at now: Instant) {
     if let reason = roleHistory.lastTransition?.reason {
       hooks.align(
@@ -302,7 +302,7 @@ extension Router {
 // Clients use the host that has announced an address last. So whenever another host may have announced it, or the
 // kernel has lost it, the holder announces it again.
 
-extension Router {
+extension RouterController {
   /// Reacts to an event that arrived while this node was the holder, after the election has handled it.
   private mutating func defendAddresses(after event: RouterEvent, _ outbox: inout Outbox, at now: Instant) {
     guard isActive else {
@@ -391,13 +391,13 @@ extension Router {
 
   /// Whether this node has been Active for so long that another holder's packet cannot be the predecessor's last one.
   private func hasHeldForAnInterval(at now: Instant) -> Bool {
-    now - roleHistory.since > max(configuration.interval.duration, Timing.answerTime)
+    now - roleHistory.since > max(configuration.interval.duration, Timing.maxResponseTime)
   }
 }
 
 // MARK: - Quorum mode
 
-extension Router {
+extension RouterController {
   private mutating func updateQuorum(_ setup: RouterSetup, at now: Instant) {
     guard let rule = configuration.quorumRule, let own = configuration.families.first?.localAddress else {
       quorum = nil
@@ -435,7 +435,7 @@ extension Router {
 
 // MARK: - Timers
 
-extension Router {
+extension RouterController {
   /// All reasons for which a virtual router wakes up.
   private enum Timer: CaseIterable {
     case election, probe, health, quorum

@@ -1,4 +1,4 @@
-// The input of ``Router``: everything that can happen to one virtual router on this node.
+// The input of ``RouterController``: everything that can happen to one virtual router on this node.
 
 import NetworkTypes
 import Peers
@@ -14,9 +14,9 @@ enum RouterEvent {
   // MARK: The node
 
   /// vipd has started, or the configuration or the host's interfaces have changed.
-  indirect case setup(RouterSetup, NodeFacts)
-  indirect case nodeFacts(NodeFacts)
-  /// ``Router/deadline`` is due, and all packets that have arrived were handled.
+  indirect case setup(RouterSetup, NodeEnvironment)
+  indirect case nodeEnvironment(NodeEnvironment)
+  /// ``RouterController/deadline`` is due, and all packets that have arrived were handled.
   case deadline
   /// This node may have been stalled. Runs the election, so that a holder whose lease or quorum has expired steps down
   /// before it acts as the holder again.
@@ -63,16 +63,16 @@ enum RouterEvent {
 }
 
 /// The node-wide state that a virtual router needs for its decisions.
-struct NodeFacts: Sendable {
+struct NodeEnvironment: Sendable {
   var conditions: NodeConditions
   /// A fault of the host that keeps this node out of the election: it cannot receive the advertisements that it needs,
   /// or cannot keep addresses installed.
-  var obstacle: Blocker?
+  var obstacle: ParticipationBlocker?
   /// Whether this node has not heard any other host yet, so that its switch port may be blocked. See ``PortProbation``.
   var hasHeardNobody = false
   /// The names of the peers that may run another VRRP implementation.
   var plainPeers: Set<String> = []
-  /// Whether another VRRP implementation may have replaced a peer's silent vipd. See ``Memory/hasSilentPeer``.
+  /// Whether another VRRP implementation may have replaced a peer's silent vipd. See ``Persistence/hasSilentPeer``.
   var hasSilentPeer = false
 }
 

@@ -38,10 +38,10 @@ struct RouterHealth: Sendable {
       isHolder: isHolder || isResuming,
       isEligible: quorum?.isElectable != false && inputs.members.allNameThisNode(at: now),
       mayFailBack: history.memberThatMissesThisNode(among: inputs.members, at: now) == nil,
-      hasHeardNobody: inputs.nodeFacts.hasHeardNobody,
+      hasHeardNobody: inputs.nodeEnvironment.hasHeardNobody,
       lacksFamily: inputs.binding.familyFailure != nil,
       sharesDemotionWithHolder: isDemoted && inputs.members.isHolderDemoted(in: inputs.configuration, at: now))
-    participation.assess(inputs.configuration, inputs.nodeFacts.conditions, situation, at: now)
+    participation.assess(inputs.configuration, inputs.nodeEnvironment.conditions, situation, at: now)
 
     var result = electionConditions(inputs, quorum, isHolder: isHolder, at: now)
     guard !inputs.configuration.trackers.isEmpty else {
@@ -70,13 +70,15 @@ struct RouterHealth: Sendable {
     result.isPinned = participation.isPinned
     result.isFlapping = participation.damping.failures > 1
     result.members = inputs.members.states
-    result.hasSilentPeer = inputs.nodeFacts.hasSilentPeer && quorum == nil
+    result.hasSilentPeer = inputs.nodeEnvironment.hasSilentPeer && quorum == nil
     result.maxAbsence = inputs.configuration.maxAbsence
     if let quorum {
       result.hasQuorum = quorum.end != nil && !quorum.end.isDue(at: now)
       result.electable = isHolder ? quorum.electable(among: inputs.members, at: now) : []
-    } else if !inputs.nodeFacts.plainPeers.isEmpty {
-      let plainPeers = inputs.configuration.families[0].peers.filter { inputs.nodeFacts.plainPeers.contains($0.node) }
+    } else if !inputs.nodeEnvironment.plainPeers.isEmpty {
+      let plainPeers = inputs.configuration.families[0].peers.filter {
+        inputs.nodeEnvironment.plainPeers.contains($0.node)
+      }
       result.bestPlainPeer = plainPeers.compactMap(\.healthyPriority).max()?.rawValue ?? 0
     }
     return result
@@ -143,31 +145,31 @@ extension RouterHealth {
   /// Why the configuration or the host keeps this node out of the election; nil if nothing does. Faults that only make
   /// the node the last resort are checked last, so that they cannot hide a worse one.
   private func hostBlocker(_ inputs: RouterInputs, _ addresses: HeldAddresses, isHolder: Bool, at now: Instant)
-    -> Blocker?
+    -> ParticipationBlocker?
   {
     if inputs.isRemoved { return .removed }
     if inputs.isWitness { return .witness }
-    if let blocker = inputs.binding.blocker ?? inputs.nodeFacts.obstacle ?? addresses.failures.blocker {
+    if let blocker = inputs.binding.blocker ?? inputs.nodeEnvironment.obstacle ?? addresses.failures.blocker {
       return blocker
     }
     if isBehindFirewall(inputs, at: now) { return .firewall }
     if let failure = inputs.binding.familyFailure, hasPeerWithBothFamilies(inputs, isHolder: isHolder, at: now) {
       return .networkFailed(failure.sentence)
     }
-    return inputs.binding.placement?.missingNetwork(of: inputs.configuration).map(Blocker.networkFailed)
+    return inputs.binding.placement?.missingNetwork(of: inputs.configuration).map(ParticipationBlocker.networkFailed)
   }
 
   /// Whether a peer still has both IPv4 and IPv6, and its checks are no worse than this node's. Losing one family
   /// lowers the priority only then. A plain peer does not report its state, so it is assumed to have both.
   private func hasPeerWithBothFamilies(_ inputs: RouterInputs, isHolder: Bool, at now: Instant) -> Bool {
-    if inputs.nodeFacts.plainPeers.contains(where: inputs.isPeer) { return true }
+    if inputs.nodeEnvironment.plainPeers.contains(where: inputs.isPeer) { return true }
     let checked = inputs.conditions.effectivePriority(in: inputs.configuration, isHolder: isHolder)
     let own = Fitness(checked.priority, of: inputs.configuration.healthyPriority)
     return inputs.members.states.contains { member in
       let theirs = member.report.fitness
       guard member.isAlive(at: now), theirs.participates, !theirs.isLastResort else { return false }
       // Ignore a member that has only just got the family back, because it may be about to return on this node too.
-      if let lacked = member.lackedFamily, now - lacked < PeerTiming.gracePeriod { return false }
+      if let lacked = member.lackedFamilyAt, now - lacked < PeerTiming.gracePeriod { return false }
       return !own.isHealthier(than: theirs)
     }
   }

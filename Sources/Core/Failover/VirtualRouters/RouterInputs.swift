@@ -1,5 +1,5 @@
 // What one virtual router has been told: its configuration, its interfaces, the members' hellos, and the node's state.
-// The other parts of `Router` only read it.
+// The other parts of `RouterController` only read it.
 
 import NetworkTypes
 import Peers
@@ -12,11 +12,11 @@ struct RouterInputs: Sendable {
   private(set) var isRemoved = false
   var binding = InterfaceBinding()
   var members = RouterMembers()
-  var nodeFacts: NodeFacts
+  var nodeEnvironment: NodeEnvironment
 
   init(_ configuration: VirtualRouterConfiguration, _ conditions: NodeConditions) {
     self.configuration = configuration
-    nodeFacts = NodeFacts(conditions: conditions)
+    nodeEnvironment = NodeEnvironment(conditions: conditions)
   }
 
   mutating func adoptConfiguration(of setup: RouterSetup, at now: Instant) {
@@ -25,8 +25,8 @@ struct RouterInputs: Sendable {
     if !isRemoved { members.refresh(for: configuration, at: now) }
   }
 
-  @inline(__always) var conditions: NodeConditions { nodeFacts.conditions }
-  var nodeName: String { nodeFacts.conditions.name }
+  @inline(__always) var conditions: NodeConditions { nodeEnvironment.conditions }
+  var nodeName: String { nodeEnvironment.conditions.name }
   var isWitness: Bool { configuration.quorumRule?.isWitness == true }
   /// Whether this host can serve only one of the virtual router's two address families.
   var lacksFamily: Bool { binding.placement?.familyFailure != nil }

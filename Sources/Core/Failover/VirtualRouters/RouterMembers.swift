@@ -77,14 +77,14 @@ public struct RouterMembers: Sendable {
     let linkLocal = usesLinkLocal ? member.linkLocal : nil
     var state = MemberState(
       node: member.node, address: linkLocal ?? usual,
-      report: said.limited(to: configuration.interval), time: origin.time, since: now, confirmed: member.received)
+      report: said.limited(to: configuration.interval), time: origin.time, since: now, confirmedAt: member.confirmedAt)
     // Keep the start times only if reception was uninterrupted. A hello that is already old has waited in a queue while
     // this node was stalled, which counts as an interruption.
     if let known, known.isAlive(at: origin.time), now - origin.time < Timing.maxRequestAge {
       state.since = known.since
       if known.isActive == state.isActive { state.roleSince = known.roleSince }
     }
-    state.lackedFamily = said.lacksFamily ? origin.time : known?.lackedFamily
+    state.lackedFamilyAt = said.lacksFamily ? origin.time : known?.lackedFamilyAt
     state.hearing = origin.hearing
     state.isConfigured = peer != nil
     state.hasSameFile = said.agrees(withConfigured: peer?.healthyPriority)
@@ -134,14 +134,14 @@ public struct RouterMembers: Sendable {
   /// differently, and two routers could each yield to the other.
   ///
   /// - Parameter holder: the router that this node follows.
-  func sighting(
+  func observedRouter(
     of received: ReceivedAdvertisement, in configuration: VirtualRouterConfiguration, holder: ActiveRouter?,
     at now: Instant
   )
-    -> Election.Sighting
+    -> Election.ObservedRouter
   {
     let priority = received.advertisement.priority
-    var router = ActiveRouter(address: received.source, priority: priority, heard: now)
+    var router = ActiveRouter(address: received.source, priority: priority, lastHeardAt: now)
     let peers = configuration.families[0].peers
     guard let node = node(at: received.source, in: configuration) else {
       // A plain peer's link-local address is unknown, so attribute its IPv6 multicast advertisement to the known holder
@@ -153,7 +153,7 @@ public struct RouterMembers: Sendable {
       }
       let own = Priority(rawValue: priority.fieldValue) ?? .least
       let healthy = peers.compactMap(\.healthyPriority).filter { $0 >= own }.min() ?? own
-      return Election.Sighting(router, interval: received.advertisement.interval, healthyPriority: healthy)
+      return Election.ObservedRouter(router, interval: received.advertisement.interval, healthyPriority: healthy)
     }
     let peer = peers.first { $0.node == node }
     let index = states.indices.first { index in
@@ -163,13 +163,13 @@ public struct RouterMembers: Sendable {
       if !received.source.isLinkLocal || received.family != peer?.address.family {
         router.address = peer?.address ?? router.address
       }
-      return Election.Sighting(
+      return Election.ObservedRouter(
         router, interval: received.advertisement.interval, healthyPriority: peer?.healthyPriority ?? .least)
     }
     // The interval comes from the member's hello: one from a forged advertisement could delay a takeover by two
     // minutes.
     router.address = states[index].address
-    return Election.Sighting(
+    return Election.ObservedRouter(
       router, interval: states[index].report.interval, healthyPriority: states[index].report.healthyPriority)
   }
 }

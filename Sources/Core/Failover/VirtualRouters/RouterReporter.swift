@@ -11,7 +11,7 @@ struct RouterReporter: Sendable {
   /// The number of role changes since vipd started.
   private(set) var transitionCount = 0
   /// The last handover that this node or another holder has aborted. `vipctl drain` and `vipctl move` report it.
-  private(set) var lastAbort: (successor: Successor, obstacle: Obstacle, time: Instant)?
+  private(set) var lastAbort: (successor: Successor, obstacle: HandoverObstacle, time: Instant)?
   private var moves = MoveRecorder()
   private var linkReports = LinkReports()
   /// The failed trackers that the log has already reported as ignored.
@@ -50,7 +50,7 @@ struct RouterReporter: Sendable {
     moves.recordHandover(election.phase.handover?.progress, inputs)
   }
 
-  mutating func recordAbort(to successor: Successor, because obstacle: Obstacle, at now: Instant) {
+  mutating func recordAbort(to successor: Successor, because obstacle: HandoverObstacle, at now: Instant) {
     lastAbort = (successor, obstacle, now)
   }
 
@@ -62,7 +62,7 @@ struct RouterReporter: Sendable {
   ) {
     let configuration = inputs.configuration
     let peer = configuration.peer(at: other)?.node
-    let isNew = splitBrain.record(other, peer, priority, at: now, memory: configuration.memory)
+    let isNew = splitBrain.record(other, peer, priority, at: now, holderTimeout: configuration.holderTimeout)
     guard isNew, let text = MessageFormatter(configuration: configuration, now: now).text(for: splitBrain) else {
       return
     }

@@ -8,7 +8,7 @@ import Peers
 import RouterTypes
 import VRRP
 
-extension Router {
+extension RouterController {
   @inline(__always) public var configuration: VirtualRouterConfiguration { inputs.configuration }
   @inline(__always) public var isRemoved: Bool { inputs.isRemoved }
   @inline(__always) public var binding: InterfaceBinding { inputs.binding }
@@ -23,7 +23,7 @@ extension Router {
   public var vrid: VRID { configuration.vrid }
   @inline(__always) public var role: StateName { election.phase.role }
   @inline(__always) public var isActive: Bool { role == .active }
-  public var blocker: Blocker? { participation.blocker }
+  public var blocker: ParticipationBlocker? { participation.blocker }
   public var isWitness: Bool { inputs.isWitness }
   /// Whether the virtual router was removed from the configuration and has released its addresses. It may still serve
   /// connections.
@@ -64,7 +64,7 @@ extension Router {
 
 // MARK: - Who holds the addresses
 
-extension Router {
+extension RouterController {
   /// The names of the nodes that hold the addresses; more than one means a split brain. The node that took over last
   /// always counts. An earlier holder counts only if it was still Active well after that takeover, because it may have
   /// died since its last hello.
@@ -84,11 +84,14 @@ extension Router {
   public func advertisingHolder(at now: Instant) -> ActiveRouter? {
     guard role == .initialize else { return election.holder?.priority == .releasing ? nil : election.holder }
     for peer in configuration.families[0].peers where members[peer.node]?.isAlive(at: now) != true {
-      guard let heard = advertiser.sender(at: peer.address)?.heard, now - heard.last < configuration.memory else {
+      guard let heard = advertiser.sender(at: peer.address)?.heard, now - heard.last < configuration.holderTimeout
+      else {
         continue
       }
       let priority = heard.advertisement.priority
-      if priority != .releasing { return ActiveRouter(address: peer.address, priority: priority, heard: heard.last) }
+      if priority != .releasing {
+        return ActiveRouter(address: peer.address, priority: priority, lastHeardAt: heard.last)
+      }
     }
     return nil
   }
@@ -96,7 +99,7 @@ extension Router {
 
 // MARK: - Who is next
 
-extension Router {
+extension RouterController {
   var ownCandidate: Candidate { Candidate(address: primaryAddress, fitness: participation.fitness) }
 
   /// The order of succession that the holder has published. If the holder is a plain peer, or there is none, this node
@@ -124,7 +127,7 @@ extension Router {
   public var isMovePending: Bool { election.phase.handover != nil || health.comparison.deadline != nil }
 
   /// Describes for an admin why a handover has failed.
-  public func sentence(for obstacle: Obstacle, of successor: Successor) -> String {
+  public func sentence(for obstacle: HandoverObstacle, of successor: Successor) -> String {
     guard case .member(let address) = successor else { return "no other node took over" }
     let failure = obstacle == .notReady ? "did not confirm that it is ready" : "did not install the addresses"
     return "\(name(of: address)) \(failure)"
@@ -133,7 +136,7 @@ extension Router {
 
 // MARK: - For the members
 
-extension Router {
+extension RouterController {
   /// Builds this virtual router's part of a hello to the given member.
   func report(to member: Member, at now: Instant) -> Hello.RouterReport {
     var report = Hello.RouterReport(
@@ -188,7 +191,7 @@ extension Hello.RouterReport {
 
 // MARK: - For the probes of a silent holder
 
-extension Router {
+extension RouterController {
   /// Whether this node is holding back its takeover because another host replies for the addresses.
   public var isOccupied: Bool { silenceWatch.probe?.isOccupied == true }
 
@@ -208,7 +211,7 @@ extension Router {
 
 // MARK: - For the reconciler
 
-extension Router {
+extension RouterController {
   /// Whether this virtual router waits for the reconciler's next report.
   var awaitsKernel: Bool { heldAddresses.awaitsKernel }
 

@@ -9,7 +9,7 @@ import VRRP
 /// The virtual routers of a node, with an index by VRID and the addresses of all of them.
 public struct Routers: Sendable, RandomAccessCollection {
   /// The virtual routers in configuration order. Removed ones come last, until they have released their addresses.
-  private var all: [Router] = []
+  private var all: [RouterController] = []
   /// A copy of each virtual router's deadline. All are scanned after each event, which is faster in a compact array.
   private var deadlines: [Instant] = []
   /// Maps each VRID to its index in `all`; 255 if the VRID is unused.
@@ -26,7 +26,7 @@ public struct Routers: Sendable, RandomAccessCollection {
 
   private static let never = Instant(sinceBoot: .seconds(Int64.max))
 
-  init(_ routers: [Router] = []) {
+  init(_ routers: [RouterController] = []) {
     all = routers
     deadlines = routers.map { $0.deadline ?? Self.never }
     for (index, router) in routers.enumerated() { positions[Int(router.vrid.rawValue)] = UInt8(index) }
@@ -42,7 +42,7 @@ public struct Routers: Sendable, RandomAccessCollection {
   public var startIndex: Int { 0 }
   public var endIndex: Int { all.count }
 
-  public internal(set) subscript(index: Int) -> Router {
+  public internal(set) subscript(index: Int) -> RouterController {
     _read { yield all[index] }
     _modify {
       defer { deadlines[index] = all[index].deadline ?? Self.never }
@@ -50,7 +50,7 @@ public struct Routers: Sendable, RandomAccessCollection {
     }
   }
 
-  public subscript(vrid: VRID) -> Router? { index(of: vrid).map { all[$0] } }
+  public subscript(vrid: VRID) -> RouterController? { index(of: vrid).map { all[$0] } }
 
   public func isActive(_ vrid: VRID) -> Bool {
     guard let index = index(of: vrid) else { return false }
@@ -125,15 +125,15 @@ public struct Routers: Sendable, RandomAccessCollection {
   /// Pairs each entry of a new configuration with an existing or new virtual router, and the setup to apply to it.
   /// Removed virtual routers are appended if they still have to hand over or to vote.
   func matching(_ file: [VirtualRouterConfiguration], _ conditions: NodeConditions, at now: Instant)
-    -> [(router: Router, setup: RouterSetup)]
+    -> [(router: RouterController, setup: RouterSetup)]
   {
     let before = all.map(\.configuration)
-    var pairs: [(router: Router, setup: RouterSetup)] = []
+    var pairs: [(router: RouterController, setup: RouterSetup)] = []
     var continued: Set<Int> = []
     for configuration in file {
       var setup = RouterSetup(configuration: configuration, isFromFile: true)
       guard let index = configuration.predecessor(in: before, file: file) else {
-        pairs.append((Router(configuration, conditions, since: now), setup))
+        pairs.append((RouterController(configuration, conditions, since: now), setup))
         continue
       }
       if configuration.canReconfigureInPlace(from: before[index]) { setup.binding = all[index].binding }

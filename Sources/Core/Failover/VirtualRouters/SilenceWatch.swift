@@ -47,7 +47,7 @@ struct SilenceWatch: Sendable {
     guard let probe else { return }
     let mayServe = suspects.contains { suspect in
       if isAssumed || suspect.interfaceIndex == nil { return true }
-      guard let repliedAt = suspect.answered else { return false }
+      guard let repliedAt = suspect.probeReplyAt else { return false }
       return now - repliedAt <= probe.hostTimeout
     }
     if mayServe || probe.mustBeFree { self.probe?.recordReply(isAssumed: isAssumed, at: now) }

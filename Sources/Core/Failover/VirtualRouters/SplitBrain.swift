@@ -21,20 +21,20 @@ public struct SplitBrain: Sendable {
   }
 
   /// Records an advertisement or a hello of another Active Router. The split brain ends if no other follows within
-  /// `memory`.
+  /// `holderTimeout`.
   ///
   /// - Returns: Whether this is a new split brain.
   mutating func record(
-    _ other: IPAddress, _ node: String?, _ priority: Priority, at now: Instant, memory: Duration
+    _ other: IPAddress, _ node: String?, _ priority: Priority, at now: Instant, holderTimeout: Duration
   ) -> Bool {
     // Compare names rather than addresses, because a router has one address in each family. An unknown name matches any
     // router, because the link-local source of IPv6 multicast is not in the configuration.
     if let known = present, now < known.end, known.node == node || known.node == nil || node == nil {
       present?.priority = priority
-      present?.end = now + memory
+      present?.end = now + holderTimeout
       return false
     }
-    present = Episode(other: other, node: node, priority: priority, end: now + memory)
+    present = Episode(other: other, node: node, priority: priority, end: now + holderTimeout)
     count += 1
     return true
   }

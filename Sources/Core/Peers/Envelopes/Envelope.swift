@@ -18,7 +18,7 @@ import NetworkTypes
 /// A received envelope with a parsed header. Its fields are not authenticated until ``open(with:)`` succeeds.
 public struct Envelope: Sendable {
   /// The ID of the key with which the envelope claims to be sealed.
-  public let mark: UInt32
+  public let keyID: UInt32
   /// The sender and the receiver are each identified by their first address in the configuration.
   public let sender: IPAddress
   public let receiver: IPAddress
@@ -42,8 +42,8 @@ public struct Envelope: Sendable {
   public static func seal(_ content: [UInt8], from sender: IPAddress, with key: EnvelopeKey, ticket: UInt32 = 0)
     -> [UInt8]
   {
-    var bytes = bigEndianBytes(of: key.mark)
-    bytes += [key.lane.rawValue, 0]
+    var bytes = bigEndianBytes(of: key.keyID)
+    bytes += [key.trafficClass.rawValue, 0]
     bytes += bigEndianBytes(of: UInt16(overhead + content.count))
     bytes += bigEndianBytes(of: ticket)
     bytes += sender.mappedBytes
@@ -61,7 +61,7 @@ public struct Envelope: Sendable {
     guard received.count > Self.overhead else { return nil }
     let length = Int(UInt16(bigEndianBytes: received[Self.lengthField]))
     guard length > Self.overhead, length <= received.count else { return nil }
-    mark = UInt32(bigEndianBytes: received.prefix(4))
+    keyID = UInt32(bigEndianBytes: received.prefix(4))
     sender = IPAddress(mappedBytes: received[Self.senderField])
     receiver = IPAddress(mappedBytes: received[Self.receiverField])
     bytes = Array(received[..<length])
@@ -69,7 +69,7 @@ public struct Envelope: Sendable {
 
   /// The content; nil unless the envelope was sealed with this key, and has not been changed since.
   public func open(with key: EnvelopeKey) -> [UInt8]? {
-    guard mark == key.mark, receiver == key.receiver else { return nil }
+    guard keyID == key.keyID, receiver == key.receiver else { return nil }
     var opened = bytes
     guard vipd_aes_siv(false, key.cipherKey, &opened, CInt(Self.headerSize), CInt(bytes.count)) else { return nil }
     return Array(opened[Self.overhead...])

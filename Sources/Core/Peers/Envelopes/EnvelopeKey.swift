@@ -6,29 +6,29 @@ import VRRP
 
 /// Seals and opens the envelopes of one traffic class to one receiver. `description` hides its bytes.
 public struct EnvelopeKey: Sendable, Hashable, CustomStringConvertible {
-  let lane: EnvelopeLane
+  let trafficClass: TrafficClass
   let receiver: IPAddress
   let clusterKey: ClusterKey
   /// The key for AES-256-SIV: 64 bytes. RFC 5297 §2.6
   let cipherKey: [UInt8]
   /// The key ID, which is the first four bytes of each envelope. It is sent unencrypted, but a host that has never seen
   /// an envelope cannot guess it to pass the kernel's filter.
-  public let mark: UInt32
+  public let keyID: UInt32
   private let ticketKey: [UInt8]
 
   // The parts of the derived key material.
   private static let cipherKeyBytes = 0..<64
   private static let ticketKeyBytes = 64..<96
-  private static let markBytes = 96..<100
+  private static let keyIDBytes = 96..<100
 
-  public init(_ key: ClusterKey, lane: EnvelopeLane, to receiver: IPAddress) {
-    let material = key.derive(Self.markBytes.upperBound, for: [lane.rawValue] + receiver.mappedBytes)
-    self.lane = lane
+  public init(_ key: ClusterKey, trafficClass: TrafficClass, to receiver: IPAddress) {
+    let material = key.derive(Self.keyIDBytes.upperBound, for: [trafficClass.rawValue] + receiver.mappedBytes)
+    self.trafficClass = trafficClass
     self.receiver = receiver
     clusterKey = key
     cipherKey = Array(material[Self.cipherKeyBytes])
     ticketKey = Array(material[Self.ticketKeyBytes])
-    mark = UInt32(bigEndianBytes: material[Self.markBytes])
+    keyID = UInt32(bigEndianBytes: material[Self.keyIDBytes])
   }
 
   /// Returns the ticket for one second: a number that only hosts with the key can predict. The kernel's filter requires
@@ -39,5 +39,5 @@ public struct EnvelopeKey: Sendable, Hashable, CustomStringConvertible {
     UInt32(bigEndianBytes: hmac(of: bigEndianBytes(of: Int64(second)), key: ticketKey).prefix(4))
   }
 
-  public var description: String { "key with mark \(mark)" }
+  public var description: String { "key with mark \(keyID)" }
 }

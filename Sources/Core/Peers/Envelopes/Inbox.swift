@@ -11,9 +11,9 @@ struct Inbox: Sendable {
   private var keys: [EnvelopeKey] = []
   /// Detects floods of envelopes with unknown key IDs. The kernel normally lets such envelopes through, so that the
   /// status can report a member that uses a different key.
-  private var unknownMarkGuard = FloodGuard()
+  private var unknownKeyGuard = FloodGuard()
   /// Detects floods of forged or replayed envelopes that carry the ID of one of this node's keys.
-  private var ownMarkGuard = FloodGuard()
+  private var knownKeyGuard = FloodGuard()
   /// Whether a flood has begun, changed, or ended since the last filter was made.
   private(set) var isFilterStale = false
 
@@ -30,14 +30,16 @@ struct Inbox: Sendable {
   }
 
   mutating func use(_ clusterKeys: ClusterKeys?, ownAddresses: Set<IPAddress>) {
-    keys = (clusterKeys?.all ?? []).flatMap { key in ownAddresses.map { EnvelopeKey(key, lane: .states, to: $0) } }
+    keys = (clusterKeys?.all ?? []).flatMap { key in
+      ownAddresses.map { EnvelopeKey(key, trafficClass: .states, to: $0) }
+    }
   }
 
   mutating func open(_ received: ReceivedEnvelope, at now: Instant) -> Verdict {
     let envelope = Envelope(received.bytes)
-    guard let key = keys.first(where: { $0.mark == received.mark }) else {
+    guard let key = keys.first(where: { $0.keyID == received.keyID }) else {
       rejected += 1
-      if unknownMarkGuard.recordUseless(received, at: now) { isFilterStale = true }
+      if unknownKeyGuard.recordUseless(received, at: now) { isFilterStale = true }
       return envelope.map(Verdict.unknownKey) ?? .invalid
     }
     guard let envelope, let content = envelope.open(with: key), let message = PeerMessage(decoding: content) else {
@@ -50,12 +52,12 @@ struct Inbox: Sendable {
 
   /// Counts an invalid, replayed, or outdated envelope with a known key ID toward the flood limit.
   mutating func countUseless(_ received: ReceivedEnvelope, at now: Instant) {
-    if ownMarkGuard.recordUseless(received, at: now) { isFilterStale = true }
+    if knownKeyGuard.recordUseless(received, at: now) { isFilterStale = true }
   }
 
   mutating func expireFloods(at now: Instant) {
-    if unknownMarkGuard.expire(at: now) { isFilterStale = true }
-    if ownMarkGuard.expire(at: now) { isFilterStale = true }
+    if unknownKeyGuard.expire(at: now) { isFilterStale = true }
+    if knownKeyGuard.expire(at: now) { isFilterStale = true }
   }
 
   /// Makes the kernel's filter for the current keys and floods, and clears ``isFilterStale``.
@@ -65,13 +67,13 @@ struct Inbox: Sendable {
   ///   - wallClock: in seconds since 1970.
   mutating func makeFilter(interfaces: [Int], wallClock: Int) -> EnvelopeFilter {
     isFilterStale = false
-    var filter = EnvelopeFilter(marks: keys.map(\.mark).sorted())
+    var filter = EnvelopeFilter(keyIDs: keys.map(\.keyID).sorted())
     guard !keys.isEmpty else { return filter }
     let ownPaths = interfaces.flatMap { index in
-      EnvelopeCarrier.allCases.map { EnvelopePath($0, interfaceIndex: index) }
+      EnvelopeTransport.allCases.map { EnvelopePath($0, interfaceIndex: index) }
     }
-    filter.openPaths = Set(ownPaths).subtracting(unknownMarkGuard.floods.keys)
-    filter.requiredTickets = ownMarkGuard.floods.mapValues { flood in
+    filter.openPaths = Set(ownPaths).subtracting(unknownKeyGuard.floods.keys)
+    filter.requiredTickets = knownKeyGuard.floods.mapValues { flood in
       let present = keys.flatMap { key in Self.ticketWindow.map { key.ticket(at: wallClock + $0) } }
       return Set(present).subtracting(flood.abusedTickets)
     }

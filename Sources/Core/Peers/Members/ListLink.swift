@@ -28,7 +28,7 @@ public struct ListLink: Sendable, Hashable {
   public var address: IPAddress { sealingKey.receiver }
 
   /// The key IDs of the member's envelopes, which the kernel's filter must pass.
-  public var marks: [UInt32] { openingKeys.map(\.mark) }
+  public var keyIDs: [UInt32] { openingKeys.map(\.keyID) }
 
   public func seal(_ message: ListMessage) -> OutgoingEnvelope {
     let bytes = Envelope.seal(message.encoded, from: ownAddress, with: sealingKey)

@@ -17,9 +17,9 @@ public struct Member: Sendable {
   /// Whether the member is in this node's current configuration.
   public private(set) var isConfigured: Bool
   /// When the member was removed from the configuration; nil if it is still configured, or never was.
-  public private(set) var removed: Instant?
+  public private(set) var removedAt: Instant?
   /// When this node learned of the member.
-  public let appeared: Instant
+  public let appearedAt: Instant
   /// Whether the member is known to run vipd. If not, it may run another VRRP implementation.
   public internal(set) var runsVipd = false
 
@@ -33,13 +33,13 @@ public struct Member: Sendable {
   /// The last authentic envelope from the member, which is stored to recognize duplicates without decrypting them.
   var lastEnvelope: (bytes: [UInt8], stamp: PeerMessage.Stamp)?
   /// When this node sent the latest hello that the member has received.
-  public internal(set) var received: Instant?
+  public internal(set) var confirmedAt: Instant?
   /// When this node last replied to one of the member's hellos.
-  var replied: Instant?
+  var respondedAt: Instant?
   /// When the member's kernel last replied to a probe for its address.
-  public internal(set) var answered: Instant?
+  public internal(set) var probeReplyAt: Instant?
   /// When this node last sent a probe for the member's address.
-  var probed: Instant?
+  var probedAt: Instant?
 
   // MARK: Its key
 
@@ -47,9 +47,9 @@ public struct Member: Sendable {
   var clusterKey: ClusterKey?
   /// When an envelope that claimed to be from the member last arrived with an unknown key ID. Any host can forge such
   /// an envelope.
-  var usedUnknownKey: Instant?
+  var unknownKeySeenAt: Instant?
   /// When the member last said that it lacks this node's key.
-  var lackedOwnKey: Instant?
+  var lackedOwnKeyAt: Instant?
 
   // MARK: What it says
 
@@ -73,20 +73,20 @@ public struct Member: Sendable {
     self.address = address
     self.ownAddress = ownAddress
     isConfigured = node != nil
-    appeared = now
+    appearedAt = now
   }
 
   /// When the member made its latest hello; nil if none has arrived.
-  public var heard: Instant? { clock.date }
+  public var lastHeardAt: Instant? { clock.date }
 
   /// Whether the member's latest hello is younger than the peer timeout. The election, the status, and the commands all
   /// use this answer.
-  public func isAlive(at now: Instant) -> Bool { heard.isWithinPeerTimeout(of: now) }
+  public func isAlive(at now: Instant) -> Bool { lastHeardAt.isWithinPeerTimeout(of: now) }
 
   /// Whether the member made its latest hello after `begin`.
   public func hasSpoken(since begin: Instant) -> Bool {
-    guard let heard else { return false }
-    return heard > begin
+    guard let lastHeardAt else { return false }
+    return lastHeardAt > begin
   }
 
   /// The interface with this node's first address; nil if it is missing or has no link.
@@ -96,32 +96,32 @@ public struct Member: Sendable {
   public var fingerprint: String? { clusterKey?.fingerprint }
 
   /// The transports over which the member's envelopes currently arrive on the network of the first addresses.
-  public func carriers(at now: Instant) -> [EnvelopeCarrier] {
-    EnvelopeCarrier.allCases.filter(paths.incoming(at: now).contains)
+  public func transports(at now: Instant) -> [EnvelopeTransport] {
+    EnvelopeTransport.allCases.filter(paths.incoming(at: now).contains)
   }
 
   /// Whether the member's reports about virtual routers should be used. They are still used for
   /// ``PeerTiming/maxRollout`` after its removal from the configuration, because it may hold addresses until it has
   /// reloaded too.
   public func counts(at now: Instant) -> Bool {
-    guard let removed else { return isConfigured }
-    return now - removed < PeerTiming.maxRollout
+    guard let removedAt else { return isConfigured }
+    return now - removedAt < PeerTiming.maxRollout
   }
 
   /// Whether one of the two nodes lacks the key with which the other one seals. An attacker can make a dead member
   /// look like this, so it may only cause a warning, or a fallback to plain VRRP.
   public func hasKeyMismatch(at now: Instant) -> Bool {
-    let lacksOwnKey = lackedOwnKey.isWithinPeerTimeout(of: now) && !received.isWithinPeerTimeout(of: now)
+    let lacksOwnKey = lackedOwnKeyAt.isWithinPeerTimeout(of: now) && !confirmedAt.isWithinPeerTimeout(of: now)
     return lacksOwnKey || usesUnknownKey(at: now)
   }
 
-  func usesUnknownKey(at now: Instant) -> Bool { usedUnknownKey.isWithinPeerTimeout(of: now) && !isAlive(at: now) }
+  func usesUnknownKey(at now: Instant) -> Bool { unknownKeySeenAt.isWithinPeerTimeout(of: now) && !isAlive(at: now) }
 
   /// Whether the member's hellos arrive, but show that it receives none of this node's. Such a member looks ready, but
   /// would miss a request to take over.
   public func isDeaf(at now: Instant) -> Bool {
-    guard isAlive(at: now), let heard, let received else { return false }
-    return heard - received > PeerTiming.gracePeriod
+    guard isAlive(at: now), let lastHeardAt, let confirmedAt else { return false }
+    return lastHeardAt - confirmedAt > PeerTiming.gracePeriod
   }
 
   /// Stores what the member's latest hello says about the member.
@@ -131,10 +131,10 @@ public struct Member: Sendable {
     runsVipd = true
     clockOffset = Int(hello.clock) - wallClock
     clockAtOwnBoot = .seconds(hello.clock) - made.sinceBoot
-    hasLeft = removed != nil && hello.routers.allSatisfy { !$0.fitness.participates }
+    hasLeft = removedAt != nil && hello.routers.allSatisfy { !$0.fitness.participates }
     linkLocal = hello.linkLocal
     signingKey = hello.signingKey
-    paths.outgoing = hello.carriers
+    paths.outgoing = hello.transports
     status.acknowledgedDigest = hello.knownStatus
     if isConfigured { networks = hello.networks }
   }
@@ -142,7 +142,7 @@ public struct Member: Sendable {
   /// Returns a copy of this member that is marked as removed from the configuration.
   func asUnknownHost(at now: Instant) -> Member {
     var unknownHost = self
-    if isConfigured { unknownHost.removed = now }
+    if isConfigured { unknownHost.removedAt = now }
     unknownHost.isConfigured = false
     unknownHost.networks = []
     return unknownHost

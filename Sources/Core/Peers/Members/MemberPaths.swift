@@ -13,7 +13,7 @@ public struct MemberPaths: Sendable {
   var hardwareAddress: MACAddress?
   /// The transports over which this node's envelopes reach the member on the network of the first addresses, according
   /// to the member's latest hello.
-  var outgoing: Set<EnvelopeCarrier> = []
+  var outgoing: Set<EnvelopeTransport> = []
   private var arrivals: [EnvelopePath: Arrival] = [:]
 
   private struct Arrival {
@@ -41,8 +41,8 @@ public struct MemberPaths: Sendable {
   }
 
   /// The transports over which the member's envelopes arrive on the network of the first addresses.
-  func incoming(at now: Instant) -> Set<EnvelopeCarrier> {
-    Set(EnvelopeCarrier.allCases.filter { carrier in arrival(by: carrier).isWithinPeerTimeout(of: now) })
+  func incoming(at now: Instant) -> Set<EnvelopeTransport> {
+    Set(EnvelopeTransport.allCases.filter { transport in arrival(by: transport).isWithinPeerTimeout(of: now) })
   }
 
   /// The member's hardware address on a network, as its frames show it.
@@ -59,7 +59,7 @@ public struct MemberPaths: Sendable {
     hardwareAddress == hardware || arrivals.values.contains { arrival in arrival.origin == .ethernet(hardware) }
   }
 
-  private func arrival(by carrier: EnvelopeCarrier) -> Instant? {
-    interfaceIndex.flatMap { index in arrivals[EnvelopePath(carrier, interfaceIndex: index)]?.time }
+  private func arrival(by transport: EnvelopeTransport) -> Instant? {
+    interfaceIndex.flatMap { index in arrivals[EnvelopePath(transport, interfaceIndex: index)]?.time }
   }
 }

@@ -87,10 +87,10 @@ extension Members {
   public mutating func update(to roster: Roster, on host: ChannelHost, knownVipds: Set<IPAddress>, at now: Instant) {
     self.roster = roster
     self.host = host
-    let configured = roster.contacts.map { contact in
-      if let known = all.first(where: contact.describes) { return known }
-      var member = Member(node: contact.node, address: contact.address, ownAddress: contact.ownAddress, at: now)
-      member.runsVipd = knownVipds.contains(contact.address)
+    let configured = roster.entries.map { entry in
+      if let known = all.first(where: entry.describes) { return known }
+      var member = Member(node: entry.node, address: entry.address, ownAddress: entry.ownAddress, at: now)
+      member.runsVipd = knownVipds.contains(entry.address)
       return member
     }
     // Keep removed nodes as unknown hosts, because they may not have loaded the new configuration yet.
@@ -109,20 +109,20 @@ extension Members {
   public mutating func expire(at now: Instant) {
     let countBefore = all.count
     all.removeAll { member in
-      let lastSign = member.heard ?? member.removed ?? member.appeared
+      let lastSign = member.lastHeardAt ?? member.removedAt ?? member.appearedAt
       return !member.isConfigured && now - lastSign > PeerTiming.maxRollout
     }
     inbox.expireFloods(at: now)
     // A removed member drops out of `listLinks(at:)` after `maxRollout`, and no event signals that. So report a change
     // on every call for as long as a removed member exists.
-    if all.count != countBefore || all.contains(where: { $0.removed != nil }) { changes.isChannelNew = true }
+    if all.count != countBefore || all.contains(where: { $0.removedAt != nil }) { changes.isChannelNew = true }
   }
 
   /// Treats a member as a plain peer if it still advertises long after its last hello, because its vipd has evidently
   /// been replaced by another VRRP implementation.
   public mutating func forgetReplacedVipds(at now: Instant, lastAdvertisement: (_ node: String) -> Instant?) {
     for index in all.indices where all[index].runsVipd && !all[index].isAlive(at: now) {
-      let lastHello = all[index].heard ?? all[index].appeared
+      let lastHello = all[index].lastHeardAt ?? all[index].appearedAt
       guard let advertised = lastAdvertisement(all[index].node), advertised - lastHello > PeerTiming.gracePeriod else {
         continue
       }
@@ -136,7 +136,7 @@ extension Members {
     inbox.use(keys, ownAddresses: roster.ownAddresses.union(all.map(\.ownAddress)))
     for index in all.indices {
       let member = all[index]
-      all[index].sealingKey = keys.map { keys in EnvelopeKey(keys.sealing, lane: .states, to: member.address) }
+      all[index].sealingKey = keys.map { keys in EnvelopeKey(keys.sealing, trafficClass: .states, to: member.address) }
       all[index].paths.use(host.interface(with: member.ownAddress)?.index, among: host.interfaces)
       if keys == nil { all[index].runsVipd = false }
     }
@@ -198,7 +198,7 @@ extension Members {
     case .invalid:
       return nil
     case .unknownKey(let envelope):
-      if let index = indexOfSender(of: envelope) { all[index].usedUnknownKey = now }
+      if let index = indexOfSender(of: envelope) { all[index].unknownKeySeenAt = now }
       return nil
     case .authentic(let envelope, let message, let key):
       guard let index = indexOfSender(of: envelope) ?? addUnknownHost(from: envelope, at: now) else {
@@ -223,7 +223,7 @@ extension Members {
     let isNewIncarnation = message.stamp.incarnation != all[index].clock.incarnation
     // Record this before checking that the hello is recent. A member that lacks this node's key has no stamp to echo,
     // so its hellos may never pass that check.
-    if hello.lacksKey { all[index].lackedOwnKey = now }
+    if hello.lacksKey { all[index].lackedOwnKeyAt = now }
 
     guard let made = advanceClock(to: message, from: index, at: now) else {
       guard hello.requestsReply, isNewIncarnation || !wasAlive else { return .outdated }
@@ -234,7 +234,7 @@ extension Members {
     unansweredSince = nil
     if isOnFirstNetwork { setHardwareAddress(hello.hardwareAddress, of: index) }
     let isFirstContact = !all[index].runsVipd
-    if isFirstContact || hello.carriers != all[index].paths.outgoing { changes.isChannelNew = true }
+    if isFirstContact || hello.transports != all[index].paths.outgoing { changes.isChannelNew = true }
     if all[index].isConfigured {
       let hasNewStatus = all[index].status.add(message.statusParts)
       if hasNewStatus || !wasAlive { changes.isStatusNew = true }
@@ -255,7 +255,7 @@ extension Members {
     guard let made = all[index].clock.advance(to: message.stamp, echoed: echoed, delay: delay, at: now) else {
       return nil
     }
-    if let echoed { all[index].received = Swift.max(echoed, all[index].received ?? echoed) }
+    if let echoed { all[index].confirmedAt = Swift.max(echoed, all[index].confirmedAt ?? echoed) }
     return made
   }
 
@@ -276,7 +276,7 @@ extension Members {
     // cannot open envelopes, but still serves its clients.
     guard all[index].clusterKey == keys?.sealing else { return .members }
     let isThirdNodeInContact = all.indices.contains { other in
-      other != index && all[other].isConfigured && all[other].received.isWithinPeerTimeout(of: now)
+      other != index && all[other].isConfigured && all[other].confirmedAt.isWithinPeerTimeout(of: now)
     }
     return isThirdNodeInContact ? .nothing : hello.hearing
   }
@@ -303,8 +303,8 @@ extension Members {
   private mutating func claimProbes(for candidates: [Int], minInterval: Duration, at now: Instant) -> [Member] {
     var due: [Member] = []
     for index in candidates where all[index].interfaceIndex != nil {
-      if let last = all[index].probed, now - last < minInterval { continue }
-      all[index].probed = now
+      if let last = all[index].probedAt, now - last < minInterval { continue }
+      all[index].probedAt = now
       due.append(all[index])
     }
     return due
@@ -315,7 +315,7 @@ extension Members {
   ///
   /// - Returns: Whether frames to the member go elsewhere from now on.
   public mutating func recordProbeReply(from hardware: MACAddress, for index: Int, at now: Instant) -> Bool {
-    all[index].answered = now
+    all[index].probeReplyAt = now
     guard all[index].paths.incoming(at: now).isEmpty, hardware != all[index].paths.hardwareAddress else { return false }
     setHardwareAddress(hardware, of: index)
     return true
@@ -344,7 +344,7 @@ extension Members {
   /// lost.
   public mutating func linkReturned() {
     for index in all.indices {
-      all[index].probed = nil
+      all[index].probedAt = nil
       all[index].status.forgetSent()
     }
   }
@@ -356,8 +356,8 @@ extension Members {
   ///
   /// - Returns: Nil if the reply may be sent now; otherwise the time until which it must wait.
   public mutating func claimReply(to index: Int, distance: Duration, at now: Instant) -> Instant? {
-    if let last = all[index].replied, now - last < distance { return last + distance }
-    all[index].replied = now
+    if let last = all[index].respondedAt, now - last < distance { return last + distance }
+    all[index].respondedAt = now
     return nil
   }
 
@@ -386,7 +386,7 @@ extension Members {
   private func completed(_ hello: Hello, for index: Int, at now: Instant) -> Hello {
     var hello = hello
     hello.clock = UInt32(clamping: wallClock(at: now))
-    hello.carriers = all[index].paths.incoming(at: now)
+    hello.transports = all[index].paths.incoming(at: now)
     hello.knownStatus = all[index].status.digest
     hello.hardwareAddress = host.hardwareAddress(for: all[index].ownAddress)
     hello.lacksKey = all[index].usesUnknownKey(at: now)
@@ -412,8 +412,10 @@ extension Members {
     var copies: [OutgoingEnvelope] = []
     let own = all[index].interfaceIndex
     if let own {
-      for carrier in EnvelopeCarrier.allCases {
-        if let path = path(to: index, by: carrier) { copies.append(OutgoingEnvelope(bytes, path, interfaceIndex: own)) }
+      for transport in EnvelopeTransport.allCases {
+        if let path = path(to: index, by: transport) {
+          copies.append(OutgoingEnvelope(bytes, path, interfaceIndex: own))
+        }
       }
     }
     for (interface, source) in host.servedNetworks where all[index].isConfigured && interface != own {
@@ -422,8 +424,8 @@ extension Members {
     return copies
   }
 
-  private func path(to index: Int, by carrier: EnvelopeCarrier) -> OutgoingEnvelope.Path? {
-    guard carrier == .ethernet else { return .udp(from: all[index].ownAddress, to: all[index].address) }
+  private func path(to index: Int, by transport: EnvelopeTransport) -> OutgoingEnvelope.Path? {
+    guard transport == .ethernet else { return .udp(from: all[index].ownAddress, to: all[index].address) }
     guard let source = host.hardwareAddress(for: all[index].ownAddress),
       let destination = all[index].paths.hardwareAddress
     else { return nil }
@@ -457,8 +459,8 @@ extension Members {
       else { return nil }
       return ListLink(
         node: member.node, ownAddress: member.ownAddress, interfaceIndex: interfaceIndex, path: path,
-        sealingKey: EnvelopeKey(keys.sealing, lane: .connections, to: member.address),
-        openingKeys: keys.all.map { EnvelopeKey($0, lane: .connections, to: member.ownAddress) })
+        sealingKey: EnvelopeKey(keys.sealing, trafficClass: .connections, to: member.address),
+        openingKeys: keys.all.map { EnvelopeKey($0, trafficClass: .connections, to: member.ownAddress) })
     }
   }
 }

@@ -6,19 +6,19 @@ import VRRP
 
 /// The other nodes of the cluster file, and the addresses at which this node talks to them.
 public struct Roster: Sendable {
-  private(set) var contacts: [Contact] = []
+  private(set) var entries: [Entry] = []
   /// This node's first address of each family.
   private(set) var ownAddresses: Set<IPAddress> = []
   private(set) var virtualAddresses: Set<IPAddress> = []
 
   /// Another node, and the pair of addresses between which envelopes travel.
-  struct Contact: Sendable, Hashable {
+  struct Entry: Sendable, Hashable {
     var node: String
     var address: IPAddress
     var ownAddress: IPAddress
 
     func describes(_ member: Member) -> Bool {
-      member.isConfigured && self == Contact(node: member.node, address: member.address, ownAddress: member.ownAddress)
+      member.isConfigured && self == Entry(node: member.node, address: member.address, ownAddress: member.ownAddress)
     }
   }
 
@@ -31,15 +31,15 @@ public struct Roster: Sendable {
     _ configurations: [VirtualRouterConfiguration], leaving: [VirtualRouterConfiguration], of name: String
   ) {
     let all = configurations + leaving
-    contacts = []
+    entries = []
     guard !all.isEmpty else { return }
     virtualAddresses = Set(all.flatMap(\.addresses).map(\.ip))
     ownAddresses = Set(all.flatMap { $0.firstAddresses[name] ?? $0.families.map(\.localAddress) })
     for configuration in configurations {
       let own = configuration.firstAddresses[name] ?? configuration.families.map(\.localAddress)
-      for peer in configuration.families.flatMap(\.peers) where !contacts.contains(where: { $0.node == peer.node }) {
+      for peer in configuration.families.flatMap(\.peers) where !entries.contains(where: { $0.node == peer.node }) {
         let theirs = configuration.firstAddresses[peer.node] ?? [peer.address]
-        if let contact = Contact(peer.node, at: theirs, from: own) { contacts.append(contact) }
+        if let entry = Entry(peer.node, at: theirs, from: own) { entries.append(entry) }
       }
     }
   }
@@ -50,14 +50,14 @@ public struct Roster: Sendable {
   public mutating func add(_ nodes: [String: [IPAddress]], besides name: String) {
     guard let own = nodes[name] else { return }
     ownAddresses.formUnion(own)
-    let known = contacts.map(\.node) + [name]
+    let known = entries.map(\.node) + [name]
     for (node, addresses) in nodes.sorted(by: { $0.key < $1.key }) where !known.contains(node) {
-      if let contact = Contact(node, at: addresses, from: own) { contacts.append(contact) }
+      if let entry = Entry(node, at: addresses, from: own) { entries.append(entry) }
     }
   }
 }
 
-extension Roster.Contact {
+extension Roster.Entry {
   /// Chooses a pair of addresses; nil if the nodes share no family. Both nodes must choose the same pair: their first
   /// addresses or, if those are of different families, IPv4 before IPv6.
   fileprivate init?(_ node: String, at theirs: [IPAddress], from own: [IPAddress]) {

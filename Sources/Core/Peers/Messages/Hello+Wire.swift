@@ -13,8 +13,8 @@ extension Hello {
       networks: wire.networks.prefix(Self.maxNetworks).map { AddressDigest(rawValue: $0.digest) },
       routers: routers.compactMap(RouterReport.init))
     hearing = Hearing(wire: wire.hearing) ?? .members
-    if wire.receivesUdp { carriers.insert(.udp) }
-    if wire.receivesEthernet { carriers.insert(.ethernet) }
+    if wire.receivesUdp { transports.insert(.udp) }
+    if wire.receivesEthernet { transports.insert(.ethernet) }
     clock = wire.wallClock
     knownStatus = wire.knownStatus
     hardwareAddress = MACAddress(bytes: Array(wire.hardwareAddress))
@@ -28,8 +28,8 @@ extension Hello {
     var wire = WireHello()
     wire.requestsReply = requestsReply
     wire.hearing = WireHello.Hearing(rawValue: Int(hearing.rawValue)) ?? .members
-    wire.receivesUdp = carriers.contains(.udp)
-    wire.receivesEthernet = carriers.contains(.ethernet)
+    wire.receivesUdp = transports.contains(.udp)
+    wire.receivesEthernet = transports.contains(.ethernet)
     wire.wallClock = clock
     wire.knownStatus = knownStatus
     if let hardwareAddress { wire.hardwareAddress = hardwareAddress.bytes.wire }
@@ -91,7 +91,7 @@ extension Hello.RouterReport {
     recheckResponse = wire.recheckResponse
     if wire.hasSuccessor { succession.next = AddressDigest(rawValue: wire.successor) }
     for (standby, obstacle) in zip(wire.standbys, wire.obstacles).prefix(Self.maxStandbys) {
-      succession.obstacles[AddressDigest(rawValue: standby)] = Obstacle(wire: obstacle) ?? .priority
+      succession.obstacles[AddressDigest(rawValue: standby)] = HandoverObstacle(wire: obstacle) ?? .priority
     }
   }
 

@@ -18,7 +18,7 @@ public struct Hello: Sendable, Hashable {
   public var hearing = Hearing.members
   /// The transports over which the sender has lately received something from the receiver, on the network of the first
   /// addresses.
-  public var carriers: Set<EnvelopeCarrier> = []
+  public var transports: Set<EnvelopeTransport> = []
   /// The sender's wall clock, in seconds since 1970. No election depends on it.
   public var clock: UInt32 = 0
   /// Acknowledges the last status that the sender got from the receiver, by its digest; 0 if it has none.
@@ -129,12 +129,12 @@ public struct Succession: Sendable, Hashable {
   /// The node to which the holder would hand over if it left now.
   public var next: AddressDigest?
   /// Why each standby does not take over now. Only 12 are sent.
-  public var obstacles: [AddressDigest: Obstacle] = [:]
+  public var obstacles: [AddressDigest: HandoverObstacle] = [:]
 
   public init() {}
 
   /// What keeps a node from taking over; nil if nothing does, or if the holder does not know it.
-  public subscript(node: IPAddress) -> Obstacle? { obstacles[AddressDigest(node)] }
+  public subscript(node: IPAddress) -> HandoverObstacle? { obstacles[AddressDigest(node)] }
 }
 
 /// Four bytes that stand for an address in hellos.

@@ -16,7 +16,7 @@ public struct ListMessage: Sendable, Hashable {
   public var entries: [Entry]
 
   public enum Entry: Sendable, Hashable {
-    case serves(IPAddress, Standing)
+    case serves(IPAddress, AddressRole)
     /// The sender has stopped serving this address. Any connections to it that are still listed are lost.
     case abandoned(IPAddress)
     /// The sender has reset the connections that the receiver had to this address.
@@ -28,7 +28,7 @@ public struct ListMessage: Sendable, Hashable {
   }
 
   /// A node's role for one address: it is either the holder, or keeps old connections.
-  public struct Standing: Sendable, Hashable {
+  public struct AddressRole: Sendable, Hashable {
     /// Whether the node holds the address; false if it only keeps old connections.
     public var isHolder: Bool
     /// The node's own address, to which peers forward packets; nil if it can neither keep nor forward connections.
@@ -94,16 +94,16 @@ extension ListMessage.Entry {
     guard let address = IPAddress(wire: service.address) else { return nil }
     let hop = IPAddress(wire: service.nextHop)
     let isUsable = hop?.isUnicast == true && hop?.family == address.family
-    self = .serves(address, ListMessage.Standing(isHolder: service.isHolder, nextHop: isUsable ? hop : nil))
+    self = .serves(address, ListMessage.AddressRole(isHolder: service.isHolder, nextHop: isUsable ? hop : nil))
   }
 
   fileprivate var wire: WireList.Entry {
     var wire = WireList.Entry()
     switch self {
-    case .serves(let address, let standing):
+    case .serves(let address, let role):
       wire.serves.address = address.wire
-      wire.serves.isHolder = standing.isHolder
-      if let hop = standing.nextHop { wire.serves.nextHop = hop.wire }
+      wire.serves.isHolder = role.isHolder
+      if let hop = role.nextHop { wire.serves.nextHop = hop.wire }
     case .abandoned(let address): wire.abandoned = address.wire
     case .reset(let address): wire.reset = address.wire
     case .began(let connection): wire.began = connection.wire

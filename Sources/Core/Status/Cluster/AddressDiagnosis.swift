@@ -20,7 +20,7 @@ struct AddressDiagnosis {
   let location: AddressLocation
 
   private var router: String { location.virtualRouter }
-  private var members: [ReportedRole] { cluster.members(of: router) }
+  private var members: [ReportedRole] { cluster.reportedRoles(of: router) }
 
   /// The problems of the addresses. A missing or failing holder hides all lesser problems.
   var problems: [Problem] {

@@ -38,7 +38,7 @@ struct AddressLocator {
   init(of election: ElectionState, in cluster: ClusterReports) {
     self.cluster = cluster
     self.election = election
-    members = cluster.members(of: election.name)
+    members = cluster.reportedRoles(of: election.name)
   }
 
   private var router: String { election.name }

@@ -47,7 +47,7 @@ final class ClusterReports: Sendable {
 
   private let helloSenders: [String]
   // The roles are indexed by virtual router, because searching hundreds of them for each summary would be slow.
-  private let membersByRouter: [String: [ReportedRole]]
+  private let rolesByRouter: [String: [ReportedRole]]
 
   /// - Parameter wallClock: the time since 1970.
   init(_ local: LocalState, peerReports: [String: ClusterView.KnownReport], wallClock: Duration) {
@@ -85,7 +85,7 @@ final class ClusterReports: Sendable {
             isDemoted: fullReport.has(.demoted, in: role.name)))
       }
     }
-    membersByRouter = members
+    rolesByRouter = members
   }
 
   /// All nodes, in the cluster file's order.
@@ -113,12 +113,12 @@ final class ClusterReports: Sendable {
 
   /// A node's role in a virtual router; nil unless the node is alive and reports this virtual router.
   func member(_ node: String, in router: String) -> ReportedRole? {
-    members(of: router).first { $0.node == node }
+    reportedRoles(of: router).first { $0.node == node }
   }
 
   /// The nodes whose live reports have this virtual router, in the cluster file's order.
-  func members(of router: String) -> [ReportedRole] {
-    membersByRouter[router, default: []]
+  func reportedRoles(of router: String) -> [ReportedRole] {
+    rolesByRouter[router, default: []]
   }
 
   /// Whether this node lacks a current report from `node`.
@@ -126,7 +126,7 @@ final class ClusterReports: Sendable {
 
   /// Whether a live report says that its node holds this address, in whichever virtual router.
   func isHeldInAnyRouter(_ address: IPAddress) -> Bool {
-    membersByRouter.values.joined().contains { $0.state == .active && $0.role.addresses.contains(address) }
+    rolesByRouter.values.joined().contains { $0.state == .active && $0.role.addresses.contains(address) }
   }
 
   /// Why these nodes cannot hold the address of a labeled service. Most have the same cause, so they are grouped:

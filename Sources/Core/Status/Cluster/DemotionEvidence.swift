@@ -33,7 +33,7 @@ extension ClusterReports {
     evidence.followsPrimary = election.followsPrimary
     evidence.hasFailedCheck = holder.role.checks == .failing
     evidence.areHooksUnfinished = election.areHooksUnfinished
-    for member in members(of: election.name) {
+    for member in reportedRoles(of: election.name) {
       if member.node != holder.node {
         evidence.standbys.append(
           .init(name: member.node, result: member.verifyResult, reportAge: member.known.age, roleAge: member.since))

@@ -9,7 +9,7 @@ import VRRP
 struct NodeDiagnosis {
   /// How long to wait for a peer's first message after a start or reload. The peer may start or reload a little later.
   private static let firstContactTimeout = Duration.seconds(5)
-  private static let firewallAdvice = "allow UDP port \(EnvelopeCarrier.udpPort) between the nodes"
+  private static let firewallAdvice = "allow UDP port \(EnvelopeTransport.udpPort) between the nodes"
 
   let cluster: ClusterReports
 

@@ -128,7 +128,9 @@ extension HistoryEntry {
   /// The entry for an outage that `node` has measured with `verify`.
   ///
   /// - Parameter end: time since 1970.
-  public init(_ outage: AttemptLog.Outage, of virtualRouter: String, seenFrom node: String, endedAt end: Duration) {
+  public init(
+    _ outage: AttemptLog.UnreachablePeriod, of virtualRouter: String, seenFrom node: String, endedAt end: Duration
+  ) {
     self.init(
       time: end.timestamp(), virtualRouter: virtualRouter, kind: .outage(outage.length, observers: [node]),
       cause: NodeReport.short(outage.cause))

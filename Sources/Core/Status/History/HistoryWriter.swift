@@ -7,9 +7,9 @@ import TextOutput
 
 public struct HistoryWriter: Sendable {
   /// The last holder that this node has seen, by the virtual router's name.
-  private var sightings: [String: Sighting] = [:]
+  private var observedHolders: [String: ObservedHolder] = [:]
 
-  private struct Sighting {
+  private struct ObservedHolder {
     var holder: String
     var predecessor: String?
     var evidence: Evidence
@@ -44,17 +44,17 @@ public struct HistoryWriter: Sendable {
   }
 
   private mutating func recordHolders(in view: ClusterView, at now: Instant) {
-    let earlier = exchange(&sightings, with: [:])
+    let earlier = exchange(&observedHolders, with: [:])
     for election in view.cluster.local.elections {
       let evidence = Evidence(of: election, in: view)
-      var sighting = earlier[election.name]
-      if let holder = election.holders.first, holder != sighting?.holder {
-        sighting = Sighting(holder: holder, predecessor: sighting?.holder, evidence: evidence, since: now)
-      } else if evidence != sighting?.evidence {
-        sighting?.evidence = evidence
-        sighting?.since = now
+      var observed = earlier[election.name]
+      if let holder = election.holders.first, holder != observed?.holder {
+        observed = ObservedHolder(holder: holder, predecessor: observed?.holder, evidence: evidence, since: now)
+      } else if evidence != observed?.evidence {
+        observed?.evidence = evidence
+        observed?.since = now
       }
-      sightings[election.name] = sighting
+      observedHolders[election.name] = observed
     }
   }
 
@@ -79,19 +79,19 @@ public struct HistoryWriter: Sendable {
     -> HistoryEntry?
   {
     let local = view.cluster.local
-    guard let sighting = sightings[election.name], let holder = sighting.evidence.plainHolder,
-      view.cluster.members(of: election.name).first?.node == local.name,
-      now - sighting.since >= PeerTiming.peerTimeout
+    guard let observed = observedHolders[election.name], let holder = observed.evidence.plainHolder,
+      view.cluster.reportedRoles(of: election.name).first?.node == local.name,
+      now - observed.since >= PeerTiming.peerTimeout
     else { return nil }
 
-    let last = sighting.evidence.lastMove
-    let isFirstHolder = last == nil && sighting.predecessor == nil
+    let last = observed.evidence.lastMove
+    let isFirstHolder = last == nil && observed.predecessor == nil
     guard last?.to != holder, !isFirstHolder else { return nil }
-    let seen = wallClock - (now - sighting.since)
+    let seen = wallClock - (now - observed.since)
     let time = last?.timeOfNextEntry(at: seen) ?? seen
     return HistoryEntry(
       time: time.timestamp(), virtualRouter: election.name,
-      kind: .move(from: last == nil ? sighting.predecessor : last?.to, to: holder),
+      kind: .move(from: last == nil ? observed.predecessor : last?.to, to: holder),
       cause: "\(local.name) found it on \(holder); the cause is unknown")
   }
 }

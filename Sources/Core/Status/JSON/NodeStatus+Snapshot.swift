@@ -82,7 +82,7 @@ extension StatusSnapshot {
   }
 
   private var addressConflicts: [AddressConflictStatus] {
-    node.claims.sorted(node.members).map { claim, sightings in AddressConflictStatus(claim, sightings, at: now) }
+    node.claims.sorted(node.members).map { claim, observations in AddressConflictStatus(claim, observations, at: now) }
   }
 
   private func status(of tracker: TrackerState) -> TrackerStatus {
@@ -125,7 +125,7 @@ extension StatusSnapshot {
   }
 
   private func status(
-    of router: Router, _ family: FamilyConfiguration, _ role: NodeReport.Role, _ election: ElectionState,
+    of router: RouterController, _ family: FamilyConfiguration, _ role: NodeReport.Role, _ election: ElectionState,
     trackerNames: [String]?
   ) -> VirtualRouterStatus {
     let configuration = router.configuration
@@ -142,7 +142,7 @@ extension StatusSnapshot {
       since: election.since,
       priority: Int(configuration.priority.rawValue),
       effectivePriority: role.effectivePriority,
-      reason: MessageFormatter(configuration: configuration, now: now).standing(of: router),
+      reason: MessageFormatter(configuration: configuration, now: now).explanation(of: router),
       activeRouter: activeRouter(of: router, family),
       addresses: family.addresses.map { status(of: $0, router) },
       transitions: router.transitionCount,
@@ -172,7 +172,7 @@ extension StatusSnapshot {
   }
 
   /// The interface that VRRP uses, or the configured one while the router does not participate.
-  private func interface(of router: Router, _ family: FamilyConfiguration) -> String? {
+  private func interface(of router: RouterController, _ family: FamilyConfiguration) -> String? {
     if let blocker = router.blocker, !blocker.isLastResort { return family.interface }
     return router.binding.placement?.vrrpInterfaces[family.family]?.name ?? family.interface
   }
@@ -183,7 +183,7 @@ extension StatusSnapshot {
       DiscardReason.allCases.map { ($0.rawValue, discarded[$0] ?? 0) }, uniquingKeysWith: { first, _ in first })
   }
 
-  private func activeRouter(of router: Router, _ family: FamilyConfiguration) -> HolderStatus? {
+  private func activeRouter(of router: RouterController, _ family: FamilyConfiguration) -> HolderStatus? {
     switch router.role {
     case .active:
       return HolderStatus(
@@ -200,7 +200,7 @@ extension StatusSnapshot {
     }
   }
 
-  private func status(of address: VirtualAddress, _ router: Router) -> VirtualAddressStatus {
+  private func status(of address: VirtualAddress, _ router: RouterController) -> VirtualAddressStatus {
     let condition = diagnosis.condition(of: address, router)
     return VirtualAddressStatus(
       address: address.address.description, installed: condition.isInstalled,
@@ -223,7 +223,7 @@ extension StatusSnapshot {
       node: peer.node,
       address: peer.address.description,
       lastHeard: heard.map { now - $0.last },
-      sendsHellos: member?.heard != nil,
+      sendsHellos: member?.lastHeardAt != nil,
       isAlive: member?.isAlive(at: now),
       isHostUp: isHostUp,
       checksum: heard?.checksums,
@@ -236,7 +236,7 @@ extension StatusSnapshot {
       mismatches: diagnosis.problems(ofPeer: peer.address),
       fingerprint: member?.fingerprint,
       hasKeyMismatch: state?.hasKeyMismatch.nilIfFalse,
-      carriers: member?.carriers(at: now).map(\.rawValue))
+      carriers: member?.transports(at: now).map(\.rawValue))
   }
 
   private var unknownSenders: [UnknownSenderStatus] {
@@ -252,11 +252,11 @@ extension StatusSnapshot {
 }
 
 extension AddressConflictStatus {
-  fileprivate init(_ claim: AddressClaim, _ sightings: AddressClaims.Sightings, at now: Instant) {
+  fileprivate init(_ claim: AddressClaim, _ observations: AddressClaims.Observations, at now: Instant) {
     self.init(
       address: claim.address.description, hardwareAddress: claim.hardwareAddress.description,
-      node: claim.node, interface: claim.interface, since: now - sightings.first, lastHeard: now - sightings.last,
-      claims: sightings.count)
+      node: claim.node, interface: claim.interface, since: now - observations.first, lastHeard: now - observations.last,
+      claims: observations.count)
   }
 }
 

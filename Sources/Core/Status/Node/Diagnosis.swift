@@ -32,7 +32,7 @@ public struct Diagnosis {
     node.routers.contains { $0.participation.ignoredTrackers.contains(tracker) }
   }
 
-  private func problems(of router: Router) -> [Problem] {
+  private func problems(of router: RouterController) -> [Problem] {
     guard !router.hasLeft else { return [] }
     guard !router.isWitness else { return votingProblems(of: router) }
     var problems: [Problem] = []
@@ -59,13 +59,13 @@ public struct Diagnosis {
     return problems + addresses + votingProblems(of: router)
   }
 
-  private func votingProblems(of router: Router) -> [Problem] {
+  private func votingProblems(of router: RouterController) -> [Problem] {
     guard let quorum = router.quorum else { return [] }
     let abstaining = node.members.filter { member in
       guard member.isConfigured, member.isAlive(at: now), let voter = quorum.voter(member),
-        let received = member.received
+        let confirmedAt = member.confirmedAt
       else { return false }
-      return received - quorum.voting.lastBallot(of: voter) > Self.maxBallotSilence
+      return confirmedAt - quorum.voting.lastBallot(of: voter) > Self.maxBallotSilence
     }
     return [quorum.voting.listProblem(at: now)].compactMap(\.self)
       + abstaining.map { member in
@@ -76,7 +76,7 @@ public struct Diagnosis {
   }
 
   /// The problems, each with the name of its virtual router.
-  private func named(_ problems: [Problem], after router: Router) -> [Problem] {
+  private func named(_ problems: [Problem], after router: RouterController) -> [Problem] {
     problems.map { problem in
       var named = problem
       named.virtualRouter = router.configuration.name
@@ -88,7 +88,9 @@ public struct Diagnosis {
   // MARK: - Its addresses
 
   /// Whether this host has the address, and the problem with it, if any.
-  public func condition(of address: VirtualAddress, _ router: Router) -> (isInstalled: Bool, problem: Problem?) {
+  public func condition(of address: VirtualAddress, _ router: RouterController) -> (
+    isInstalled: Bool, problem: Problem?
+  ) {
     let interface = router.binding.placement?.addressInterfaces[address]
     let isInstalled = node.hasInstalled(address.ip, on: interface?.index)
     var problem = node.host.unmanaged(address, in: router.binding.placement)
@@ -116,7 +118,7 @@ public struct Diagnosis {
 
   /// Returns a problem if two virtual routers have the same link-local address on one interface. Validating the
   /// configuration cannot always detect this, because the interface may depend on the host.
-  private func duplicateProblem(_ virtual: VirtualAddress, of router: Router, on interface: NetworkInterface)
+  private func duplicateProblem(_ virtual: VirtualAddress, of router: RouterController, on interface: NetworkInterface)
     -> Problem?
   {
     let address = virtual.ip
@@ -179,7 +181,7 @@ public struct Diagnosis {
       Problem(
         .unheardNode, subject: member.node,
         "\(member.node) receives no messages from this node's vipd, so `vipctl move` cannot reach it",
-        advice: "allow UDP port \(EnvelopeCarrier.udpPort) on \(member.node)")
+        advice: "allow UDP port \(EnvelopeTransport.udpPort) on \(member.node)")
     }
   }
 
@@ -202,13 +204,13 @@ public struct Diagnosis {
     }
   }
 
-  private func problems(of sender: Sender, for router: Router) -> [String] {
+  private func problems(of sender: Sender, for router: RouterController) -> [String] {
     let messages = messages(about: router)
     // Ignore old advertisements: a node that is no longer Active may have reloaded its configuration since.
-    let latest = sender.heard.flatMap { now - $0.last < router.configuration.memory ? $0.advertisement : nil }
+    let latest = sender.heard.flatMap { now - $0.last < router.configuration.holderTimeout ? $0.advertisement : nil }
     let mismatches = latest.map { router.mismatches(of: sender.address, $0) } ?? []
     var problems = mismatches.map { messages.text(for: $0, by: sender.address) }
-    if let discarded = sender.discarded, now - discarded.at < Sender.memory {
+    if let discarded = sender.discarded, now - discarded.at < Sender.reportTimeout {
       let cause = messages.text(for: discarded.reason, of: discarded.datagram)
       problems.append("advertisements of \(messages.name(of: sender.address)) are discarded: \(cause)")
     }
@@ -217,11 +219,11 @@ public struct Diagnosis {
 
   /// Reports a multicast group that uses both checksum forms. All routers in the group get the same packets, so only
   /// one form can be sent.
-  private func checksumProblem(of router: Router) -> [String] {
+  private func checksumProblem(of router: RouterController) -> [String] {
     let configuration = router.configuration
     guard configuration.transport == .multicast, configuration.version == .v3 else { return [] }
     let heard = router.advertiser.senders.compactMap { sender -> (form: ChecksumForm, address: IPAddress)? in
-      guard let heard = sender.heard, now - heard.last < Sender.memory, let form = heard.checksumForm else {
+      guard let heard = sender.heard, now - heard.last < Sender.reportTimeout, let form = heard.checksumForm else {
         return nil
       }
       return (form, sender.address)
@@ -252,7 +254,7 @@ public struct Diagnosis {
     }
   }
 
-  private func messages(about router: Router) -> MessageFormatter {
+  private func messages(about router: RouterController) -> MessageFormatter {
     MessageFormatter(configuration: router.configuration, now: now)
   }
 

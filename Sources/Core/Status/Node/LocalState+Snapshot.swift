@@ -25,7 +25,7 @@ extension StatusSnapshot {
 
   // MARK: Elections
 
-  private func election(of router: Router, failsOver: Bool) -> ElectionState {
+  private func election(of router: RouterController, failsOver: Bool) -> ElectionState {
     let configuration = router.configuration
     return ElectionState(
       name: configuration.name,
@@ -46,12 +46,12 @@ extension StatusSnapshot {
       missing: missingAddress(of: router))
   }
 
-  private func areHooksUnfinishedOnHolder(of router: Router) -> Bool {
+  private func areHooksUnfinishedOnHolder(of router: RouterController) -> Bool {
     if router.isActive { return router.hooks.areUnfinished }
     return router.members.states.contains { $0.role == .active && $0.isAlive(at: now) && $0.report.isUnfinished }
   }
 
-  private func memberRoles(in router: Router) -> [String: MemberRole] {
+  private func memberRoles(in router: RouterController) -> [String: MemberRole] {
     var roles: [String: MemberRole] = [:]
     for member in router.members.states where member.isAlive(at: now) {
       let knowsBegin = member.report.roleAge != nil
@@ -60,7 +60,7 @@ extension StatusSnapshot {
     return roles
   }
 
-  private func missingAddress(of router: Router) -> (address: InterfaceAddress, cause: String?)? {
+  private func missingAddress(of router: RouterController) -> (address: InterfaceAddress, cause: String?)? {
     guard router.isActive else { return nil }
     for virtual in router.configuration.addresses.reversed() {
       let condition = diagnosis.condition(of: virtual, router)
@@ -100,12 +100,12 @@ extension StatusSnapshot {
 
   private func contact(with member: Member) -> PeerState.Contact {
     if member.isAlive(at: now) { return .hellos }
-    if member.answered.isWithinPeerTimeout(of: now) { return .hostOnly }
+    if member.probeReplyAt.isWithinPeerTimeout(of: now) { return .hostOnly }
     return node.host.isNeighbor(member) ? .hostDown : .unknown
   }
 
   private func encodedReport(of member: Member) -> PeerState.EncodedReport? {
-    guard let heard = member.heard, !member.status.encoded.isEmpty else { return nil }
+    guard let heard = member.lastHeardAt, !member.status.encoded.isEmpty else { return nil }
     return PeerState.EncodedReport(
       encoded: member.status.encoded, digest: member.status.digest, age: now - heard, clockOffset: member.clockOffset)
   }

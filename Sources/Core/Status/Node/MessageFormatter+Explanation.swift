@@ -9,11 +9,11 @@ import VRRP
 
 extension MessageFormatter {
   /// Why the node is, or is not, Active now.
-  func standing(of router: Router) -> String {
+  func explanation(of router: RouterController) -> String {
     let failure = router.binding.vrrpFailure.map { failure in
       "; \(failure.sentence), so VRRP can be neither sent nor received: the nodes use hellos on the other networks instead"
     }
-    var text = protocolStanding(of: router)
+    var text = protocolExplanation(of: router)
     if router.isActive, router.participation.probation.end != nil {
       let priority = router.election.advertisedFitness.priority
       text += "; no other host had answered when it took over, so it advertises priority \(priority) for now"
@@ -21,10 +21,10 @@ extension MessageFormatter {
     return text + (failure ?? "")
   }
 
-  private func protocolStanding(of router: Router) -> String {
+  private func protocolExplanation(of router: RouterController) -> String {
     switch router.role {
     case .initialize: return configuration.sentence(for: router.blocker ?? .stopped)
-    case .backup: return router.blocker?.sentence ?? backupStanding(router)
+    case .backup: return router.blocker?.sentence ?? backupExplanation(router)
     case .active:
       let problem = router.blocker.map { "; " + $0.sentence } ?? failedTrackers(router.participation.health)
       if router.participation.isPinned {
@@ -43,7 +43,7 @@ extension MessageFormatter {
     return "; unhealthy (\(failed.joined(separator: ", "))), but no healthier node took over"
   }
 
-  private func backupStanding(_ router: Router) -> String {
+  private func backupExplanation(_ router: RouterController) -> String {
     let ours = "this node has \(arithmetic(of: router.participation.health))"
     if router.election.phase.awaitsQuorum, let voting = router.quorum?.voting {
       return "waiting for a majority: \(voting.obstacle(at: now))"
@@ -64,7 +64,7 @@ extension MessageFormatter {
 
   /// A clause that says when this Backup will take over from a holder of lower priority, or why it will not. Nil if
   /// this node does not outrank the holder.
-  private func prospect(_ router: Router, beside holder: ActiveRouter) -> String? {
+  private func prospect(_ router: RouterController, beside holder: ActiveRouter) -> String? {
     guard router.participation.fitness.priority > holder.priority.fieldValue else { return nil }
     let member = router.members.states.current(holder.address, at: now)
     if let member, router.isUnheard(by: member) {

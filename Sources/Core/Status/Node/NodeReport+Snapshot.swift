@@ -51,7 +51,7 @@ extension StatusSnapshot {
     return Problem(.drainedNode, text, advice: "`vipctl resume` there")
   }
 
-  private func demotionProblem(in router: Router) -> Problem? {
+  private func demotionProblem(in router: RouterController) -> Problem? {
     guard let demotion = router.participation.demotion else { return nil }
     return Problem(
       .demoted, virtualRouter: router.configuration.name, "demoted, because \(demotion.cause)",
@@ -60,7 +60,7 @@ extension StatusSnapshot {
 
   // MARK: Its roles
 
-  private func role(in router: Router) -> NodeReport.Role {
+  private func role(in router: RouterController) -> NodeReport.Role {
     let configuration = router.configuration
     let participation = router.participation
     let began = wallClock - (now - router.roleHistory.since)
@@ -79,13 +79,13 @@ extension StatusSnapshot {
       reachability: helpers.reachability[configuration.name])
   }
 
-  private func checks(of router: Router) -> CheckSummary {
+  private func checks(of router: RouterController) -> CheckSummary {
     let container = container(of: router)
     if container?.fault != nil || router.lacksContainer || !failedTrackers(of: router).isEmpty { return .failing }
     return router.configuration.trackers.isEmpty || container == .withoutCheck ? .absent : .passing
   }
 
-  private func fault(in router: Router) -> NodeReport.Fault? {
+  private func fault(in router: RouterController) -> NodeReport.Fault? {
     var fault = electionFault(in: router)
     // A demotion counts as harmless, because it records a past failure. Only `verify` shows whether clients reach the
     // node now.
@@ -94,7 +94,7 @@ extension StatusSnapshot {
     return container(of: router)?.fault ?? fault
   }
 
-  private func electionFault(in router: Router) -> NodeReport.Fault? {
+  private func electionFault(in router: RouterController) -> NodeReport.Fault? {
     if router.isWitness { return .init("it only votes", .outage) }
     let failed = failedTrackers(of: router)
     let isFailingHolder = router.isActive && !failed.isEmpty
@@ -118,12 +118,12 @@ extension StatusSnapshot {
   }
 
   /// The trackers that this virtual router uses and that are not up, including those without a result yet.
-  private func failedTrackers(of router: Router) -> [TrackerState] {
+  private func failedTrackers(of router: RouterController) -> [TrackerState] {
     let tracked = router.configuration.trackers.map(\.tracker)
     return helpers.trackers.filter { tracked.contains($0.name) && $0.result != .up }
   }
 
-  private func container(of router: Router) -> ContainerHealth? {
+  private func container(of router: RouterController) -> ContainerHealth? {
     router.configuration.service.flatMap { helpers.containers[$0] }
   }
 }

@@ -13,7 +13,7 @@ public struct QuorumStatus: Codable, Sendable, Hashable {
   public var needed: [String]
 
   /// How long a node that has failed may still be shown as voting.
-  public static let delay = Voting.answerValidity
+  public static let delay = Voting.responseValidity
 
   public struct NodeVote: Codable, Sendable, Hashable {
     public var node: String

@@ -86,7 +86,7 @@ public struct AttemptLog: Sendable {
   private static let minFailures = 2
 
   /// A period in which all attempts have failed.
-  public struct Outage: Sendable, Equatable {
+  public struct UnreachablePeriod: Sendable, Equatable {
     /// The outage's length. It is counted in attempts, so it is exact to a second.
     public var length: Duration
     public var cause: String
@@ -95,7 +95,7 @@ public struct AttemptLog: Sendable {
   /// The new result after an attempt, and the outage that has ended with it, if any.
   public struct Change: Sendable {
     public var reachability: Reachability
-    public var endedOutage: Outage?
+    public var endedOutage: UnreachablePeriod?
   }
 
   /// Whether each attempt succeeded, the oldest first.
@@ -149,9 +149,9 @@ public struct AttemptLog: Sendable {
 
   /// The current outage, if any. Failures before the first success are not an outage, because every cluster starts
   /// without a holder.
-  private var outage: Outage? {
+  private var outage: UnreachablePeriod? {
     guard latest.result == .unreachable, latest.hasSucceeded else { return nil }
-    return Outage(length: ClusterConfiguration.Verification.interval * failuresInARow, cause: lastFailure)
+    return UnreachablePeriod(length: ClusterConfiguration.Verification.interval * failuresInARow, cause: lastFailure)
   }
 
   private mutating func forget(because reason: String?) {

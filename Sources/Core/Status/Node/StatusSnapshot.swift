@@ -33,7 +33,7 @@ public struct StatusSnapshot: Sendable {
 
   /// The virtual routers, without duplicate names. After a reload, one that is still leaving the election may have the
   /// same name as its replacement.
-  var routers: [Router] {
+  var routers: [RouterController] {
     var names: Set<String> = []
     return node.routers.filter { !$0.hasLeft && names.insert($0.configuration.name).inserted }
   }

@@ -42,7 +42,7 @@ public final class ConnectionHost {
   private var writtenRules: [IPFamily: ConnectionRules] = [:]
   /// The addresses that may be on the loopback interface, and their interfaces. The interface is nil if only an earlier
   /// vipd may have kept the address.
-  private var kept: [IPAddress: ConnectionRules.Carrier?] = [:]
+  private var kept: [IPAddress: ConnectionRules.AddressInterface?] = [:]
   /// The addresses that an earlier vipd has left on the loopback interface. Empty once the first rules are applied.
   private var resumed: Set<IPAddress> = []
 
@@ -58,15 +58,15 @@ public final class ConnectionHost {
     self.cluster = cluster
   }
 
-  /// Sets which connections are reported, and which envelopes `lists` receives. See ``EnvelopeFilter/marks``.
-  public func watch(_ scope: ConnectionScope, marks: [UInt32]) {
+  /// Sets which connections are reported, and which envelopes `lists` receives. See ``EnvelopeFilter/keyIDs``.
+  public func watch(_ scope: ConnectionScope, keyIDs: [UInt32]) {
     // An earlier vipd may have left its routing rule.
     for address in scope.addresses.subtracting(tracking.scope.addresses) where kept[address] == nil {
-      let unknownInterface: ConnectionRules.Carrier? = nil
+      let unknownInterface: ConnectionRules.AddressInterface? = nil
       kept.updateValue(unknownInterface, forKey: address)
     }
     tracking.scope = scope
-    try? lists.setFilter(EnvelopeFilter(marks: marks))
+    try? lists.setFilter(EnvelopeFilter(keyIDs: keyIDs))
   }
 
   /// How full the kernel's table for connection tracking is; nil if that cannot be read.

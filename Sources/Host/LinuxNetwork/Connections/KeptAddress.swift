@@ -13,13 +13,13 @@ struct KeptAddress {
   /// The kept address, as a /32 or /128.
   private let address: InterfaceAddress
   /// The interface on which the address's clients arrive; nil if it is unknown.
-  private let interface: ConnectionRules.Carrier?
+  private let interface: ConnectionRules.AddressInterface?
 
   private static let table: UInt32 = 9112
   private static let rulePriority: UInt32 = 112
   private static let trialPriority: UInt32 = 113
 
-  init(_ address: IPAddress, on interface: ConnectionRules.Carrier?) {
+  init(_ address: IPAddress, on interface: ConnectionRules.AddressInterface?) {
     self.address = InterfaceAddress(host: address)
     self.interface = interface
   }

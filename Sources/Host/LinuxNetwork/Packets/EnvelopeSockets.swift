@@ -15,7 +15,7 @@ import Synchronization
 
 /// The sockets of one lane. One thread receives and sets the filter; any thread may send.
 public final class EnvelopeSockets: @unchecked Sendable {
-  private let lane: EnvelopeLane
+  private let trafficClass: TrafficClass
   private let frames: PacketSocket
   /// The UDP sockets, one for each family that this host supports.
   fileprivate let datagrams: [UDPSocket]
@@ -28,10 +28,10 @@ public final class EnvelopeSockets: @unchecked Sendable {
   private static let udpHeaderSize = 8
 
   /// Opens the sockets. Nothing is received before ``setFilter(_:)``.
-  init(for lane: EnvelopeLane, families: [IPFamily]) throws(HostNetworkFailure) {
-    self.lane = lane
+  init(for trafficClass: TrafficClass, families: [IPFamily]) throws(HostNetworkFailure) {
+    self.trafficClass = trafficClass
     frames = try PacketSocket(
-      .ipv4, SOCK_RAW, etherType: EnvelopeCarrier.etherType, queueBytes: Self.queueBytes,
+      .ipv4, SOCK_RAW, etherType: EnvelopeTransport.etherType, queueBytes: Self.queueBytes,
       subject: "frames between nodes")
     datagrams = try families.map { family throws(HostNetworkFailure) in
       try UDPSocket(family, queueBytes: Self.queueBytes)
@@ -54,11 +54,12 @@ public final class EnvelopeSockets: @unchecked Sendable {
   public func setFilter(_ filter: EnvelopeFilter) throws(HostNetworkFailure) {
     var program = FilterProgram(instructions: [])
     program.requireIncomingUntagged()
-    program.decide(by: filter, in: lane, of: .ethernet, at: EthernetHeader.size)
+    program.decide(by: filter, in: trafficClass, of: .ethernet, at: EthernetHeader.size)
     try frames.attach(program)
     for socket in datagrams {
       var program = FilterProgram(instructions: [])
-      program.decide(by: filter, in: lane, of: .udp, at: Self.udpHeaderSize, boundInterface: socket.vrfInterface)
+      program.decide(
+        by: filter, in: trafficClass, of: .udp, at: Self.udpHeaderSize, boundInterface: socket.vrfInterface)
       try socket.attach(program)
     }
   }
@@ -87,7 +88,7 @@ public final class EnvelopeSockets: @unchecked Sendable {
       guard let socket = datagrams.first(where: { $0.family == source.family }) else { return true }
       return socket.send(envelope.bytes, from: source, to: destination, on: envelope.interfaceIndex)
     case .ethernet(let source, let destination):
-      let frame = destination.bytes + source.bytes + bigEndianBytes(of: EnvelopeCarrier.etherType) + envelope.bytes
+      let frame = destination.bytes + source.bytes + bigEndianBytes(of: EnvelopeTransport.etherType) + envelope.bytes
       _ = frames.send(frame: frame, interfaceIndex: envelope.interfaceIndex)
       return true
     }
@@ -129,7 +130,7 @@ private final class UDPSocket: SocketDescriptor {
     self.family = family
     try super.init(
       family.addressFamily, SOCK_DGRAM, 0, for: .openUDPPort,
-      subject: "UDP port \(EnvelopeCarrier.udpPort)")
+      subject: "UDP port \(EnvelopeTransport.udpPort)")
     try attach(.dropAll)
     enlargeReceiveQueue(of: number, to: queueBytes)
     let level = CInt(family == .ipv4 ? IPPROTO_IP : IPPROTO_IPV6)
@@ -161,11 +162,11 @@ private final class UDPSocket: SocketDescriptor {
       boundInterface.store(vrfInterface ?? 0, ordering: .relaxed)
     }
     guard !isOpen.load(ordering: .acquiring),
-      let any = RawSocketAddress(family == .ipv4 ? "0.0.0.0" : "::", port: EnvelopeCarrier.udpPort)
+      let any = RawSocketAddress(family == .ipv4 ? "0.0.0.0" : "::", port: EnvelopeTransport.udpPort)
     else { return }
     try check(any.withPointer { address, length in bind(number, address, length) }, .openUDPPort)
     isOpen.store(true, ordering: .releasing)
-    try check(FilterProgram.socketByLane.attach(to: number, as: SO_ATTACH_REUSEPORT_CBPF), .setReceptionFilter)
+    try check(FilterProgram.socketByTrafficClass.attach(to: number, as: SO_ATTACH_REUSEPORT_CBPF), .setReceptionFilter)
   }
 
   func receive() -> ReceivedEnvelope? {
@@ -182,7 +183,7 @@ private final class UDPSocket: SocketDescriptor {
     guard isOpen.load(ordering: .acquiring) else { return true }
     var info = clinux_packet_info(from: source, to: destination)
     info.interface_index = UInt32(clamping: interfaceIndex)
-    info.port = EnvelopeCarrier.udpPort
+    info.port = EnvelopeTransport.udpPort
     let sent = clinux_send_packet(number, payload, payload.count, &info)
     let isRefused = sent < 0 && errno == EPERM
     return !isRefused
@@ -191,9 +192,9 @@ private final class UDPSocket: SocketDescriptor {
 
 extension FilterProgram {
   /// Chooses a socket of a SO_REUSEPORT group. Such a program sees the datagram without its UDP header.
-  fileprivate static var socketByLane: FilterProgram {
+  fileprivate static var socketByTrafficClass: FilterProgram {
     var program = FilterProgram(instructions: [])
-    program.append(BPF_LD | BPF_B | BPF_ABS, UInt32(EnvelopeOffset.lane))
+    program.append(BPF_LD | BPF_B | BPF_ABS, UInt32(EnvelopeOffset.trafficClass))
     program.append(BPF_RET | BPF_A, 0)
     return program
   }
@@ -205,30 +206,30 @@ extension FilterProgram {
   ///   - boundInterface: the only one on which the socket receives. In a VRF, the program would see the VRF's device in
   ///     its place.
   fileprivate mutating func decide(
-    by filter: EnvelopeFilter, in lane: EnvelopeLane, of carrier: EnvelopeCarrier, at start: Int,
+    by filter: EnvelopeFilter, in trafficClass: TrafficClass, of transport: EnvelopeTransport, at start: Int,
     boundInterface: Int? = nil
   ) {
-    append(BPF_LD | BPF_B | BPF_ABS, UInt32(start + EnvelopeOffset.lane))
-    append(BPF_JMP | BPF_JEQ | BPF_K, UInt32(lane.rawValue), ifTrue: 1)
+    append(BPF_LD | BPF_B | BPF_ABS, UInt32(start + EnvelopeOffset.trafficClass))
+    append(BPF_JMP | BPF_JEQ | BPF_K, UInt32(trafficClass.rawValue), ifTrue: 1)
     append(.drop)
     // No member sends through lo. A local user's datagram would be reported with another interface than this program
     // sees.
     loadInterface()
     append(.drop, ifOneOf: [Self.loopbackIndex])
 
-    append(BPF_LD | BPF_W | BPF_ABS, UInt32(start + EnvelopeOffset.mark))
-    let jumpsForKnownMarks = filter.marks.map { mark in
-      append(BPF_JMP | BPF_JEQ | BPF_K, mark, ifFalse: 1)
+    append(BPF_LD | BPF_W | BPF_ABS, UInt32(start + EnvelopeOffset.keyID))
+    let jumpsForKnownKeyIDs = filter.keyIDs.map { keyID in
+      append(BPF_JMP | BPF_JEQ | BPF_K, keyID, ifFalse: 1)
       return appendJump()
     }
-    let openPaths = filter.openPaths.filter { $0.carrier == carrier }
+    let openPaths = filter.openPaths.filter { $0.transport == transport }
     loadInterface(known: boundInterface)
     append(.pass, ifOneOf: openPaths.map { UInt32(clamping: $0.interfaceIndex) })
     append(.drop)
 
-    land(jumpsForKnownMarks)
+    land(jumpsForKnownKeyIDs)
     loadInterface(known: boundInterface)
-    for (path, tickets) in filter.requiredTickets where path.carrier == carrier {
+    for (path, tickets) in filter.requiredTickets where path.transport == transport {
       append(BPF_JMP | BPF_JEQ | BPF_K, UInt32(clamping: path.interfaceIndex), ifTrue: 1)
       let otherInterface = appendJump()
       append(BPF_LD | BPF_W | BPF_ABS, UInt32(start + EnvelopeOffset.ticket))

@@ -24,7 +24,7 @@ struct RouterConverter {
     else { return nil }
     var entry = Entry(
       name: Name(cleaning: router.best.name, unlike: cluster.virtualRouters.map(\.name)), vrid: vrid,
-      addresses: addresses().map { VirtualAddress($0) }, members: participants())
+      addresses: addresses().map { VirtualAddress($0) }, candidates: participants())
     let election = ElectionConverter(router: router, log: log)
     setLabels(of: &entry)
     election.setProtocol(of: &entry)

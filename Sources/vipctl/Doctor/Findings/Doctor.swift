@@ -22,11 +22,11 @@ public struct Doctor: Sendable {
   /// Prepares an examination.
   ///
   /// - Parameters:
-  ///   - memory: the maximum age of the events that are reported.
+  ///   - maxEventAge: the maximum age of the events that are reported.
   ///   - listening: by default, long enough to tell two Active Routers from a handover, and at most ten seconds.
-  public init(_ context: DoctorContext, memory: Duration, listening: Duration? = nil) {
+  public init(_ context: DoctorContext, maxEventAge: Duration, listening: Duration? = nil) {
     self.context = context
-    self.maxEventAge = memory
+    self.maxEventAge = maxEventAge
     let maxInterval = context.routers.map(\.interval.duration).max() ?? .seconds(1)
     let timeToSeeSplitBrain: Duration = maxInterval * 7 / 2 + .milliseconds(500)
     self.listening = listening ?? min(.seconds(10), timeToSeeSplitBrain)

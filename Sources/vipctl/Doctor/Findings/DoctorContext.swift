@@ -47,7 +47,7 @@ public struct DoctorContext: Sendable {
 
   /// The health checks that this node runs. A witness has none.
   var trackers: [ClusterConfiguration.Tracker] {
-    let own = routers.filter { router in router.members.contains { $0.node == node.name } }
+    let own = routers.filter { router in router.candidates.contains { $0.node == node.name } }
     let names = Set(own.flatMap { router in router.on(node.name).trackers.map(\.tracker) })
     return configuration.trackers.filter { names.contains($0.name) }
   }
@@ -94,9 +94,9 @@ public struct DoctorContext: Sendable {
 
   /// The interfaces for virtual addresses, sorted by index.
   var addressInterfaces: [HostInterface] {
-    let carriers = Set(
+    let withAddresses = Set(
       routers.flatMap { router in router.addresses.compactMap { interface(of: $0, in: router) } })
-    return interfaces.filter(carriers.contains)
+    return interfaces.filter(withAddresses.contains)
   }
 }
 

@@ -91,7 +91,7 @@ struct LinkFindings: Sendable {
         if router.transport == .multicast, hook == .output { return ["\(family.vrrpGroup)"] }
         // IPv6 multicast is sent from link-local addresses, which are not in the file.
         if router.transport == .multicast, family == .ipv6 { return ["fe80::/10"] }
-        return context.peers.filter { peer in router.members.contains { $0.node == peer.name } }
+        return context.peers.filter { peer in router.candidates.contains { $0.node == peer.name } }
           .compactMap { context.configuration.address(of: $0, in: router, family)?.description }
       }
     }

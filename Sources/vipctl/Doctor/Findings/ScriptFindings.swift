@@ -25,7 +25,7 @@ struct ScriptFindings {
 
   private var scripts: [Script] {
     let name = context.node.name
-    let routers = context.routers.filter { router in router.members.contains { $0.node == name } }
+    let routers = context.routers.filter { router in router.candidates.contains { $0.node == name } }
     let checks = context.trackers.compactMap { tracker -> Script? in
       guard case .script(let check) = tracker.kind else { return nil }
       return Script(subject: tracker.name.rawValue, isTracker: true, command: check.command, user: tracker.user)

@@ -46,7 +46,7 @@ struct WireFindings: Sendable {
         context.routers.contains(router)
       else { continue }
       let node = context.configuration.nodes.first { node in
-        node.addresses.contains(source) && router.members.contains { $0.node == node.name }
+        node.addresses.contains(source) && router.candidates.contains { $0.node == node.name }
       }
       // IPv6 multicast is sent from link-local addresses, which are not in the file.
       if node == nil, source.isLinkLocal { continue }

@@ -25,7 +25,7 @@ enum FirewallTool: Sendable, Hashable {
     /// vipd's own UDP messages between the nodes.
     static let channel = Traffic(
       iptables: "-p udp --dport \(port)", nftables: "udp dport \(port)", firewalld: "--add-port=\(port)/udp")
-    private static let port = EnvelopeCarrier.udpPort
+    private static let port = EnvelopeTransport.udpPort
 
     let iptables: String
     let nftables: String

@@ -36,7 +36,8 @@ struct KeptConnectionHarmTests {
 
   // MARK: Firewalls
 
-  /// Expects that the client's forged packets do not reach the host inside, while n2 forwards an old connection and nothing else.
+  /// Expects that the client's forged packets do not reach the host inside, while n2 forwards an old connection and
+  /// nothing else.
   private func expectNothingPasses(_ packets: [RawPacket], rule: String? = nil) async throws {
     try await withGateways { cluster in
       try cluster.filter("forward", "drop", on: "n2")
@@ -61,7 +62,7 @@ struct KeptConnectionHarmTests {
   }
 
   private static let inside = ("192.168.50.9", UInt16(22))
-  private static let service = (Cluster.address, Conversation.port)
+  private static let service = (Cluster.address, EchoConnection.port)
 
   @Test("Forged packets in both directions do not pass a firewall that forwards nothing", arguments: [6, 17])
   func forgedAnswers(protocolNumber: UInt8) async throws {
@@ -73,7 +74,7 @@ struct KeptConnectionHarmTests {
 
   @Test("Forged packets do not pass the firewall when source NAT resolves a clash between them")
   func forgedClash() async throws {
-    let requests = [Conversation.port, 80].map { port in
+    let requests = [EchoConnection.port, 80].map { port in
       RawPacket.forged(6, from: Self.inside, to: (Cluster.address, port), isAnswer: false)
     }
     // The kernel chooses a port below 512.

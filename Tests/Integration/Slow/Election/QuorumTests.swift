@@ -1,4 +1,5 @@
-// `when_cut_off: release` with real daemons: the kernels never have the address together, and a database never has two primaries.
+// `when_cut_off: release` with real daemons: the kernels never have the address together, and a database never has two
+// primaries.
 
 import Glibc
 import HostTools
@@ -11,7 +12,7 @@ import Testing
 @testable import ClusterSupport
 
 @Suite("One holder in any partition", .runsClusters, .printsDaemonLogs)
-struct MajorityTests {
+struct QuorumTests {
   /// n3 is a witness.
   private static func file(_ nodes: [Int] = [1, 2, 3], _ more: String = "") -> String {
     """
@@ -70,8 +71,8 @@ struct MajorityTests {
     fi
     """
 
-  /// A client on the database's own host, which no partition stops. Each write that is accepted is recorded with its time and
-  /// the number of the promotion.
+  /// A client on the database's own host, which no partition stops. Each write that is accepted is recorded with its
+  /// time and the number of the promotion.
   private static let writer =
     "cd /run/db; while sleep 0.1; do flock . sh -c '[ -e primary ] && echo $(date +%s.%N) $(cat primary) >>writes'; done"
 
@@ -94,7 +95,8 @@ struct MajorityTests {
         ({ try cluster.daemon("n1").kill() }, { try cluster.start("n1") }),
       ]
       try await primary("n1")
-      // On a busy host, the helper may not run for longer than a vote lasts, while vipd does. vipd may have replaced it by the end.
+      // On a busy host, the helper may not run for longer than a vote lasts, while vipd does. vipd may have replaced it
+      // by the end.
       try cluster["n1"].perform(
         "pkill -STOP -x vipd-checks", "sleep 4", "pkill -CONT -x vipd-checks || true", "sleep 1")
       let roles = try cluster["n1"].shell("cat /run/db/roles").split(separator: "\n")

@@ -1,5 +1,6 @@
-// Hosts with several networks, as people have reported them: copies of the address on dummy interfaces, two interfaces in one LAN, a
-// VLAN that is missing on a switch port, a public interface that appears late. And hosts on such a network that are not members.
+// Hosts with several networks, as people have reported them: copies of the address on dummy interfaces, two interfaces
+// in one LAN, a VLAN that is missing on a switch port, a public interface that appears late. And hosts on such a
+// network that are not members.
 
 import Glibc
 import NetworkTypes
@@ -242,7 +243,8 @@ struct NetworkTests {
     let nodes = (1...3).map { "10.20.0.\($0)" }
     let hellos = try nodes.flatMap { sender in
       try nodes.filter { $0 != sender }.map { receiver in
-        try StrangerTests.frame(StrangerTests.forgery(from: sender, to: receiver, key: ClusterKeyTests.otherKey))
+        try KeylessAttackerTests.frame(
+          KeylessAttackerTests.forgery(from: sender, to: receiver, key: ClusterKeyTests.otherKey))
       }
     }
     let advertisements = [(1, 2), (2, 3), (3, 2)].map { receiver, sender in

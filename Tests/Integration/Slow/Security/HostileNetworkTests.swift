@@ -53,7 +53,8 @@ struct HostileNetworkTests {
     },
   ].flatMap(\.self)
 
-  /// Valid frames without an effect: one from an Active Router with a lower priority, and one from a router that leaves.
+  /// Valid frames without an effect: one from an Active Router with a lower priority, and one from a router that
+  /// leaves.
   private static let harmless: [[UInt8]] = [
     forged(from: 32) { $0.priority = 1 },
     forged(from: 33) { $0.priority = 0 },
@@ -89,8 +90,8 @@ struct HostileNetworkTests {
 
   /// A frame to n1 with a UDP datagram in n2's name. Its envelope is well formed, but sealed with another key.
   private static func forgedDatagram() throws -> [UInt8] {
-    let envelope = try StrangerTests.forgery(from: "10.0.10.32", to: "10.0.10.31", key: ClusterKeyTests.otherKey)
-    let port = bigEndianBytes(of: UInt16(EnvelopeCarrier.udpPort))
+    let envelope = try KeylessAttackerTests.forgery(from: "10.0.10.32", to: "10.0.10.31", key: ClusterKeyTests.otherKey)
+    let port = bigEndianBytes(of: UInt16(EnvelopeTransport.udpPort))
     let length = bigEndianBytes(of: UInt16(8 + envelope.count))
     let noChecksum: [UInt8] = [0, 0]
     let datagram = port + port + length + noChecksum + envelope

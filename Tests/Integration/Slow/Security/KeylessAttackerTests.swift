@@ -13,7 +13,7 @@ import VRRP
 @testable import ClusterSupport
 
 @Suite("Attackers without the key", .runsClusters, .printsDaemonLogs)
-struct StrangerTests {
+struct KeylessAttackerTests {
   private static let strangersHardware: [UInt8] = [2, 0, 0, 0, 0x66, 6]
 
   /// A hello to n2 in which the sender claims to be the holder, with the highest priority.
@@ -29,13 +29,13 @@ struct StrangerTests {
     let body = PeerMessage.bodies(of: Hello(requestsReply: true, routers: [router]))[0]
     let content = PeerMessage.encode(body, stamp: .init(incarnation: 1, microseconds: 1), echo: nil)
     let sealingKey = try EnvelopeKey(
-      #require(ClusterKey(hexadecimal: key)), lane: .states, to: #require(IPAddress(receiver)))
+      #require(ClusterKey(hexadecimal: key)), trafficClass: .states, to: #require(IPAddress(receiver)))
     let ticket = sealingKey.ticket(at: Int(Duration.wallClock.components.seconds))
     return try Envelope.seal(content, from: #require(IPAddress(sender)), with: sealingKey, ticket: ticket)
   }
 
   static func frame(_ envelope: [UInt8]) -> [UInt8] {
-    MACAddress.broadcast.bytes + strangersHardware + bigEndianBytes(of: EnvelopeCarrier.etherType) + envelope
+    MACAddress.broadcast.bytes + strangersHardware + bigEndianBytes(of: EnvelopeTransport.etherType) + envelope
   }
 
   /// Starts a real vipd with another key on the client, which knows all of the protocol.
@@ -113,7 +113,7 @@ struct FrameFloodTests {
     try await Cluster.with(ClusterFile(), on: .lan(nodes: 2), services: false) { cluster in
       try await cluster.holder(is: "n1")
       let frames = try (0..<16).map { number in
-        var frame = try StrangerTests.frame(StrangerTests.forgery(key: key))
+        var frame = try KeylessAttackerTests.frame(KeylessAttackerTests.forgery(key: key))
         frame[frame.count - 1] ^= UInt8(number)
         return frame
       }

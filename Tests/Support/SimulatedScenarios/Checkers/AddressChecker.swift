@@ -11,12 +11,12 @@ struct AddressChecker: Checker {
   /// The installed addresses, updated with each trace event of a step.
   private var installed: [Place: Set<IPAddress>] = [:]
 
-  mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
+  mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     guard step.trace.contains(where: \.concernsAddresses) else { return [] }
-    return step.trace.compactMap { prematureAnnouncement($0, picture) } + differences(picture)
+    return step.trace.compactMap { prematureAnnouncement($0, model) } + differences(model)
   }
 
-  private mutating func prematureAnnouncement(_ event: TraceEvent, _ picture: ClusterPicture) -> String? {
+  private mutating func prematureAnnouncement(_ event: TraceEvent, _ model: ClusterModel) -> String? {
     switch event {
     case .installed(let node, let vrid, let addresses):
       installed[Place(node: node, vrid: vrid), default: []].formUnion(addresses.map(\.address.ip))
@@ -28,10 +28,10 @@ struct AddressChecker: Checker {
     case .announced(let announcement):
       let place = Place(node: announcement.node, vrid: announcement.vrid)
       let isHeld = installed[place]?.contains(announcement.address) == true
-      let isManual = picture[announcement.node]?.hasManualAddresses == true
+      let isManual = model[announcement.node]?.hasManualAddresses == true
       // Exempt a node that resumes after a stall: it announces its addresses before it notices that their lease has
       // expired.
-      let isAbsent = picture[announcement.node].map(picture.isAbsent) ?? false
+      let isAbsent = model[announcement.node].map(model.isAbsent) ?? false
       if announcement.holder == announcement.node, !isHeld, !isManual, !isAbsent {
         return "\(announcement.node) announces \(announcement.address), which it does not hold"
       }
@@ -45,30 +45,30 @@ struct AddressChecker: Checker {
     return nil
   }
 
-  private func differences(_ picture: ClusterPicture) -> [String] {
-    var complaints: [String] = []
-    for node in picture.nodes {
-      for vrid in picture.vrids {
+  private func differences(_ model: ClusterModel) -> [String] {
+    var violations: [String] = []
+    for node in model.nodes {
+      for vrid in model.vrids {
         var installed = node.installed[vrid] ?? []
         let isActive = node.active[vrid] != nil
         let configuration = node.configuration(of: vrid) ?? node.removed.first { $0.vrid == vrid }
         let due = isActive ? Set(configuration?.addresses ?? []) : []
         if isActive && !node.isRunning && !node.isStopping {
-          complaints.append("\(node.name) is not running, but is Active for VRID \(vrid)")
+          violations.append("\(node.name) is not running, but is Active for VRID \(vrid)")
         }
         // Ignore addresses that a killed vipd left behind and that are no longer configured. They expire with their
         // lease.
         if node.abandoned.contains(vrid) { installed.formIntersection(configuration?.addresses ?? []) }
         // If an admin has added addresses manually, vipd need not have installed them all itself.
         let isRight = node.hasManualAddresses ? installed.isSubset(of: due) : installed == due
-        if !isRight, !picture.isAbsent(node) {
-          complaints.append(
+        if !isRight, !model.isAbsent(node) {
+          violations.append(
             "\(node.name), VRID \(vrid), \(isActive ? "Active" : "not Active"): holds \(text(installed)), not \(text(due))"
           )
         }
       }
     }
-    return complaints
+    return violations
   }
 
   private func text(_ addresses: Set<VirtualAddress>) -> String {

@@ -11,15 +11,15 @@ struct AdvertisementChecker: Checker {
   /// The nodes that prepared a handover before this step.
   private var werePreparing: [String] = []
 
-  mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
-    let missedAdvertisements = missedAdvertisements(step, picture)
-    defer { werePreparing = picture.nodes.filter { !$0.preparing.isEmpty }.map(\.name) }
-    return missedAdvertisements + wrongAdvertisements(step, picture)
+  mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
+    let missedAdvertisements = missedAdvertisements(step, model)
+    defer { werePreparing = model.nodes.filter { !$0.preparing.isEmpty }.map(\.name) }
+    return missedAdvertisements + wrongAdvertisements(step, model)
   }
 
   /// A running Active Router sends at least one advertisement per interval. RFC 9568 §6.4.3 (FSM-9)
-  private mutating func missedAdvertisements(_ step: Step, _ picture: ClusterPicture) -> [String] {
-    var complaints: [String] = []
+  private mutating func missedAdvertisements(_ step: Step, _ model: ClusterModel) -> [String] {
+    var violations: [String] = []
     for case .sent(let sending) in step.trace {
       let place = Place(node: sending.sender, vrid: sending.advertisement.vrid)
       // After sending priority 0, a router only waits for a successor, so no further advertisement is expected.
@@ -27,34 +27,34 @@ struct AdvertisementChecker: Checker {
         last[place] = nil
         continue
       }
-      guard let before = last.updateValue(step.time, forKey: place), let quiet = picture.quietSince, quiet <= before,
-        let node = picture[place.node], let active = node.active[place.vrid], active <= before,
+      guard let before = last.updateValue(step.time, forKey: place), let quiet = model.quietSince, quiet <= before,
+        let node = model[place.node], let active = node.active[place.vrid], active <= before,
         let interval = node.configuration(of: place.vrid)?.interval.duration, step.time > before + interval
       else { continue }
-      complaints.append("\(place.node), VRID \(place.vrid): did not advertise for \(step.time - before)")
+      violations.append("\(place.node), VRID \(place.vrid): did not advertise for \(step.time - before)")
     }
-    return complaints
+    return violations
   }
 
-  private func wrongAdvertisements(_ step: Step, _ picture: ClusterPicture) -> [String] {
+  private func wrongAdvertisements(_ step: Step, _ model: ClusterModel) -> [String] {
     step.trace.compactMap { event in
       switch event {
       // If a node handles several events at the same time, an advertisement between them may have a priority that was
       // correct only for that moment.
-      case .sent(let sending): step.isAmbiguous(for: sending.sender) ? nil : complaint(about: sending, picture)
+      case .sent(let sending): step.isAmbiguous(for: sending.sender) ? nil : violation(about: sending, model)
       // A node that has not reloaded yet may still send advertisements for a virtual router that another node has
       // removed.
       case .discarded(_, .vrid, _?): nil
       // Discards are expected while wire settings are incompatible. That includes unknown senders: IPv6 multicast
       // advertisements come from link-local addresses, which nodes that use unicast do not know.
-      case .discarded(_, .version, let vrid?) where picture.mayMisunderstand(vrid),
-        .discarded(_, .peer, let vrid?) where picture.mayMisunderstand(vrid) || !picture.filesNameAll(vrid),
-        .discarded(_, .destination, let vrid?) where picture.mayMisunderstand(vrid),
-        .discarded(_, .intervalMismatch, let vrid?) where picture.mayMisunderstand(vrid),
-        .discarded(_, .authentication, let vrid?) where picture.mayMisunderstand(vrid):
+      case .discarded(_, .version, let vrid?) where model.mayMisunderstand(vrid),
+        .discarded(_, .peer, let vrid?) where model.mayMisunderstand(vrid) || !model.filesNameAll(vrid),
+        .discarded(_, .destination, let vrid?) where model.mayMisunderstand(vrid),
+        .discarded(_, .intervalMismatch, let vrid?) where model.mayMisunderstand(vrid),
+        .discarded(_, .authentication, let vrid?) where model.mayMisunderstand(vrid):
         nil
       // During an attack, the discarded advertisement may be a forged one.
-      case .discarded where picture.time <= picture.forgeryEnd + picture.worstLatency: nil
+      case .discarded where model.time <= model.forgeryEnd + model.worstLatency: nil
       case .discarded(let node, let reason, let vrid):
         "\(node), VRID \(vrid?.description ?? "unknown"), discards a peer's advertisement: \(reason.rawValue)"
       case .incident, .noticed, .named, .moved, .transition, .installed, .removed, .expired, .taken, .announced,
@@ -64,28 +64,28 @@ struct AdvertisementChecker: Checker {
     }
   }
 
-  private func complaint(about sending: Sending, _ picture: ClusterPicture) -> String? {
+  private func violation(about sending: Sending, _ model: ClusterModel) -> String? {
     let advertisement = sending.advertisement
     guard case .contending(let priority) = advertisement.priority else { return nil }
     // Skip a sender that is preparing a handover. It still advertises its previous priority, and the virtual router may
     // already be gone from its configuration.
-    if picture[sending.sender]?.preparing.isEmpty == false || werePreparing.contains(sending.sender) { return nil }
-    guard let node = picture[sending.sender], let configuration = node.configuration(of: advertisement.vrid) else {
+    if model[sending.sender]?.preparing.isEmpty == false || werePreparing.contains(sending.sender) { return nil }
+    guard let node = model[sending.sender], let configuration = node.configuration(of: advertisement.vrid) else {
       return "\(sending.sender) advertises VRID \(advertisement.vrid), which its file does not have"
     }
     if advertisement.version != configuration.version {
       return "\(node.name) advertises version \(advertisement.version.rawValue), not \(configuration.version.rawValue)"
     }
-    let due = picture.effectivePriority(node, advertisement.vrid)
+    let due = model.effectivePriority(node, advertisement.vrid)
     // Unless `preempt: true` is set, a holder that has not heard any other host advertises its rank among the nodes
     // instead of its priority.
-    let mayBeBlind = priority.rawValue <= picture.nodes.count && configuration.preemption.protectsLowerPriority
+    let mayBeBlind = priority.rawValue <= model.nodes.count && configuration.preemption.protectsLowerPriority
     // Compare the priority only once all trackers have a result. A tracker without one counts as up only from the
     // second advertisement on.
     let isChecked = configuration.trackers.allSatisfy { node.trackers[$0.tracker] != nil }
     if due != Int(priority.rawValue), !mayBeBlind, !node.hasOwnTrouble, isChecked,
-      !picture.isIsolated(node, advertisement.vrid),
-      !picture.mayLackNetwork
+      !model.isIsolated(node, advertisement.vrid),
+      !model.mayLackNetwork
     {
       return
         "\(node.name) advertises \(priority), but its priority is \(due.map(String.init) ?? "none")"

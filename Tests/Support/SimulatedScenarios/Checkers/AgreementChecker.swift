@@ -16,38 +16,38 @@ struct AgreementChecker: Checker {
   /// The last disturbance after which the settled cluster was checked.
   private var examined: Instant?
 
-  mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
-    guard picture.isSettled else { return [] }
+  mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
+    guard model.isSettled else { return [] }
     // Without a new disturbance, only a transition can change the result.
-    guard examined != picture.lastDisturbance || step.trace.contains(where: \.isTransition) else { return [] }
-    examined = picture.lastDisturbance
-    return picture.vrids.flatMap { complaints(about: $0, picture) }
+    guard examined != model.lastDisturbance || step.trace.contains(where: \.isTransition) else { return [] }
+    examined = model.lastDisturbance
+    return model.vrids.flatMap { violations(about: $0, model) }
   }
 
-  private func complaints(about vrid: VRID, _ picture: ClusterPicture) -> [String] {
-    let electorates = picture.electorates(vrid)
-    let active = picture.active(vrid)
-    let valid = picture.validHolders(vrid)
+  private func violations(about vrid: VRID, _ model: ClusterModel) -> [String] {
+    let electorates = model.electorates(vrid)
+    let active = model.active(vrid)
+    let valid = model.validHolders(vrid)
     // Skip the check if a node has lost the VRRP network before exchanging hellos with all peers. They cannot recognize
     // each other on other networks, so that node may or may not hold the addresses.
-    if picture.nodes.contains(where: { node in
-      picture.isIsolated(node, vrid) && !picture.nodes.allSatisfy { $0.name == node.name || picture.haveMet($0, node) }
+    if model.nodes.contains(where: { node in
+      model.isIsolated(node, vrid) && !model.nodes.allSatisfy { $0.name == node.name || model.haveMet($0, node) }
     }) {
       return []
     }
     // Skip the check if an address owner (priority 255) was removed from a peer's configuration. It stays Active
     // regardless of whom the peers elect.
     if active.contains(where: {
-      picture[$0].map { picture.effectivePriority($0, vrid) == 255 && !picture.isNamedByAll($0, vrid) } ?? false
+      model[$0].map { model.effectivePriority($0, vrid) == 255 && !model.isNamedByAll($0, vrid) } ?? false
     }) {
       return []
     }
     // Accept a sole holder that was removed from a peer's configuration. The peers give it a minute to reload before
     // they replace it.
-    if active.count == 1, let holder = picture[active[0]], !picture.isNamedByAll(holder, vrid) { return [] }
-    if picture.hasOutcast(vrid) { return [] }
-    let isHeldWithoutVRRP = active.isEmpty && picture.nodes.contains(where: \.hasManualAddresses)
-    if active.count == 1 || isHeldWithoutVRRP, picture.nodes.contains(where: { picture.isIsolated($0, vrid) }) {
+    if active.count == 1, let holder = model[active[0]], !model.isNamedByAll(holder, vrid) { return [] }
+    if model.hasOutcast(vrid) { return [] }
+    let isHeldWithoutVRRP = active.isEmpty && model.nodes.contains(where: \.hasManualAddresses)
+    if active.count == 1 || isHeldWithoutVRRP, model.nodes.contains(where: { model.isIsolated($0, vrid) }) {
       return []
     }
     if electorates.isEmpty {
@@ -56,7 +56,7 @@ struct AgreementChecker: Checker {
     let outsiders = active.filter { name in !electorates.contains { $0.contains(name) } }
     if !outsiders.isEmpty { return ["VRID \(vrid): \(outsiders) are Active, but do not participate"] }
     return electorates.compactMap { electorate in
-      let others = electorates.filter { $0 != electorate && picture.understandDirectly($0[0], electorate[0], vrid) }
+      let others = electorates.filter { $0 != electorate && model.understandDirectly($0[0], electorate[0], vrid) }
       if !others.isEmpty {
         let together = active.filter((electorate + others.joined()).contains)
         return together.count == 1 ? nil : "VRID \(vrid): \(together) are Active instead of one node"

@@ -24,45 +24,45 @@ struct HandOverChecker: Checker {
     case word
   }
 
-  mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
-    let complaints = overdue(step.time)
+  mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
+    let violations = overdue(step.time)
     for case .transition(let node, let vrid, let transition) in step.trace where transition.to == .active {
       if expectedTakeovers[vrid]?.candidates.contains(node) == true { expectedTakeovers[vrid] = nil }
       // Track the holder even in a settled cluster, because a node that failed repeatedly may preempt it much later.
       if settled[vrid] != nil { settled[vrid] = node }
     }
-    if picture.lastDisturbance == step.time, step.trace.contains(where: \.isDisturbance) {
+    if model.lastDisturbance == step.time, step.trace.contains(where: \.isDisturbance) {
       expectedTakeovers = [:]  // After a disturbance, earlier deadlines no longer apply.
-      if picture.quietSince != nil { step.trace.forEach { expectTakeover($0, picture) } }
+      if model.quietSince != nil { step.trace.forEach { expectTakeover($0, model) } }
       settled = [:]
-    } else if picture.isSettled, settled.isEmpty {
-      for vrid in picture.vrids {
-        let active = picture.active(vrid)
+    } else if model.isSettled, settled.isEmpty {
+      for vrid in model.vrids {
+        let active = model.active(vrid)
         if active.count == 1 { settled[vrid] = active[0] }
       }
     }
-    return complaints
+    return violations
   }
 
   private mutating func overdue(_ now: Instant) -> [String] {
-    var complaints: [String] = []
+    var violations: [String] = []
     for (vrid, takeover) in expectedTakeovers.sorted(by: { $0.key < $1.key }) where takeover.latest < now {
-      complaints.append(
+      violations.append(
         "VRID \(vrid): after \(takeover.cause), none of \(takeover.candidates) is Active at \(takeover.latest.transcriptText)"
       )
       expectedTakeovers[vrid] = nil
     }
-    return complaints
+    return violations
   }
 
-  private mutating func expectTakeover(_ event: TraceEvent, _ picture: ClusterPicture) {
+  private mutating func expectTakeover(_ event: TraceEvent, _ model: ClusterModel) {
     switch event {
     case .incident(.crash(let node)), .incident(.kill(let node)):
-      expectTakeover(after: event, on: node, .silence, picture)
-    case .noticed(let node, .link(isUp: false)): expectTakeover(after: event, on: node, .silence, picture)
-    case .noticed(let node, .stopped): expectTakeover(after: event, on: node, .word, picture)
-    case .noticed(let node, .drained(isForced: _?)): expectTakeover(after: event, on: node, .word, picture)
-    case .noticed(let node, .tracker(_, isUp: false)): expectTakeover(after: event, on: node, .word, picture)
+      expectTakeover(after: event, on: node, .silence, model)
+    case .noticed(let node, .link(isUp: false)): expectTakeover(after: event, on: node, .silence, model)
+    case .noticed(let node, .stopped): expectTakeover(after: event, on: node, .word, model)
+    case .noticed(let node, .drained(isForced: _?)): expectTakeover(after: event, on: node, .word, model)
+    case .noticed(let node, .tracker(_, isUp: false)): expectTakeover(after: event, on: node, .word, model)
     case .incident, .noticed, .sent, .named, .moved, .discarded, .transition, .installed, .removed,
       .expired, .taken,
       .announced,
@@ -72,54 +72,54 @@ struct HandOverChecker: Checker {
   }
 
   private mutating func expectTakeover(
-    after cause: TraceEvent, on name: String, _ loss: Loss, _ picture: ClusterPicture
+    after cause: TraceEvent, on name: String, _ loss: Loss, _ model: ClusterModel
   ) {
-    for vrid in picture.vrids where settled[vrid] == name {
+    for vrid in model.vrids where settled[vrid] == name {
       // A holder that has only lost the interface that VRRP uses keeps the addresses.
-      if let node = picture[name], node.isRunning, picture.isIsolated(node, vrid) { continue }
-      let candidates = picture.validHolders(vrid).filter { understands($0, name, vrid, picture) }
+      if let node = model[name], node.isRunning, model.isIsolated(node, vrid) { continue }
+      let candidates = model.validHolders(vrid).filter { understands($0, name, vrid, model) }
       // Set a deadline only if the addresses must move, and all wire settings are compatible. Otherwise a node with
       // different settings may take over first.
-      guard !candidates.isEmpty, !candidates.contains(name), picture.electorates(vrid).count == 1 else { continue }
+      guard !candidates.isEmpty, !candidates.contains(name), model.electorates(vrid).count == 1 else { continue }
       // Set no deadline if a candidate is cut off from the VRRP network and has never exchanged hellos with the holder,
       // because it cannot recognize the holder.
-      let isolated = candidates.compactMap { picture[$0] }.filter { picture.isIsolated($0, vrid) }
-      if let holder = picture[name], isolated.contains(where: { !picture.haveMet($0, holder) }) { continue }
-      let waits = candidates.compactMap { wait(of: $0, vrid, loss, after: name, picture) }
+      let isolated = candidates.compactMap { model[$0] }.filter { model.isIsolated($0, vrid) }
+      if let holder = model[name], isolated.contains(where: { !model.haveMet($0, holder) }) { continue }
+      let waits = candidates.compactMap { wait(of: $0, vrid, loss, after: name, model) }
       guard var longest = waits.max() else { continue }
       // Allow for the lease-wait rule: candidates wait while a host still replies to probes for the addresses. That
       // happens after vipd was killed, or if the addresses were added manually.
       let isKill = if case .incident(.kill) = cause { true } else { false }
-      if isKill || picture.nodes.contains(where: \.hasManualAddresses) {
-        longest = max(longest, picture.longestLease) + maxPause(vrid, picture)
+      if isKill || model.nodes.contains(where: \.hasManualAddresses) {
+        longest = max(longest, model.longestLease) + maxPause(vrid, model)
       }
       // Manually added addresses do not expire, so the candidate waits for the whole lease and then for Skew_Time,
       // which is less than an interval.
-      if picture[name]?.hasManualAddresses == true { longest += maxPause(vrid, picture) }
+      if model[name]?.hasManualAddresses == true { longest += maxPause(vrid, model) }
       expectedTakeovers[vrid] = ExpectedTakeover(
         candidates: candidates,
-        latest: picture.time + longest + picture.worstLatency * 5 + ClusterPicture.helloDistance,
+        latest: model.time + longest + model.worstLatency * 5 + ClusterModel.helloDistance,
         cause: "\(cause)")
     }
   }
 
   /// The maximum time from a host's last reply to a probe until the takeover: half an interval.
-  private func maxPause(_ vrid: VRID, _ picture: ClusterPicture) -> Duration {
-    (picture.nodes.compactMap { $0.configuration(of: vrid)?.interval.duration }.max() ?? .zero) / 2
+  private func maxPause(_ vrid: VRID, _ model: ClusterModel) -> Duration {
+    (model.nodes.compactMap { $0.configuration(of: vrid)?.interval.duration }.max() ?? .zero) / 2
   }
 
-  private func understands(_ one: String, _ other: String, _ vrid: VRID, _ picture: ClusterPicture) -> Bool {
-    guard let one = picture[one], let other = picture[other] else { return false }
-    return picture.speakAlike(one, other, vrid)
+  private func understands(_ one: String, _ other: String, _ vrid: VRID, _ model: ClusterModel) -> Bool {
+    guard let one = model[one], let other = model[other] else { return false }
+    return model.areCompatible(one, other, vrid)
   }
 
   /// How long this candidate waits before it takes over. RFC 9568 §6.1
   private func wait(
-    of name: String, _ vrid: VRID, _ loss: Loss, after holder: String, _ picture: ClusterPicture
+    of name: String, _ vrid: VRID, _ loss: Loss, after holder: String, _ model: ClusterModel
   ) -> Duration? {
-    guard let node = picture[name], let priority = picture.effectivePriority(node, vrid),
+    guard let node = model[name], let priority = model.effectivePriority(node, vrid),
       let configuration = node.configuration(of: vrid),
-      let interval = picture[holder]?.configuration(of: vrid)?.interval.duration
+      let interval = model[holder]?.configuration(of: vrid)?.interval.duration
     else { return nil }
     // In version 2, Skew_Time is a fraction of one second instead of the interval. RFC 3768 §6.1
     let skew = (configuration.version == .v2 ? .seconds(1) : interval) * (256 - priority) / 256
@@ -130,11 +130,11 @@ struct HandOverChecker: Checker {
     case .word where priority <= 6: return interval + skew
     // A Backup that is cut off from the VRRP network first probes for a holder, which adds half an interval.
     case .word:
-      let first = picture.isIsolated(node, vrid) ? interval / 2 + skew : skew
+      let first = model.isIsolated(node, vrid) ? interval / 2 + skew : skew
       // At short intervals, allow one more interval if there is a better Backup. The holder gives that Backup a chance
       // by waiting for this candidate's second request.
-      let hasBetter = picture.nodes.contains {
-        $0.name != holder && picture.effectivePriority($0, vrid) ?? 0 > priority
+      let hasBetter = model.nodes.contains {
+        $0.name != holder && model.effectivePriority($0, vrid) ?? 0 > priority
       }
       return hasBetter && interval <= .milliseconds(100) ? first + interval : first
     }

@@ -41,28 +41,28 @@ struct NeighborChecker: Checker {
   /// Time for the repeated announcements after a conflict, including their arrival.
   private static let announcingTime: Duration = .milliseconds(250)
 
-  mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
-    for event in step.trace { note(event, picture) }
+  mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
+    for event in step.trace { note(event, model) }
     noteLastAdvertisements(step)
-    guard let quiet = picture.quietSince, examined != picture.lastDisturbance,
-      step.time >= quiet + picture.settlingTime + Self.announcingTime
+    guard let quiet = model.quietSince, examined != model.lastDisturbance,
+      step.time >= quiet + model.settlingTime + Self.announcingTime
     else { return [] }
-    examined = picture.lastDisturbance
-    return picture.vrids.flatMap { complaints(about: $0, picture) }
+    examined = model.lastDisturbance
+    return model.vrids.flatMap { violations(about: $0, model) }
   }
 
-  private mutating func note(_ event: TraceEvent, _ picture: ClusterPicture) {
+  private mutating func note(_ event: TraceEvent, _ model: ClusterModel) {
     switch event {
     case .announced(let announcement):
-      for (client, passage) in zip(picture.clients, announcement.passages) {
+      for (client, passage) in zip(model.clients, announcement.passages) {
         clients[client, default: [:]][announcement.address, default: AnnouncementLog()]
-          .note(passage, from: announcement.holder, picture.time)
+          .note(passage, from: announcement.holder, model.time)
       }
     case .transition(let node, let vrid, let transition):
-      if transition.to == .active { takeovers[Place(node: node, vrid: vrid)] = picture.time }
-      if case .superseded = transition.reason, let loser = picture[node] {
-        yields[Place(node: node, vrid: vrid)] = picture.time
-        deaf[Place(node: node, vrid: vrid)] = picture.nodes.filter { !picture.connects($0, loser) }.map(\.name)
+      if transition.to == .active { takeovers[Place(node: node, vrid: vrid)] = model.time }
+      if case .superseded = transition.reason, let loser = model[node] {
+        yields[Place(node: node, vrid: vrid)] = model.time
+        deaf[Place(node: node, vrid: vrid)] = model.nodes.filter { !model.connects($0, loser) }.map(\.name)
       }
     case .incident, .noticed, .sent, .named, .moved, .discarded, .installed, .removed, .expired,
       .taken, .learned,
@@ -83,23 +83,23 @@ struct NeighborChecker: Checker {
     }
   }
 
-  private func complaints(about vrid: VRID, _ picture: ClusterPicture) -> [String] {
-    let active = picture.active(vrid)
-    guard active.count == 1, let holder = picture[active[0]], let configuration = holder.configuration(of: vrid)
+  private func violations(about vrid: VRID, _ model: ClusterModel) -> [String] {
+    let active = model.active(vrid)
+    guard active.count == 1, let holder = model[active[0]], let configuration = holder.configuration(of: vrid)
     else { return [] }
     return configuration.addresses.map(\.address.ip).flatMap { address in
-      picture.clients.compactMap { client in
+      model.clients.compactMap { client in
         let log = clients[client]?[address] ?? AnnouncementLog()
         if log.announcer != holder.name {
           // The holder does not learn that a node has yielded if its configuration no longer names that node.
-          if let other = log.announcer.flatMap({ picture[$0] }), !picture.isNamedByAll(other, vrid) { return nil }
-          if isExcused(log, holder.name, vrid, picture.lastMisunderstanding(vrid)) { return nil }
+          if let other = log.announcer.flatMap({ model[$0] }), !model.isNamedByAll(other, vrid) { return nil }
+          if isExcused(log, holder.name, vrid, model.lastIncompatibility(vrid)) { return nil }
           return
             "the last announcement of \(address) to \(client) was for \(log.announcer ?? "no node"), but \(holder.name) holds it"
         }
-        let found = picture.neighbors[client]?[address]
+        let found = model.neighbors[client]?[address]
         if log.received.contains(holder.name), found != holder.name,
-          picture.time > log.announcedAt + picture.worstLatency
+          model.time > log.announcedAt + model.worstLatency
         {
           return
             "\(client) finds \(address) at \(found ?? "no node"), although it received the announcement of \(holder.name)"
@@ -110,11 +110,11 @@ struct NeighborChecker: Checker {
   }
 
   private func isExcused(
-    _ log: AnnouncementLog, _ holder: String, _ vrid: VRID, _ lastMisunderstanding: Instant?
+    _ log: AnnouncementLog, _ holder: String, _ vrid: VRID, _ lastIncompatibility: Instant?
   ) -> Bool {
     guard let announcer = log.announcer else { return log.missed[holder] != nil }
     // Two holders that discard each other's advertisements do not know that the other one has misled a client.
-    if let since = lastMisunderstanding, log.announcedAt <= since { return true }
+    if let since = lastIncompatibility, log.announcedAt <= since { return true }
     let other = Place(node: announcer, vrid: vrid)
     let takeover = takeovers[other] ?? log.announcedAt
     let yieldedAt = yields[other].flatMap { $0 >= takeover ? $0 : nil }

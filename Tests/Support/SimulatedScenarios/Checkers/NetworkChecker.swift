@@ -16,79 +16,79 @@ struct NetworkChecker: Checker {
     var end: Instant
   }
 
-  mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
-    if picture.isSettled { acquainted = Set(picture.nodes.filter { $0.isRunning && $0.hasLink }.map(\.name)) }
-    guard picture.lastNetworkFault != nil else { return [] }
-    var complaints: [String] = []
+  mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
+    if model.isSettled { acquainted = Set(model.nodes.filter { $0.isRunning && $0.hasLink }.map(\.name)) }
+    guard model.lastNetworkFault != nil else { return [] }
+    var violations: [String] = []
     for (vrid, fault) in faults where fault.end < step.time {
-      complaints.append("VRID \(vrid): \(fault.words)")
+      violations.append("VRID \(vrid): \(fault.words)")
       faults[vrid]?.end = step.time + .seconds(3600)
     }
     if step.trace.contains(where: \.mayChangeHolders) {
-      faults = faults.filter { picture.vrids.contains($0.key) }
-      for vrid in picture.vrids { examine(vrid, picture) }
+      faults = faults.filter { model.vrids.contains($0.key) }
+      for vrid in model.vrids { examine(vrid, model) }
     }
-    return complaints
+    return violations
   }
 
-  private mutating func examine(_ vrid: VRID, _ picture: ClusterPicture) {
-    guard isJudgeable(vrid, picture), let network = picture.network(of: vrid), !isAmbiguous(vrid, network, picture),
-      let (words, patience) = fault(of: vrid, on: network, picture)
+  private mutating func examine(_ vrid: VRID, _ model: ClusterModel) {
+    guard isJudgeable(vrid, model), let network = model.network(of: vrid), !isAmbiguous(vrid, network, model),
+      let (words, patience) = fault(of: vrid, on: network, model)
     else { return faults[vrid] = nil }
-    if faults[vrid]?.words != words { faults[vrid] = Fault(words: words, end: picture.time + patience) }
+    if faults[vrid]?.words != words { faults[vrid] = Fault(words: words, end: model.time + patience) }
   }
 
   /// Whether the check applies: the nodes have exchanged hellos, their configurations agree, and no other fault is in
   /// progress.
-  private func isJudgeable(_ vrid: VRID, _ picture: ClusterPicture) -> Bool {
+  private func isJudgeable(_ vrid: VRID, _ model: ClusterModel) -> Bool {
     // Skip the check during an attack, because the attacker's packets make a disconnected network appear to work.
-    guard picture.networks.haveCleanLinks, !picture.isStalled, !picture.isAttacked else { return false }
-    let files = picture.nodes.compactMap { $0.configuration(of: vrid) }
-    return picture.nodes.allSatisfy { node in
+    guard model.networks.haveCleanLinks, !model.isStalled, !model.isAttacked else { return false }
+    let files = model.nodes.compactMap { $0.configuration(of: vrid) }
+    return model.nodes.allSatisfy { node in
       !node.isFrozen && !node.isHanging && !node.hasManualAddresses
         && !node.hasOrphanedAddresses
-        && (!node.isRunning || acquainted.contains(node.name)) && picture.isNamedByAll(node, vrid)
+        && (!node.isRunning || acquainted.contains(node.name)) && model.isNamedByAll(node, vrid)
     } && files.allSatisfy { Set($0.addresses) == Set(files[0].addresses) }
   }
 
   /// Whether another network uses the same IP prefix. Hellos identify networks by prefix, so members cannot tell the
   /// two apart.
-  private func isAmbiguous(_ vrid: VRID, _ network: String, _ picture: ClusterPicture) -> Bool {
+  private func isAmbiguous(_ vrid: VRID, _ network: String, _ model: ClusterModel) -> Bool {
     func prefixes(_ vrid: VRID) -> Set<IPAddress> {
-      let addresses = picture.nodes.compactMap { $0.configuration(of: vrid) }.flatMap(\.addresses).map(\.address)
+      let addresses = model.nodes.compactMap { $0.configuration(of: vrid) }.flatMap(\.addresses).map(\.address)
       return Set(addresses.filter { !$0.ip.isLinkLocal }.map(\.network))
     }
-    return picture.vrids.contains {
-      $0 != vrid && picture.network(of: $0) != network && !prefixes($0).isDisjoint(with: prefixes(vrid))
+    return model.vrids.contains {
+      $0 != vrid && model.network(of: $0) != network && !prefixes($0).isDisjoint(with: prefixes(vrid))
     }
   }
 
   /// Describes the current problem, and how long it may last before it is a violation; nil if there is none.
   private func fault(
-    of vrid: VRID, on network: String, _ picture: ClusterPicture
+    of vrid: VRID, on network: String, _ model: ClusterModel
   ) -> (words: String, patience: Duration)? {
-    let holders = picture.holders(vrid).compactMap { picture[$0] }
+    let holders = model.holders(vrid).compactMap { model[$0] }
     for (index, one) in holders.enumerated() {
-      if let other = holders.dropFirst(index + 1).first(where: { picture.connects(one, $0) }) {
-        return ("\(one.name) and \(other.name) have the addresses at the same time", picture.patienceWithTwoHolders)
+      if let other = holders.dropFirst(index + 1).first(where: { model.connects(one, $0) }) {
+        return ("\(one.name) and \(other.name) have the addresses at the same time", model.patienceWithTwoHolders)
       }
     }
-    guard !holders.contains(where: { picture.reachesClients($0, on: network) }),
-      !holders.contains(where: { picture.hasLink($0, on: network) })
+    guard !holders.contains(where: { model.reachesClients($0, on: network) }),
+      !holders.contains(where: { model.hasLink($0, on: network) })
     else { return nil }
-    let candidates = picture.nodes.filter {
+    let candidates = model.nodes.filter {
       // A node with priority 1 need not take over, because it looks no better than a holder that has lost its network.
-      picture.effectivePriority($0, vrid).map { $0 > 1 } ?? false && picture.reachesClients($0, on: network)
+      model.effectivePriority($0, vrid).map { $0 > 1 } ?? false && model.reachesClients($0, on: network)
     }
     guard !candidates.isEmpty else { return nil }
     return (
       "clients reach no holder, but could reach one of \(candidates.map(\.name))",
-      picture.networkReviewTime + picture.longestInterval * 4 + .seconds(1)
+      model.networkReviewTime + model.longestInterval * 4 + .seconds(1)
     )
   }
 }
 
-extension ClusterPicture {
+extension ClusterModel {
   /// How long two holders may coexist after a partition heals. Each has to wait for the other's next advertisement or
   /// hello.
   fileprivate var patienceWithTwoHolders: Duration {

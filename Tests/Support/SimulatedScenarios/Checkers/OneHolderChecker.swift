@@ -20,62 +20,62 @@ struct OneHolderChecker: Checker {
   /// Whether any virtual router had more than one holder after the last step that could change that.
   private var hasSeveral = false
 
-  mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
+  mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     if step.trace.contains(where: \.mayChangeHolders) {
-      hasSeveral = picture.vrids.contains { picture.active($0).count > 1 || picture.holders($0).count > 1 }
-    } else if !hasSeveral, picture.carriesFrames {
+      hasSeveral = model.vrids.contains { model.active($0).count > 1 || model.holders($0).count > 1 }
+    } else if !hasSeveral, model.carriesFrames {
       return []
     }
     for case .transition(let node, let vrid, let transition) in step.trace where transition.to == .active {
       // Expect no probe after a recent change on the node: a new priority shifts Active_Down_Timer, which may then fire
       // at once.
-      let isCalm = picture[node].map { step.time - $0.lastChange > picture.longestLease } ?? false
+      let isCalm = model[node].map { step.time - $0.lastChange > model.longestLease } ?? false
       // If the previous takeover needed no probe, a node that takes over from that still Active node does not probe
       // either.
-      let isFirst = picture.active(vrid).count == 1 || asked[vrid] != false
-      asked[vrid] = isCalm && transition.reason.isSilence && step.time - lastOutage > picture.longestLease && isFirst
+      let isFirst = model.active(vrid).count == 1 || asked[vrid] != false
+      asked[vrid] = isCalm && transition.reason.isSilence && step.time - lastOutage > model.longestLease && isFirst
     }
-    guard picture.carriesFrames, !picture.isStalled else {
+    guard model.carriesFrames, !model.isStalled else {
       since = [:]
-      excused = Set(picture.vrids.filter { max(picture.holders($0).count, picture.active($0).count) > 1 })
+      excused = Set(model.vrids.filter { max(model.holders($0).count, model.active($0).count) > 1 })
       // Record the outage, because probes may have been lost in it. Takeovers shortly afterward do not count as probed.
-      if !picture.carriesFrames { lastOutage = step.time }
+      if !model.carriesFrames { lastOutage = step.time }
       return []
     }
-    var complaints: [String] = []
-    for vrid in picture.vrids {
-      let reachable = picture.carriesVRRP && asked[vrid] == true ? picture.holders(vrid) : []
+    var violations: [String] = []
+    for vrid in model.vrids {
+      let reachable = model.carriesVRRP && asked[vrid] == true ? model.holders(vrid) : []
       // On a clean shutdown, vipd may leave its addresses behind only if no peer will take over. It cannot predict that
       // for an address owner or a recently frozen node, so those cases are exempt.
-      let mayBeLate = picture.nodes.contains { node in
-        picture.effectivePriority(node, vrid) == 255 || node.isFrozen
-          || node.lastThaw.map { step.time - $0 < picture.longestLease * 2 } ?? false
+      let mayBeLate = model.nodes.contains { node in
+        model.effectivePriority(node, vrid) == 255 || node.isFrozen
+          || node.lastThaw.map { step.time - $0 < model.longestLease * 2 } ?? false
       }
       // A vipd that stopped before or during the last network outage could not predict a takeover either.
-      let informed = picture.nodes.filter { $0.hasLeftAddresses && $0.lastChange > lastOutage }
-      let left = picture.carriesVRRP && !mayBeLate ? informed.map(\.name) : []
-      let holders = picture.nodes.filter { node in
+      let informed = model.nodes.filter { $0.hasLeftAddresses && $0.lastChange > lastOutage }
+      let left = model.carriesVRRP && !mayBeLate ? informed.map(\.name) : []
+      let holders = model.nodes.filter { node in
         // Ignore an address owner that was removed from a peer's configuration, because an owner always holds its
         // addresses.
-        if picture.effectivePriority(node, vrid) == 255, !picture.isNamedByAll(node, vrid) { return false }
-        return node.active[vrid] != nil && !picture.isAbsent(node)
+        if model.effectivePriority(node, vrid) == 255, !model.isNamedByAll(node, vrid) { return false }
+        return node.active[vrid] != nil && !model.isAbsent(node)
           || reachable.contains(node.name) && !node.hasAbandonedAddresses
-          || left.contains(node.name) && picture.holders(vrid).contains(node.name)
+          || left.contains(node.name) && model.holders(vrid).contains(node.name)
       }.map(\.name)
-      guard holders.count > 1, holders.dropFirst().allSatisfy({ picture.understandDirectly($0, holders[0], vrid) })
+      guard holders.count > 1, holders.dropFirst().allSatisfy({ model.understandDirectly($0, holders[0], vrid) })
       else {
         since[vrid] = nil
-        if picture.active(vrid).count < 2 { excused.remove(vrid) }
+        if model.active(vrid).count < 2 { excused.remove(vrid) }
         continue
       }
       if excused.contains(vrid) { continue }
       let begin = since[vrid] ?? step.time
       since[vrid] = begin
-      guard step.time > begin + picture.worstLatency * 4 + .milliseconds(20) else { continue }
+      guard step.time > begin + model.worstLatency * 4 + .milliseconds(20) else { continue }
       since[vrid] = step.time + .seconds(3600)
-      complaints.append("VRID \(vrid): \(holders) have the addresses at the same time")
+      violations.append("VRID \(vrid): \(holders) have the addresses at the same time")
     }
-    return complaints
+    return violations
   }
 }
 

@@ -25,23 +25,23 @@ struct RivalryChecker: Checker {
   /// How long a response may be delayed, because one response covers all advertisements that arrive within this time.
   private static let answerDistance: Duration = .milliseconds(10)
 
-  mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
-    defer { noteLastResorts(step, picture) }
-    guard let quiet = picture.quietSince else {
+  mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
+    defer { noteLastResorts(step, model) }
+    guard let quiet = model.quietSince else {
       forget()
       return []
     }
     if quiet == step.time { forget() }  // The old deadlines no longer apply.
-    var complaints = step.trace.compactMap { wrongYield($0, since: quiet, picture) }
-    complaints += overdue(picture)
-    for case .sent(let sending) in step.trace { note(sending, picture) }
-    return complaints
+    var violations = step.trace.compactMap { wrongYield($0, since: quiet, model) }
+    violations += overdue(model)
+    for case .sent(let sending) in step.trace { note(sending, model) }
+    return violations
   }
 
-  private mutating func noteLastResorts(_ step: Step, _ picture: ClusterPicture) {
+  private mutating func noteLastResorts(_ step: Step, _ model: ClusterModel) {
     for case .sent(let sending) in step.trace {
       let place = Place(node: sending.sender, vrid: sending.advertisement.vrid)
-      if (1...picture.nodes.count).contains(Int(sending.advertisement.priority.fieldValue)) {
+      if (1...model.nodes.count).contains(Int(sending.advertisement.priority.fieldValue)) {
         lastResorts.insert(place)
       } else {
         lastResorts.remove(place)
@@ -55,68 +55,68 @@ struct RivalryChecker: Checker {
   }
 
   /// Reports a router that yields although no node beats it.
-  private func wrongYield(_ event: TraceEvent, since quiet: Instant, _ picture: ClusterPicture) -> String? {
+  private func wrongYield(_ event: TraceEvent, since quiet: Instant, _ model: ClusterModel) -> String? {
     // Right after a change, advertisements with an earlier priority may still arrive.
     guard case .transition(let name, let vrid, let transition) = event, transition.from == .active,
-      case .superseded = transition.reason, picture.time > quiet + picture.worstLatency,
-      !picture.mayMisunderstand(vrid), let node = picture[name],
+      case .superseded = transition.reason, model.time > quiet + model.worstLatency,
+      !model.mayMisunderstand(vrid), let node = model[name],
       !lastResorts.contains(Place(node: name, vrid: vrid)),
-      !picture.nodes.contains(where: { $0.name != name && picture.beats($0, node, vrid) }),
+      !model.nodes.contains(where: { $0.name != name && model.beats($0, node, vrid) }),
       // Exempt conflicts with a node that is cut off from the VRRP network. Those are resolved through hellos, not
       // advertisements.
-      !picture.nodes.contains(where: {
-        ($0.active[vrid] != nil || $0.name == name) && picture.isIsolated($0, vrid)
+      !model.nodes.contains(where: {
+        ($0.active[vrid] != nil || $0.name == name) && model.isIsolated($0, vrid)
       })
     else { return nil }
     return "\(name), VRID \(vrid): yields, although no node has a higher priority"
   }
 
-  private mutating func note(_ sending: Sending, _ picture: ClusterPicture) {
+  private mutating func note(_ sending: Sending, _ model: ClusterModel) {
     let vrid = sending.advertisement.vrid
     answers[Place(node: sending.sender, vrid: vrid)] = nil
     if sending.advertisement.priority == .releasing, sending.passage == .arrives,
-      let sender = picture[sending.sender], let receiver = picture[sending.receiver],
-      receiver.active[vrid] != nil, !picture.isIsolated(receiver, vrid),
-      picture.speakAlike(sender, receiver, vrid), !picture.mayMisunderstand(vrid)
+      let sender = model[sending.sender], let receiver = model[sending.receiver],
+      receiver.active[vrid] != nil, !model.isIsolated(receiver, vrid),
+      model.areCompatible(sender, receiver, vrid), !model.mayMisunderstand(vrid)
     {
-      answers[Place(node: receiver.name, vrid: vrid)] = picture.time + picture.worstLatency + Self.answerDistance
+      answers[Place(node: receiver.name, vrid: vrid)] = model.time + model.worstLatency + Self.answerDistance
     }
     guard case .contending = sending.advertisement.priority, sending.passage == .arrives,
-      let loser = picture[sending.sender], let winner = picture[sending.receiver],
-      loser.active[vrid] != nil, winner.active[vrid] != nil, picture.beats(winner, loser, vrid),
+      let loser = model[sending.sender], let winner = model[sending.receiver],
+      loser.active[vrid] != nil, winner.active[vrid] != nil, model.beats(winner, loser, vrid),
       // The loser has to yield only to a configured peer that can advertise on the VRRP network.
-      !picture.isIsolated(winner, vrid), picture.isNamedByAll(winner, vrid)
+      !model.isIsolated(winner, vrid), model.isNamedByAll(winner, vrid)
     else { return }
     let conflict = Conflict(loser: loser.name, winner: winner.name, vrid: vrid)
     guard ends[conflict] == nil else { return }
-    ends[conflict] = picture.time + picture.worstLatency * 2 + Self.answerDistance
+    ends[conflict] = model.time + model.worstLatency * 2 + Self.answerDistance
   }
 
-  private mutating func overdue(_ picture: ClusterPicture) -> [String] {
-    var complaints: [String] = []
+  private mutating func overdue(_ model: ClusterModel) -> [String] {
+    var violations: [String] = []
     for (conflict, end) in ends {
       let isOver =
-        picture[conflict.loser]?.active[conflict.vrid] == nil || picture[conflict.winner]?.active[conflict.vrid] == nil
-      guard isOver || picture.time > end else { continue }
+        model[conflict.loser]?.active[conflict.vrid] == nil || model[conflict.winner]?.active[conflict.vrid] == nil
+      guard isOver || model.time > end else { continue }
       ends[conflict] = nil
       if isOver { continue }
-      complaints.append(
+      violations.append(
         "\(conflict.loser), VRID \(conflict.vrid): still Active, although it must yield to \(conflict.winner)")
     }
     for (place, end) in answers {
-      let isOver = picture[place.node]?.active[place.vrid] == nil
-      guard isOver || picture.time > end else { continue }
+      let isOver = model[place.node]?.active[place.vrid] == nil
+      guard isOver || model.time > end else { continue }
       answers[place] = nil
-      if !isOver { complaints.append("\(place.node), VRID \(place.vrid): does not respond to priority 0") }
+      if !isOver { violations.append("\(place.node), VRID \(place.vrid): does not respond to priority 0") }
     }
-    return complaints.sorted()
+    return violations.sorted()
   }
 }
 
-extension ClusterPicture {
+extension ClusterModel {
   /// Whether `one`, if Active, makes `other` yield: by priority, or by primary address if the priorities are equal.
-  fileprivate func beats(_ one: NodePicture, _ other: NodePicture, _ vrid: VRID) -> Bool {
-    guard speakAlike(one, other, vrid), let mine = effectivePriority(one, vrid),
+  fileprivate func beats(_ one: NodeModel, _ other: NodeModel, _ vrid: VRID) -> Bool {
+    guard areCompatible(one, other, vrid), let mine = effectivePriority(one, vrid),
       let theirs = effectivePriority(other, vrid)
     else { return false }
     if mine != theirs { return mine > theirs }

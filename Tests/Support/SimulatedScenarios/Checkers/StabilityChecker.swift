@@ -17,44 +17,44 @@ struct StabilityChecker: Checker {
   /// The trackers that are down, as pairs of `[node name, tracker name]`.
   private var failedTrackers: Set<[String]> = []
 
-  mutating func observe(_ step: Step, _ picture: ClusterPicture) -> [String] {
+  mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     if step.trace.contains(where: \.isSpinning) { return ["a router's next deadline is in the past"] }
     if step.trace.contains(where: \.isDisturbance) { activations = [:] }
-    let earlyPreemptions = earlyPreemptions(step, picture)
-    guard picture.quietSince != nil else { return earlyPreemptions }
-    var complaints = earlyPreemptions
+    let earlyPreemptions = earlyPreemptions(step, model)
+    guard model.quietSince != nil else { return earlyPreemptions }
+    var violations = earlyPreemptions
     for case .transition(let node, let vrid, let transition) in step.trace {
-      if picture.isSettled {
-        complaints.append("\(node), VRID \(vrid): becomes \(transition.to.rawValue) without a cause")
+      if model.isSettled {
+        violations.append("\(node), VRID \(vrid): becomes \(transition.to.rawValue) without a cause")
       }
       guard transition.to == .active else { continue }
       // Exempt a holder that resumes after a restart, because it may not have heard of a higher priority yet.
-      if transition.reason != .resumption { complaints += invalidTakeovers(by: node, vrid, picture) }
+      if transition.reason != .resumption { violations += invalidTakeovers(by: node, vrid, model) }
       // Packets that were sent before the disturbance may still cause a transition.
-      guard picture.hasDelivered else { continue }
+      guard model.hasDelivered else { continue }
       // Allow repeated takeovers if some node is cut off from the VRRP network, and this node has not exchanged hellos
       // with all peers. They cannot recognize each other on other networks.
-      if let own = picture[node], picture.nodes.contains(where: { picture.isIsolated($0, vrid) }),
-        !picture.nodes.allSatisfy({ $0.name == node || !$0.isRunning || picture.haveMet($0, own) })
+      if let own = model[node], model.nodes.contains(where: { model.isIsolated($0, vrid) }),
+        !model.nodes.allSatisfy({ $0.name == node || !$0.isRunning || model.haveMet($0, own) })
       {
         continue
       }
       activations[Place(node: node, vrid: vrid), default: 0] += 1
       if activations[Place(node: node, vrid: vrid)] == 2 {
-        complaints.append("\(node), VRID \(vrid): Active for the second time after one disturbance")
+        violations.append("\(node), VRID \(vrid): Active for the second time after one disturbance")
       }
     }
-    return complaints
+    return violations
   }
 
   /// Reports preemptions that `preempt: false` forbids, or that come before the end of the delay.
-  private mutating func earlyPreemptions(_ step: Step, _ picture: ClusterPicture) -> [String] {
-    var complaints: [String] = []
+  private mutating func earlyPreemptions(_ step: Step, _ model: ClusterModel) -> [String] {
+    var violations: [String] = []
     for event in step.trace {
       switch event {
       case .noticed(let name, .started): recoveries[name] = step.time
       case .noticed(let name, .tracker(let tracker, let isUp)):
-        let isTrackedByAll = picture[name]?.virtualRouters.allSatisfy { $0.trackers.contains { $0.tracker == tracker } }
+        let isTrackedByAll = model[name]?.virtualRouters.allSatisfy { $0.trackers.contains { $0.tracker == tracker } }
         let wasDown = failedTrackers.remove([name, tracker]) != nil
         if !isUp { failedTrackers.insert([name, tracker]) }
         if isUp, wasDown, isTrackedByAll == true { recoveries[name] = step.time }
@@ -64,19 +64,19 @@ struct StabilityChecker: Checker {
         let since = backups[place]
         backups[place] = transition.to == .backup ? step.time : nil
         // An address owner always takes over. RFC 9568 §6.1, Preempt_Mode
-        guard case .preemption = transition.reason, since != nil, let node = picture[name],
-          picture.effectivePriority(node, vrid) != 255, let preemption = node.configuration(of: vrid)?.preemption,
-          isHealthy(vrid, except: name, picture),
+        guard case .preemption = transition.reason, since != nil, let node = model[name],
+          model.effectivePriority(node, vrid) != 255, let preemption = node.configuration(of: vrid)?.preemption,
+          isHealthy(vrid, except: name, model),
           // Allow preemption after a network fault or an attack: the holder may have lost its network, or a forged
           // advertisement may have made it look unhealthy.
-          !picture.mayLackNetwork,
-          step.time > picture.forgeryEnd + picture.settlingTime
+          !model.mayLackNetwork,
+          step.time > model.forgeryEnd + model.settlingTime
         else { continue }
         if preemption == .never {
-          complaints.append("\(name), VRID \(vrid): preempts, although its file has 'preempt: false'")
+          violations.append("\(name), VRID \(vrid): preempts, although its file has 'preempt: false'")
         }
         if let healthy = recoveries[name], step.time < healthy + preemption.delay {
-          complaints.append("\(name), VRID \(vrid): preempts after \(step.time - healthy), not \(preemption.delay)")
+          violations.append("\(name), VRID \(vrid): preempts after \(step.time - healthy), not \(preemption.delay)")
         }
       case .incident, .noticed, .sent, .followed, .handover, .script, .named, .moved, .discarded, .installed,
         .removed,
@@ -87,29 +87,29 @@ struct StabilityChecker: Checker {
         break
       }
     }
-    return complaints
+    return violations
   }
 
   /// Whether all other nodes run, with their full priorities, and have not changed recently.
-  private func isHealthy(_ vrid: VRID, except name: String, _ picture: ClusterPicture) -> Bool {
-    guard let file = picture[name]?.configuration(of: vrid) else { return false }
+  private func isHealthy(_ vrid: VRID, except name: String, _ model: ClusterModel) -> Bool {
+    guard let file = model[name]?.configuration(of: vrid) else { return false }
     return file.families.flatMap(\.peers).allSatisfy { peer in
-      guard let other = picture[peer.node], let priority = picture.effectivePriority(other, vrid), !other.isFrozen,
+      guard let other = model[peer.node], let priority = model.effectivePriority(other, vrid), !other.isFrozen,
         !other.hasOwnTrouble,
-        picture.time > other.lastChange + picture.settlingTime
+        model.time > other.lastChange + model.settlingTime
       else { return false }
-      return picture.isHealthy(other, at: priority, vrid) && !picture.hasAnotherFile(other, than: file, vrid)
+      return model.isHealthy(other, at: priority, vrid) && !model.hasAnotherFile(other, than: file, vrid)
     }
   }
 
-  private func invalidTakeovers(by name: String, _ vrid: VRID, _ picture: ClusterPicture) -> [String] {
-    guard let node = picture[name], let mine = picture.effectivePriority(node, vrid) else { return [] }
-    return picture.nodes.compactMap { other in
-      guard other.name != name, picture.speakAlike(node, other, vrid), let since = other.active[vrid],
-        let theirs = picture.effectivePriority(other, vrid),
-        theirs > mine, picture.isNamedByAll(other, vrid), picture.hasHeard(since: max(since, other.lastChange)),
-        !picture.isIsolated(other, vrid),
-        !picture.isIsolated(node, vrid) || picture.haveMet(node, other) && picture.isNamedByAll(node, vrid)
+  private func invalidTakeovers(by name: String, _ vrid: VRID, _ model: ClusterModel) -> [String] {
+    guard let node = model[name], let mine = model.effectivePriority(node, vrid) else { return [] }
+    return model.nodes.compactMap { other in
+      guard other.name != name, model.areCompatible(node, other, vrid), let since = other.active[vrid],
+        let theirs = model.effectivePriority(other, vrid),
+        theirs > mine, model.isNamedByAll(other, vrid), model.hasHeard(since: max(since, other.lastChange)),
+        !model.isIsolated(other, vrid),
+        !model.isIsolated(node, vrid) || model.haveMet(node, other) && model.isNamedByAll(node, vrid)
       else { return nil }
       return "\(name), VRID \(vrid): takes over with \(mine), although \(other.name) is Active with \(theirs)"
     }

@@ -5,7 +5,7 @@ import RouterTypes
 import Simulator
 import VRRP
 
-public struct MajorityCluster {
+public struct QuorumCluster {
   public let names: [String]
   public private(set) var holders: Set<String> = []
   /// The time without a holder during the last ``play(_:for:)``.
@@ -92,12 +92,13 @@ public struct MajorityCluster {
 
 // MARK: - Random runs
 
-extension MajorityCluster {
-  /// Twenty random events, and then the repair of everything. After that, a node must hold the address without interruption.
-  public static func drawn(seed: UInt64) -> MajorityCluster {
+extension QuorumCluster {
+  /// Twenty random events, and then the repair of everything. After that, a node must hold the address without
+  /// interruption.
+  public static func drawn(seed: UInt64) -> QuorumCluster {
     var random = SplitMix64(seed: seed)
     let count = [3, 3, 4, 5][random.below(4)]
-    var cluster = MajorityCluster(
+    var cluster = QuorumCluster(
       count: count, witness: random.below(3) == 0 ? 3 : nil, interval: random.below(2) == 0 ? .oneSecond : .oneSecond,
       seed: seed)
     for _ in 0..<20 {

@@ -1,7 +1,8 @@
-// The clients that count what a fault breaks: ten busy and ten idle connections that stay open, and 20 new connections a second.
+// The clients that count what a fault breaks: ten busy and ten idle connections that stay open, and 20 new connections
+// a second.
 //
-// A busy connection that breaks is opened again, so that a second move counts too. An idle one is not. Otherwise a daemon
-// that tells idle clients of a loss would look worse than one that leaves them in the dark.
+// A busy connection that breaks is opened again, so that a second move counts too. An idle one is not. Otherwise a
+// daemon that tells idle clients of a loss would look worse than one that leaves them in the dark.
 
 import Glibc
 import HostTools
@@ -27,7 +28,7 @@ public final class Clients: Sendable {
   /// - Parameter opensNewConnections: false for only those that stay open.
   public init(on host: TestbedNode, to addresses: [String], opensNewConnections: Bool = true) throws {
     let namespaces = try host.living()
-    let servers = addresses.compactMap { RawSocketAddress($0, port: Conversation.port) }
+    let servers = addresses.compactMap { RawSocketAddress($0, port: EchoConnection.port) }
     let thread = try startThread(named: "clients") { [self] in
       // Real clients do not compete with the daemons for a processor.
       HostThread.becomeRealTime(priority: 1)

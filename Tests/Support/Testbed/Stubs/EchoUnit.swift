@@ -59,7 +59,7 @@ public struct EchoUnit {
     """
     #!/bin/bash
     while [ -e /run/backend.\(Backend.hanging) ]; do sleep 0.1; done
-    [ ! -e /run/backend.\(Backend.failing) ] && exec 3<>/dev/tcp/\(address)/\(Conversation.port) && echo >&3 && read <&3
+    [ ! -e /run/backend.\(Backend.failing) ] && exec 3<>/dev/tcp/\(address)/\(EchoConnection.port) && echo >&3 && read <&3
 
     """
   }

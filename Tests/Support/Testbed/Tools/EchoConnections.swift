@@ -7,7 +7,7 @@ import NetworkTypes
 import Synchronization
 
 /// A connection to the echo service.
-public struct Conversation: Sendable, CustomStringConvertible {
+public struct EchoConnection: Sendable, CustomStringConvertible {
   public static let port: UInt16 = 7
 
   public let connection: OpenConnection
@@ -30,14 +30,14 @@ public struct Conversation: Sendable, CustomStringConvertible {
 }
 
 extension TestbedNode {
-  public func converse(with address: String, isUDP: Bool = false, count: Int = 1) throws -> [Conversation] {
+  public func converse(with address: String, isUDP: Bool = false, count: Int = 1) throws -> [EchoConnection] {
     try living().inNetwork { [name] in
-      Result { try (0..<count).map { _ in try Conversation(from: name, to: address, isUDP: isUDP) } }
+      Result { try (0..<count).map { _ in try EchoConnection(from: name, to: address, isUDP: isUDP) } }
     }.get()
   }
 
-  /// Starts a thread that returns what it receives, until the node is powered off. To a zero byte, it answers with the node's name,
-  /// which must have two letters.
+  /// Starts a thread that returns what it receives, until the node is powered off. To a zero byte, it answers with the
+  /// node's name, which must have two letters.
   public func startEchoService() throws {
     Descriptors.raiseLimit()
     let service = try living().inNetwork { [name] in Result { try EchoService(name) } }.get()
@@ -62,7 +62,7 @@ final class EchoService: Sendable {
       // So that the service can start again while connections of its last run are closing.
       var on: Int32 = 1
       setsockopt(socket.number, SOL_SOCKET, SO_REUSEADDR, &on, 4)
-      guard RawSocketAddress("::", port: Conversation.port)?.withPointer({ bind(socket.number, $0, $1) }) == 0 else {
+      guard RawSocketAddress("::", port: EchoConnection.port)?.withPointer({ bind(socket.number, $0, $1) }) == 0 else {
         throw TestbedError("echo", errno: errno)
       }
       return socket
@@ -139,19 +139,19 @@ private struct Readiness: Sendable {
 
 /// Clients that send nothing.
 public struct IdleClients: Sendable {
-  private let conversations: [Conversation]
+  private let echoConnections: [EchoConnection]
   private let readiness: Readiness
 
-  public init(_ conversations: [Conversation]) throws {
-    (self.conversations, readiness) = (conversations, try Readiness())
-    for conversation in conversations { readiness.watch(conversation.connection.socket, once: true) }
+  public init(_ echoConnections: [EchoConnection]) throws {
+    (self.echoConnections, readiness) = (echoConnections, try Readiness())
+    for echoConnection in echoConnections { readiness.watch(echoConnection.connection.socket, once: true) }
   }
 
   /// Blocks until all have been told that their connections have ended, and returns when each was.
   public func ends(within limit: Duration) -> [Instant] {
     var times: [Instant] = []
     let end = Instant.now() + limit
-    while times.count < conversations.count, Instant.now() < end {
+    while times.count < echoConnections.count, Instant.now() < end {
       let count = readiness.wait().count
       times += Array(repeating: .now(), count: count)
       usleep(2000)
@@ -175,7 +175,7 @@ public final class Transfers: Sendable {
       pending.withLock { open in
         while !state.withLock({ $0.isStopping }) {
           for index in open.indices where hasEnded(open[index].connection, by: open[index].end) {
-            open[index] = (try? Conversation(from: "client", to: address), .now() + duration * .random(in: 0.5...1))
+            open[index] = (try? EchoConnection(from: "client", to: address), .now() + duration * .random(in: 0.5...1))
           }
           usleep(100_000)
         }
@@ -185,9 +185,9 @@ public final class Transfers: Sendable {
     node.beforePowerOff { self.stop() }
   }
 
-  private func hasEnded(_ conversation: Conversation?, by end: Instant) -> Bool {
+  private func hasEnded(_ echoConnection: EchoConnection?, by end: Instant) -> Bool {
     guard !state.withLock({ $0.isStopping }) else { return false }
-    let isWhole = conversation?.isWhole == true
+    let isWhole = echoConnection?.isWhole == true
     guard !isWhole || end <= .now() else { return false }
     state.withLock { state in
       if isWhole {

@@ -1,7 +1,8 @@
 // One set-up in the language of each daemon, side by side. vipd has its defaults, except that `web-proxy` has what its
 // examples advise. keepalived has what an expert would give it to match that.
 //
-// keepalived gets vipd's priorities, and speaks version 3 to unicast peers as vipd does, so that a cluster can have both.
+// keepalived gets vipd's priorities, and speaks version 3 to unicast peers as vipd does, so that a cluster can have
+// both.
 
 import NetworkTypes
 import Repository
@@ -34,7 +35,7 @@ extension Setup {
     }
     var keys = ["name: service", "vrid: \(Self.vrid)", "addresses: [\(addresses.joined(separator: ", "))]"]
     if hasCheck { keys.append("track: [service]") }
-    if canVerify { keys.append("verify: {tcp: \(Conversation.port), failover: \(has(.demotion))}") }
+    if canVerify { keys.append("verify: {tcp: \(EchoConnection.port), failover: \(has(.demotion))}") }
     if !vipdHooks.isEmpty { keys.append("notify: [\(vipdHooks.joined(separator: ", "))]") }
     if has(.noPreempt) { keys.append("preempt: false") }
     if has(.webProxy) { keys += ["interval: 300ms", "connections: keep"] }

@@ -17,17 +17,17 @@ struct FaultPlayer: Sendable {
   private static let maxDrillFault = Duration.seconds(12)
 
   private let subject: Case
-  private let stage: Stage
+  private let harness: Harness
   /// For each node that can be hit.
   private var injectors: [String: FaultInjector] = [:]
 
   /// Some faults need changes to the network, so this comes before the daemons start.
-  init(_ subject: Case, on stage: Stage) throws {
+  init(_ subject: Case, on harness: Harness) throws {
     self.subject = subject
-    self.stage = stage
+    self.harness = harness
     let subnet: Subnet = subject.fault == .privateLinkDown ? .private : .public
     for node in subject.setup.nodes where subject.place.includes(node) || subject.length == .drill {
-      injectors[node] = try FaultInjector(subject.fault, on: node, of: stage.cluster, interface: subnet.interface)
+      injectors[node] = try FaultInjector(subject.fault, on: node, of: harness.cluster, interface: subnet.interface)
     }
   }
 
@@ -57,8 +57,8 @@ struct FaultPlayer: Sendable {
     var nextHit = begin
     for count in 1...Self.drillHits {
       try await Task.sleep(until: nextHit)
-      try await eventually("a node holds the address") { stage.holder() != nil }
-      if let victim = stage.holder() { try await hit(victim) }
+      try await eventually("a node holds the address") { harness.holder() != nil }
+      if let victim = harness.holder() { try await hit(victim) }
       // The hits are spread evenly over a check's interval. Otherwise they would multiply the luck of the first one.
       nextHit = begin + .seconds(1) * count / Self.drillHits
       while nextHit < .now() + Self.drillPause { nextHit = nextHit + .seconds(1) }
@@ -70,7 +70,7 @@ struct FaultPlayer: Sendable {
   private func hit(_ victim: String) async throws {
     let limit = Instant.now() + Self.maxDrillFault
     try await injectors[victim]?.cause()
-    while [victim, nil].contains(stage.holder()), .now() < limit {
+    while [victim, nil].contains(harness.holder()), .now() < limit {
       try await injectors[victim]?.sustain(until: .now() + .seconds(1))
     }
     try await injectors[victim]?.repair()

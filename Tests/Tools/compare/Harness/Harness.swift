@@ -6,7 +6,7 @@ import HostTools
 import NetworkTypes
 import Testbed
 
-struct Stage: Sendable {
+struct Harness: Sendable {
   let setup: Setup
   let cluster: Cluster
   private let holders: HolderWatch

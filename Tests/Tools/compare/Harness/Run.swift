@@ -14,40 +14,42 @@ struct Run: Sendable {
 
   let subject: Case
   let contender: Contender
-  /// The time from an advertisement to the fault. It decides when a Backup's timer expires, so all contenders get the same.
+  /// The time from an advertisement to the fault. It decides when a Backup's timer expires, so all contenders get the
+  /// same.
   let phase: Duration
   var tuning = Tuning.expert
 
   /// - Parameter saveLog: gets the daemons' logs, also if the run fails.
-  /// - Throws: `TestbedError` if the cluster does not serve its clients before the fault, or if the fault cannot be caused.
+  /// - Throws: `TestbedError` if the cluster does not serve its clients before the fault, or if the fault cannot be
+  ///   caused.
   func play(saveLog: @Sendable (String) -> Void = { _ in }) async throws -> Outcome {
     try await withTaskExecutorPreference(OwnThreadExecutor()) {
       try await Testbed.with(subject.setup.layout) { testbed in
-        let stage = try await Stage(subject.setup, for: contender, tuning, in: testbed)
-        defer { saveLog(stage.cluster.logs()) }
-        return try await play(on: stage)
+        let harness = try await Harness(subject.setup, for: contender, tuning, in: testbed)
+        defer { saveLog(harness.cluster.logs()) }
+        return try await play(on: harness)
       }
     }
   }
 
-  private func play(on stage: Stage) async throws -> Outcome {
-    let player = try FaultPlayer(subject, on: stage)
-    let holder = try await formCluster(on: stage)
+  private func play(on harness: Harness) async throws -> Outcome {
+    let player = try FaultPlayer(subject, on: harness)
+    let holder = try await formCluster(on: harness)
 
-    let clients = try Clients(on: stage.testbed.client, to: subject.clientAddresses)
+    let clients = try Clients(on: harness.testbed.client, to: subject.clientAddresses)
     var begin = Instant.now()
     if let holder {
       try await Task.sleep(for: subject.setup.has(.isolated) ? Self.isolationTime : ClientRecord.visitTime)
-      begin = try stage.nextAdvertisement(of: holder) + phase
-      guard clients.record.isFlawless, stage.isOnlyHolder(holder) else {
+      begin = try harness.nextAdvertisement(of: holder) + phase
+      guard clients.record.isFlawless, harness.isOnlyHolder(holder) else {
         throw TestbedError("\(contender)", cause: "\(holder) does not serve all clients before the fault")
       }
     }
 
-    let answers = try await observe(player, on: stage, clients, from: begin)
-    try requireDaemons(on: stage)
-    let moves = stage.moves(since: begin)
-    let isFailbackPending = expectsFailback && !stage.isOnlyHolder("n1")
+    let answers = try await observe(player, on: harness, clients, from: begin)
+    try requireDaemons(on: harness)
+    let moves = harness.moves(since: begin)
+    let isFailbackPending = expectsFailback && !harness.isOnlyHolder("n1")
     var outcome = Outcome(try await clients.finish(), moves: moves, probeAnswers: answers)
     outcome.isFailbackPending = isFailbackPending
     return outcome
@@ -56,9 +58,9 @@ struct Run: Sendable {
   private var expectsFailback: Bool { subject.length != .forGood && !subject.setup.has(.noPreempt) }
 
   /// A daemon that has crashed makes no failback, and must not look good because of that.
-  private func requireDaemons(on stage: Stage) throws {
+  private func requireDaemons(on harness: Harness) throws {
     let isEndIntended = subject.fault.endsDaemon && subject.length == .forGood
-    for node in subject.setup.nodes where !stage.cluster.isRunning(node) {
+    for node in subject.setup.nodes where !harness.cluster.isRunning(node) {
       if isEndIntended, subject.place.includes(node) { continue }
       throw TestbedError("\(contender), \(node)", cause: "the daemon has exited by itself", remedy: "see its log")
     }
@@ -68,33 +70,33 @@ struct Run: Sendable {
   /// so that both contenders meet the fault with the same holder, also with `no-preempt`.
   ///
   /// - Returns: The holder; nil if no daemon runs.
-  private func formCluster(on stage: Stage) async throws -> String? {
+  private func formCluster(on harness: Harness) async throws -> String? {
     let members = subject.setup.nodes.filter { node in subject.fault != .start || !subject.place.includes(node) }
     guard let holder = members.first else { return nil }
     var start = Instant.now()
-    try stage.cluster.start(holder)
-    try await eventually("\(contender) has a holder") { stage.isOnlyHolder(holder) }
+    try harness.cluster.start(holder)
+    try await eventually("\(contender) has a holder") { harness.isOnlyHolder(holder) }
     for member in members.dropFirst() {
       // A daemon runs its check at whole seconds after its start. On real hosts, those moments differ.
       start = start + .seconds(1) / members.count
       while start < .now() { start = start + .seconds(1) }
       try await Task.sleep(until: start)
-      try stage.cluster.start(member)
+      try harness.cluster.start(member)
     }
     try await Task.sleep(for: Self.settlingTime - ClientRecord.visitTime)
     return holder
   }
 
   /// Plays the fault, and asks `vipctl probe` on each node meanwhile.
-  private func observe(_ player: FaultPlayer, on stage: Stage, _ clients: Clients, from begin: Instant) async throws
+  private func observe(_ player: FaultPlayer, on harness: Harness, _ clients: Clients, from begin: Instant) async throws
     -> [ProbeAnswer]
   {
     try await withThrowingTaskGroup(of: [ProbeAnswer].self) { group in
-      for node in subject.setup.nodes where stage.cluster.program(on: node).name == "vipd" {
-        group.addTask { try await probe(node, of: stage.cluster, beside: clients) }
+      for node in subject.setup.nodes where harness.cluster.program(on: node).name == "vipd" {
+        group.addTask { try await probe(node, of: harness.cluster, beside: clients) }
         guard subject.fault == .helperKill else { continue }
         group.addTask {
-          try await supervise(node, of: stage.cluster)
+          try await supervise(node, of: harness.cluster)
           return []
         }
       }

@@ -34,7 +34,7 @@ struct Service {
         "\(Self.inContainer) ip address add \(subnet.addressWithPrefix(of: Subnet.Host.server, family)) dev eth0 \(flags)",
         "\(Self.inContainer) ip route add default via \(subnet.address(of: 1, family))")
       let container = subnet.address(of: Subnet.Host.server, family)
-      rules.append("fib daddr type local tcp dport \(Conversation.port) dnat \(nftFamily) to \(container)")
+      rules.append("fib daddr type local tcp dport \(EchoConnection.port) dnat \(nftFamily) to \(container)")
     }
     try forward(with: rules)
   }

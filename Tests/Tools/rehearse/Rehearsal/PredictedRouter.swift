@@ -1,8 +1,8 @@
-// Predicts what a fault or a repair does to the addresses of one virtual router. The rehearsal compares its measurements
-// with that.
+// Predicts what a fault or a repair does to the addresses of one virtual router. The rehearsal compares its
+// measurements with that.
 //
-// Where the addresses go is the answer of `successor(of:among:)`, which the holder itself asks. A holder that runs names its successor at once.
-// After silence, the RFC's Active_Down_Interval passes.
+// Where the addresses go is the answer of `successor(of:among:)`, which the holder itself asks. A holder that runs
+// names its successor at once. After silence, the RFC's Active_Down_Interval passes.
 
 import Configuration
 import Failover
@@ -18,10 +18,11 @@ struct FailoverPrediction: Sendable, Hashable {
   var before: NodeName?
   /// The nodes that hold the addresses in the end: none, one, or one on each side while a node is cut off.
   var after: [NodeName]
-  /// From the change until the new holder has the addresses, the trackers' detection included; nil if no other node takes
-  /// over.
+  /// From the change until the new holder has the addresses, the trackers' detection included; nil if no other node
+  /// takes over.
   var movedAfter: ClosedRange<Duration>?
-  /// How long no node held the addresses where clients reach them: not on a node that is cut off. Nil if it does not end.
+  /// How long no node held the addresses where clients reach them: not on a node that is cut off. Nil if it does not
+  /// end.
   var noHolder: ClosedRange<Duration>?
   /// How long it takes until vipd notices; nil for what no tracker reports.
   var detection: ClosedRange<Duration>?
@@ -60,15 +61,15 @@ struct PredictedRouter: Sendable {
     self.router = router
     self.configuration = configuration
     cases = configuration.failoverCases(of: router)
-    views = router.members.reduce(into: [:]) { views, member in
-      views[member.node] = configuration.virtualRouters(for: member.node).first { $0.vrid == router.vrid }
+    views = router.candidates.reduce(into: [:]) { views, candidate in
+      views[candidate.node] = configuration.virtualRouters(for: candidate.node).first { $0.vrid == router.vrid }
     }
     faults = failed.mapValues { trackers in Set(trackers.map(Change.trackerFails)) }
     self.holder = settledHolder(after: holder)
   }
 
-  /// Predicts faults that happen to a node at the same time, or their repair, and continues from there. A repair is that of the node's first
-  /// failure: flap damping makes later ones wait longer.
+  /// Predicts faults that happen to a node at the same time, or their repair, and continues from there. A repair is
+  /// that of the node's first failure: flap damping makes later ones wait longer.
   mutating func apply(_ changes: [Change], on node: NodeName, isRepair: Bool = false)
     -> FailoverPrediction
   {
@@ -81,7 +82,7 @@ struct PredictedRouter: Sendable {
     holder = isMerge ? best(replacing: .absent, among: [node] + [before].compactMap(\.self)) : before
     holder = settledHolder(after: holder)
 
-    let after = router.members.map(\.node).filter { $0 == holder || isSplit && $0 == node }
+    let after = router.candidates.map(\.node).filter { $0 == holder || isSplit && $0 == node }
     let detection = detection(of: changes, isRepair: isRepair)
     let outage = isSilent ? holder.map(silence) : Self.noTime
     let wait =
@@ -158,16 +159,16 @@ struct PredictedRouter: Sendable {
     if wasCutOff {
       return
         .zero...(router.needsQuorum
-        ? Voting.answerValidity : min(router.interval.duration, PeerTiming.helloInterval))
+        ? Voting.responseValidity : min(router.interval.duration, PeerTiming.helloInterval))
     }
     let waits = fitness(of: holder).penalty >= fitness(of: before).penalty && views[holder]?.priority != .addressOwner
     let delay = waits ? router.preemption.delay : .zero
     // A node that has started again votes only when it knows that its earlier promises have ended.
-    return delay...delay + (router.needsQuorum ? Voting.answerValidity : .zero)
+    return delay...delay + (router.needsQuorum ? Voting.responseValidity : .zero)
   }
 
-  /// Processes are reported immediately, other checks fail when they run next; then a number of results in a row is needed.
-  /// A check that hangs takes its timeout longer, and a lost Swarm quorum its grace period.
+  /// Processes are reported immediately, other checks fail when they run next; then a number of results in a row is
+  /// needed. A check that hangs takes its timeout longer, and a lost Swarm quorum its grace period.
   private func detection(of faults: [Change], isRepair: Bool) -> ClosedRange<Duration>? {
     let times = faults.flatMap { fault -> [TrackerName] in
       switch fault {

@@ -6,7 +6,7 @@ import Status
 import Testbed
 import TextOutput
 
-actor RehearsalStage {
+actor RehearsalHarness {
   nonisolated let configuration: ClusterConfiguration
   nonisolated let watch: HolderWatch
   nonisolated let stubs: RehearsalStubs
@@ -71,8 +71,8 @@ actor RehearsalStage {
     }
   }
 
-  /// Restarts a vipd at its second failure. Each step is predicted as a first failure, and flap damping would delay the next ones
-  /// by minutes.
+  /// Restarts a vipd at its second failure. Each step is predicted as a first failure, and flap damping would delay the
+  /// next ones by minutes.
   func forgetEarlierFailures(than fault: RehearsalFault, on name: NodeName, isHolder: Bool) async throws {
     guard ![.stop, .host, .partition].contains(fault.keyword), cluster.program(on: name.rawValue).name == "vipd" else {
       return

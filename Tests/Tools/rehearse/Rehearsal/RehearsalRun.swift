@@ -1,5 +1,5 @@
-// A rehearsal: starts the cluster, waits until its addresses are held, injects one fault after another on the holder, and
-// compares each outage with the prediction.
+// A rehearsal: starts the cluster, waits until its addresses are held, injects one fault after another on the holder,
+// and compares each outage with the prediction.
 
 import Configuration
 import Glibc
@@ -55,11 +55,11 @@ struct RehearsalRun: Sendable {
     let steps = 1 + plans.map { $0.1.count * 2 * runs }.reduce(0, +)
     tell(.step(1, of: steps, "building \(configuration.nodes.count) nodes"))
     return try await Testbed.with(configuration.testbedLayout) { testbed in
-      let stage = try await RehearsalStage(configuration, testbed, daemon: daemon)
+      let harness = try await RehearsalHarness(configuration, testbed, daemon: daemon)
       tell(.step(1, of: steps, "waiting until the addresses are held"))
       var report = RehearsalReport(cluster: configuration.name)
       for (router, faults) in plans {
-        var rehearsal = try RouterRehearsal(router, stage, tell: tell)
+        var rehearsal = try RouterRehearsal(router, harness, tell: tell)
         let step = 2 + report.routers.map(\.rows.count).reduce(0, +)
         let result = try await rehearsal.perform(faults, runs: runs, step: step, of: steps)
         report.routers.append(result)
@@ -70,12 +70,12 @@ struct RehearsalRun: Sendable {
         ] where time > .milliseconds(20) {
           report.notes.append("\(router.name): this machine is busy, up to \(time.inWords) \(text)")
         }
-        for (node, trackers) in stage.trackers().sorted(by: { $0.key < $1.key }) {
+        for (node, trackers) in harness.trackers().sorted(by: { $0.key < $1.key }) {
           let notes = trackers.filter { !$0.up }.map { "tracker \($0.name) fails on \(node): \($0.detail)" }
           report.notes += notes.filter { !report.notes.contains($0) }
         }
       }
-      report.notes = await stage.stubs.notes.uniqued + report.notes
+      report.notes = await harness.stubs.notes.uniqued + report.notes
       try publish(report)
       if keep { try await wait(in: testbed) }
       return report

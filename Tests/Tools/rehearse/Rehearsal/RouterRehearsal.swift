@@ -1,4 +1,5 @@
-// The part of a rehearsal that concerns one virtual router: each fault on the holder, its repair, and what a client sees.
+// The part of a rehearsal that concerns one virtual router: each fault on the holder, its repair, and what a client
+// sees.
 
 import Configuration
 import Glibc
@@ -10,7 +11,7 @@ import TextOutput
 
 struct RouterRehearsal {
   private let router: ClusterConfiguration.VirtualRouterEntry
-  private let stage: RehearsalStage
+  private let harness: RehearsalHarness
   private let tell: @Sendable (RehearsalRun.News) -> Void
 
   /// One for each of the report's addresses.
@@ -19,23 +20,23 @@ struct RouterRehearsal {
   private var report: RehearsalReport.Router
 
   init(
-    _ router: ClusterConfiguration.VirtualRouterEntry, _ stage: RehearsalStage,
+    _ router: ClusterConfiguration.VirtualRouterEntry, _ harness: RehearsalHarness,
     tell: @escaping @Sendable (RehearsalRun.News) -> Void
   ) throws(TestbedError) {
     self.router = router
-    self.stage = stage
+    self.harness = harness
     self.tell = tell
     // Clients use the first address of each family that they can reach.
     let all = router.addresses.map(\.address.ip)
     let first = IPFamily.allCases.compactMap { family in all.first { $0.family == family && !$0.isLinkLocal } }
     let addresses = (first.isEmpty ? Array(all.prefix(1)) : first).map(\.description)
-    let port = stage.configuration.servicePort(of: router)
+    let port = harness.configuration.servicePort(of: router)
     clients = try addresses.map { address throws(TestbedError) in
-      try TrafficClient(from: stage.testbed.client, to: address, port: port)
+      try TrafficClient(from: harness.testbed.client, to: address, port: port)
     }
     report = RehearsalReport.Router(
       name: router.name.rawValue, addresses: addresses, port: port, interval: router.interval.duration,
-      nodes: router.members.map(\.node.rawValue), started: .now(), ended: .now())
+      nodes: router.candidates.map(\.node.rawValue), started: .now(), ended: .now())
   }
 
   /// - Parameters:
@@ -49,11 +50,11 @@ struct RouterRehearsal {
     for run in 1...max(1, runs) {
       for fault in faults {
         guard let node = holder, let name = NodeName(node) else { break }
-        var predicted = PredictedRouter(router, in: stage.configuration, failed: failed, holder: name)
+        var predicted = PredictedRouter(router, in: harness.configuration, failed: failed, holder: name)
         for isRepair in [false, true] {
           let words = isRepair ? fault.repair : fault.happening
           tell(.step(step + report.rows.count, of: steps, "\(router.name): \(words) on \(node)"))
-          if isRepair { try await stage.forgetEarlierFailures(than: fault, on: name, isHolder: holder == node) }
+          if isRepair { try await harness.forgetEarlierFailures(than: fault, on: name, isHolder: holder == node) }
           let prediction = predicted.predict(fault, on: name, isRepair: isRepair, interval: router.interval.duration)
           try await perform(fault, on: node, isRepair: isRepair, run: run, prediction)
         }
@@ -61,22 +62,22 @@ struct RouterRehearsal {
     }
     report.traffic = clients.map { $0.stop() }
     report.ended = .now()
-    report.holdings = stage.watch.holdings(of: report.addresses.first ?? "")
+    report.holdings = harness.watch.holdings(of: report.addresses.first ?? "")
     return report
   }
 
-  /// Waits until the predicted node holds the addresses. If trackers fail on this machine, that may be another node than in the
-  /// file.
+  /// Waits until the predicted node holds the addresses. If trackers fail on this machine, that may be another node
+  /// than in the file.
   ///
   /// - Returns: the trackers that fail.
   private mutating func waitForHolder() async throws -> [NodeName: Set<TrackerName>] {
     var trackers: [NodeName: [TrackerStatus]] = [:]
     try await eventually(within: .seconds(60), "each tracker has been checked") {
-      trackers = stage.trackers()
+      trackers = harness.trackers()
       return trackers.values.joined().allSatisfy { $0.pending != true }
     }
     let failed = trackers.mapValues { Set($0.filter { !$0.up }.compactMap { TrackerName($0.name) }) }
-    let expected = PredictedRouter(router, in: stage.configuration, failed: failed).holder
+    let expected = PredictedRouter(router, in: harness.configuration, failed: failed).holder
     holder = try await settle(
       on: expected?.rawValue, since: .now(), within: router.interval.duration * 8 + .seconds(10), isAnswering: true
     ).first
@@ -91,12 +92,12 @@ struct RouterRehearsal {
     _ fault: RehearsalFault, on node: String, isRepair: Bool, run: Int, _ prediction: Prediction
   ) async throws {
     let before = holder
-    let request = try await SlowRequest(from: stage.testbed.client, to: report.addresses[0], port: report.port)
+    let request = try await SlowRequest(from: harness.testbed.client, to: report.addresses[0], port: report.port)
     let moment = Instant.now()
     if isRepair {
-      try await stage.repair(fault, on: node)
+      try await harness.repair(fault, on: node)
     } else {
-      try await stage.inject(fault, on: node)
+      try await harness.inject(fault, on: node)
     }
     // If the service on the holder is dead, clients cannot tell which node holds the address.
     let isServiceDead = fault.keyword == .service && !isRepair && prediction.holder == node
@@ -106,7 +107,7 @@ struct RouterRehearsal {
     let moves = moves(since: moment)
     let outage = longestOutage(since: moment, fault, on: node)
     let movedAfter = moves.last.map { $0.from - moment }
-    let twoHolders = report.addresses.map { stage.watch.timeWithTwoHolders(of: $0, from: moment, to: .now()) }.max()
+    let twoHolders = report.addresses.map { harness.watch.timeWithTwoHolders(of: $0, from: moment, to: .now()) }.max()
     let isLost = !isRepair && [.host, .link].contains(fault.keyword)
     let connection = try await request?.finish(expectsReset: isLost && router.keepsConnections)
     let row = RehearsalReport.Row(
@@ -124,7 +125,7 @@ struct RouterRehearsal {
     var longest = Duration.zero
     for (address, client) in zip(report.addresses, clients) {
       var record = client.record
-      let holdings = stage.watch.holdings(of: address)
+      let holdings = harness.watch.holdings(of: address)
       let hiccups = record.outages.filter { outage in
         guard outage.end > moment, outage.duration < Self.longestHiccup else { return false }
         if fault.keyword == .service, outage.before == node { return false }
@@ -146,7 +147,7 @@ struct RouterRehearsal {
 
   /// When nodes took over since `moment`, for the address that moved most often.
   private func moves(since moment: Instant) -> [HolderWatch.Holding] {
-    report.addresses.map { address in stage.watch.holdings(of: address).filter { $0.from > moment } }
+    report.addresses.map { address in harness.watch.holdings(of: address).filter { $0.from > moment } }
       .max { $0.count < $1.count } ?? []
   }
 
@@ -167,7 +168,7 @@ struct RouterRehearsal {
     var calmSince: Instant?
     while true {
       let now = Instant.now()
-      try await stage.checkDaemons()
+      try await harness.checkDaemons()
       let holders = holders()
       let responders = Set(clients.map(\.responder))
       tell(.live(live(holders)))
@@ -184,8 +185,8 @@ struct RouterRehearsal {
 
   /// The nodes that hold any of the addresses, as reported by their kernels.
   private func holders() -> [String] {
-    let held = Set(report.addresses.flatMap { stage.watch.holdings(of: $0).filter { $0.to == nil }.map(\.node) })
-    return router.members.map(\.node.rawValue).filter(held.contains)
+    let held = Set(report.addresses.flatMap { harness.watch.holdings(of: $0).filter { $0.to == nil }.map(\.node) })
+    return router.candidates.map(\.node.rawValue).filter(held.contains)
   }
 
   private func live(_ holders: [String]) -> String {
