@@ -1,6 +1,6 @@
 # Three Docker Swarm managers with Traefik on each, and one virtual address in front of them.
 # Put the same file on every manager as /etc/vipd/vipd.yaml. `vipctl check` shows where each failure moves the address.
-# swarm-stack.yaml has the matching stack.
+# traefik-stack.yaml has the matching stack.
 
 cluster: swarm-prod
 

@@ -1,7 +1,7 @@
 # Traefik on each manager of a Docker Swarm, and a sample application. It belongs to the cluster file swarm.yaml, which
 # expects the stack to be named `web`:
 #
-#   docker stack deploy --compose-file swarm-stack.yaml web
+#   docker stack deploy --compose-file traefik-stack.yaml web
 
 version: "3.8"
 services:

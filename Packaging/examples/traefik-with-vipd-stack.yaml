@@ -1,7 +1,7 @@
 # Traefik on each manager of a Docker Swarm, with a virtual address in front of it. Set the range and the address, then run:
 #
 #   openssl rand -hex 32 | docker secret create vipd-key -
-#   docker stack deploy --compose-file traefik.yaml web
+#   docker stack deploy --compose-file traefik-with-vipd-stack.yaml web
 
 version: "3.8"
 services:

@@ -97,8 +97,8 @@ struct SwarmServiceTests {
       for node in ["n1", "n2"] { try await swarm.join(node) }
       try testbed["n1"].write(file, toRun: "stack/vipd.yaml")
       try swarm.run(
-        "cp \(SwarmHosts.root)/Packaging/examples/stack.yaml /run/stack/ && cd /run/stack"
-          + " && docker stack deploy --compose-file stack.yaml vipd", on: "n1")
+        "cp \(SwarmHosts.root)/Packaging/examples/vipd-stack.yaml /run/stack/ && cd /run/stack"
+          + " && docker stack deploy --compose-file vipd-stack.yaml vipd", on: "n1")
       try await swarm.holds("n1", nodes: ["n1", "n2"])
       let log = try swarm.run("docker logs $(docker ps --quiet --filter name=vipd_vipd) 2>&1", on: "n1")
       #expect(log.contains("tracker engine: sees only the processes of vipd's container"), "\(log)")
@@ -192,7 +192,7 @@ struct SwarmServiceTests {
       for node in ["n1", "n2", "n3"] { try await swarm.join(node) }
       // The example's vipd. There are no images for its other services.
       try swarm.run(
-        "sed 's/192.168.20/10.0.10/g; s/10.50-/10.48-/' \(SwarmHosts.root)/Packaging/examples/traefik.yaml"
+        "sed 's/192.168.20/10.0.10/g; s/10.50-/10.48-/' \(SwarmHosts.root)/Packaging/examples/traefik-with-vipd-stack.yaml"
           + " | docker stack deploy --resolve-image never --compose-file - web", on: "n1")
       try await swarm.expect(
         problem: "10.0.10.60 (web_traefik): no node holds it (n1, n2 and n3: no running container)")

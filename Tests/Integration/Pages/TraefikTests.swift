@@ -29,7 +29,7 @@ struct TraefikTests {
 
   @Test("Traefik accepts the tutorial's traefik.yml, and the tutorial's flags are those of the example")
   func ownTraefik() async throws {
-    let stack = try DocumentationPage.example("swarm-stack.yaml")
+    let stack = try DocumentationPage.example("traefik-stack.yaml")
     for line in try DocumentationPage.block(of: Self.tutorial, with: "stop_grace_period").split(separator: "\n") {
       #expect(stack.contains(line))
     }

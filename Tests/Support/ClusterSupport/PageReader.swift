@@ -14,7 +14,7 @@ struct PageReader {
     case vipd, keepalived, nginx, swarm, compose
     /// vipd, with Packaging/examples/swarm.yaml.
     case example
-    /// A Swarm with the images of swarm-stack.yaml, and neither vipd nor keepalived.
+    /// A Swarm with the images of traefik-stack.yaml, and neither vipd nor keepalived.
     case managers
 
     var layout: TestbedLayout {
