@@ -11,7 +11,7 @@ struct PackageContentsTests {
   private static let files = [
     "/usr/sbin/vipd", "/usr/bin/vipctl", "/usr/lib/sysusers.d/vipd.conf",
     "/usr/lib/sysctl.d/60-vipd.conf", "/usr/share/doc/vipd/examples/swarm.yaml",
-    "/usr/share/doc/vipd/examples/playbook.yml",
+    "/usr/share/doc/vipd/examples/playbook.yml", "/usr/share/doc/vipd/Troubleshooting.md",
     "/usr/share/vipd/monitoring/vipd.rules.yml", "/usr/share/vipd/monitoring/grafana-dashboard.json",
     "/usr/share/bash-completion/completions/vipctl", "/usr/share/fish/vendor_completions.d/vipctl.fish",
     "/usr/share/man/man8/vipd.8.gz", "/usr/share/man/man1/vipctl.1.gz", "/usr/share/man/man5/vipd.yaml.5.gz",
