@@ -63,6 +63,27 @@ struct AnnouncementTests {
     }
   }
 
+  @Test("The hook in Troubleshooting.md updates the cache of a gateway that ignores gratuitous ARP")
+  func gatewayIgnoresAnnouncements() async throws {
+    let block = try DocumentationPage.block(of: "Troubleshooting.md", with: "/usr/bin/arping")
+      .replacing("192.168.20.39", with: "10.0.10.39").replacing("192.168.20.1", with: "10.0.10.250")
+    let hook = try #require(block.firstMatch(of: /notify: .+/)).output
+    try await Cluster.with(ClusterFile(more: [String(hook)])) { cluster in
+      let gateway = cluster.testbed.client
+      try gateway.perform("sysctl -qw net.ipv4.conf.all.drop_gratuitous_arp=1")
+      try await cluster.holder(is: "n1")
+      // The gateway sends no traffic, so only the hook can fill its cache.
+      try await cluster.wait(until: "the gateway's cache has the first holder") {
+        try cached("10.0.10.39", by: gateway) == "02:00:00:00:00:00"
+      }
+      try await cluster.stop("n1")
+      try await cluster.holder(is: "n2")
+      try await cluster.wait(until: "the gateway's cache has the new holder") {
+        try cached("10.0.10.39", by: gateway) == Self.second
+      }
+    }
+  }
+
   /// The hardware address that a node's neighbor table has for an address.
   private func cached(_ address: String, by node: TestbedNode) throws -> String? {
     let words = try node.run("ip", ["neigh", "show", address, "dev", "eth0"]).output.split(separator: " ")
