@@ -25,7 +25,8 @@ public struct ConnectionSettings: Sendable, Hashable {
   /// How long this node serves old connections after a move.
   enum Keeping: Sendable, Hashable {
     case untilTheyEnd
-    /// Keep connections only during the overlap, so that clients do not stay with a service that has failed.
+    /// Keep connections only for ``Timing/connectionOverlap`` after a move, so that clients do not stay with a failed
+    /// service.
     case briefly
     /// `connections: keep` is not configured, or the cluster has no other node.
     case never

@@ -65,7 +65,7 @@ public struct Connections: Sendable {
     public var forgotten: [ClientConnection] = []
   }
 
-  /// The maximum number of connections in one node's list. Others are not kept, and not reset.
+  /// The maximum number of connections in one node's list. Connections beyond this limit are neither kept nor reset.
   public static let capacity = 65_536
   /// How long a previous holder accepts packets even if it knows of no connection. That is enough for an
   /// intercontinental handshake and a short request.
@@ -124,7 +124,7 @@ public struct Connections: Sendable {
   /// The previous holder of an address, which may still serve connections to it.
   struct Predecessor: Sendable {
     var node: String?
-    /// Where its packets are forwarded if it has sent no list.
+    /// The next hop for forwarding clients' packets to the previous holder, if that node has sent no connection list.
     var nextHop: IPAddress?
     /// When this entry expires.
     var end: Instant
@@ -160,7 +160,7 @@ public struct Connections: Sendable {
   private var slack = Duration.zero
   /// When the kernel should list all open connections again; nil before the first dump.
   private var nextDump: Instant?
-  /// When this node last stalled, or had no link.
+  /// When this node was last stalled, or last had no link.
   private var interruption: Instant?
   /// Until when renewals use ``restartValidity``; nil before ``Event/suspended``.
   private var suspensionEnd: Instant?
@@ -518,8 +518,8 @@ extension Connections {
     switch entry {
     case .ended: return
     case .began(let connection):
-      // After a restart, this node lists the connections of its own programs and containers without knowing which node
-      // serves them. The member's list now shows that the member does.
+      // After a restart, this node lists connections from local programs and containers without knowing which node
+      // serves them. The member serves this one, so remove it from this node's list.
       if own[connection] != nil, isNearby(connection) { remove(connection) }
       guard nextHop(to: connection.address, on: node) != nil else { return }
     case .abandoned(let address):
@@ -547,7 +547,7 @@ extension Connections {
     let old = interrupted.map(\.key)
     for connection in old { remove(connection) }
     forgotten += old
-    // The member cannot have reset the youngest connections, which were in no list yet. So this node resets them.
+    // Reset these connections from this node too, because the member has missed those that were in no list yet.
     lost.add(old, at: now)
   }
 }

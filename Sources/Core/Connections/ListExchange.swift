@@ -31,8 +31,8 @@ struct ListExchange: Sendable {
   private var wantedStream = ListExchange.noStream
   /// Whether the member needs a message even if this node's list has not changed.
   private var mustReply = false
-  /// The addresses that were in the member's list when it expired, each with whether this node has reset their
-  /// connections since. The member is told of those resets when it is back.
+  /// The keys are the addresses that were in the member's list when it expired. A value is true if this node has since
+  /// reset that address's connections, which it tells the member on its return.
   private var wasResetAfterExpiry: [IPAddress: Bool] = [:]
   /// The ``ListMessage/Entry/reset(_:)`` entries for the next message.
   private var resets: [ListMessage.Entry] = []
@@ -84,7 +84,7 @@ extension ListExchange {
     guard message.stream == incoming.number, message.sequence >= incoming.sequence else {
       let beginsStreamAgain = message.stream == incoming.number && message.sequence == 0
       let hasRestarted = message.stream == Self.noStream || beginsStreamAgain
-      // Any other message outside the stream is late or repeated.
+      // Ignore the message as late or repeated, unless the stream has yet to begin, or the member has restarted.
       guard isFirst || hasRestarted else { return nil }
       wantedStream = message.wantedStream
       requestList(at: now)
@@ -177,7 +177,7 @@ extension ListExchange {
   /// Whether the member waits for the whole list.
   var isListDue: Bool { link != nil && outgoing?.number != wantedStream }
 
-  /// Whether the member waits for the whole list, and the rate limit allows one now.
+  /// Whether the member waits for the whole list, and the rate limit allows sending it now.
   func maySendList(at now: Instant) -> Bool {
     guard isListDue else { return false }
     guard let outgoing else { return true }

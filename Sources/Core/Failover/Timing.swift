@@ -30,7 +30,7 @@ public enum Timing {
 
   // MARK: The election
 
-  /// The time within which a member replies to a request, also on a busy host.
+  /// The time within which a member replies to a request, even on a busy host.
   static let maxResponseTime = Duration.milliseconds(150)
   /// The maximum age of a hello whose request to take over, or to pin, is still obeyed. Older requests may be outdated,
   /// and the sender repeats a valid one in each hello.
@@ -52,7 +52,7 @@ public enum Timing {
   /// How long two nodes may both be Active before the status and the history show a split brain. A shorter overlap is
   /// part of every handover.
   static let maxOverlap = Duration.seconds(1)
-  /// The timeout of the prepare step if the holder must leave. It allows for a hello, its repetition, and the response.
+  /// The timeout of the prepare step in an urgent handover. It allows for a hello, its repetition, and the response.
   static let urgentReadinessTimeout = Duration.milliseconds(500)
   /// The longest that a holder waits for a successor after advertising priority 0. It is less than the 10 s after which
   /// Docker kills a stopping container.
@@ -93,7 +93,8 @@ public enum Timing {
   /// The shortest lease. It ends when a peer takes over at the default interval. Leases.md has the measurements of 2,
   /// 3, and 4 s.
   public static let minLease = Duration.seconds(3)
-  /// The time that the kernel gets to install the addresses. On a busy host, that may wait for more than half a second.
+  /// The time that the kernel gets to install the addresses. On a busy host, the installation may take more than half a
+  /// second.
   static let maxInstallationTime = Duration.seconds(2)
   /// The least time between two renewals. Each one makes the kernel check all addresses that have a lease.
   static let renewal = Duration.milliseconds(500)
@@ -103,7 +104,7 @@ public enum Timing {
   /// How long the kernel may keep an address after its lifetime, if another address changed shortly before (measured
   /// for both families; `ADDRCONF_TIMER_FUZZ_MAX` in the kernel's net/ipv4/devinet.c).
   static let addressExpirySlack = Duration.seconds(1)
-  /// The kernel has at least this time to confirm a renewal, also if the lease ends sooner.
+  /// The minimum time that the kernel gets to confirm a renewal, even if the lease ends sooner.
   static let minConfirmationTime = Duration.seconds(1)
   /// The time between two probes of a silent holder's kernel while its lease is about to expire. It is short, because
   /// clients have an outage from the expiry until a standby notices it.
@@ -111,7 +112,7 @@ public enum Timing {
   /// The minimum time after a holder's last probe reply before its addresses count as gone. It spans several probes, so
   /// that a few lost replies do not cause a takeover.
   static let minProbeSilence = Duration.milliseconds(120)
-  /// An address is free if no host has answered for it for this time.
+  /// How long probes must go unanswered before an address that must be free is taken, unless ``vacancyProof`` applies.
   static let freeAddressProof = Duration.milliseconds(500)
   /// How long probes must go unanswered before an address that another host has used counts as free. It is long,
   /// because that host may be asleep or slow.
@@ -138,7 +139,8 @@ public enum Timing {
   static let announcementRepetitions: [Duration] = [.milliseconds(200), .seconds(1), .seconds(5)]
   /// The interval of announcements after the repetitions: some routers and switches keep an outdated entry for hours.
   static let announcementRefresh = Duration.seconds(60)
-  /// Another Active Router may advertise every 10 ms, but neighbors do not need announcements that often.
+  /// The minimum time between announcements in response to another Active Router. That router may advertise every 10
+  /// ms, but neighbors do not need announcements that often.
   static let minAnnouncementDistance = Duration.milliseconds(50)
   /// Claims within this time count as one burst, because keepalived sends five announcements in a row. A new holder
   /// also ignores claims for this long, because the previous holder's last announcement may arrive late.
@@ -151,6 +153,9 @@ public enum Timing {
 extension VirtualRouterConfiguration {
   /// How long the kernel keeps a virtual address that is not renewed; nil for no limit.
   public var lease: Duration? { settings.isLeased ? Timing.lease(settings.version, at: interval) : nil }
+
+  /// An Active Router that sends no advertisement for this time is considered gone.
+  public var holderTimeout: Duration { interval.duration * 3 }
 
   /// The longest stall after which a holder may continue. After a longer time without an advertisement, its lease has
   /// ended, and the best peer may have taken over.

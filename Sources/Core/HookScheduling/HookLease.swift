@@ -19,7 +19,7 @@ struct HookLease: Sendable {
   private static let maxHeartbeatGap = Duration.seconds(1)
 
   /// The latest target role that vipd has sent.
-  private var order: TargetRole?
+  private var target: TargetRole?
   private(set) var needsQuorum = false
   /// The target role that replaces vipd's after the Active role has expired; otherwise nil.
   private(set) var substitute: TargetRole?
@@ -31,11 +31,11 @@ struct HookLease: Sendable {
   private var leaseEnd: Instant?
   private var votesEnd = Instant(sinceBoot: .zero)
 
-  var effectiveOrder: TargetRole? { substitute ?? order }
+  var effectiveTarget: TargetRole? { substitute ?? target }
 
   /// When the hooks switch to the substitute role unless the lease is renewed; nil if no switch is pending.
   var deadline: Instant? {
-    guard order?.isHolding == true, substitute?.role != substituteRole else { return nil }
+    guard target?.isHolding == true, substitute?.role != substituteRole else { return nil }
     return needsQuorum ? votesEnd : leaseEnd
   }
 
@@ -46,14 +46,14 @@ struct HookLease: Sendable {
   // MARK: What vipd does
 
   mutating func receive(_ new: TargetRole, needsQuorum: Bool, at now: Instant) {
-    order = new
+    target = new
     self.needsQuorum = needsQuorum
     substitute = nil
     mayResume = true
     renew(at: now)
   }
 
-  mutating func refuseOrder() { mayResume = false }
+  mutating func refuseTarget() { mayResume = false }
 
   /// Renews the lease. Outside quorum mode, the second heartbeat after a stall also restores an expired Active role.
   /// The first one does not, because vipd may be about to report that it has lost the addresses.
@@ -83,7 +83,7 @@ struct HookLease: Sendable {
   }
 
   mutating func expireIfDue(at now: Instant) {
-    guard let deadline, deadline <= now, var next = order else { return }
+    guard let deadline, deadline <= now, var next = target else { return }
     next.from = substitute == nil ? .active : .initialize
     next.role = substituteRole
     next.peer = nil
@@ -95,12 +95,12 @@ struct HookLease: Sendable {
 
   private mutating func renew(at now: Instant) {
     lastHeardAt = now
-    leaseEnd = order?.lease.map { lease in now + lease + Self.margin }
+    leaseEnd = target?.lease.map { lease in now + lease + Self.margin }
   }
 
   private mutating func resume() {
     guard substitute != nil, mayResume else { return }
     substitute = nil
-    order?.isDone = false
+    target?.isDone = false
   }
 }

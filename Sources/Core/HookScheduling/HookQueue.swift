@@ -16,12 +16,12 @@ public struct HookFailure: Error, Sendable, Hashable {
 }
 
 struct HookQueue: Sendable {
-  /// The backoff doubles with each round.
+  /// The limits of the backoff, which doubles with each round.
   private static let backoffRange = Duration.seconds(1) ... .seconds(60)
 
   /// Why the hooks of the last complete round have failed.
   private(set) var causes: [String] = []
-  /// When the next round begins; nil unless the queue waits for that.
+  /// When the next round begins; nil unless a backoff is running.
   private(set) var nextRound: Instant?
   /// The hooks that this round has not finished.
   private var pending: [Hook]

@@ -24,9 +24,9 @@ public struct HookSchedule: Sendable {
   public enum Event: Sendable {
     /// vipd has sent a target role. `hooks` lists all of the virtual router's hooks that this helper is responsible for
     /// on this node, regardless of their roles.
-    case order(TargetRole, hooks: [Hook], needsQuorum: Bool)
+    case target(TargetRole, hooks: [Hook], needsQuorum: Bool)
     /// vipd has sent a target role for a virtual router whose definition the helper cannot find in the cluster file.
-    case refusedOrder
+    case refusedTarget
     /// A quorum has voted for this node as the holder until the given time.
     case votes(until: Instant)
     /// A periodic message that shows that vipd's VRRP thread is still running.
@@ -50,7 +50,7 @@ public struct HookSchedule: Sendable {
 
   private struct Run {
     let hook: Hook
-    let order: TargetRole
+    let target: TargetRole
     let isFirstAttempt: Bool
     /// False if the queue was rebuilt for a newer target role after this hook started. The hook's result must then not
     /// advance the queue.
@@ -63,7 +63,7 @@ public struct HookSchedule: Sendable {
   private var runs: [QueueKind: Run] = [:]
   /// The target role that is passed to the hooks of the uninterruptible queue. If vipd repeats a role while that queue
   /// is busy, this stays unchanged, so that the waiting scripts still see the original transition.
-  private var scriptOrder: TargetRole?
+  private var scriptTarget: TargetRole?
   /// The scripts without `retry` that have started for the current role, and why some have failed.
   private var startedScripts: Set<Hook> = []
   private var scriptFailures: [Hook: String] = [:]
@@ -74,16 +74,16 @@ public struct HookSchedule: Sendable {
 
   /// Handles an event that happened at `now`. Returns what the caller must do, in order.
   public mutating func handle(_ event: Event, at now: Instant) -> [Action] {
-    let oldOrder = lease.effectiveOrder
-    var isOrderNew = false
+    let oldTarget = lease.effectiveTarget
+    var isTargetNew = false
     switch event {
-    case .order(let order, let hooks, let needsQuorum):
+    case .target(let target, let hooks, let needsQuorum):
       self.hooks = hooks
-      isOrderNew = true
-      lease.receive(order, needsQuorum: needsQuorum, at: now)
+      isTargetNew = true
+      lease.receive(target, needsQuorum: needsQuorum, at: now)
       // Check for expiry right away, because the votes may have run out before the helper read this message.
       lease.expireIfDue(at: now)
-    case .refusedOrder: lease.refuseOrder()
+    case .refusedTarget: lease.refuseTarget()
     case .votes(let end): lease.receiveVotes(until: end, at: now)
     case .heartbeat: lease.receiveHeartbeat(at: now)
     case .daemonExited: lease.daemonExited(at: now)
@@ -96,16 +96,16 @@ public struct HookSchedule: Sendable {
       return QueueKind.allCases.filter { runs[$0] != nil }.map(Action.kill)
     }
 
-    guard let order = lease.effectiveOrder else { return [] }
+    guard let target = lease.effectiveTarget else { return [] }
     var actions: [Action] = []
-    if isOrderNew || order.role != oldOrder?.role {
-      begin(order, after: oldOrder)
-      actions += QueueKind.allCases.filter { mustInterrupt($0, for: order) }.map(Action.kill)
+    if isTargetNew || target.role != oldTarget?.role {
+      begin(target, after: oldTarget)
+      actions += QueueKind.allCases.filter { mustInterrupt($0, for: target) }.map(Action.kill)
     }
     for queueKind in QueueKind.allCases {
-      let order = queueKind == .uninterruptible ? scriptOrder ?? order : order
-      if let hook = startRun(in: queueKind, for: order, at: now) {
-        actions.append(.start(hook, for: order, in: queueKind))
+      let target = queueKind == .uninterruptible ? scriptTarget ?? target : target
+      if let hook = startRun(in: queueKind, for: target, at: now) {
+        actions.append(.start(hook, for: target, in: queueKind))
       }
     }
     return actions
@@ -118,40 +118,41 @@ public struct HookSchedule: Sendable {
 
   /// The hooks' progress toward vipd's target role; nil if there is no target role, or its lease has expired.
   public var progress: HookProgress? {
-    guard let order = lease.effectiveOrder, lease.substitute == nil else { return nil }
+    guard let target = lease.effectiveTarget, lease.substitute == nil else { return nil }
     var progress = HookProgress(
       isRunning: queues.values.contains(where: \.isInFirstRound) || runs.values.contains { !$0.isInQueue },
       failure: HookProgress.summary(of: queues[.interruptible]?.causes ?? []),
       warning: HookProgress.summary(of: hooks.compactMap { scriptFailures[$0] }))
     progress.isTakeoverScriptRunning = runs.values.contains { run in
-      order.isHolding && run.order.isTakeover && run.isFirstAttempt && run.hook.request == nil
+      target.isHolding && run.target.isTakeover && run.isFirstAttempt && run.hook.request == nil
     }
     return progress
   }
 
   public var isRunningHook: Bool { !runs.isEmpty }
 
-  /// Whether a hook runs, or will have to when the lease ends.
+  /// Whether a hook is running, or hooks will have to run when the lease ends.
   public var hasWork: Bool { isRunningHook || lease.deadline != nil }
 
   public var needsQuorum: Bool { lease.needsQuorum }
 
-  /// Whether the next holder is waiting for a hook that runs here.
-  public var isStoppingForQuorum: Bool { needsQuorum && isRunningHook && lease.effectiveOrder?.isHolding == false }
+  /// Whether, in quorum mode, a hook is running although this node's target role is not the holder's. The next holder
+  /// waits for such a hook.
+  public var isStoppingForQuorum: Bool { needsQuorum && isRunningHook && lease.effectiveTarget?.isHolding == false }
 
-  // MARK: - Orders
+  // MARK: - Target roles
 
-  private mutating func begin(_ order: TargetRole, after old: TargetRole?) {
-    if order.role != old?.role || order.reinstallations != old?.reinstallations {
-      let haveScriptsRun = order.isDone || order.haveScriptsRun == true
+  private mutating func begin(_ target: TargetRole, after old: TargetRole?) {
+    if target.role != old?.role || target.reinstallations != old?.reinstallations {
+      let haveScriptsRun = target.isDone || target.haveScriptsRun == true
       let continuesEarlierHelper = old == nil && haveScriptsRun
       startedScripts = continuesEarlierHelper ? Set(hooks.filter(\.runsOnce)) : []
       scriptFailures = [:]
-      scriptOrder = order
+      scriptTarget = target
     } else if runs[.uninterruptible] == nil {
-      scriptOrder = order
+      scriptTarget = target
     }
-    let due = order.isDone ? [] : hooks.filter { $0.roles.contains(order.role) && !startedScripts.contains($0) }
+    let due = target.isDone ? [] : hooks.filter { $0.roles.contains(target.role) && !startedScripts.contains($0) }
     for queueKind in QueueKind.allCases {
       queues[queueKind] = HookQueue(due.filter { self.queueKind(of: $0) == queueKind })
       runs[queueKind]?.isInQueue = false
@@ -162,21 +163,21 @@ public struct HookSchedule: Sendable {
     hook.runsOnce && !needsQuorum ? .uninterruptible : .interruptible
   }
 
-  private func mustInterrupt(_ queueKind: QueueKind, for order: TargetRole) -> Bool {
+  private func mustInterrupt(_ queueKind: QueueKind, for target: TargetRole) -> Bool {
     // In quorum mode, even the uninterruptible queue's script is killed. It may have started before a reload turned
     // quorum mode on.
     guard queueKind == .interruptible || needsQuorum else { return false }
-    guard let run = runs[queueKind], run.order.isHolding != order.isHolding else { return false }
+    guard let run = runs[queueKind], run.target.isHolding != target.isHolding else { return false }
     // In quorum mode, let a run-once script from the standby role finish if no hook of the Active role is waiting for
     // it.
-    let isIdleTakeover = order.isHolding && queues[.interruptible]?.isInFirstRound != true
+    let isIdleTakeover = target.isHolding && queues[.interruptible]?.isInFirstRound != true
     return !run.hook.runsOnce || !isIdleTakeover
   }
 
   // MARK: - Runs
 
   /// - Returns: The hook to start; nil if the queue is busy, or nothing is due.
-  private mutating func startRun(in queueKind: QueueKind, for order: TargetRole, at now: Instant) -> Hook? {
+  private mutating func startRun(in queueKind: QueueKind, for target: TargetRole, at now: Instant) -> Hook? {
     let isBusy = needsQuorum ? isRunningHook : runs[queueKind] != nil
     guard !isBusy else { return nil }
     while let hook = queues[queueKind]?.dueHook(at: now) {
@@ -185,7 +186,7 @@ public struct HookSchedule: Sendable {
         continue
       }
       if hook.runsOnce { startedScripts.insert(hook) }
-      runs[queueKind] = Run(hook: hook, order: order, isFirstAttempt: queues[queueKind]?.isInFirstRound == true)
+      runs[queueKind] = Run(hook: hook, target: target, isFirstAttempt: queues[queueKind]?.isInFirstRound == true)
       return hook
     }
     return nil

@@ -1,7 +1,7 @@
 // Connects `Connections`, which makes the decisions, with the kernel, on a thread of its own. If that thread fails or
 // hangs, addresses move without their connections.
 //
-// Nodes send each other lists of their open connections, in encrypted messages called envelopes. A mark is the number
+// Nodes send each other lists of their open connections, in encrypted messages called envelopes. A key ID is the number
 // at the start of an envelope, by which the kernel's filter recognizes a member's key. The scope says which connections
 // are tracked. A tickle is an empty TCP segment that makes a client respond.
 
@@ -124,7 +124,7 @@ extension ConnectionWorker {
     if nextCheck <= now { check(host, at: now) }
     if connections.needsDump(at: now) { dump(host, at: now) }
     perform(connections.work(at: now), host, at: now)
-    // The marks change when a flood of envelopes begins or ends: during a flood, the kernel's filter passes none.
+    // The key IDs change when a flood of envelopes begins or ends: during a flood, the kernel's filter passes none.
     if let watched, watched.keyIDs != connections.keyIDs { watch(host, at: now) }
     if events.contains(.suspended) {
       host.prepareToEnd()

@@ -137,7 +137,7 @@ extension Helper {
       try start(job, id: id, report: report)
     } catch {
       refused[id] = message
-      if case .follow = job { hooks.runner(for: id).handle(.refusedOrder) }
+      if case .follow = job { hooks.runner(for: id).handle(.refusedTarget) }
       report(.failed("\(kind.name): \(error)"))
     }
   }

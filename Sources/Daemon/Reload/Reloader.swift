@@ -207,7 +207,7 @@ final class Reloader {
   private func routerChanges(since oldRouters: [VirtualRouterConfiguration], in oldCluster: ClusterConfiguration)
     -> String
   {
-    let withOtherJobs = context.cluster.virtualRouters.filter { new in
+    let withChangedJobs = context.cluster.virtualRouters.filter { new in
       guard let old = oldCluster.virtualRouters.first(where: { $0.vrid == new.vrid }) else { return false }
       return old.notify != new.notify || old.verify != new.verify
     }
@@ -216,7 +216,7 @@ final class Reloader {
       return old != new
     }
     return driver.node.configurations.changes(
-      since: oldRouters, otherJobs: withOtherJobs.map(\.vrid), otherTrackers: editedTrackers.map(\.name.rawValue),
-      hasOtherAlerts: context.cluster.alerts != oldCluster.alerts)
+      since: oldRouters, changedJobs: withChangedJobs.map(\.vrid), changedTrackers: editedTrackers.map(\.name.rawValue),
+      haveAlertsChanged: context.cluster.alerts != oldCluster.alerts)
   }
 }

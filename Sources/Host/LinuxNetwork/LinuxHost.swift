@@ -2,8 +2,8 @@
 // announces them, and reports changes. It makes no decisions.
 //
 // A claim is another host's ARP packet or neighbor advertisement for an address. An envelope is an encrypted message
-// between nodes. Envelopes travel in two lanes, each with its own sockets: one for the nodes' states, and one for lists
-// of connections.
+// between nodes. Envelopes travel in two traffic classes, each with its own sockets: one for the nodes' states, and one
+// for lists of connections.
 
 import CLibnl
 import CLinux
@@ -457,7 +457,7 @@ extension LinuxHost {
 // MARK: - Envelopes between nodes
 
 extension LinuxHost {
-  /// The descriptors that are readable when an envelope has arrived in the lane for states.
+  /// The descriptors that are readable when an envelope has arrived in the traffic class for states.
   public var envelopeDescriptors: [CInt] { envelopes.descriptors }
 
   /// The number of UDP datagrams that the kernel's filter has dropped.
@@ -468,13 +468,13 @@ extension LinuxHost {
   /// - Parameter descriptor: one of `envelopeDescriptors` that is readable; nil for all.
   public func nextEnvelope(from descriptor: CInt?) -> ReceivedEnvelope? { envelopes.receive(from: descriptor) }
 
-  /// Sends an envelope in the lane for states. Errors are ignored, because states are repeated.
+  /// Sends an envelope in the traffic class for states. Errors are ignored, because states are repeated.
   ///
   /// - Returns: False if this host's firewall has refused it.
   @discardableResult
   public func send(_ envelope: OutgoingEnvelope) -> Bool { envelopes.send(envelope) }
 
-  /// Binds the sockets of both lanes to the UDP port, unless they are bound already.
+  /// Binds the sockets of both traffic classes to the UDP port, unless they are bound already.
   ///
   /// - Throws: If another program has the port. Envelopes still travel as Ethernet frames then.
   public func openEnvelopePort(_ port: EnvelopePort) throws(HostNetworkFailure) {

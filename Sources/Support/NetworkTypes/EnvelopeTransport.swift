@@ -1,8 +1,8 @@
 // How the envelopes between vipd nodes travel: the types that the node, which decides, shares with the sockets and the
 // simulator. The module `Peers` has their content.
 //
-// An envelope is one encrypted message. The kernel filters envelopes by two unencrypted numbers. The mark is derived
-// from the cluster key, and so shows which key the sender has. An attacker can copy a mark, so during a flood the
+// An envelope is one encrypted message. The kernel filters envelopes by two unencrypted numbers. The key ID is derived
+// from the cluster key, and so shows which key the sender has. An attacker can copy a key ID, so during a flood the
 // kernel also demands a ticket: a number that changes every second, and that only a node with the key can compute.
 
 /// The two ways in which the same envelope reaches another node. Either one is enough.
@@ -17,7 +17,7 @@ public enum EnvelopeTransport: String, Sendable, Hashable, CaseIterable {
   public static let etherType: UInt16 = 0x88b5
 }
 
-/// A class of traffic between nodes. Each lane has sockets and keys of its own, so that a long list of connections
+/// A class of traffic between nodes. Each class has sockets and keys of its own, so that a long list of connections
 /// never queues before a ballot.
 public enum TrafficClass: UInt8, Sendable, Hashable {
   case states
@@ -42,7 +42,7 @@ public struct EnvelopePath: Sendable, Hashable {
   }
 }
 
-/// An envelope to send, with its carrier's addresses and the outgoing interface.
+/// An envelope to send, with its transport's addresses and the outgoing interface.
 public struct OutgoingEnvelope: Sendable, Hashable {
   public var bytes: [UInt8]
   public var path: Path
@@ -62,9 +62,9 @@ public struct OutgoingEnvelope: Sendable, Hashable {
 
 /// An envelope as it has arrived, before it is authenticated.
 public struct ReceivedEnvelope: Sendable, Hashable {
-  /// The envelope without the carrier's headers.
+  /// The envelope without the transport's headers.
   public var bytes: [UInt8]
-  /// The carrier, and the sender of a frame. Any host on the network can forge the sender.
+  /// The transport, and the sender of a frame. Any host on the network can forge the sender.
   public var origin: Origin
   public var interfaceIndex: Int
 
@@ -98,14 +98,14 @@ public struct ReceivedEnvelope: Sendable, Hashable {
 public struct EnvelopeFilter: Sendable, Hashable {
   /// Envelopes that start with one of these numbers pass. Each stands for a key that this node knows.
   public var keyIDs: [UInt32]
-  /// On these paths, envelopes with other marks pass too.
+  /// On these paths, envelopes with other key IDs pass too.
   public var openPaths: Set<EnvelopePath> = []
-  /// On these paths, an envelope with a known mark also needs one of these tickets.
+  /// On these paths, an envelope with a known key ID also needs one of these tickets.
   public var requiredTickets: [EnvelopePath: Set<UInt32>] = [:]
 
   public init(keyIDs: [UInt32]) { self.keyIDs = keyIDs }
 
-  /// Whether the kernel's filter program passes the envelope in the lane for states.
+  /// Whether the kernel's filter program passes the envelope in the traffic class for states.
   public func passes(_ envelope: ReceivedEnvelope) -> Bool {
     guard envelope.bytes.dropFirst(EnvelopeOffset.trafficClass).first == TrafficClass.states.rawValue else {
       return false

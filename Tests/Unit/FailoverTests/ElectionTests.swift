@@ -55,7 +55,7 @@ struct ElectionTests {
     }
   }
 
-  @Test("Rule 1: a holder's hello counts as its advertisement, from the time when that was sent")
+  @Test("Hello-as-advertisement rule: a holder's hello counts as its advertisement, from the time when that was sent")
   func helloCounts() {
     var harness = Harness(as: .backup)
     _ = harness.hello(200, at: 2000) { ($0.report.isHolder, $0.report.silence) = (true, .milliseconds(400)) }
@@ -66,7 +66,7 @@ struct ElectionTests {
       harness.election.stateMachine.deadline == at(.microseconds(6_209_375)), "an older one does not shorten the timer")
   }
 
-  @Test("Rule 1: a node that yields to a holder's first hello after a stall waits a whole Active_Down_Interval")
+  @Test("Hello-as-advertisement rule: yielding to a hello after a stall starts a whole Active_Down_Interval")
   func hellosAfterStall() {
     var harness = Harness(as: .active)
     _ = harness.update(at: 3000)
@@ -83,7 +83,7 @@ struct ElectionTests {
     #expect(harness.role == .active, "the member has stalled again")
   }
 
-  @Test("Rule 2: a holder that receives nothing is replaced, whatever its priority")
+  @Test("Deaf-holder rule: a holder that receives nothing is replaced, whatever its priority")
   func deafHolder() {
     var harness = Harness(as: .backup, failback: .never)
     _ = harness.hello(200, at: 3000) { ($0.report.isHolder, $0.hearing, $0.confirmedAt) = (true, .nothing, nil) }
@@ -105,7 +105,7 @@ struct ElectionTests {
   }
 
   @Test(
-    "Rule 3: each reason to leave takes the same steps",
+    "Handover rule: each reason to leave takes the same steps",
     arguments: [(50, nil), (1, .drained(isForced: false)), (0, .trackerDown("disk")), (0, .stopped)]
       as [(UInt8, ParticipationBlocker?)])
   func steps(priority: UInt8, blocker: ParticipationBlocker?) {
@@ -124,14 +124,14 @@ struct ElectionTests {
     #expect(harness.role == (priority == 0 ? .initialize : .backup))
   }
 
-  @Test("Rule 3: after a fault, the next candidate replaces a successor that is not ready")
+  @Test("Handover rule: after a fault, the next candidate replaces a successor that is not ready")
   func unreadySuccessor() {
     var harness = leavingHolder(priority: 50, because: nil)
     _ = harness.update(at: 1700)
     #expect(harness.election.request(to: address("low")) == .prepare)
   }
 
-  @Test("Rule 3: a drain is aborted if the successor is not ready")
+  @Test("Handover rule: a drain is aborted if the successor is not ready")
   func drainWithUnreadySuccessor() {
     var harness = leavingHolder(priority: 1, because: .drained(isForced: false))
     _ = harness.hello(90, at: 3000)
@@ -140,7 +140,7 @@ struct ElectionTests {
     #expect(harness.election.phase.handover == nil && harness.role == .active)
   }
 
-  @Test("Rule 3: after a failed transfer, the same handover waits for 30 s")
+  @Test("Handover rule: after a failed transfer, the same handover waits for 30 s")
   func backoff() {
     var harness = leavingHolder(priority: 1, because: .drained(isForced: false))
     var idleSeconds = 0
@@ -152,7 +152,7 @@ struct ElectionTests {
     #expect(idleSeconds == 30)
   }
 
-  @Test("Rule 3: if the best peer sends no hellos, it sees the lower priority at once")
+  @Test("Handover rule: if the best peer sends no hellos, it sees the lower priority at once")
   func plainSuccessor() {
     var harness = Harness(as: .active)
     harness.conditions.bestPlainPeer = 90
@@ -164,7 +164,7 @@ struct ElectionTests {
     #expect(harness.role == .backup)
   }
 
-  @Test("Rule 3: the successor takes over at once, and its predecessor's last advertisement does not undo that")
+  @Test("Handover rule: the successor takes over at once, and its predecessor's last advertisement does not undo that")
   func named() {
     var harness = Harness(as: .backup)
     _ = harness.hello(80, penalty: 120, at: 1000) { $0.report.isHolder = true }
@@ -175,7 +175,7 @@ struct ElectionTests {
   }
 
   @Test(
-    "Rule 3: a router without vipd is preempted as in the RFC, and `preempt: false` protects it only while it is healthy",
+    "Handover rule: a plain peer is preempted as in the RFC, and `preempt: false` protects it only while healthy",
     arguments: [
       (Fitness.Failback.atOnce, 80, StateName.active), (.never, 80, .backup), (.later, 80, .backup),
       (.never, 200, .active),
@@ -199,7 +199,7 @@ struct ElectionTests {
   }
 
   @Test(
-    "Rule 4: a holder yields to one that does not receive it, if that one can serve",
+    "One-way-link rule: a holder yields to one that does not receive it, if that one can serve",
     arguments: [
       (Hello.Hearing.members, 0, StateName.backup), (.noMember, 0, .active),
       (.members, 20, .active),
@@ -215,7 +215,7 @@ struct ElectionTests {
     #expect(harness.role == role)
   }
 
-  @Test("Rules 5 and 9: a Backup waits for the probe, and for its majority")
+  @Test("Lease-wait and quorum rules: a Backup waits for the probe, and for its quorum")
   func waiting() {
     var harness = Harness(as: .backup)
     #expect(harness.update(.wait, at: 5000) == [] && harness.election.deadline(.wait) == nil)
@@ -227,7 +227,7 @@ struct ElectionTests {
   }
 
   @Test(
-    "Rule 3: a holder that leaves serves until another router advertises, or until any would have",
+    "Handover rule: a holder that leaves serves until another router advertises, or until any would have",
     arguments: [true, false])
   func leaving(hasSuccessor: Bool) {
     var harness = Harness(as: .active)
@@ -238,7 +238,7 @@ struct ElectionTests {
     #expect(actions == [.transition(Transition(from: .active, to: .initialize, reason: .blocker(.stopped)))])
   }
 
-  @Test("Rule 7: a holder steps back after it has stood still for too long")
+  @Test("Stall rule: a holder steps down after it was stalled for too long")
   func givingUp() {
     var harness = Harness(as: .active)
     #expect(harness.update(at: 3900) == [.advertise(.contending(priority(100)))])
@@ -247,7 +247,7 @@ struct ElectionTests {
     )
   }
 
-  @Test("Rule 9: a holder gives up without its quorum")
+  @Test("Quorum rule: a holder gives up without its quorum")
   func lostQuorum() {
     var harness = Harness(as: .active)
     harness.conditions.hasQuorum = false

@@ -32,7 +32,7 @@ struct HookScheduleTests {
 
     func order(_ role: ClusterConfiguration.Role) -> [String] {
       lastOrder.role = role
-      return handle(.order(lastOrder, hooks: hooks, needsQuorum: needsQuorum))
+      return handle(.target(lastOrder, hooks: hooks, needsQuorum: needsQuorum))
     }
 
     func repeatOrder(afterReinstallation: Bool) -> [String] {

@@ -110,7 +110,7 @@ struct EnvelopeTests {
     #expect(PeerMessage.bodies(of: Self.hello()) == [Self.bytes(expected)])
   }
 
-  @Test("A change of any byte, a missing one, another receiver, or another lane, and the envelope does not open")
+  @Test("An envelope does not open with a changed or missing byte, another receiver, or another traffic class")
   func damage() {
     let sealed = Envelope.seal([1, 2, 3], from: Self.sender, with: Self.key)
     for index in sealed.indices {

@@ -146,8 +146,8 @@ public struct AddressClaims: Sendable {
     return gone.sorted { $0.text < $1.text }
   }
 
-  /// Forgets the claims of a member that has removed virtual addresses. If its host still has one, the next probe finds
-  /// that.
+  /// Forgets the claims of a member that has removed virtual addresses. If its host still has such an address, the next
+  /// probe detects the conflict again.
   mutating func forget(of member: Member) {
     known = known.filter { claim, _ in claim.virtualRouter == nil || !member.paths.has(claim.hardwareAddress) }
   }
@@ -161,7 +161,7 @@ public struct AddressClaims: Sendable {
   ) {
     let held = routers.filter(\.isActive).flatMap(\.configuration.addresses).map(\.ip)
     let addresses = routers.ownAddresses.union(held)
-    // A claim to an address that this node no longer has is no conflict: it may come from the new holder.
+    // Forget claims to addresses that this node no longer has, because they may come from the new holder.
     known = known.filter { claim, _ in addresses.contains(claim.address) }
     unreported = unreported.filter { claim, _ in addresses.contains(claim.address) }
     var present: Set<WatchedAddress> = []
@@ -216,7 +216,7 @@ public struct AddressClaims: Sendable {
     }
     do throws(FrameFlaw) {
       guard let claim = try NeighborClaim.decode(frame.bytes) else { return nil }
-      // A host may answer on one interface for an address of another one.
+      // Ignore this host's own claims. Its kernel may reply on one interface for an address of another interface.
       let isFromThisHost = host.interfaces.contains { $0.hardwareAddress == claim.hardwareAddress }
       return isFromThisHost ? nil : claim
     } catch {
@@ -233,7 +233,7 @@ public struct AddressClaims: Sendable {
     if let index = members.firstIndex(where: { $0.address == claim.address && $0.interfaceIndex == interface.index }) {
       return .member(index, claim.hardwareAddress)
     }
-    // The kernel's filter may pass more than what is watched.
+    // Ignore addresses that are not watched, which the kernel's filter may pass too.
     guard let address = WatchedAddress(claim.address, on: interface), watched.contains(address) else { return nil }
     if let index = probedAsBackup[address].flatMap(routers.index(of:)), routers[index].role == .backup {
       return .probeReply(router: index)
@@ -242,7 +242,7 @@ public struct AddressClaims: Sendable {
       beginPause(&outbox, at: now)
       return nil
     }
-    // The claim may come from a member. An exchange of hellos then makes both nodes agree on one holder.
+    // Exchange hellos in case the claim comes from a member, so that both nodes agree on one holder.
     if requestLimit.tryAcquire(at: now) { outbox.request([.hellos, .replyRequests]) }
     return .conflict(
       AddressClaim(address: claim.address, hardwareAddress: claim.hardwareAddress, interface: interface.name),

@@ -64,7 +64,7 @@ public struct KernelReport: Sendable, Hashable {
     /// The error message for each address that the kernel has rejected. Empty if it accepted all; nil if no
     /// installation was attempted.
     public var refusals: [IPAddress: String]?
-    /// Addresses that the kernel had before, and why they were installed again.
+    /// Why addresses that the kernel had before were installed again; nil if none were.
     public var repair: Repair?
     public var routeFailures: [String] = []
   }
@@ -76,7 +76,7 @@ public struct KernelReport: Sendable, Hashable {
     /// The lease of the addresses had ended.
     case expired([InterfaceAddress])
     /// The addresses had become the source addresses of the host's own connections.
-    case demoted
+    case becameSource
   }
 }
 

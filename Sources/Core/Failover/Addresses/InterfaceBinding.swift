@@ -1,4 +1,5 @@
-// Binds one virtual router to this host's interfaces, and finds out what a change of them means for a holder.
+// Binds one virtual router to this host's interfaces, and finds out what a change of those interfaces means for a
+// holder.
 
 import NetworkTypes
 import RouterTypes
@@ -6,7 +7,7 @@ import VRRP
 
 /// The interfaces that one virtual router uses now, or the reason why it has none.
 public struct InterfaceBinding: Sendable {
-  /// The interfaces in use or, if there are no usable ones now, the last ones that were.
+  /// The interfaces in use or, if there are no usable ones now, the last usable ones.
   public private(set) var placement: Placement?
   /// Why there are no usable interfaces now.
   private(set) var placementFailure: ParticipationBlocker?

@@ -19,8 +19,9 @@ struct Leases: Sendable {
   private var unconfirmedSince: Instant?
   /// When the first of the kernel's leases ends, according to the last report.
   private var confirmedEnd: Instant?
-  /// The virtual routers of the last desired state, and of the last one that the kernel has confirmed.
+  /// The virtual routers of the last desired state.
   private var held: Set<VRID> = []
+  /// The virtual routers of the last desired state that the kernel has confirmed.
   private var confirmed: Set<VRID> = []
   private var isComplete = true
   /// Whether the kernel has not confirmed a desired state in time.
@@ -54,7 +55,8 @@ struct Leases: Sendable {
     desired.fileRoutes = routers.routes
     desired.holdings = routers.indices.compactMap { routers[$0].holding(renewedAt: renewed) }
     held = Set(desired.holdings.map(\.vrid))
-    // Routes are repaired only by installing them again.
+    // A lost route is repaired only by installing it again, so with routes, resend the desired state at every renewal
+    // interval. Otherwise resend it shortly before the shortest lease ends.
     let hasRoutes = desired.holdings.contains { !$0.routes.isEmpty }
     let active = routers.indices.lazy.filter { routers[$0].isActive }
     let minLease = active.compactMap { routers[$0].configuration.lease }.min()

@@ -15,7 +15,7 @@ public struct Placement: Sendable, Hashable {
   public var addressInterfaces: [VirtualAddress: NetworkInterface]
   /// Why this host cannot serve each of the remaining virtual addresses.
   var missing: [VirtualAddress: ParticipationBlocker] = [:]
-  /// Why VRRP can be neither sent nor received, if the addresses are on other interfaces, which work.
+  /// Why VRRP can be neither sent nor received. Set only if the addresses are on other interfaces that still work.
   public var vrrpFailure: ParticipationBlocker?
   /// Why this host serves only one of the two families. The other family's addresses are not in ``addressInterfaces``.
   public var familyFailure: ParticipationBlocker?

@@ -5,8 +5,8 @@
 // the node must first decide whether it still wants the addresses.
 //
 // A "holding" is the addresses and routes of one virtual router, and a "place" is one address on one interface. To
-// "adopt" is to take over a copy of an address that an admin has added. To "demote" is to remove an address and add it
-// again, so that the kernel stops using it as the source of the host's own connections.
+// "adopt" is to take over a copy of an address that an admin has added. A "source repair" removes an address and adds
+// it again, so that the kernel stops using it as the source of the host's own connections.
 
 import NetworkTypes
 import RouterTypes
@@ -37,9 +37,10 @@ public struct Reconciler: Sendable {
   private var interfaces: [NetworkInterface] = []
   /// The kernel's last report, with the changes that were made since.
   private var present = AddressTable([])
-  /// The interfaces on which the kernel uses one of vipd's addresses as its source.
+  /// The interfaces on which a virtual IPv4 address has become the primary one, so that the kernel wrongly uses it as
+  /// the source of the host's own connections.
   private var sourceInterfaces: Set<Int> = []
-  private var lastDemotion: Instant?
+  private var lastSourceRepair: Instant?
   /// The desired addresses that have been in the kernel, and former ones whose removal has failed. This set
   /// distinguishes a repair from a first installation, and this vipd's addresses from an earlier one's leftovers.
   private var served: Set<AddressPlacement> = []
@@ -50,7 +51,7 @@ public struct Reconciler: Sendable {
   /// The routes that the kernel may have; nil at the start.
   private var routes: [Route]?
 
-  private static let minDemotionInterval = Duration.seconds(1)
+  private static let minSourceRepairInterval = Duration.seconds(1)
 
   private struct Lease {
     /// The ``DesiredState/Holding/end`` for which the lease was started.
@@ -80,8 +81,8 @@ public struct Reconciler: Sendable {
   public mutating func reconcile(_ desired: DesiredState, on kernel: inout some AddressKernel) -> KernelReport {
     var report = KernelReport(number: desired.number)
     let places = Set(desired.holdings.lazy.flatMap(\.places))
-    let demoted = removeAddresses(except: places, fileAddresses: desired.fileAddresses, on: &kernel, &report)
-    installAddresses(of: desired, demoted: demoted, on: &kernel, &report)
+    let sourceRepairs = removeAddresses(except: places, fileAddresses: desired.fileAddresses, on: &kernel, &report)
+    installAddresses(of: desired, sourceRepairs: sourceRepairs, on: &kernel, &report)
     reconcileRoutes(desired, on: &kernel, &report)
     recordResult(of: desired, places: places, &report)
     return report
@@ -89,7 +90,7 @@ public struct Reconciler: Sendable {
 
   /// Removes the addresses that are no longer desired, and those that have become the host's source addresses.
   ///
-  /// - Returns: The demoted source addresses, which must be installed again.
+  /// - Returns: The addresses that were removed for a source repair, and must be installed again.
   private mutating func removeAddresses(
     except places: Set<AddressPlacement>, fileAddresses: Set<IPAddress>, on kernel: inout some AddressKernel,
     _ report: inout KernelReport
@@ -99,26 +100,26 @@ public struct Reconciler: Sendable {
       return served.contains(place) || fileAddresses.contains(place.ip)
     }
     report.leftovers = unwanted.filter { !served.contains($0) }.map(\.address)
-    let demoted = beginDemotions(among: places, at: kernel.now)
+    let sourceRepairs = beginSourceRepairs(among: places, at: kernel.now)
     // Start from `prepared`, so that connection rules are also updated for addresses that the kernel has already
     // removed.
-    let released = prepared.filter { !places.contains($0) }.sorted { $0.address < $1.address } + demoted
+    let released = prepared.filter { !places.contains($0) }.sorted { $0.address < $1.address } + sourceRepairs
     if !released.isEmpty || !unwanted.isEmpty { kernel.prepare(removing: released, installing: []) }
     prepared.subtract(released)
-    if !unwanted.isEmpty || !demoted.isEmpty { remove(unwanted + demoted, on: &kernel, &report) }
-    return demoted
+    if !unwanted.isEmpty || !sourceRepairs.isEmpty { remove(unwanted + sourceRepairs, on: &kernel, &report) }
+    return sourceRepairs
   }
 
   /// Installs the missing addresses, and renews the leases of the others.
   private mutating func installAddresses(
-    of desired: DesiredState, demoted: [AddressPlacement], on kernel: inout some AddressKernel,
+    of desired: DesiredState, sourceRepairs: [AddressPlacement], on kernel: inout some AddressKernel,
     _ report: inout KernelReport
   ) {
     for holding in desired.holdings where holding.adopts && leases[holding.vrid] == nil {
       adopt(holding, on: &kernel, &report)
     }
     let steps = desired.holdings.compactMap { holding in step(for: holding, at: kernel.now) }
-    for step in steps { reportRepair(step, demoted: demoted, &report, at: kernel.now) }
+    for step in steps { reportRepair(step, sourceRepairs: sourceRepairs, &report, at: kernel.now) }
     // Addresses inherited from an earlier vipd need no installation, but their connection rules must still be prepared.
     let inherited = desired.holdings.flatMap(\.places).filter { !prepared.contains($0) && present.has($0) }
     let taken = steps.flatMap(\.missing) + inherited
@@ -130,7 +131,7 @@ public struct Reconciler: Sendable {
     for step in steps where step.holding.isStrict { enforceStrictLease(step, on: &kernel, &report) }
   }
 
-  /// Remembers what the kernel has now, and completes the report with it.
+  /// Records which addresses the kernel has now, and adds that result to the report.
   private mutating func recordResult(
     of desired: DesiredState, places: Set<AddressPlacement>, _ report: inout KernelReport
   ) {
@@ -194,13 +195,15 @@ public struct Reconciler: Sendable {
     return lease.expiry.isDue(at: now)
   }
 
-  private func reportRepair(_ step: Step, demoted: [AddressPlacement], _ report: inout KernelReport, at now: Instant) {
-    let lost = step.missing.filter { served.contains($0) && !demoted.contains($0) }.map(\.address)
+  private func reportRepair(
+    _ step: Step, sourceRepairs: [AddressPlacement], _ report: inout KernelReport, at now: Instant
+  ) {
+    let lost = step.missing.filter { served.contains($0) && !sourceRepairs.contains($0) }.map(\.address)
     let hasExpired = hasLeaseExpired(of: step.holding.vrid, at: now)
     if !lost.isEmpty {
       report.outcomes[step.holding.vrid, default: .init()].repair = hasExpired ? .expired(lost) : .removed(lost)
-    } else if step.missing.contains(where: demoted.contains) {
-      report.outcomes[step.holding.vrid, default: .init()].repair = .demoted
+    } else if step.missing.contains(where: sourceRepairs.contains) {
+      report.outcomes[step.holding.vrid, default: .init()].repair = .becameSource
     }
   }
 
@@ -278,15 +281,15 @@ public struct Reconciler: Sendable {
   ///
   /// The result has all IPv4 virtual addresses of an affected interface, because the kernel would otherwise promote the
   /// next one. This happens at most once a second, because another program may cause the problem repeatedly.
-  private mutating func beginDemotions(among places: Set<AddressPlacement>, at now: Instant) -> [AddressPlacement] {
+  private mutating func beginSourceRepairs(among places: Set<AddressPlacement>, at now: Instant) -> [AddressPlacement] {
     guard !sourceInterfaces.isEmpty else { return [] }
-    if let lastDemotion, now - lastDemotion < Self.minDemotionInterval { return [] }
-    let demoted = present.ours.filter { place in places.contains(place) && isSource(place) }
-    if !demoted.isEmpty {
-      lastDemotion = now
+    if let lastSourceRepair, now - lastSourceRepair < Self.minSourceRepairInterval { return [] }
+    let sourceRepairs = present.ours.filter { place in places.contains(place) && isSource(place) }
+    if !sourceRepairs.isEmpty {
+      lastSourceRepair = now
       sourceInterfaces = []
     }
-    return demoted
+    return sourceRepairs
   }
 
   private func isSource(_ place: AddressPlacement) -> Bool {

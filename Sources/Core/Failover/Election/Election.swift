@@ -2,18 +2,19 @@
 // rules that vipd adds, and no other code starts or ends a role. It is a value without a clock or I/O.
 //
 // A member is a peer that runs vipd, and sends its state in hellos on the encrypted channel. A plain peer speaks only
-// VRRP. A node's `Fitness` says how well it would serve: a failed check lowers its priority, and a drain lowers it to
-// 1. A stop, a lost link, or a failed check with weight 0 lowers it to 0.
+// VRRP. A node's `Fitness` says how well it would serve: a failed check lowers its priority, and a drain lowers that
+// priority to 1. A stop, a lost link, or a failed check with weight 0 lowers it to 0. A failed check moves the
+// addresses only to a node whose priority is then higher.
 //
 // Comments cite the rules by these names. Architecture.md names the test that fails without each rule.
 //
 // - Hello-as-advertisement rule: a hello in which a member says that it is the holder counts as its advertisement, so a
 //   firewall that drops VRRP does not cause two holders.
 // - Deaf-holder rule: the other nodes ignore a holder that receives no packets, because it cannot serve clients.
-// - Handover rule: the holder picks its successor, and keeps serving until that node has the addresses. So a standby
-//   preempts only a holder that cannot hand over to it. A handover has three steps: in the prepare step, the successor
-//   confirms that it is ready; in the transfer step, it installs the addresses; in the release step, the old holder
-//   removes them.
+// - Handover rule: the holder picks its successor, and keeps serving until that node has the addresses. It releases
+//   them first only in quorum mode, or if it cannot serve. A standby preempts only a holder that cannot hand over to
+//   it. A handover has three steps: in the prepare step, the successor confirms that it is ready; in the transfer step,
+//   it installs the addresses; in the release step, the old holder removes them.
 // - One-way-link rule: if a second holder does not receive this holder's packets, it will never yield. So this holder
 //   yields, provided that the other one can serve equally well.
 // - Lease-wait rule: a standby delays its takeover while a silent holder's kernel still replies for the addresses.
@@ -139,6 +140,7 @@ public struct Election: Sendable {
       let hasExpired = permission == .byTimer && stateMachine.deadline.isDue(at: now)
       guard hasExpired || permission == .atOnce else { return }
       if !phase.awaitsQuorum { takeOver(because: reasonToReplace(known), at: now) }
+      // If this node still awaits its quorum, forget the silent holder.
       phase.learn(.nobody)
       return
     }
@@ -186,6 +188,7 @@ extension Election {
       stopAdvertising(at: now)
       stepDown(for: nil, because: .noQuorum, at: now)
     } else if isAdvertising, absence >= conditions.maxAbsence {
+      // Stay the holder if this check passed a moment ago, because the overdue advertisement is about to be sent.
       if let wakeUp = tenure.lastWakeUp, now - wakeUp < Timing.maxResponseTime { return }
       stepDown(for: nil, because: .absence(absence), at: now)
     } else if stateMachine.deadline.isDue(at: now) {
@@ -211,7 +214,7 @@ extension Election {
   /// Ends this node's time as the holder although no other node has taken over.
   ///
   /// Usually the node cannot participate, and becomes inactive. If it has recovered since it dropped the addresses, it
-  /// joins the election again as after a start, which is then the reason of its transition.
+  /// joins the election again as after a start, and the transition reports a start as its reason.
   private mutating func releaseWithoutSuccessor(at now: Instant) {
     stopAdvertising(at: now)
     stepDown(for: nil, because: .startup, at: now)
@@ -274,7 +277,8 @@ extension Election {
 // - Release step: the holder removes the addresses.
 //
 // A plain peer cannot respond to requests, so the prepare step is skipped, and its advertisement counts as proof that
-// it has the addresses. No step waits for a hook.
+// it has the addresses. No step waits for a hook. The holder removes the addresses before the successor has them only
+// in quorum mode, or if it cannot serve.
 
 extension Election {
   /// Begins a handover if there is a successor, and takes each step whose condition is met.
@@ -314,7 +318,7 @@ extension Election {
       }
     }
     switch handover.step {
-    case .asking(let since, _): awaitReadiness(in: handover, since: since, at: now)
+    case .preparing(let since, _): awaitReadiness(in: handover, since: since, at: now)
     case .transferring(let since, _): awaitTakeover(in: handover, since: since, at: now)
     }
   }
@@ -385,11 +389,12 @@ extension Election {
 
   /// Handles a successor that has failed in the prepare step or the transfer step.
   ///
-  /// The holder tries the next candidate if it must leave, or if it was only guessing that a plain peer would take
-  /// over. Otherwise (in a drain, a move, or a failback), or if no candidate is left, it aborts the handover.
+  /// The holder tries the next candidate if the handover is urgent, or if the holder was only guessing that a plain
+  /// peer would take over. Otherwise (in a drain, a move, or a failback), or if no candidate is left, it aborts the
+  /// handover.
   private mutating func fail(_ handover: Handover, because obstacle: HandoverObstacle, at now: Instant) {
     let passedOver = handover.passedOver.union([handover.successor])
-    let goesOn = handover.successor == .plainVRRP || mustLeave(for: handover.successor, at: now)
+    let goesOn = handover.successor == .plainVRRP || isUrgent(for: handover.successor, at: now)
     if goesOn, let next = chooseSuccessor(for: leavingFitness, except: passedOver, at: now) {
       phase.updateHandover { $0.passedOver = passedOver }
       turn(to: next, at: now)
@@ -433,8 +438,8 @@ extension Election {
   }
 
   private func firstStep(with successor: Successor, at now: Instant) -> Handover.Step {
-    let timeout = mustLeave(for: successor, at: now) ? Timing.urgentReadinessTimeout : Timing.handoverStepTimeout
-    return .asking(since: now, until: now + timeout)
+    let timeout = isUrgent(for: successor, at: now) ? Timing.urgentReadinessTimeout : Timing.handoverStepTimeout
+    return .preparing(since: now, until: now + timeout)
   }
 
   private func takeoverTimeout(of successor: Successor) -> Duration {
@@ -444,7 +449,7 @@ extension Election {
 
   /// Whether the handover is urgent, as after a stop, a forced drain, or a fault. An ordinary drain, a move, and a
   /// failback are not urgent: they give the successor more time to prepare, and are aborted if it fails.
-  private func mustLeave(for successor: Successor, at now: Instant) -> Bool {
+  private func isUrgent(for successor: Successor, at now: Instant) -> Bool {
     if !leavingFitness.participates { return true }
     if conditions.blocker == .drained(isForced: false) { return false }
     guard let member = conditions.state(of: successor, at: now), member.report.fitness.participates else {
@@ -458,6 +463,7 @@ extension Election {
   private var leavingFitness: Fitness { phase.handover?.keepsAddresses == false ? .absent : conditions.fitness }
 
   /// Returns the successor that this holder would pick if it had the given fitness; nil if it would keep the addresses.
+  /// Withheld members (see ``CheckComparison``) are skipped only if `fitness` is this node's present one.
   func chooseSuccessor(for fitness: Fitness, except passedOver: Set<Successor> = [], at now: Instant) -> Successor? {
     var candidates = conditions.candidates(at: now)
     candidates.removeAll { passedOver.contains(.member($0.address)) }
@@ -469,7 +475,7 @@ extension Election {
 
   /// Whether a holder with this fitness should just advertise its lower priority, and let any VRRP router take over.
   private func prefersPlainVRRP(with fitness: Fitness, over bestMember: Candidate?) -> Bool {
-    // A holder that must leave, and has no member to ask, has no other choice.
+    // A holder with priority 0 and no member to ask has no other choice.
     if bestMember == nil, !fitness.participates { return true }
     // Otherwise the priority must be falling, because a plain peer has already ignored the present one.
     guard fitness.priority < publishedPriority else { return false }
@@ -540,7 +546,8 @@ extension Election {
   private mutating func receive(fromHolder member: MemberState, at now: Instant) {
     let observed = member.observedRouter(at: now)
     if let tenure = phase.tenure, isAdvertising {
-      // A hello from before this node's takeover cannot show whether the member knows of that takeover.
+      // Ignore a hello from before this node's takeover, because it cannot show whether the member knows of that
+      // takeover.
       guard member.time > tenure.since else { return }
       if mustYield(to: member, holdingSince: tenure.since) {
         stepDown(for: observed.router, because: .unheard(observed.router), at: now)
@@ -565,9 +572,9 @@ extension Election {
 
   /// Handles a hello in which the known holder says that it is no longer the holder, for example after losing its link.
   ///
-  /// If it was silent for less than two intervals, this node leaves its timer unchanged, so that the former holder can
-  /// win again (shared-silence rule) and keep its connections. Otherwise the hello counts as the advertisement with
-  /// priority 0 that the holder could not send, which speeds up the takeover.
+  /// If that member was silent for less than two intervals, this node leaves its timer unchanged, so that the former
+  /// holder can win again (shared-silence rule) and keep its connections. Otherwise the hello counts as the
+  /// advertisement with priority 0 that the holder could not send, which speeds up the takeover.
   private mutating func acceptResignation(of holder: ActiveRouter, at now: Instant) {
     guard let silence, now - silence.since >= silence.interval.duration * 2 else {
       phase.learn(.resigned(holder))
@@ -612,8 +619,8 @@ extension Election {
   /// in its configuration. False if that member has a higher priority, because it then wins by the RFC anyway.
   private func mustYield(to member: MemberState, holdingSince since: Instant) -> Bool {
     let theirs = member.report.fitness
-    let wouldLose = member.isActive && theirs.priority <= stateMachine.priority.rawValue
-    guard wouldLose, stateMachine.priority != .addressOwner else { return false }
+    let memberMayLose = member.isActive && theirs.priority <= stateMachine.priority.rawValue
+    guard memberMayLose, stateMachine.priority != .addressOwner else { return false }
     let missesThisNode = !member.report.namesReceiver || member.hasMissedAll(since: max(since, member.roleSince))
     let servesAsWell = member.hearing == .members && !conditions.fitness.rescues(from: theirs)
     return missesThisNode && servesAsWell
@@ -657,6 +664,7 @@ extension Election {
       // A hello describes an advertisement in the past, so it could shorten the timer of a node that has just started.
       // If no holder was known before, accept the new timer only if it expires later.
       if known.router != nil || !updated.deadline.isDue(at: oldTimer) { stateMachine = updated }
+      // A live holder ends this node's wait for a quorum, unless it is asking this node to take over.
       let isAsked = member?.report.request == .takeOver
       if isAsked {
         phase.learn(.following(other))

@@ -7,7 +7,7 @@ import VRRP
 public struct Handover: Sendable {
   public enum Step: Sendable, Equatable {
     /// The prepare step: the holder waits for the successor to respond that it is ready.
-    case asking(since: Instant, until: Instant)
+    case preparing(since: Instant, until: Instant)
     /// The transfer step: the holder waits for the successor to report that its kernel has the addresses.
     case transferring(since: Instant, until: Instant)
   }
@@ -32,7 +32,7 @@ public struct Handover: Sendable {
   /// When the present step times out.
   var deadline: Instant {
     switch step {
-    case .asking(_, let end), .transferring(_, let end): end
+    case .preparing(_, let end), .transferring(_, let end): end
     }
   }
 

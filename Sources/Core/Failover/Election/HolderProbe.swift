@@ -31,7 +31,8 @@ public struct HolderProbe: Sendable {
   public enum Permission: Sendable {
     /// The holder's kernel still replies for the addresses, or has not been probed for long enough.
     case wait
-    /// Nothing replies, so the standby takes over when Active_Down_Timer expires.
+    /// No reply for the virtual addresses delays the takeover, so the standby takes over when Active_Down_Timer
+    /// expires.
     case byTimer
     /// The holder's host replies, but its lease has ended, so the standby takes over now.
     case atOnce
@@ -52,9 +53,9 @@ public struct HolderProbe: Sendable {
   private let interval: AdvertisementInterval
   /// The earliest and the latest time at which the holder's kernel removes the addresses.
   private let leaseEnd: ClosedRange<Instant>
-  /// Whether fast probes look for the end of the lease. That needs a known holder whose addresses have one.
+  /// Whether fast probes look for the end of the lease. That needs a known holder whose addresses are leased.
   private let watchesLease: Bool
-  /// Whether the addresses may be taken only if no host at all replies for them, as for an address from a label.
+  /// Whether the addresses may be taken only if no host at all replies for them, as set by `takesOnlyFreeAddresses`.
   let mustBeFree: Bool
 
   /// When the next probe is due, whether regular or fast.
@@ -126,8 +127,8 @@ public struct HolderProbe: Sendable {
     return min(end, nextProbeAt)
   }
 
-  /// When the probes will have had no reply for long enough that no host has the addresses; nil if the last one had a
-  /// reply.
+  /// When the probes will have gone unanswered for long enough to show that no host has the addresses; nil if the last
+  /// probe had a reply.
   private var vacancyProvenAt: Instant? {
     guard let unansweredSince else { return nil }
     let twoRegularProbes = interval.duration / 2

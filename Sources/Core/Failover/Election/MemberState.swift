@@ -26,7 +26,7 @@ public struct MemberState: Sendable {
   /// still be sending hellos.
   public var isConfigured = true
   /// Whether this node's configuration and the member's agree on the member's priority. Nothing else is compared.
-  public var hasSameFile = true
+  public var agreesOnPriority = true
 
   public init(
     node: String, address: IPAddress, report: Hello.RouterReport, time: Instant, since: Instant, confirmedAt: Instant?
@@ -88,7 +88,7 @@ public struct MemberState: Sendable {
   /// pinned. Otherwise the addresses could move several times while a new configuration is rolled out.
   var candidate: Candidate {
     var fitness = report.fitness
-    if !hasSameFile, fitness.priority < Priority.pinned.rawValue { fitness.failback = .never }
+    if !agreesOnPriority, fitness.priority < Priority.pinned.rawValue { fitness.failback = .never }
     return Candidate(address: address, fitness: fitness)
   }
 }

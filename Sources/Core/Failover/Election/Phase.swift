@@ -13,7 +13,7 @@ public enum Phase: Sendable {
   /// The node does not participate. `successor` is the router to which it has left the addresses.
   case inactive(ParticipationBlocker, successor: ActiveRouter?)
   case standby(KnownHolder)
-  /// A standby that takes over, for this reason, as soon as it has the votes.
+  /// A standby that takes over as soon as it has the votes. Its transition then reports the stored reason.
   indirect case awaitingQuorum(Transition.Reason, KnownHolder)
   case holding(Tenure)
   indirect case handingOver(Tenure, Handover)

@@ -1,6 +1,6 @@
 // Keeps the addresses away from a node that has just become healthy. Without this, they would return to a proxy that
-// has not loaded its routes yet, or to a node whose link flaps, and be lost there each time. Routers do the same for
-// routes: flap damping, RFC 2439.
+// has not loaded its routes yet, or to a node whose link flaps, and clients would have an outage each time. Routers do
+// the same for routes: flap damping, RFC 2439.
 
 import NetworkTypes
 

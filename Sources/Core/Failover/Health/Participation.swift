@@ -47,7 +47,8 @@ public struct Participation: Sendable {
     var isHolder: Bool
     /// See ``Fitness/isEligible``.
     var isEligible: Bool
-    /// False if a failback would be undone, because a member does not receive this node.
+    /// False if a member does not receive this node's packets. After a failback to this node, that member would hear no
+    /// holder, and take over again.
     var mayFailBack: Bool
     /// Whether no other host was heard since the link came up, so the switch port may still block. See
     /// ``PortProbation``.

@@ -15,7 +15,8 @@ public struct PortProbation: Sendable {
   /// When the probation ends; nil if the node advertises its real priority.
   public private(set) var end: Instant?
 
-  /// Spanning tree blocks a port for up to 50 s: Max Age, and twice Forward Delay. IEEE 802.1D §8.10.2
+  /// The maximum length of a probation. Spanning tree blocks a port for up to 50 s: Max Age, and twice Forward Delay.
+  /// IEEE 802.1D §8.10.2
   private static let maxBlockedTime = Duration.seconds(60)
 
   /// Starts, shortens, or ends the probation.

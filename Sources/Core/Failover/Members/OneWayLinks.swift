@@ -68,7 +68,8 @@ extension RouterController {
     return member.time - last > maxSilence
   }
 
-  /// A member that would take over from this node after each failback, because it receives others, but not this one.
+  /// A member that would take over from this node after each failback, because it receives other nodes' packets, but
+  /// not this node's.
   public func memberThatMissesThisNode(at now: Instant) -> String? {
     roleHistory.memberThatMissesThisNode(among: members, at: now)
   }

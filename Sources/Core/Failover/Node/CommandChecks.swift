@@ -170,8 +170,8 @@ public struct CommandChecks {
         ? "it is still in the cluster file (remove it, and run `vipctl reload` first)"
         : "no vote is waiting for a node with that name"
     }
-    // A node that has changed its address is in an older list under the same name. Allow forgetting the old address,
-    // but not the one with which the running node votes.
+    // After a node changes its address, an older list of voters still has its name with the old address. Allow
+    // forgetting that entry, but not the address from which the node votes now.
     let running = node.members.first { member in member.isConfigured && member.node == name && member.isAlive(at: now) }
     let current = running.map { member in quorums.compactMap { $0.voter(member) } } ?? []
     let isGone = awaited.contains { vote in vote.state == .silent && !current.contains(vote.voter.address) }

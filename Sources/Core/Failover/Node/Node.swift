@@ -63,7 +63,7 @@ public struct Node: Sendable {
 
     case .datagram(let datagram): receive(datagram, at: now)
     case .rejected(let datagram):
-      // The packet may be old, so it is only counted, even if it would be accepted now.
+      // Never pass this packet to the election, because it may be old. Count it if it still fails the checks.
       guard let message = Reception.discards(datagram, for: routers) else { break }
       reception.discard(datagram, message, &routers, host, &outbox, at: now)
     case .envelope(let envelope): receive(envelope, at: now)
@@ -204,7 +204,7 @@ public struct Node: Sendable {
   }
 
   private mutating func reconfigure(to new: [VirtualRouterConfiguration], at now: Instant) {
-    // The filter comes first: if the kernel dropped the packets of a new virtual router's peers, this node would become
+    // Set the filter first: if the kernel dropped the packets of a new virtual router's peers, this node would become
     // a second holder.
     reception.setFilter(for: new + routers.map(\.configuration), evenIfSame: true, &outbox)
     setUp(routers.matching(new, conditions, at: now), at: now)
@@ -255,7 +255,8 @@ public struct Node: Sendable {
     members.update(
       to: roster, on: ChannelHost(host.interfaces, served: networks.served), knownVipds: persistence.value.vipds,
       at: now)
-    // If a member that no interface led to is reachable again, request hellos now instead of waiting for the next ones.
+    // If an interface leads to a previously unreachable member again, request hellos now instead of waiting for the
+    // next ones.
     if members.contains(where: { $0.interfaceIndex != nil && unreachable.contains($0.node) }) {
       outbox.request([.hellos, .replyRequests])
     }

@@ -48,7 +48,8 @@ public enum NodeEvent: Sendable {
 
   // MARK: Results of directives
 
-  /// The reconciler's report. It follows each ``KernelDirective/want(_:)``, unless a later one has replaced that.
+  /// The reconciler's report. It follows each ``KernelDirective/want(_:)``, unless a later desired state has replaced
+  /// that one.
   case confirmed(KernelReport)
   case hooks(VRID, HookProgress)
   /// An advertisement could not be sent.

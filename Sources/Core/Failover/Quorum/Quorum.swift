@@ -34,8 +34,8 @@ public struct Quorum: Sendable {
     return end
   }
 
-  /// When the hooks must stop if vipd dies or hangs; nil unless this node is the holder. They may run for as long as
-  /// the kernel can still have the addresses, because a vipd that restarts by then continues as the holder.
+  /// The deadline for stopping the hooks if vipd dies or hangs; nil unless this node is the holder. It is the latest
+  /// time at which the kernel may still have the addresses: until then, a restarted vipd can continue as the holder.
   public var hookEnd: Instant? {
     guard let end else { return nil }
     guard let leaseEnd = voting.leaseEnd else { return end }

@@ -9,7 +9,7 @@ import RouterTypes
 /// The lists of voters that may still be in use. They are saved on disk.
 public struct VoterLists: Codable, Sendable, Hashable {
   /// The lists, oldest first. The last one is that of the current configuration. Empty if this node was removed from
-  /// it.
+  /// that configuration.
   public private(set) var lists: [[Voter]] = []
   /// Whether all voters have confirmed a list once. Until then, there may be older lists that this node does not know.
   public private(set) var isConfirmed = false
@@ -47,8 +47,8 @@ public struct VoterLists: Codable, Sendable, Hashable {
   /// A new list is confirmed in two stages. When all voters have it, this node drops its older lists. When all voters
   /// have dropped theirs too, this node sets ``isConfirmed``.
   func isConfirmation(_ ballot: Ballot, from voter: IPAddress) -> Bool {
-    // A voter that was removed from its own configuration has no list to compare. Its release counts as the
-    // confirmation, provided that this node's configuration has removed it too.
+    // A voter that was removed from that configurations own configuration has no list to compare. Its release counts as
+    // the confirmation, provided that this node's configuration has removed it too.
     if ballot.flags.contains([.removed, .release]) { return !isInFile(voter) }
     let voterDigest = ballot.list
     guard voterDigest == digest else { return false }

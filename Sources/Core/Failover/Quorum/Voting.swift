@@ -41,7 +41,7 @@ public struct Voting: Sendable {
     case voter
     case candidate(Priority)
     /// This node may hold the addresses until the given time. It must then release them, unless a quorum has extended
-    /// it.
+    /// that time.
     case holder(until: Instant)
   }
 
@@ -147,7 +147,8 @@ public struct Voting: Sendable {
     term = rule.term
     nextRound = now
     stamp = Ballot.Stamp(incarnation: incarnation, microseconds: now.stampMicroseconds)
-    // An earlier vipd may have left addresses or running hooks behind.
+    // The previous vipd process may have left addresses or running hooks behind, so assume that they exist for one more
+    // term.
     presence = Presence(end: now + rule.term, list: Self.noList)
     if hasAddresses {
       stance = .holder(until: now + QuorumRule.resumption)

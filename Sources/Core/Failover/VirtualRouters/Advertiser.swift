@@ -213,7 +213,8 @@ public struct Advertiser: Sendable {
     return found.filter { !senders[index].mismatches.contains($0) }
   }
 
-  /// Counts a discarded packet. Only a peer's packet is kept, because there may be any number of unknown senders.
+  /// Counts a discarded packet. The packet itself is stored only if it is from a peer, because there may be any number
+  /// of unknown senders.
   mutating func recordDiscarded(
     _ datagram: ReceivedDatagram, for reason: DiscardReason, _ configuration: VirtualRouterConfiguration,
     at now: Instant

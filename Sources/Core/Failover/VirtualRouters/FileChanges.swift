@@ -29,18 +29,21 @@ extension VirtualRouterConfiguration {
 extension [VirtualRouterConfiguration] {
   /// Describes for an admin how this configuration differs from `old`, such as "web added, db changed".
   ///
-  /// - Parameter otherJobs: the virtual routers whose hooks or `verify` have changed.
+  /// - Parameters:
+  ///   - changedJobs: the virtual routers whose hooks or `verify` have changed.
+  ///   - changedTrackers: the names of the trackers that have changed.
+  ///   - haveAlertsChanged: whether the alerts have changed.
   public func changes(
-    since old: Self, otherJobs: [VRID] = [], otherTrackers: [String] = [], hasOtherAlerts: Bool = false
+    since old: Self, changedJobs: [VRID] = [], changedTrackers: [String] = [], haveAlertsChanged: Bool = false
   ) -> String {
     let predecessors = map { $0.predecessor(in: old, file: self) }
     let kept = zip(self, predecessors).compactMap { new, index in index.map { (old: old[$0], new: new) } }
     let added = indices.filter { predecessors[$0] == nil }.map { "\(self[$0].name) added" }
     let removed = old.indices.filter { !predecessors.contains($0) }.map { "\(old[$0].name) removed" }
-    let differing = kept.filter { old, new in old != new || otherJobs.contains(new.vrid) }
+    let differing = kept.filter { old, new in old != new || changedJobs.contains(new.vrid) }
     let changed = differing.map { "\($0.new.name) changed" }
-    var all = added + removed + changed + otherTrackers.map { "tracker \($0) changed" }
-    if hasOtherAlerts { all.append("alerts changed") }
+    var all = added + removed + changed + changedTrackers.map { "tracker \($0) changed" }
+    if haveAlertsChanged { all.append("alerts changed") }
     let secrets = kept.filter { $0.old.password != $0.new.password }.map {
       "; if another node still has the old password of \($0.new.name), reload it too: until then, both discard each other's packets"
     }

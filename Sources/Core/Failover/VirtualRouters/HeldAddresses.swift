@@ -7,7 +7,7 @@ import RouterTypes
 import VRRP
 
 struct HeldAddresses: Sendable {
-  /// How far the kernel is with the addresses. Hellos report it, because the steps of a handover wait for it.
+  /// The progress of installing the addresses. Hellos report it, because the steps of a handover depend on it.
   ///
   ///     idle ─▶ (checking ─▶ ready) ─▶ installing ─▶ installed ─▶ idle or leftToLease
   enum KernelState: Equatable {
@@ -69,7 +69,8 @@ struct HeldAddresses: Sendable {
     outbox.request(.desiredState)
     let configuration = inputs.configuration
     guard mayLeaveToLease, configuration.isLeased, !inputs.members.hasStandby(at: now) else { return }
-    // With a very long interval, vipd has stopped waiting before a plain peer could take over.
+    // With a very long interval, remove the addresses anyway. vipd then stops waiting before a plain peer's timer
+    // expires, so that peer may still take over.
     let havePlainPeersHadTime = configuration.version.maxSkewTime(at: configuration.interval) < Timing.maxReleaseTime
     if havePlainPeersHadTime { kernel = .leftToLease(end: now + Timing.minLease + Timing.renewalSlack) }
   }
@@ -101,9 +102,13 @@ struct HeldAddresses: Sendable {
 
   mutating func takeDueAnnouncement(at now: Instant) -> Bool { announcements?.takeIfDue(at: now) == true }
 
-  /// Responds to another VRRP router that has been Active too.
-  mutating func takeAnnouncementAgainstRival(at now: Instant) -> Bool { announcements?.conflict(at: now) == true }
+  /// Records that another VRRP router has been Active too. Returns whether the caller should announce the addresses
+  /// now.
+  mutating func takeAnnouncementAgainstSecondHolder(at now: Instant) -> Bool {
+    announcements?.conflict(at: now) == true
+  }
 
-  /// Responds to a host that has claimed the addresses without speaking VRRP.
+  /// Records that a host has claimed the addresses without speaking VRRP. Returns whether the caller should announce
+  /// them now.
   mutating func takeAnnouncementAgainstConflict(at now: Instant) -> Bool { announcements?.defend(at: now) == true }
 }

@@ -53,13 +53,14 @@ struct HelloTrigger: Sendable {
     // A pin must also be saved for a restart.
     if new.isPinned != old?.isPinned { outbox.request(.settings) }
 
-    // Each step of a handover waits for a hello: first the holder's request, and then the successor's confirmation.
+    // Send hellos urgently, because each step of a handover waits for one: first the holder's request, and then the
+    // successor's confirmation.
     if case .member = new.handover?.successor, new.handover != old?.handover {
       outbox.request([.urgentHellos, .replyRequests])
     }
     if new.kernel != old?.kernel, [.ready, .installed].contains(new.kernel) { outbox.request(.urgentHellos) }
 
-    // A comparison of checks delays a failover until its request and its response have arrived.
+    // Send the request and the response of a check comparison urgently, because a failover waits for both.
     let hasNewRequest = new.recheckRequest != 0 && new.recheckRequest != old?.recheckRequest
     let hasNewResponse = !new.recheckResponses.isEmpty && new.recheckResponses != old?.recheckResponses
     if hasNewRequest || hasNewResponse { outbox.request(.urgentHellos) }

@@ -51,8 +51,8 @@ public struct HookState: Sendable {
   // MARK: After a split brain
   //
   // The other holder's hook may finish after this node's and, for example, move a cloud address to the wrong node. A
-  // request that it has already sent cannot be canceled. So this node repeats its hooks, the last time after the other
-  // node's must have timed out.
+  // request that it has already sent cannot be canceled. So this node repeats its hooks. The last repetition comes
+  // after the other node's hooks must have timed out.
 
   var nextRepetition: Instant? { repetitions.first }
 
@@ -76,9 +76,4 @@ public struct HookState: Sendable {
   }
 
   mutating func removeDueRepetitions(at now: Instant) { repetitions.removeAll { $0 <= now } }
-}
-
-extension VirtualRouterConfiguration {
-  /// An Active Router that sends no advertisement for this time is considered gone.
-  public var holderTimeout: Duration { interval.duration * 3 }
 }

@@ -85,11 +85,12 @@ struct MoveCauses {
     return hasHigherPriority ? "\(winner) is ready, and has the higher priority" : "\(winner) won the election"
   }
 
-  /// Whether failed checks cost this node and another one the same. Those checks then explain no move between the two.
+  /// Whether failed checks give this node and another one the same penalty. Those checks then cannot explain a move
+  /// between the two.
   private func sharesFault(with node: String) -> Bool {
     guard health.participation.blocker == nil, let theirs = inputs.members[node]?.report, !theirs.fitness.isHealthy
     else { return false }
-    // A drain is not part of the raw penalty.
+    // Rule out a drained or absent node first, because the raw penalty does not show those states.
     guard theirs.fitness.participates, !theirs.fitness.isLastResort else { return false }
     return health.comparison.own.failures > 0 && theirs.rawPenalty == health.comparison.own.penalty
   }

@@ -1,7 +1,7 @@
-// Writes each move of the addresses into the history, once, on the node that knows it.
+// Writes each move of the addresses into the history, on only one of the nodes.
 //
-// That is the node that takes over, with the cause that its predecessor gave. If the new holder cannot know of a move,
-// because it has been Active all the time or does not run vipd, the node that yields records it.
+// Normally the node that takes over records the move, with the cause that its predecessor gave. If the new holder
+// cannot know of a move, because it has been Active all the time or does not run vipd, the node that yields records it.
 
 import NetworkTypes
 import RouterTypes
@@ -33,7 +33,8 @@ struct MoveRecorder: Sendable {
   private var standbys: Set<String> = []
   /// The handover that was in progress at the end of the previous event.
   private var handover: Handover.Progress?
-  /// How long this node was stalled. Set from its stepping down for that reason until it knows the holder again.
+  /// How long this node was stalled. Set when it steps down after the stall, and cleared when it knows the holder
+  /// again.
   private var stall: Duration?
   /// This node's last period as the holder. It is kept until the next holder's hello shows whether the two overlapped.
   private var lastTenure: (begin: Instant, end: Instant?)?

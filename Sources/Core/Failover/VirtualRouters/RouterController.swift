@@ -1,17 +1,19 @@
 // Runs one virtual router on this node. `VirtualRouter` is only the RFC's state machine; this type connects the
 // election around it with the health checks, the kernel, the hooks, and the log.
 //
-// Its single entry point, `handle`, takes the same four steps for every event:
+// Its main entry point, `handle`, takes the same four steps for every event:
 //
 //   1. record the input    2. assess health    3. run the election    4. derive the outputs
 //      RouterInputs           RouterHealth        Election               HeldAddresses, HookState,
 //      SilenceWatch           ─▶ Fitness          ─▶ actions             HelloTrigger, RouterReporter
 //
-// Each part owns its state, and gets the parts that it reads as arguments. Only `Election` changes the role.
+// Between steps 3 and 4, a holder defends its addresses. Each part owns its state, and gets the parts that it reads as
+// arguments. Only `Election` changes the role.
 //
 // To follow a failed health check to the move, read `RouterHealth.assess`, and then the handover in `Election`. For a
-// dead holder, read `HolderProbe`, and then `Election.fireTimers`. For a healed partition, read `Election.contest`.
-// RouterViews.swift has the queries that other code uses.
+// dead holder, read `HolderProbe`, and then `Election.fireTimers`. For a healed partition, read
+// `Election.receive(fromHolder:at:)`, `consider`, and `contest`, and then `defendAddresses` below. RouterViews.swift
+// has the queries that other code uses.
 
 import NetworkTypes
 import Peers
@@ -50,7 +52,7 @@ public struct RouterController: Sendable {
 
   mutating func handle(_ event: RouterEvent, _ outbox: inout Outbox, at now: Instant) {
     let wasActive = isActive
-    // After a stall, another node may have served the addresses. `connections: keep` must learn that before an overdue
+    // After a stall, another node may have served the addresses. Tell the `Connections` module before an overdue
     // announcement brings that node's clients here.
     if let tenure = election.phase.tenure, now - tenure.lastAdvertisement > configuration.holderTimeout {
       reportContest(&outbox, at: now)
@@ -67,7 +69,7 @@ public struct RouterController: Sendable {
     advertiser.recordDiscarded(datagram, for: reason, inputs.configuration, at: now)
   }
 
-  /// Sets the wall clock, which signed advertisements need. No decision depends on it.
+  /// Sets the wall clock, which signed advertisements need. The election does not read it.
   mutating func setBootTime(_ time: Duration) { inputs.nodeEnvironment.conditions.bootTime = time }
 }
 
@@ -105,7 +107,8 @@ extension RouterController {
       if let outcome { reporter.log(outcome, heldAddresses.failures, isHolder: isActive, inputs, &outbox, at: now) }
     case .hooks(let progress): hooks.progress = progress
     case .demotion(let demotion):
-      // `DemotionRule` runs on another thread, so the addresses may have moved since its decision.
+      // Check that the decision still applies. `DemotionRule` runs on another thread, so the addresses may have moved
+      // in the meantime.
       guard isActive, configuration.demotionStep != nil, demotion != participation.demotion else { break }
       health.setDemotion(demotion, &outbox)
       reporter.logDemotion(demotion, inputs, &outbox)
@@ -132,7 +135,8 @@ extension RouterController {
   private mutating func apply(_ setup: RouterSetup, _ outbox: inout Outbox, at now: Instant) -> Election.Event {
     let old = configuration
     let new = setup.configuration
-    // In any other state, the transition to Initialize logs the failure as its reason.
+    // Log the failure here only in Initialize. In any other state, the transition to Initialize logs the failure as its
+    // reason.
     if role == .initialize { reporter.logPlacementFailure(of: setup, inputs, &outbox, at: now) }
     // Some changes, such as a new source address, end the role. That must happen first, because the last advertisement
     // is sent with the old configuration.
@@ -233,7 +237,7 @@ extension RouterController {
         announce(&outbox)
       case .announceAgain:
         reportContest(&outbox, at: now)
-        if heldAddresses.takeAnnouncementAgainstRival(at: now) { announce(&outbox) }
+        if heldAddresses.takeAnnouncementAgainstSecondHolder(at: now) { announce(&outbox) }
       case .aborted(let successor, let obstacle):
         reporter.recordAbort(to: successor, because: obstacle, at: now)
         reporter.logAbort(sentence(for: obstacle, of: successor), inputs, &outbox, at: now)
@@ -249,7 +253,7 @@ extension RouterController {
     if transition.to == .active {
       heldAddresses.acquire(areInstalled: transition.reason == .resumption, &outbox)
       lingerEnd = nil
-      // The predecessor's hook may finish after this node's, and undo its effect.
+      // Repeat the hooks later, because the predecessor's hook may finish after this node's, and undo its effect.
       if inputs.members.hadUnfinishedHooks(at: now) { hooks.scheduleRepetitions(inputs.configuration, at: now) }
     } else if transition.from == .active {
       let isStoppingAlone = !hasSuccessor && transition.reason == .blocker(.stopped)
@@ -346,8 +350,8 @@ extension RouterController {
       .daemon(.repeatHooks(vrid, includesAllScripts: includesAllScripts, reason: "an address was installed again")))
   }
 
-  /// Tells `connections: keep` that another host may have accepted connections to the addresses. Right after a
-  /// takeover, it expects that anyway.
+  /// Tells the `Connections` module that another host may have accepted connections to the addresses. Right after a
+  /// takeover, the module expects that anyway.
   private func reportContest(_ outbox: inout Outbox, at now: Instant) {
     if isActive, hasHeldForAnInterval(at: now) { outbox.add(.connections(.contested(vrid))) }
   }
@@ -377,12 +381,12 @@ extension RouterController {
 
   /// Handles a hello that shows that its sender is a second holder, or was one until a moment ago.
   private mutating func detectSplitBrain(with member: MemberState, _ outbox: inout Outbox, at now: Instant) {
-    let isRival = member.isActive && !election.isTransferring(with: member)
-    // Respond with a hello, because the rival may not receive this node's advertisements.
-    if isRival { outbox.request(.response) }
+    let isSecondHolder = member.isActive && !election.isTransferring(with: member)
+    // Respond with a hello, because the second holder may not receive this node's advertisements.
+    if isSecondHolder { outbox.request(.response) }
     // After a handover, the predecessor briefly reports that it has yielded too. That was no split brain.
-    let wasRival = member.report.hasYielded && now - roleHistory.since > PeerTiming.peerTimeout
-    guard wasRival || isRival, hasHeldForAnInterval(at: now) else { return }
+    let wasSecondHolder = member.report.hasYielded && now - roleHistory.since > PeerTiming.peerTimeout
+    guard wasSecondHolder || isSecondHolder, hasHeldForAnInterval(at: now) else { return }
     hooks.scheduleRepetitions(inputs.configuration, at: now)
     if let priority = Priority(rawValue: member.report.fitness.priority) {
       reporter.recordSplitBrain(with: member.address, priority, inputs, &outbox, at: now)
@@ -461,7 +465,7 @@ extension RouterController {
 
   private mutating func expire(_ timer: Timer, _ outbox: inout Outbox, at now: Instant) {
     switch timer {
-    // These timers only wake the node. The health assessment and the election follow, and compare the time themselves.
+    // These timers only wake the node. The code that owns each deadline checks whether it is due.
     case .election, .probe, .health, .quorum: break
     case .ownAddressGap: inputs.binding.stopWaiting()
     case .addressBackoff: heldAddresses.endBackoff()

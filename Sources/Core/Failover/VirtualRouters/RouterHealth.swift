@@ -12,8 +12,8 @@ struct RouterHealth: Sendable {
   private(set) var participation: Participation
   private(set) var comparison = CheckComparison()
   private var refusedSends = RefusedSends()
-  /// Whether a check fails on this node, and the holder is no healthier. `connections: keep` then leaves this node's
-  /// old connections alone, because their clients would gain nothing from a reset.
+  /// Whether a check fails on this node, and the holder is no healthier. The `Connections` module then leaves this
+  /// node's old connections alone, because their clients would gain nothing from a reset.
   private(set) var isFailureShared = false
   /// The member to which an admin on this node is moving the addresses. Hellos ask it to pin them until `end`.
   private(set) var pinRequest: (node: String, end: Instant)?
@@ -22,7 +22,7 @@ struct RouterHealth: Sendable {
     participation = Participation(configuration, since: now)
   }
 
-  /// When an assessment would have another result even without an event.
+  /// When an assessment may have a different result even without an event.
   var deadline: Instant? { earliest(participation.deadline, comparison.deadline) }
 
   /// Updates this node's fitness, and returns everything that the election needs to know.
@@ -48,7 +48,7 @@ struct RouterHealth: Sendable {
       comparison = CheckComparison()
       return result
     }
-    // Waiting for a comparison is pointless beside a plain peer, which takes over as soon as it sees the lower
+    // Do not wait for a comparison if there is a plain peer, because that peer takes over as soon as it sees the lower
     // priority.
     let mayWait = participation.blocker == nil && inputs.conditions.isStarted && !result.hasPlainPeer
     let hasOldConnections = inputs.configuration.keepsConnections && history.yieldedAt != nil
@@ -90,8 +90,8 @@ struct RouterHealth: Sendable {
 extension RouterHealth {
   /// Advances the ``CheckComparison``, and reruns this node's polled checks if it needs fresh results.
   ///
-  /// - Parameter challengesRivals: whether healthier members must first prove that with fresh checks. Otherwise this
-  ///   node only responds to their requests.
+  /// - Parameter challengesRivals: whether healthier members must first prove their health with fresh checks. Otherwise
+  ///   this node only responds to their requests.
   private mutating func compareChecks(
     challengesRivals: Bool, _ inputs: RouterInputs, _ outbox: inout Outbox, at now: Instant
   ) {
@@ -115,7 +115,8 @@ extension RouterHealth {
   /// are withheld too, or the addresses could go to a node with a higher priority whose service has been down all
   /// along.
   ///
-  /// They are also withheld while a failed check suspends this node's pin, so that the pin survives a shared failure.
+  /// The members that are no healthier are also withheld while a failed check suspends this node's pin, so that the pin
+  /// survives a shared failure.
   private func withheldMembers(_ inputs: RouterInputs) -> [IPAddress] {
     let isPinSuspended = participation.isPinned && participation.blocker == nil && comparison.own.areAllFailuresPolled
     let isComparing = !comparison.unproven.isEmpty
@@ -124,7 +125,7 @@ extension RouterHealth {
     return comparison.unproven + noHealthier.map(\.address)
   }
 
-  /// Updates ``isFailureShared``, and tells `connections: keep` if it has changed.
+  /// Updates ``isFailureShared``, and tells the `Connections` module if it has changed.
   mutating func updateSharedFailure(_ inputs: RouterInputs, _ outbox: inout Outbox, at now: Instant) {
     let wasShared = isFailureShared
     isFailureShared = comparison.own.failures > 0 && isHolderNoHealthier(among: inputs.members, at: now)
@@ -168,7 +169,8 @@ extension RouterHealth {
     return inputs.members.states.contains { member in
       let theirs = member.report.fitness
       guard member.isAlive(at: now), theirs.participates, !theirs.isLastResort else { return false }
-      // Ignore a member that has only just got the family back, because it may be about to return on this node too.
+      // Ignore a member that lacked an address family until a moment ago. The outage may be shared, and about to end on
+      // this node too.
       if let lacked = member.lackedFamilyAt, now - lacked < PeerTiming.gracePeriod { return false }
       return !own.isHealthier(than: theirs)
     }

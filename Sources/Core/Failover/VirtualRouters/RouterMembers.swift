@@ -87,7 +87,7 @@ public struct RouterMembers: Sendable {
     state.lackedFamilyAt = said.lacksFamily ? origin.time : known?.lackedFamilyAt
     state.hearing = origin.hearing
     state.isConfigured = peer != nil
-    state.hasSameFile = said.agrees(withConfigured: peer?.healthyPriority)
+    state.agreesOnPriority = said.agrees(withConfigured: peer?.healthyPriority)
     if let index = states.firstIndex(where: { $0.node == member.node }) {
       states[index] = state
     } else {
@@ -107,7 +107,7 @@ public struct RouterMembers: Sendable {
         linkLocals[states[index].node] = nil
         continue
       }
-      states[index].hasSameFile = states[index].report.agrees(withConfigured: peer.healthyPriority)
+      states[index].agreesOnPriority = states[index].report.agrees(withConfigured: peer.healthyPriority)
     }
   }
 
@@ -166,8 +166,8 @@ public struct RouterMembers: Sendable {
       return Election.ObservedRouter(
         router, interval: received.advertisement.interval, healthyPriority: peer?.healthyPriority ?? .least)
     }
-    // The interval comes from the member's hello: one from a forged advertisement could delay a takeover by two
-    // minutes.
+    // Use the interval from the member's hello, because the interval in a forged advertisement could delay a takeover
+    // by two minutes.
     router.address = states[index].address
     return Election.ObservedRouter(
       router, interval: states[index].report.interval, healthyPriority: states[index].report.healthyPriority)

@@ -134,7 +134,7 @@ struct RouterReporter: Sendable {
     case .expired(let addresses):
       let names = addresses.map(\.description).joined(separator: ", ")
       outbox.log(.warning, "\(name): the lease of \(names) expired while vipd was delayed; installing it again")
-    case .demoted:
+    case .becameSource:
       outbox.log(
         .notice,
         "\(name): its addresses had become this host's source addresses; installing them again after the host's")

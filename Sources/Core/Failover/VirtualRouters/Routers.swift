@@ -154,7 +154,7 @@ public struct Routers: Sendable, RandomAccessCollection {
   ///
   /// - Returns: Whether there were any.
   mutating func forgetRemoved() -> Bool {
-    // This runs after each event, and usually there is nothing to delete.
+    // Return early if possible: this runs after each event, and usually there is nothing to delete.
     guard let last = indices.last, all[last].isRemoved, all.contains(where: { $0.isRemoved && $0.isIdle }) else {
       return false
     }

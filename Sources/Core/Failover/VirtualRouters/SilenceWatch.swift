@@ -66,7 +66,8 @@ struct SilenceWatch: Sendable {
   /// When the election's timer is due, given that the probes may hold a takeover back.
   func deadline(of election: Election, at now: Instant) -> Instant? {
     guard let deadline = election.deadline(takeoverPermission(in: election, at: now)) else { return nil }
-    // A timer that was held back is due now. A time in the past would be reported as a stall of this process.
+    // If the probes have held the timer back, return no time before `now`. A time in the past would be reported as a
+    // stall of this process.
     return probe == nil ? deadline : max(deadline, now)
   }
 

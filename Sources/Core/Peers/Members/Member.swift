@@ -11,8 +11,9 @@ import NetworkTypes
 public struct Member: Sendable {
   /// The member's configured name, or its address if it was never configured.
   public let node: String
-  /// The member's first address in the configuration, and this node's.
+  /// The member's first address in the configuration.
   public let address: IPAddress
+  /// This node's first address in the configuration.
   public let ownAddress: IPAddress
   /// Whether the member is in this node's current configuration.
   public private(set) var isConfigured: Bool
@@ -95,7 +96,7 @@ public struct Member: Sendable {
   /// The fingerprint of the cluster key with which the member seals; nil before the first contact.
   public var fingerprint: String? { clusterKey?.fingerprint }
 
-  /// The transports over which the member's envelopes currently arrive on the network of the first addresses.
+  /// The transports over which the member's envelopes currently arrive on the network of ``interfaceIndex``.
   public func transports(at now: Instant) -> [EnvelopeTransport] {
     EnvelopeTransport.allCases.filter(paths.incoming(at: now).contains)
   }
@@ -108,8 +109,8 @@ public struct Member: Sendable {
     return now - removedAt < PeerTiming.maxRollout
   }
 
-  /// Whether one of the two nodes lacks the key with which the other one seals. An attacker can make a dead member
-  /// look like this, so it may only cause a warning, or a fallback to plain VRRP.
+  /// Whether one of the two nodes lacks the key with which the other one seals. An attacker can fake a mismatch for a
+  /// dead member, so the result may only cause a warning, or a fallback to plain VRRP.
   public func hasKeyMismatch(at now: Instant) -> Bool {
     let lacksOwnKey = lackedOwnKeyAt.isWithinPeerTimeout(of: now) && !confirmedAt.isWithinPeerTimeout(of: now)
     return lacksOwnKey || usesUnknownKey(at: now)

@@ -9,10 +9,10 @@ import NetworkTypes
 public struct MemberPaths: Sendable {
   /// The interface with this node's first address; nil if it is missing or has no link.
   private(set) var interfaceIndex: Int?
-  /// The member's hardware address on that network.
+  /// The member's hardware address on the network of ``interfaceIndex``.
   var hardwareAddress: MACAddress?
-  /// The transports over which this node's envelopes reach the member on the network of the first addresses, according
-  /// to the member's latest hello.
+  /// The transports over which the member receives this node's envelopes, according to its latest hello. Only the
+  /// network of ``interfaceIndex`` counts.
   var outgoing: Set<EnvelopeTransport> = []
   private var arrivals: [EnvelopePath: Arrival] = [:]
 
@@ -40,7 +40,7 @@ public struct MemberPaths: Sendable {
     return true
   }
 
-  /// The transports over which the member's envelopes arrive on the network of the first addresses.
+  /// The transports over which the member's envelopes arrive on the network of ``interfaceIndex``.
   func incoming(at now: Instant) -> Set<EnvelopeTransport> {
     Set(EnvelopeTransport.allCases.filter { transport in arrival(by: transport).isWithinPeerTimeout(of: now) })
   }

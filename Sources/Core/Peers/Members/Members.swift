@@ -286,7 +286,7 @@ extension Members {
 
 extension Members {
   /// Returns the members whose hardware address should be probed now, and records the probes as sent. A member is
-  /// probed about once a second while none of its envelopes arrive on the network of the first addresses.
+  /// probed about once a second while none of its envelopes arrive on the interface with this node's first address.
   public mutating func claimDueProbes(at now: Instant) -> [Member] {
     let silent = all.indices.filter { all[$0].paths.incoming(at: now).isEmpty }
     return claimProbes(for: silent, minInterval: PeerTiming.helloInterval - PeerTiming.earliness, at: now)
@@ -310,10 +310,10 @@ extension Members {
     return due
   }
 
-  /// Records that a host has replied to a probe for a member's first address. Any host can forge such a reply, so its
-  /// hardware address is used only while the member's own envelopes do not arrive on that network.
+  /// Records a reply to a probe for the member's first configured address. Replies can be forged, so `hardware` is
+  /// adopted only while no envelopes from the member arrive on that address's network.
   ///
-  /// - Returns: Whether frames to the member go elsewhere from now on.
+  /// - Returns: Whether the member's stored hardware address has changed.
   public mutating func recordProbeReply(from hardware: MACAddress, for index: Int, at now: Instant) -> Bool {
     all[index].probeReplyAt = now
     guard all[index].paths.incoming(at: now).isEmpty, hardware != all[index].paths.hardwareAddress else { return false }
@@ -405,9 +405,9 @@ extension Members {
     }
   }
 
-  /// Returns one copy of an envelope for each transport on the network of the first addresses, and one for each other
-  /// network with virtual addresses. The latter are broadcast, because this node may know no address of the member
-  /// there.
+  /// Returns one copy of an envelope for each transport on the interface with this node's first address, and one for
+  /// each other network with virtual addresses. The latter are broadcast, because this node may know no address of the
+  /// member there.
   private func copies(of bytes: [UInt8], to index: Int) -> [OutgoingEnvelope] {
     var copies: [OutgoingEnvelope] = []
     let own = all[index].interfaceIndex

@@ -42,8 +42,8 @@ extension Hello {
 }
 
 extension WireHello.Network {
-  /// Always reports the maximum silence, for compatibility with vipd 0.3. That version gives up its addresses if a
-  /// member reports traffic on a network where it receives none itself.
+  /// Converts a network for a hello. It always reports the maximum silence, for compatibility with vipd 0.3. That
+  /// version gives up its addresses if a member reports traffic on a network where it receives none itself.
   fileprivate init(_ digest: AddressDigest) {
     self.init()
     self.digest = digest.rawValue

@@ -16,8 +16,8 @@ public struct Hello: Sendable, Hashable {
   /// Whether the receiver should reply immediately.
   public var requestsReply = false
   public var hearing = Hearing.members
-  /// The transports over which the sender has lately received something from the receiver, on the network of the first
-  /// addresses.
+  /// The transports over which the sender has lately received something from the receiver, on the interface with the
+  /// sender's first address.
   public var transports: Set<EnvelopeTransport> = []
   /// The sender's wall clock, in seconds since 1970. No election depends on it.
   public var clock: UInt32 = 0
@@ -133,7 +133,7 @@ public struct Succession: Sendable, Hashable {
 
   public init() {}
 
-  /// What keeps a node from taking over; nil if nothing does, or if the holder does not know it.
+  /// What keeps a node from taking over; nil if nothing does, or if the holder does not know that node.
   public subscript(node: IPAddress) -> HandoverObstacle? { obstacles[AddressDigest(node)] }
 }
 

@@ -16,7 +16,7 @@ extension SwiftProtobuf.Message {
 }
 
 extension Duration {
-  /// This duration in milliseconds, rounded down. Longer times become 49 days.
+  /// This duration in milliseconds, rounded down. The result is capped at about 49 days.
   public var wireMilliseconds: UInt32 { UInt32(clamping: attoseconds / Duration.milliseconds(1).attoseconds) }
 }
 

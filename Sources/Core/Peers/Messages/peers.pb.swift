@@ -109,7 +109,7 @@ public nonisolated struct WireStamp: Sendable {
   /// Random, and new at each start of vipd.
   public var incarnation: UInt64 = 0
 
-  /// Since the node's boot. Each stamp of an incarnation has a higher number.
+  /// The time since the node's boot. Each stamp of an incarnation has a higher number.
   public var microseconds: UInt64 = 0
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -128,7 +128,7 @@ public nonisolated struct WireHello: Sendable {
 
   public var hearing: WireHello.Hearing = .members
 
-  /// By which carriers the receiver's envelopes arrive at the sender.
+  /// The transports over which the receiver's envelopes arrive at the sender.
   public var receivesUdp: Bool = false
 
   public var receivesEthernet: Bool = false
@@ -139,7 +139,7 @@ public nonisolated struct WireHello: Sendable {
   /// The digest of the receiver's status that the sender has.
   public var knownStatus: UInt64 = 0
 
-  /// Of the interface with the sender's first address: 6 bytes, or none in a tunnel.
+  /// The hardware address of the interface with the sender's first address: 6 bytes, or none in a tunnel.
   public var hardwareAddress: Data = Data()
 
   /// The source of the sender's advertisements over IPv6 multicast.
@@ -161,7 +161,7 @@ public nonisolated struct WireHello: Sendable {
     public typealias RawValue = Int
     case members // = 0
 
-    /// No member answers its questions.
+    /// No member responds to the sender's requests.
     case noMember // = 1
 
     /// Nothing at all has arrived for seconds.
@@ -205,7 +205,7 @@ public nonisolated struct WireHello: Sendable {
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
-    /// Of the network's address, as in `Router.addresses`.
+    /// The digest of the network's address, as in `Router.addresses`.
     public var digest: UInt32 = 0
 
     /// Always 10,000. Only vipd 0.3 reads it.
@@ -276,7 +276,7 @@ public nonisolated struct WireRouter: @unchecked Sendable {
     set {_uniqueStorage()._request = newValue}
   }
 
-  /// Since a holder has last advertised, or since a standby that knows no holder has waited for one.
+  /// From a holder: the time since it last advertised. From a standby that knows no holder: how long it has waited.
   public var silenceMilliseconds: UInt32 {
     get {_storage._silenceMilliseconds}
     set {_uniqueStorage()._silenceMilliseconds = newValue}
@@ -398,13 +398,13 @@ public nonisolated struct WireRouter: @unchecked Sendable {
     set {_uniqueStorage()._recheckRequest = newValue}
   }
 
-  /// The receiver's request, once `raw_penalty` comes from checks that began after it.
+  /// Echoes the receiver's `recheck_request` once `raw_penalty` comes from checks that began after it.
   public var recheckResponse: UInt32 {
     get {_storage._recheckResponse}
     set {_uniqueStorage()._recheckResponse = newValue}
   }
 
-  /// For people: since the sender entered its present role. 0.3 does not send it.
+  /// For display: the time since the sender entered its present role. 0.3 does not send it.
   public var roleMilliseconds: UInt64 {
     get {_storage._roleMilliseconds ?? 0}
     set {_uniqueStorage()._roleMilliseconds = newValue}
@@ -584,7 +584,7 @@ public nonisolated struct WireBallot: Sendable {
   /// Clears the value of `stamp`. Subsequent reads from it will return its default value.
   public mutating func clearStamp() {self._stamp = nil}
 
-  /// The stamp of the question that this ballot answers. In a question, the latest one from the receiver.
+  /// In a response, the stamp of the request. In a request, the latest stamp from the receiver.
   public var echo: WireStamp {
     get {_echo ?? WireStamp()}
     set {_echo = newValue}
@@ -623,7 +623,7 @@ public nonisolated struct WireStatusPart: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// Of the whole status.
+  /// The digest of the whole status.
   public var digest: UInt64 = 0
 
   /// Counted from 0.
@@ -656,7 +656,7 @@ public nonisolated struct WireStatus: Sendable {
 
   public var isDrained: Bool = false
 
-  /// Set in the last status of a vipd that was stopped in order.
+  /// Set in the last status of a vipd that was stopped cleanly.
   public var isStopped: Bool = false
 
   public var problems: [WireStatus.Problem] = []
@@ -746,7 +746,7 @@ public nonisolated struct WireStatus: Sendable {
 
     public var detail: String = String()
 
-    /// Since the node's vipd has started.
+    /// Whether the check has never passed since the node's vipd started.
     public var hasNeverPassed_p: Bool = false
 
     public var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -780,7 +780,7 @@ public nonisolated struct WireStatus: Sendable {
     /// Whether `vipctl move` keeps the addresses on the node.
     public var isPinned: Bool = false
 
-    /// Those of the node's file, without link-local ones.
+    /// The virtual addresses in the node's configuration, without link-local ones.
     public var addresses: [String] = []
 
     /// Whether the node's kernel has confirmed all of them.
@@ -819,7 +819,7 @@ public nonisolated struct WireStatus: Sendable {
 
     public var hasSucceeded_p: Bool = false
 
-    /// When it became unreachable, in seconds since 1970.
+    /// When the addresses became unreachable, in seconds since 1970.
     public var outageBegan: UInt32 = 0
 
     /// Present only with `failover: true`, and only while this standby, or a standby of this holder, cannot connect.
@@ -868,10 +868,10 @@ public nonisolated struct WireStatus: Sendable {
 
     public var cause: String = String()
 
-    /// Set if the entry is no move, but tells of a silence of the holder.
+    /// Set only in an entry about a silence of the holder.
     public var silenceMilliseconds: UInt32 = 0
 
-    /// Set if the entry is no move, but tells that the holder's checks have failed, or pass again.
+    /// Set only in an entry about the holder's checks failing, or passing again.
     public var isHealthy: Bool {
       get {_isHealthy ?? false}
       set {_isHealthy = newValue}
@@ -881,12 +881,12 @@ public nonisolated struct WireStatus: Sendable {
     /// Clears the value of `isHealthy`. Subsequent reads from it will return its default value.
     public mutating func clearIsHealthy() {self._isHealthy = nil}
 
-    /// Set if the entry is no move, but tells of an outage that these nodes have measured. It has ended at `time`.
+    /// Set only in an entry about an outage that `observers` have measured. The outage ended at `time`.
     public var outageMilliseconds: UInt32 = 0
 
     public var observers: [String] = []
 
-    /// Set if the entry is no move, but tells for how long a second node was Active. That has ended at `time`.
+    /// Set only in an entry about a split brain: how long a second node was Active. The split brain ended at `time`.
     public var splitBrainMilliseconds: UInt32 = 0
 
     public var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -2488,4 +2488,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 664f0ccaa33619b9cf9ec788447306b8d20f14a6fdfc14e6593553c3f44f3719  peers.proto
+// SHA-256: cf7db603b59b0e3b4b37ade2d27231e49c87ddc748b50a3740c3593b9b4c71ae  peers.proto

@@ -1,11 +1,11 @@
-// Sends and receives the envelopes between nodes, by both carriers. The kernel's filter drops those of other hosts, so
-// that they neither cost vipd anything nor fill a queue.
+// Sends and receives the envelopes between nodes, by both transports. The kernel's filter drops those of other hosts,
+// so that they neither cost vipd anything nor fill a queue.
 //
-// Both lanes share the UDP port, so that a firewall needs one rule. Their sockets form a SO_REUSEPORT group, in which
-// the kernel chooses by the envelope's lane. socket(7)
+// Both traffic classes share the UDP port, so that a firewall needs one rule. Their sockets form a SO_REUSEPORT group,
+// in which the kernel chooses by the envelope's traffic class. socket(7)
 //
-// An envelope is an encrypted message. Its carrier is UDP or a raw Ethernet frame, and its lane is its class of
-// traffic: the nodes' states, or lists of connections. EnvelopeTransport.swift explains marks and tickets.
+// An envelope is an encrypted message. Its transport is UDP or a raw Ethernet frame, and its traffic class says what it
+// carries: the nodes' states, or lists of connections. EnvelopeTransport.swift explains key IDs and tickets.
 
 import CLinux
 import Glibc
@@ -13,7 +13,7 @@ import HostTools
 import NetworkTypes
 import Synchronization
 
-/// The sockets of one lane. One thread receives and sets the filter; any thread may send.
+/// The sockets of one traffic class. One thread receives and sets the filter; any thread may send.
 public final class EnvelopeSockets: @unchecked Sendable {
   private let trafficClass: TrafficClass
   private let frames: PacketSocket
@@ -48,7 +48,7 @@ public final class EnvelopeSockets: @unchecked Sendable {
   /// The number of datagrams that the kernel has dropped. It does not count frames.
   public var dropped: Int { datagrams.reduce(0) { sum, socket in sum + Int(droppedPackets(of: socket.number)) } }
 
-  /// Sets which envelopes the kernel passes, on both carriers.
+  /// Sets which envelopes the kernel passes, on both transports.
   ///
   /// - Throws: If the kernel rejects a filter program.
   public func setFilter(_ filter: EnvelopeFilter) throws(HostNetworkFailure) {
@@ -78,7 +78,7 @@ public final class EnvelopeSockets: @unchecked Sendable {
     return nil
   }
 
-  /// Sends an envelope by its carrier. Errors are ignored: states are repeated, and a gap in a list is noticed.
+  /// Sends an envelope by its transport. Errors are ignored: states are repeated, and a gap in a list is noticed.
   ///
   /// - Returns: False if this host's firewall has refused it.
   @discardableResult
@@ -102,8 +102,8 @@ public final class EnvelopeSockets: @unchecked Sendable {
       Array(frame.dropFirst(EthernetHeader.size)), from: .ethernet(source), interfaceIndex: Int(sender.sll_ifindex))
   }
 
-  /// Binds the port for this lane, and then for the other one: a socket's place in the group is its lane's number. Does
-  /// nothing if they have it already.
+  /// Binds the port for this traffic class, and then for the other one: a socket's place in the group is the number of
+  /// its traffic class. Does nothing if they have it already.
   ///
   /// - Throws: If another program has the port.
   func open(_ port: EnvelopePort, before other: EnvelopeSockets) throws(HostNetworkFailure) {

@@ -189,7 +189,7 @@ struct ChannelTests {
     try await Cluster.with(ClusterFile().keepingConnections, services: false) { cluster in
       try cluster["n1"].startEchoService()
       try await cluster.holder(is: "n1")
-      // The lane, and the last byte of the sender's address.
+      // The traffic class, and the last byte of the sender's address.
       let frame = try damagedCopy(matching: "ether[18] = 1 and ether[41] = 31", seenBy: cluster["n2"])
       let before = try cluster.daemon("n2").timeOfAllThreads
       let flood = try Flood(from: cluster.testbed.client, Array(repeating: frame, count: 16))
@@ -208,7 +208,8 @@ struct ChannelTests {
     }
   }
 
-  /// The next frame between nodes that tcpdump's expression matches, from another source and with its last byte changed.
+  /// The next frame between nodes that tcpdump's expression matches, from another source and with its last byte
+  /// changed.
   private func damagedCopy(matching expression: String, seenBy node: TestbedNode) throws -> [UInt8] {
     let dump = try node.run(
       "timeout", ["60", "tcpdump", "-c", "1", "-xx", "-i", "eth0", "ether proto 0x88b5 and \(expression)"])

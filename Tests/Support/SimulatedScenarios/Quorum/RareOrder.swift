@@ -3,13 +3,13 @@
 import VRRP
 
 public enum RareOrder: CaseIterable, Sendable {
-  /// Rule 3: a yes arrives just before the lease ends.
+  /// Lease rule: a yes arrives just before the lease ends.
   case lateYes
-  /// Rule 4: a yes arrives after the release that has ended its promise.
+  /// Release rule: a yes arrives after the release that has ended its promise.
   case yesAfterRelease
-  /// Rule 7: the holder reads a new list, and is frozen before it has a majority of it.
+  /// List-change rule: the holder reads a new list, and is frozen before it has a majority of it.
   case leaseOfOldList
-  /// Rule 6: a voter loses its disk, and its new file lacks the holder, whose programs stop slowly.
+  /// Assumed-promise rule: a voter loses its disk, and its new file lacks the holder, whose programs stop slowly.
   case promiseToUnknownHost
 
   public var violation: String? {
