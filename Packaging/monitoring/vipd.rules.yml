@@ -2,6 +2,7 @@
 #
 # vipd evaluates the cluster itself, as in `vipctl status`, and exports each problem as a series of `vipd_problem`. Every node reports
 # on the whole cluster, so there is one alert for each problem, not one for each node.
+# A dead node also raises VipdDown, because Prometheus cannot reach it.
 groups:
   - name: vipd
     rules:
