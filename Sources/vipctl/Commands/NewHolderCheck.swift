@@ -1,6 +1,7 @@
 // After `vipctl drain` and `vipctl move`: whether the new holder answers, for virtual routers with `verify`.
 
 import HostTools
+import ProblemTypes
 import Status
 import TextOutput
 
@@ -17,15 +18,21 @@ struct NewHolderCheck {
 
   /// Prints a line for each moved virtual router that has `verify`.
   ///
-  /// - Throws: If a new holder does not answer. The drain or the move stays in force.
+  /// - Throws: If a new holder does not answer, or is demoted for that reason. This does not undo the command.
   func run() async throws {
     let names = moved.filter { $0.outsideView != nil }.map(\.virtualRouter)
     guard !names.isEmpty else { return }
     let end = ContinuousClock.now + Self.timeout
+    let oldDemotions = try await demotions(in: client.status().clusterSummary)
     var addresses: [AddressSummary]
     repeat {
       try await Task.sleep(for: Self.pollInterval)
-      addresses = try await client.status().clusterSummary.addresses.filter { names.contains($0.virtualRouter) }
+      let summary = try await client.status().clusterSummary
+      // The addresses leave a demoted node, so the results that follow would be about another holder.
+      if let demotion = demotions(in: summary).first(where: { !oldDemotions.contains($0) }) {
+        throw CommandFailure(printable("\(demotion)"))
+      }
+      addresses = summary.addresses.filter { names.contains($0.virtualRouter) }
     } while .now < end && !addresses.allSatisfy(answersOnNewHolder)
 
     for address in addresses {
@@ -35,6 +42,12 @@ struct NewHolderCheck {
     let failed = addresses.filter { $0.state.isFailure && $0.outsideView?.reachers.isEmpty == true }.map(\.title)
     guard failed.isEmpty else {
       throw CommandFailure(printable("\(failed.inWords): the new holder does not answer (\(remedy))"))
+    }
+  }
+
+  private func demotions(in summary: ClusterSummary) -> [Problem] {
+    summary.problems.filter { problem in
+      problem.kind == .demoted && moved.contains { $0.virtualRouter == problem.virtualRouter }
     }
   }
 

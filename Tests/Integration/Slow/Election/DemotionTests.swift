@@ -58,6 +58,18 @@ struct DemotionTests {
     }
   }
 
+  @Test("A move to a node that is then demoted fails, but that demotion does not fail a later move")
+  func moveToUnreachableNode() async throws {
+    try await Cluster.withReachableAddress(file()) { cluster in
+      try cluster["n3"].filterInput(closedPort)
+      let move = try cluster.vipctl("move", "n3", on: "n1")
+      #expect(move.status == .exited(1) && move.output.contains("n3"), "\(move.output)")
+      try await cluster.holder(is: "n1")
+      try await cluster.awaitStatus(on: "n1", saying: "n3: demoted", "reachable from n2")
+      try cluster.command("move", "n2", on: "n1")
+    }
+  }
+
   private static let lookalikes: [ClusterEvent] = [
     .init("a firewall reload that drops") { try $0.reloadFirewall("drop") },
     .init("a firewall reload that rejects") { try $0.reloadFirewall("tcp dport 80 reject") },
