@@ -44,6 +44,7 @@ extension Problem {
     case .nodeAddress: "\(node) lacks its own address \(address)"
     case .firewall: "the firewall of \(node) drops its advertisements"
     case .notSent: "\(node) cannot send advertisements"
+    case .oneWay where subject == nil && virtualRouter == nil: "\(node) receives no packets"
     case .oneWay: "advertisements do not reach \(subject ?? node)"
     case .unmanagedAddress: "another program has added \(address) on \(node)"
     case .addressConflict: "another host claims \(address)"
