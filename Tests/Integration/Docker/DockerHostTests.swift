@@ -199,7 +199,11 @@ struct DockerHostTests {
         ("--label vipd.address=10.0.10.49 --publish 127.0.0.1:81:80", "it publishes no port on its virtual address"),
       ] {
         try hosts.run("docker run --detach --name second \(options) web || true", on: "n2")
-        try await hosts.expect(problem: problem, on: "n1")
+        // Docker's errors are shown only on the Unix socket.
+        let status = "docker exec $(docker ps --quiet --filter name=vipd) vipctl status || true"
+        try await eventually(within: DockerEngine.patience, "the status says '\(problem)'") {
+          try hosts.run(status, on: "n1").contains(problem)
+        }
         try hosts.run("docker rm --force second", on: "n2")
       }
     }
