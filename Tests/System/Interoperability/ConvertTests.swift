@@ -123,8 +123,8 @@ struct ConvertTests {
     instance.isMulticast = example.isMulticast
     instance.password = example.password
     instance.more = example.more
-    // keepalived resolves symbolic links, which breaks /usr/bin/test where the coreutils are a single program.
-    let check = "/bin/sh -c 'test -e /run/ok'"
+    // keepalived 2.3 rejects a symbolic link, such as /bin/sh, or /usr/bin/test with Rust's coreutils.
+    let check = "/usr/bin/bash -c 'test -e /run/ok'"
     instance.scripts = [.init(name: "ok", command: check, interval: "1", weight: example.weight)]
     return Dictionary(
       uniqueKeysWithValues: testbed.nodes.map { ($0.name, instance.configuration(for: $0, among: testbed.nodes)) })

@@ -23,7 +23,7 @@ struct GuidedMigrationTests {
     }
     $VIP=10.0.10.39
     vrrp_script chk_web {
-      script "/bin/sh -c 'test -e /run/web-is-fine'"
+      script "/usr/bin/test -e /run/web-is-fine"
       interval 1
       weight -60
       fall 1
