@@ -76,8 +76,8 @@ struct RouterHealth: Sendable {
       result.hasQuorum = quorum.end != nil && !quorum.end.isDue(at: now)
       result.electable = isHolder ? quorum.electable(among: inputs.members, at: now) : []
     } else if !inputs.nodeEnvironment.plainPeers.isEmpty {
-      let plainPeers = inputs.configuration.families[0].peers.filter {
-        inputs.nodeEnvironment.plainPeers.contains($0.node)
+      let plainPeers = inputs.configuration.families[0].peers.filter { peer in
+        inputs.nodeEnvironment.plainPeers.contains(peer.node)
       }
       result.bestPlainPeer = plainPeers.compactMap(\.healthyPriority).max()?.rawValue ?? 0
     }

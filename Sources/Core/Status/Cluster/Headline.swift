@@ -34,11 +34,13 @@ struct Headline {
 
   /// `; no standby is ready`. Empty if each held address has a ready standby, or may have one.
   private var standbyClause: String {
-    let exposed = summary.addresses.filter { !$0.holders.isEmpty && !$0.isReady && !$0.successor.isUnknown }
+    let exposed = summary.addresses.filter { address in
+      !address.holders.isEmpty && !address.isReady && !address.successor.isUnknown
+    }
     guard let first = exposed.first else { return "" }
     if exposed.count == summary.addresses.count { return "; no standby is ready" }
-    return
-      "; no standby is ready for \(exposed.count == 1 ? first.title : "\(exposed.flatMap(\.addresses).count) addresses")"
+    let subject = exposed.count == 1 ? first.title : "\(exposed.flatMap(\.addresses).count) addresses"
+    return "; no standby is ready for \(subject)"
   }
 
   private func text(ofOutage outage: Problem) -> String {

@@ -48,7 +48,9 @@ extension StatusSnapshot {
 
   private func areHooksUnfinishedOnHolder(of router: RouterController) -> Bool {
     if router.isActive { return router.hooks.areUnfinished }
-    return router.members.states.contains { $0.role == .active && $0.isAlive(at: now) && $0.report.isUnfinished }
+    return router.members.states.contains { member in
+      member.role == .active && member.isAlive(at: now) && member.report.isUnfinished
+    }
   }
 
   private func memberRoles(in router: RouterController) -> [String: MemberRole] {
