@@ -203,7 +203,7 @@ let package = Package(
         "Failover", "HookScheduling", "Peers", "Configuration", "RouterTypes", "VRRP", "NetworkTypes",
         .product(name: "HeapModule", package: "swift-collections"),
       ]),
-    // Simulated runs that chance draws: the tests look at some, `explore` at any number.
+    // Randomized simulations. The tests run some seeds, and `explore` runs any number.
     module(
       "Tests/Support/SimulatedScenarios",
       ["Simulator", "Failover", "Peers", "Configuration", "RouterTypes", "VRRP", "NetworkTypes"],

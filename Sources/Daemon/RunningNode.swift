@@ -152,7 +152,7 @@ actor RunningNode {
     guard context.isStopping, !hooks.isAnyRunning, ending == nil else { return }
     ending = .stop
     // A last report tells the other nodes that vipd was stopped, and did not die.
-    let message = ReportMessage(makeCopy().snapshot.report, history: history.log, wallClock: .wallClock)
+    let message = ReportMessage(makeStatusInputs().snapshot.report, history: history.log, wallClock: .wallClock)
     driver.submit(.status(message.encoded))
     driver.end()
   }
@@ -193,7 +193,7 @@ actor RunningNode {
 
   // MARK: Reloads
 
-  /// Handles SIGHUP, or other managers. If a reload is in progress, another one follows it.
+  /// Reloads on SIGHUP, or when the Swarm's managers change. If a reload is in progress, another one follows it.
   func requestReload(for cause: Reloader.Cause = .request) async {
     guard !reloader.isReloading else {
       pendingReloads.insert(cause)
@@ -307,17 +307,17 @@ extension RunningNode: ControlSource {
 
   /// Makes the texts on another thread than the control server's, which has other clients.
   nonisolated(nonsending) func status(with watch: ClusterWatch) async -> NodeStatus {
-    let copy = await makeCopyWithFreshCounters()
+    let inputs = await makeStatusInputsWithFreshCounters()
     let (snapshot, local) = await WorkerThread.status.run {
-      let snapshot = copy.snapshot
+      let snapshot = inputs.snapshot
       return (snapshot, snapshot.localState)
     }
     let view = await watch.view(from: local)
-    return await WorkerThread.status.run { snapshot.status(with: view, statistics: copy.statistics) }
+    return await WorkerThread.status.run { snapshot.status(with: view, statistics: inputs.statistics) }
   }
 
   /// Makes the texts on the caller's thread: waking another one would take longer.
-  nonisolated(nonsending) func localState() async -> LocalState { await makeCopy().snapshot.localState }
+  nonisolated(nonsending) func localState() async -> LocalState { await makeStatusInputs().snapshot.localState }
 
   nonisolated func publishReport(_ message: ReportMessage) {
     let encoded = message.encoded
@@ -345,12 +345,12 @@ extension RunningNode: ControlSource {
     }
   }
 
-  func makeCopyWithFreshCounters() -> StatusInputs {
+  func makeStatusInputsWithFreshCounters() -> StatusInputs {
     driver.countRejectedPackets(atMost: 512, at: .now())
-    return makeCopy()
+    return makeStatusInputs()
   }
 
-  private func makeCopy() -> StatusInputs {
+  private func makeStatusInputs() -> StatusInputs {
     StatusInputs(
       isStopped: ending == .stop, setup: setup, context: context, clockSteps: clockSteps, trackers: trackers,
       hooks: hooks, alerts: alerts, labels: labels, reloader: reloader)

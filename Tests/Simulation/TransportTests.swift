@@ -1,4 +1,4 @@
-// Either carrier of the channel between nodes is enough.
+// Either transport of the channel between nodes is enough.
 
 import NetworkTypes
 import SimulatedScenarios
@@ -7,7 +7,7 @@ import Testing
 
 struct TransportTests {
   @Test(
-    "With one carrier and no VRRP, a failed check, a move, and a death each give one holder",
+    "With one transport and no VRRP, a failed check, a move, and a death each give one holder",
     arguments: EnvelopeTransport.allCases)
   func alone(_ transport: EnvelopeTransport) throws {
     let scenario = try Scenario(

@@ -17,7 +17,7 @@ public struct ConnectionSettings: Sendable, Hashable {
   struct Address: Sendable, Hashable {
     var interfaceIndex: Int?
     var keeping: Keeping
-    var obstacle: Obstacle?
+    var obstacle: KeepingObstacle?
 
     var isTracked: Bool { keeping != .never && obstacle == nil }
   }
@@ -33,7 +33,7 @@ public struct ConnectionSettings: Sendable, Hashable {
   }
 
   /// Why this host cannot keep the connections to an address.
-  public enum Obstacle: Sendable, Hashable {
+  public enum KeepingObstacle: Sendable, Hashable {
     /// This host has no address of its own on the interface, so peers cannot forward packets to it.
     case noOwnAddress(beside: IPAddress)
     /// The address is also configured on another interface, as is usual for LVS. Keeping connections would modify that
@@ -86,7 +86,7 @@ extension ConnectionSettings {
   private static func obstacle(
     toKeeping address: IPAddress, on addressInterface: NetworkInterface, _ host: HostInterfaces
   )
-    -> Obstacle?
+    -> KeepingObstacle?
   {
     if addressInterface.isInVRF { return .vrf(address, interface: addressInterface.name) }
     guard let interface = host.foreignCopy(of: address, besides: addressInterface.index) else { return nil }

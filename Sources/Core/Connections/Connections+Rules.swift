@@ -150,7 +150,7 @@ extension Connections {
     /// The number of lost connections that this node has reset as the holder since its start.
     public var resets: Int
     /// Why this host cannot keep connections although it is configured to; nil if it can.
-    public var obstacle: ConnectionSettings.Obstacle?
+    public var obstacle: ConnectionSettings.KeepingObstacle?
     /// The addresses for which the configuration does not ask to keep connections.
     public var ignored: [IPAddress]
   }
@@ -170,7 +170,7 @@ extension Connections {
       .sorted { $0.value < $1.value }
   }
 
-  private var obstacle: ConnectionSettings.Obstacle? {
+  private var obstacle: ConnectionSettings.KeepingObstacle? {
     let wanted = settings.addresses.filter { $0.value.keeping != .never }.sorted { $0.key < $1.key }
     for (address, setting) in wanted {
       if let obstacle = setting.obstacle { return obstacle }

@@ -161,7 +161,7 @@ public struct Connections: Sendable {
   /// When the kernel should list all open connections again; nil before the first dump.
   private var nextDump: Instant?
   /// When this node was last stalled, or last had no link.
-  private var interruption: Instant?
+  private var interruptedAt: Instant?
   /// Until when renewals use ``restartValidity``; nil before ``Event/suspended``.
   private var suspensionEnd: Instant?
   private var streamNumber: UInt64
@@ -226,7 +226,7 @@ public struct Connections: Sendable {
     let validity = isSuspended ? Self.restartValidity : Self.validity
     let isRenewalDue = nextRenewal <= now
     let hasStalled = now - lastWork > Self.renewal + slack + Self.tick * 2
-    if hasStalled { interruption = now }
+    if hasStalled { interruptedAt = now }
     if isRenewalDue {
       expire(at: now)
       updateServices(isSuspended: isSuspended, at: now)
@@ -366,7 +366,7 @@ extension Connections {
   /// Abandons the addresses that this node no longer serves. For the others, queues any change of the address role for
   /// the members.
   private mutating func updateServices(isSuspended: Bool, at now: Instant) {
-    if addressStates.keys.contains(where: isLinkDown) { interruption = now }
+    if addressStates.keys.contains(where: isLinkDown) { interruptedAt = now }
     let isKeeping = addressStates.values.contains { !$0.isHolder }
     let openByAddress = Dictionary(grouping: isKeeping ? Array(own.keys) : [], by: \.address)
     for (address, state) in addressStates {
@@ -536,13 +536,13 @@ extension Connections {
   /// This applies only if this node recently stalled or lost its link. After a network partition, the connections on
   /// this node's side are still alive.
   private mutating func forgetInterrupted(_ address: IPAddress, at now: Instant) {
-    guard let interruption, now - interruption < Self.retention, let state = addressStates[address] else { return }
+    guard let interruptedAt, now - interruptedAt < Self.retention, let state = addressStates[address] else { return }
     guard state.isHolder else {
       abandon(address, at: now)
       return
     }
     let interrupted = own.filter { connection, firstSeen in
-      connection.address == address && firstSeen <= interruption && !isLocal(connection)
+      connection.address == address && firstSeen <= interruptedAt && !isLocal(connection)
     }
     let old = interrupted.map(\.key)
     for connection in old { remove(connection) }

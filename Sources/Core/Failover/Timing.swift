@@ -17,7 +17,7 @@ public enum Timing {
   /// How long to wait so that a member's next regular hello has arrived.
   static let nextHelloWait = PeerTiming.helloInterval * 3 / 2
   /// The minimum time between two replies to one member, unless the advertisement interval needs more of them.
-  static let minAnswerDistance = Duration.milliseconds(20)
+  static let minHelloReplyDistance = Duration.milliseconds(20)
 
   /// The minimum time between long hellos, even if they are urgent or replies.
   ///

@@ -59,15 +59,15 @@ public struct TargetRole: Codable, Sendable {
 
   /// Returns a copy of this target role that makes the helper run the Active role's hooks again.
   public func repeated(includingAllScripts: Bool, reason: String) -> TargetRole {
-    var order = self
-    order.from = .active
-    order.peer = nil
-    order.reason = reason
+    var target = self
+    target.from = .active
+    target.peer = nil
+    target.reason = reason
     if includingAllScripts {
-      order.reinstallations = (reinstallations ?? 0) + 1
-      order.haveScriptsRun = nil
+      target.reinstallations = (reinstallations ?? 0) + 1
+      target.haveScriptsRun = nil
     }
-    return order
+    return target
   }
 }
 

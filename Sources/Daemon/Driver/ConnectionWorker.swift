@@ -36,7 +36,7 @@ actor ConnectionWorker {
   private struct Shared {
     var status = ConnectionsStatus()
     /// When the thread last set `status`; nil before the first time.
-    var published: Instant?
+    var publishedAt: Instant?
     /// The number of calls that the thread has not finished.
     var backlog = 0
   }
@@ -66,7 +66,7 @@ actor ConnectionWorker {
     var status = snapshot.status
     // The thread may not know yet that an address has moved.
     if snapshot.backlog > 0 { status.isKeeping = true }
-    if let published = snapshot.published, Instant.now() - published > Self.checkInterval {
+    if let publishedAt = snapshot.publishedAt, Instant.now() - publishedAt > Self.checkInterval {
       status.isKeeping = false
       status.problem = "connections: the thread does not respond (restart vipd)"
     }
@@ -255,7 +255,7 @@ extension ConnectionWorker {
 
   private func publish(_ new: ConnectionsStatus) {
     let old = shared.withLock { shared in
-      shared.published = .now()
+      shared.publishedAt = .now()
       return exchange(&shared.status, with: new)
     }
     if new.problem != old.problem, let problem = new.problem {

@@ -163,13 +163,13 @@ extension Helper {
     case .crossCheck(let digest):
       let verifier = Verifier(try definitions.verification(digest))
       tasks[id] = Task { await verifier.runCrossChecks { report(.crossCheck($0)) } }
-    case .follow(let order):
+    case .follow(let target):
       let runner = hooks.runner(for: id)
-      let router = try definitions.virtualRouter(for: order, known: runner.router)
-      guard let node = NodeName(order.node) else { throw ControlFailure("the job specifies no node") }
+      let router = try definitions.virtualRouter(for: target, known: runner.router)
+      guard let node = NodeName(target.node) else { throw ControlFailure("the job specifies no node") }
       let own = router.notify.filter { HelperKind(for: $0) == kind && $0.runs(on: node) }
-      hooks.controlSocket = order.controlSocket
-      runner.follow(order, with: own, of: router, cluster: definitions.cluster) { report(Job.Result($0)) }
+      hooks.controlSocket = target.controlSocket
+      runner.follow(target, with: own, of: router, cluster: definitions.cluster) { report(Job.Result($0)) }
     case .alert(let digest, let message):
       let alert = try definitions.alert(digest)
       guard let message else { return }

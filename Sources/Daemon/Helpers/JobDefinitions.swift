@@ -58,17 +58,17 @@ struct JobDefinitions {
     return alert
   }
 
-  /// The virtual router whose hooks `order` is about.
+  /// The virtual router whose hooks must reach `target`.
   ///
-  /// - Parameter known: the virtual router of the job's previous order. The file may have changed since.
+  /// - Parameter known: the virtual router of the job's previous target. The file may have changed since.
   mutating func virtualRouter(
-    for order: TargetRole, known: ClusterConfiguration.VirtualRouterEntry?
+    for target: TargetRole, known: ClusterConfiguration.VirtualRouterEntry?
   ) throws(ControlFailure) -> ClusterConfiguration.VirtualRouterEntry {
-    if let known, known.hookDigest == order.digest { return known }
-    if virtualRouters[order.digest] == nil { try read() }
+    if let known, known.hookDigest == target.digest { return known }
+    if virtualRouters[target.digest] == nil { try read() }
     // What the Active role has started must stop, even if the file was edited.
-    let edited = order.isHolding ? nil : virtualRouters.values.first { $0.name.rawValue == order.virtualRouter }
-    guard let router = virtualRouters[order.digest] ?? edited, kind != .docker else { throw fileMismatch }
+    let edited = target.isHolding ? nil : virtualRouters.values.first { $0.name.rawValue == target.virtualRouter }
+    guard let router = virtualRouters[target.digest] ?? edited, kind != .docker else { throw fileMismatch }
     return router
   }
 

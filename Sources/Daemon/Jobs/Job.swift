@@ -109,9 +109,9 @@ enum Job: Codable, Sendable {
     switch (self, result) {
     case (.tracker(let digest, _, let mesh), .tracker(let report)):
       return .tracker(digest: digest, wasUp: report.isUp, mesh: mesh)
-    case (.follow(var order), _):
-      order.isDone = result.hookProgress?.isDone == true
-      return .follow(order)
+    case (.follow(var target), _):
+      target.isDone = result.hookProgress?.isDone == true
+      return .follow(target)
     case (.labels(_, let nodes), .labels(let report)): return .labels(known: report.services, nodes: nodes)
     default: return self
     }

@@ -180,7 +180,7 @@ final class Reloader {
       let change = apply(loaded.key)
       trackers.promoteCandidates()
       let results = trackers.results.merging(labels.results) { _, ofLabel in ofLabel }
-      driver.submit(.file(context.ownRouters, trackers: results))
+      driver.submit(.reconfigure(context.ownRouters, trackers: results))
       hooks.applyConfiguration(because: "the cluster file has changed")
       return change
     }

@@ -49,7 +49,7 @@ public actor ClusterWatch {
   private var received: [String: ReceivedReport] = [:]
   /// What the log has last said about each virtual router's successor.
   private var loggedSuccessors: [String: AddressSummary] = [:]
-  /// Since when each virtual router has had no successor.
+  /// When each virtual router lost its successor.
   private var successorGaps: [String: Instant] = [:]
   /// The virtual routers that the log calls unreachable.
   private var outages: Set<String> = []

@@ -10,16 +10,16 @@ import VRRP
 
 struct HookJob: Sendable {
   let vrid: VRID
-  let order: TargetRole
-  /// When the order was given.
+  let target: TargetRole
+  /// When the target was set.
   let since = Instant.now()
   private var reports: [HelperKind: HookProgress] = [:]
   /// When a hook failed after all helpers had reported success; nil if that has not happened.
   private var failedSince: Instant?
 
-  init(_ order: TargetRole, of vrid: VRID, for helpers: [HelperKind]) {
+  init(_ target: TargetRole, of vrid: VRID, for helpers: [HelperKind]) {
     self.vrid = vrid
-    self.order = order
+    self.target = target
     for kind in helpers { reports[kind] = .running }
   }
 
@@ -35,7 +35,7 @@ struct HookJob: Sendable {
   }
 
   func status(of name: String, at now: Instant) -> HookStatus {
-    HookStatus(name, role: order.role.rawValue, progress, since: now - (failedSince ?? since))
+    HookStatus(name, role: target.role.rawValue, progress, since: now - (failedSince ?? since))
   }
 }
 

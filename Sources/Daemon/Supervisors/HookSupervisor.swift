@@ -1,6 +1,6 @@
 // Tells the helpers each virtual router's present role, and collects the progress of its hooks for the node.
 //
-// An order tells a helper the role to which it must bring the hooks. A job is an order with each helper's progress.
+// A target tells a helper the role to which it must bring the hooks. A job is a target with each helper's progress.
 
 import Configuration
 import Failover
@@ -59,16 +59,16 @@ final class HookSupervisor {
   }
 
   func repeatHooks(of vrid: VRID, includesAllScripts: Bool, reason: String) {
-    guard let router = routers[vrid]?.configuration, let job = jobs[router.name], job.order.isHolding else { return }
-    var order = job.order.repeated(includingAllScripts: includesAllScripts, reason: reason)
-    order.priority = Int(priorityForScripts(in: router).rawValue)
-    order.lease = router.lease
-    begin(HookJob(order, of: vrid, for: job.helpers))
+    guard let router = routers[vrid]?.configuration, let job = jobs[router.name], job.target.isHolding else { return }
+    var target = job.target.repeated(includingAllScripts: includesAllScripts, reason: reason)
+    target.priority = Int(priorityForScripts(in: router).rawValue)
+    target.lease = router.lease
+    begin(HookJob(target, of: vrid, for: job.helpers))
   }
 
   /// Runs the stop hooks of the virtual routers that do not participate, and so have no transition when vipd stops.
   func stopFaulted() {
-    for router in context.driver.node.configurations where jobs[router.name]?.order.role == .fault {
+    for router in context.driver.node.configurations where jobs[router.name]?.target.role == .fault {
       assignRole(in: router, from: .initialize, to: .initialize, reason: "vipd is stopping")
     }
   }
@@ -88,7 +88,7 @@ final class HookSupervisor {
     for entry in context.cluster.virtualRouters where isIncluded(entry) {
       let job = jobs[entry.name.rawValue]
       guard !entry.notify.isEmpty || job != nil else { continue }
-      let isOutdated = job?.order.digest != entry.hookDigest
+      let isOutdated = job?.target.digest != entry.hookDigest
       guard isOutdated, let router = routers[entry.vrid] else { continue }
       assignRole(in: router.configuration, from: router.hooks.role, to: router.hooks.role, reason: reason)
     }
@@ -98,7 +98,7 @@ final class HookSupervisor {
   /// again.
   func saveRolesForRestart() {
     guard !jobs.isEmpty else { return }
-    let roles = jobs.filter { !$0.value.progress.isRunning }.mapValues(\.order.role)
+    let roles = jobs.filter { !$0.value.progress.isRunning }.mapValues(\.target.role)
     context.store.update { $0.hookRoles = SavedHookRoles(time: .now(), roles: roles) }
   }
 
@@ -113,19 +113,19 @@ final class HookSupervisor {
     let oldHelpers = oldJob?.helpers ?? []
     let helpers = entry?.helpers(on: context.name) ?? oldHelpers
     endJob(of: router.name, except: helpers)
-    guard !helpers.isEmpty, let digest = entry?.hookDigest ?? oldJob?.order.digest else {
+    guard !helpers.isEmpty, let digest = entry?.hookDigest ?? oldJob?.target.digest else {
       unreported[router.vrid] = .done
       return
     }
 
     let role = ClusterConfiguration.Role(state, isStopping: context.isStopping || entry == nil)
-    var order = TargetRole(
+    var target = TargetRole(
       virtualRouter: router.name, digest: digest, node: context.name.rawValue, role: role, from: oldState,
       priority: Int(priorityForScripts(in: router).rawValue), reason: reason, peer: peer,
       lease: router.lease, controlSocket: controlSocket)
-    order.haveScriptsRun = oldJob == nil && takeInheritedRole(of: router) == role
-    if oldJob?.order.role == role { order.reinstallations = oldJob?.order.reinstallations }
-    begin(HookJob(order, of: router.vrid, for: helpers))
+    target.haveScriptsRun = oldJob == nil && takeInheritedRole(of: router) == role
+    if oldJob?.target.role == role { target.reinstallations = oldJob?.target.reinstallations }
+    begin(HookJob(target, of: router.vrid, for: helpers))
   }
 
   /// The priority that scripts are told. A check without a result does not lower it, because keepalived would have
@@ -153,15 +153,15 @@ final class HookSupervisor {
     guard let name = routers[vrid]?.configuration.name, let job = jobs[name], let end = routers[vrid]?.quorum?.hookEnd
     else { return }
     for kind in job.helpers {
-      context.helper(kind).start(Self.limitID(name), .limit(of: Self.orderID(name), end)) { _ in }
+      context.helper(kind).start(Self.limitID(name), .limit(of: Self.jobID(name), end)) { _ in }
     }
   }
 
-  private static func orderID(_ name: String) -> String { "follow \(name)" }
+  private static func jobID(_ name: String) -> String { "follow \(name)" }
   private static func limitID(_ name: String) -> String { "limit \(name)" }
 
   private func begin(_ job: HookJob) {
-    jobs[job.order.virtualRouter] = job
+    jobs[job.target.virtualRouter] = job
     unreported[job.vrid] = job.progress
     sendQuorumLimit(of: job.vrid)
     for kind in job.helpers { sendOrder(of: job, to: kind) }
@@ -169,20 +169,20 @@ final class HookSupervisor {
   }
 
   private func sendOrder(of job: HookJob, to kind: HelperKind) {
-    let name = job.order.virtualRouter
-    let endsActiveRole = job.order.from == .active && job.order.role != .active
+    let name = job.target.virtualRouter
+    let endsActiveRole = job.target.from == .active && job.target.role != .active
     let isUrgent = endsActiveRole && routers[job.vrid]?.quorum != nil
     let receiver = context.driver.callback { [self] (result: Job.Result) in
       let isOfCurrentOrder = jobs[name]?.since == job.since
       if isOfCurrentOrder { record(result, of: name, from: kind) }
     }
-    context.helper(kind).start(Self.orderID(name), .follow(job.order), isUrgent: isUrgent, report: receiver)
+    context.helper(kind).start(Self.jobID(name), .follow(job.target), isUrgent: isUrgent, report: receiver)
   }
 
   private func endJob(of name: String, except kept: [HelperKind] = []) {
     guard let job = jobs.removeValue(forKey: name) else { return }
     for kind in job.helpers where !kept.contains(kind) {
-      context.helper(kind).end(Self.orderID(name))
+      context.helper(kind).end(Self.jobID(name))
       context.helper(kind).end(Self.limitID(name))
     }
   }
@@ -198,7 +198,7 @@ final class HookSupervisor {
     // Asks systemd for 5 more seconds to stop. That cannot go on forever, because each hook has its own time limit.
     if context.isStopping { ServiceManager.notify("EXTEND_TIMEOUT_USEC=5000000") }
     for (name, job) in jobs where !job.progress.isRunning {
-      let isRouterGone = job.order.role == .stop || routers[job.vrid]?.configuration.name != name
+      let isRouterGone = job.target.role == .stop || routers[job.vrid]?.configuration.name != name
       let isOver = job.progress.isDone || context.isStopping || now - job.since > Self.maxRetryTime
       if isRouterGone, isOver { endJob(of: name) }
     }

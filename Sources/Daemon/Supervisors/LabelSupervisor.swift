@@ -151,7 +151,7 @@ final class LabelSupervisor {
     let before = context.driver.node.configurations
     context.use(table.cluster)
     trackers.applyConfiguration()
-    context.driver.submit(.file(context.ownRouters, trackers: results))
+    context.driver.submit(.reconfigure(context.ownRouters, trackers: results))
     let changes = context.driver.node.configurations.changes(since: before)
     context.reporter.announce(.configuration, "the services' labels have changed: \(changes)")
   }

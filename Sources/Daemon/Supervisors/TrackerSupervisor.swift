@@ -26,7 +26,7 @@ struct RunningTracker {
   /// The service in Swarm's routing mesh that it checks, if any.
   var mesh: MeshService?
   /// When the node asked for an early check; nil once it has the result.
-  var recheckRequest: Instant?
+  var recheckRequestedAt: Instant?
 
   /// What the node needs of the last report. Nil until the first check is over.
   fileprivate var result: TrackerResult? {
@@ -78,8 +78,8 @@ final class TrackerSupervisor {
 
   func recheck(_ names: [String], at now: Instant) {
     for name in names {
-      guard let tracker = running[name], tracker.recheckRequest != now else { continue }
-      running[name]?.recheckRequest = now
+      guard let tracker = running[name], tracker.recheckRequestedAt != now else { continue }
+      running[name]?.recheckRequestedAt = now
       context.helper(HelperKind(for: tracker.check)).recheck(tracker.jobID)
     }
   }
@@ -211,9 +211,9 @@ final class TrackerSupervisor {
     let last = tracker.result
     let hasFlipped = last?.isUp != result.isUp
     let hasOtherEffect = last?.weight != result.weight || last?.isStopping != result.isStopping
-    let isPollNews = tracker.recheckRequest != nil || last?.poll?.hasPassed != result.poll?.hasPassed
+    let isPollNews = tracker.recheckRequestedAt != nil || last?.poll?.hasPassed != result.poll?.hasPassed
     guard hasFlipped || hasOtherEffect || isPollNews else { return }
-    if let begin = result.poll?.begin { _ = running[report.name]?.recheckRequest.takeIfDue(at: begin) }
+    if let begin = result.poll?.begin { _ = running[report.name]?.recheckRequestedAt.takeIfDue(at: begin) }
     if hasFlipped { running[report.name]?.since = .now() }
     // The node gets the result before it is logged, so that logging does not delay a failover.
     context.driver.submit(.tracker(report.name, result))

@@ -12,7 +12,7 @@ import VRRP
 
 struct HookCall: Sendable {
   let hook: Hook
-  let order: TargetRole
+  let target: TargetRole
   let router: ClusterConfiguration.VirtualRouterEntry
   /// The cluster's name.
   let cluster: String
@@ -22,7 +22,7 @@ struct HookCall: Sendable {
   /// - Returns: Nil if the hook has succeeded.
   func perform() async -> HookFailure? {
     if let request = hook.request {
-      return await Webhook(request, on: NodeName(order.node), values: placeholders).send(within: router.timeout)
+      return await Webhook(request, on: NodeName(target.node), values: placeholders).send(within: router.timeout)
     }
     let failure = await TrackerHost().run(invocation, timeout: router.timeout)
     return failure.map { cause in HookFailure("notify \(hook.command[0]): \(cause)") }
@@ -33,8 +33,8 @@ struct HookCall: Sendable {
     let addresses = router.addresses.map(\.ip).filter { !$0.isLinkLocal }.map(\.description)
     return [
       "address": addresses.first ?? "", "addresses": addresses.joined(separator: " "), "cluster": cluster,
-      "from": order.from.rawValue,
-      "node": order.node, "peer": order.peer ?? "", "reason": order.reason, "role": order.role.rawValue,
+      "from": target.from.rawValue,
+      "node": target.node, "peer": target.peer ?? "", "reason": target.reason, "role": target.role.rawValue,
       "virtual_router": router.name.rawValue,
     ]
   }
@@ -45,9 +45,9 @@ struct HookCall: Sendable {
     return " .,:_".contains(character)
   }
 
-  /// The order's peer; nil unless it is a node's name or an IP address.
+  /// The target's peer; nil unless it is a node's name or an IP address.
   private var validPeer: String? {
-    guard let peer = order.peer else { return nil }
+    guard let peer = target.peer else { return nil }
     let isValid = NodeName(peer) != nil || IPAddress(peer) != nil
     return isValid ? peer : nil
   }
@@ -57,28 +57,28 @@ struct HookCall: Sendable {
   /// Texts from vipd are checked, because a script that runs as root may give them to a shell.
   private var invocation: Invocation {
     let isPrivileged = hook.user != nil
-    let reason = printable(order.reason).filter { character in !isPrivileged || Self.isShellSafe(character) }
+    let reason = printable(target.reason).filter { character in !isPrivileged || Self.isShellSafe(character) }
     let peer = validPeer
     // The roles `fault` and `stop` are both the state `initialize`.
-    let role = order.role.rawValue
+    let role = target.role.rawValue
     let state = StateName(rawValue: role) ?? .initialize
     let vrid = Int(router.advertisedVRID.rawValue)
     let addresses = router.addresses.map(\.address.description)
 
     let environment = [
-      "VIPD_CLUSTER": cluster, "VIPD_NODE": order.node, "VIPD_VIRTUAL_ROUTER": router.name.rawValue,
-      "VIPD_VRID": "\(vrid)", "VIPD_ADDRESSES": addresses.joined(separator: " "), "VIPD_FROM": order.from.rawValue,
+      "VIPD_CLUSTER": cluster, "VIPD_NODE": target.node, "VIPD_VIRTUAL_ROUTER": router.name.rawValue,
+      "VIPD_VRID": "\(vrid)", "VIPD_ADDRESSES": addresses.joined(separator: " "), "VIPD_FROM": target.from.rawValue,
       "VIPD_STATE": state.rawValue, "VIPD_ROLE": role, "VIPD_REASON": reason, "VIPD_PEER": peer ?? "",
     ]
     let notice: JSONObject = [
-      "time": Duration.wallClock.timestamp(), "cluster": cluster, "node": order.node,
-      "virtual_router": router.name.rawValue, "vrid": vrid, "addresses": addresses, "from": order.from, "to": state,
+      "time": Duration.wallClock.timestamp(), "cluster": cluster, "node": target.node,
+      "virtual_router": router.name.rawValue, "vrid": vrid, "addresses": addresses, "from": target.from, "to": state,
       "role": role, "reason": reason, "peer": ExplicitNull(wrappedValue: peer),
     ]
     // Text and numbers can always be written as JSON.
     let json = (try? JSON.line(notice)) ?? ""
     let substitutions = [
-      "$STATE": order.role == .active ? "MASTER" : role.uppercased(), "$PRIORITY": "\(order.priority)",
+      "$STATE": target.role == .active ? "MASTER" : role.uppercased(), "$PRIORITY": "\(target.priority)",
     ]
     return Invocation(
       hook.command.map { substitutions[$0] ?? $0 }, user: hook.user, environment: environment,

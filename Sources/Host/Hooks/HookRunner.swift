@@ -12,7 +12,7 @@ import Synchronization
 public final class HookRunner: Sendable {
   private struct State {
     var schedule = HookSchedule()
-    /// What came with the latest order.
+    /// What came with the latest target.
     var context: Context?
     var tasks: [HookSchedule.QueueKind: Task<Void, Never>] = [:]
   }
@@ -30,19 +30,19 @@ public final class HookRunner: Sendable {
 
   public var schedule: HookSchedule { state.withLock { $0.schedule } }
 
-  /// The virtual router of the latest order.
+  /// The virtual router of the latest target.
   public var router: ClusterConfiguration.VirtualRouterEntry? { state.withLock { $0.context?.router } }
 
-  /// Starts to bring hooks to an order's role, and returns immediately.
+  /// Starts to bring hooks to a target role, and returns immediately.
   ///
-  /// - Parameter report: gets each change of the progress, until the next order. It must not block.
+  /// - Parameter report: gets each change of the progress, until the next target. It must not block.
   public func follow(
-    _ order: TargetRole, with hooks: [Hook], of router: ClusterConfiguration.VirtualRouterEntry, cluster: String,
+    _ target: TargetRole, with hooks: [Hook], of router: ClusterConfiguration.VirtualRouterEntry, cluster: String,
     report: @escaping @Sendable (HookProgress) -> Void
   ) {
     state.withLock { state in
       state.context = Context(router: router, cluster: cluster, report: report)
-      handle(.target(order, hooks: hooks, needsQuorum: router.needsQuorum), &state)
+      handle(.target(target, hooks: hooks, needsQuorum: router.needsQuorum), &state)
     }
   }
 
@@ -57,8 +57,8 @@ public final class HookRunner: Sendable {
     }
     for action in actions {
       switch action {
-      case .start(let hook, let order, let queueKind):
-        let call = HookCall(hook: hook, order: order, router: context.router, cluster: context.cluster)
+      case .start(let hook, let target, let queueKind):
+        let call = HookCall(hook: hook, target: target, router: context.router, cluster: context.cluster)
         state.tasks[queueKind] = Task { self.handle(.finished(queueKind, await call.perform())) }
       case .kill(let queueKind): state.tasks[queueKind]?.cancel()
       }

@@ -86,7 +86,8 @@ extension EnvelopeTarget {
       let hello = Hello(requestsReply: true, networks: [network], routers: [router])
       let stamp = victim?.ballotStamp ?? Ballot.Stamp(incarnation: 1, microseconds: 1)
       let ballot = Ballot(
-        stamp: stamp, echo: stamp, flags: [.question, .ask], priority: .standard, promisedTo: Victim.member,
+        stamp: stamp, echo: stamp, flags: [.requestsReply, .requestsPromise], priority: .standard,
+        promisedTo: Victim.member,
         term: .seconds(4), list: 1)
       return PeerMessage.bodies(of: hello) + [PeerMessage.body(of: RouterBallot(ballot, for: vrid))]
     }

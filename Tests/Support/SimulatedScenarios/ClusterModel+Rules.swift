@@ -89,7 +89,7 @@ extension ClusterModel {
     }
   }
 
-  private func isDamped(_ node: NodeModel, _ vrid: VRID) -> Bool { node.damped[vrid].map { time < $0 } ?? false }
+  private func isDamped(_ node: NodeModel, _ vrid: VRID) -> Bool { node.dampedUntil[vrid].map { time < $0 } ?? false }
 
   /// Whether trackers have taken more from a holder's priority than from another node's.
   private func isWorseOff(_ holder: NodeModel, _ theirs: Int, than node: NodeModel, _ priority: Int, _ vrid: VRID)

@@ -85,7 +85,7 @@ public struct ClusterModel: Sendable {
     public var trackers: [String: Bool] = [:]
     /// For each virtual router, until when this node may not preempt a healthy holder, because it has failed
     /// repeatedly.
-    fileprivate(set) var damped: [VRID: Instant] = [:]
+    fileprivate(set) var dampedUntil: [VRID: Instant] = [:]
     /// The roles for which the notify script has started, in order.
     public var scriptRuns: [VRID: [String]] = [:]
     /// When the node became Active, for each virtual router in which it is Active now.
@@ -317,7 +317,7 @@ extension ClusterModel {
     var last = Instant(sinceBoot: .zero)
     // Iterate by index, because copying the nodes would take a fifth of the run time of randomized simulations.
     for index in nodes.indices {
-      for end in nodes[index].damped.values where end <= time { last = max(last, end) }
+      for end in nodes[index].dampedUntil.values where end <= time { last = max(last, end) }
     }
     return last
   }
@@ -526,7 +526,7 @@ extension ClusterModel.NodeModel {
       removed = []
       knowsLink = hasLink
       trackers = [:]
-      damped = [:]
+      dampedUntil = [:]
       drain = nil
     case .stopped:
       isRunning = false
@@ -539,7 +539,7 @@ extension ClusterModel.NodeModel {
       virtualRouters = configurations
     case .drained(let isForced): drain = isForced
     case .pinned(let vrids): pinned = vrids
-    case .damped(let ends): damped = ends
+    case .damped(let ends): dampedUntil = ends
     case .demoted: break  // `ownTrouble` follows.
     case .ownTrouble(let isThere): hasOwnTrouble = isThere
     }

@@ -3,8 +3,10 @@
 //
 //   seed 7
 //   node swarm1 10.0.10.31,fd10::31 eth1 10.0.20.31
-//   router ingress vrid 12 addresses 10.0.10.39/24 members swarm1:200,swarm2:150 interval 1s preempt true track
-//   docker:-120 client laptop at 5s: on eth1 partition swarm1 | swarm2 laptop at 10s: crash swarm1
+//   router ingress vrid 12 addresses 10.0.10.39/24 members swarm1:200,swarm2:150 preempt true track docker:-120
+//   client laptop
+//   at 5s: on eth1 partition swarm1 | swarm2 laptop
+//   at 10s: crash swarm1
 //     expect swarm2 active for ingress within 3.4s
 //   end 20s
 //
@@ -201,7 +203,7 @@ extension Words {
         router.keepsConnections = false
       case "demotion": router.demotionStep = try number()
       case "notify": router.notify = try scriptTimes()
-      case "carrier": router.addressInterface = try next()
+      case "address-interface": router.addressInterface = try next()
       case "transport":
         router.transport = try transport()
       case "when_all_fail":

@@ -36,7 +36,7 @@ extension Blueprint.RouterPlan {
     if !settings.keepsConnections { words.append("connections ignore") }
     if let demotionStep { words.append("demotion \(demotionStep)") }
     if let notify { words.append("notify start \(notify.start.text) stop \(notify.stop.text)") }
-    if let addressInterface { words.append("carrier \(addressInterface)") }
+    if let addressInterface { words.append("address-interface \(addressInterface)") }
     if settings.version == .v2 { words.append("version 2") }
     if let password { words.append("password \(password.text)") }
     return words.joined(separator: " ")

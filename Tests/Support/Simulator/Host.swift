@@ -24,7 +24,7 @@ public struct Host: Sendable {
   var announcements: [(vrid: VRID, all: [Failover.Announcement])] = []
   var isReconcilerHanging = false
   /// What vipd last said about itself.
-  var damped: [VRID: Instant] = [:]
+  var dampedUntil: [VRID: Instant] = [:]
   var handovers: [VRID: Handover.Step] = [:]
   var hasOwnTrouble = false
   /// Whether a firewall on the host drops all IP packets, and whether vipd was told of that.

@@ -292,7 +292,7 @@ extension Simulation {
         reports[tracker] = hosts[node].trackers[tracker] ?? true
         trace.append(.noticed(name, .tracker(tracker, isUp: reports[tracker] ?? true)))
       }
-      handle(.file(configurations, trackers: reports.mapValues { TrackerResult(isUp: $0) }), on: node)
+      handle(.reconfigure(configurations, trackers: reports.mapValues { TrackerResult(isUp: $0) }), on: node)
     case .drain(let drain):
       hosts[node].drain = drain
       trace.append(.noticed(name, .drained(isForced: drain?.isForced)))
@@ -382,18 +382,20 @@ extension Simulation {
   private mutating func traceState(of node: Int) {
     guard let routers = hosts[node].vipd?.routers else { return }
     let name = hosts[node].name
-    var damped: [VRID: Instant] = [:]
+    var dampedUntil: [VRID: Instant] = [:]
     var hasOwnTrouble = false
     for index in routers.indices {
       let vrid = routers[index].vrid
-      damped[vrid] = routers[index].participation.dampingEnd
+      dampedUntil[vrid] = routers[index].participation.dampingEnd
       if routers[index].hasOwnTrouble { hasOwnTrouble = true }
       let step = routers[index].election.phase.handover?.step
       guard step != hosts[node].handovers[vrid] else { continue }
       hosts[node].handovers[vrid] = step
       trace.append(.handover(name, vrid, isPreparing: routers[index].election.phase.handover?.isTransferring == false))
     }
-    if exchange(&hosts[node].damped, with: damped) != damped { trace.append(.noticed(name, .damped(damped))) }
+    if exchange(&hosts[node].dampedUntil, with: dampedUntil) != dampedUntil {
+      trace.append(.noticed(name, .damped(dampedUntil)))
+    }
     if exchange(&hosts[node].hasOwnTrouble, with: hasOwnTrouble) != hasOwnTrouble {
       trace.append(.noticed(name, .ownTrouble(hasOwnTrouble)))
     }

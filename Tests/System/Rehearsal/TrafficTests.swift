@@ -22,7 +22,7 @@ struct TrafficTallyTests {
 
   @Test("An outage lasts from the first request without an answer to the next answer")
   func outage() {
-    var tally = TrafficTally(started: start, noticed: .milliseconds(5))
+    var tally = TrafficTally(startedAt: start, noticed: .milliseconds(5))
     ask(&tally, 0..<10, answeredBy: "a")
     ask(&tally, 10..<40, answeredBy: nil)
     #expect(tally.record(at: at(40)).ongoingOutage == at(10))
@@ -42,7 +42,7 @@ struct TrafficTallyTests {
 
   @Test("Answers that arrive together after a pause end one outage, not many")
   func pile() {
-    var tally = TrafficTally(started: start, noticed: .milliseconds(5))
+    var tally = TrafficTally(startedAt: start, noticed: .milliseconds(5))
     ask(&tally, 0..<10, answeredBy: "a")
     ask(&tally, 10..<60, answeredBy: nil)
     for number in 10..<60 { tally.answered(number, by: "a", at: at(60)) }
@@ -52,7 +52,7 @@ struct TrafficTallyTests {
 
   @Test("A single lost request is counted as failed, but is not an outage")
   func loss() {
-    var tally = TrafficTally(started: start, noticed: .milliseconds(5))
+    var tally = TrafficTally(startedAt: start, noticed: .milliseconds(5))
     ask(&tally, 0..<10, answeredBy: "a")
     ask(&tally, 10..<11, answeredBy: nil)
     ask(&tally, 11..<20, answeredBy: "a")
@@ -65,7 +65,7 @@ struct TrafficTallyTests {
 
   @Test("A time in which the client sent no requests is not an outage")
   func stall() {
-    var tally = TrafficTally(started: start, noticed: .milliseconds(5))
+    var tally = TrafficTally(startedAt: start, noticed: .milliseconds(5))
     ask(&tally, 0..<10, answeredBy: "a")
     tally.stalled(for: .milliseconds(50))
     tally.sent(10, at: at(60))

@@ -365,7 +365,7 @@ extension TransitionRecord {
 extension RunningNode {
   /// The status without the other nodes' reports.
   nonisolated func status() async -> NodeStatus {
-    let parts = await makeCopyWithFreshCounters()
+    let parts = await makeStatusInputsWithFreshCounters()
     let snapshot = parts.snapshot
     let view = ClusterView(snapshot.localState, reports: [:], wallClock: snapshot.wallClock)
     return snapshot.status(with: view, statistics: parts.statistics)

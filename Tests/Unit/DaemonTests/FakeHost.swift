@@ -151,7 +151,7 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
   ) throws(HostNetworkFailure) {
     if let failure = state.withLock({ $0.sendFailure }) { throw failure }
     guard let decoded = try? Advertisement.decode(payload, source: source, destination: destination) else {
-      Issue.record("the agent sent a malformed advertisement: \(payload)")
+      Issue.record("the node sent a malformed advertisement: \(payload)")
       return
     }
     state.withLock {

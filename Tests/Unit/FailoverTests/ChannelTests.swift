@@ -69,7 +69,7 @@ struct ChannelTests {
         router.families[0].addresses = [VirtualAddress(InterfaceAddress("198.51.100.\(number)/32")!)]
         return router
       }
-      harness.tell(host, .file(routers))
+      harness.tell(host, .reconfigure(routers))
       harness.run(for: .seconds(2))
     }
     #expect(harness.hosts[0].node?.routers.count(where: \.isActive) == 250)
@@ -88,7 +88,7 @@ struct ChannelTests {
   @Test("After a reload has removed most virtual routers, a handover is as fast as if they had never existed")
   func fewerRouters() {
     var harness = crowdedPair()
-    for host in [1, 0] { harness.tell(host, .file([Harness.file(of: host + 1)])) }
+    for host in [1, 0] { harness.tell(host, .reconfigure([Harness.file(of: host + 1)])) }
     harness.run(for: .seconds(4))
     #expect(harness.isActive(0) && !harness.isActive(1))
 
@@ -163,7 +163,7 @@ struct ChannelTests {
   func removal() {
     var harness = Harness.pair()
     #expect(harness.hosts[0].persistedState.vipds == [ip("10.0.0.2")])
-    harness.tell(0, .file([Harness.file(of: 1, among: [1])]))
+    harness.tell(0, .reconfigure([Harness.file(of: 1, among: [1])]))
     #expect(harness.hosts[0].persistedState.vipds == [])
     harness.run(for: .seconds(62))
     #expect(harness.hosts[0].node?.members.listLinks(at: harness.now) == [], "although it goes on sending")
@@ -267,7 +267,8 @@ struct ChannelTests {
       let now = at(.seconds(seconds))
       let question = try #require(voter.startRoundIfDue(at: now).first).ballot
       let ask = Ballot(
-        stamp: .init(incarnation: 2, microseconds: UInt64(seconds)), echo: question.stamp, flags: [.question, .ask],
+        stamp: .init(incarnation: 2, microseconds: UInt64(seconds)), echo: question.stamp,
+        flags: [.requestsReply, .requestsPromise],
         priority: priority(100), promisedTo: nil, term: .seconds(49 * 86_400), list: 0)
       return voter.receive(ask, from: voters[number].address, at: now)?.flags.contains(.yes) == true
     }

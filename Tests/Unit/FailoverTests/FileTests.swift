@@ -17,7 +17,7 @@ struct FileTests {
     let own = [configuration(vrid: first, priority: 255), configuration(vrid: second)]
     var node = TestNode.started(own)
     let before = node.node.routers.map(\.election.stateMachine)
-    let directives = node.handle(.file(own), at: at(.milliseconds(100)))
+    let directives = node.handle(.reconfigure(own), at: at(.milliseconds(100)))
     #expect(directives.withoutHellos.allSatisfy { if case .sockets(.filter) = $0 { true } else { false } })
     #expect(node.node.routers.map(\.election.stateMachine) == before)
   }
@@ -28,7 +28,7 @@ struct FileTests {
     let kept = node.node.routers[second]?.election.stateMachine
     let third = vrid(14)
     let file = [configuration(name: "third", vrid: third), configuration(vrid: second, priority: 255)]
-    let directives = node.handle(.file(file), at: at(.milliseconds(990)))
+    let directives = node.handle(.reconfigure(file), at: at(.milliseconds(990)))
     #expect(transitions(directives) == ["14 initialize → backup"])
     #expect(sent(directives) == [0])
     #expect(wanted(directives) == [second, first], "another node may still take over")
@@ -48,8 +48,8 @@ struct FileTests {
   func namedAgain() {
     let own = [configuration(vrid: first, priority: 255)]
     var node = TestNode.started(own)
-    _ = node.handle(.file([]), at: at(.seconds(1)))
-    #expect(sent(node.handle(.file(own), at: at(.milliseconds(1100)))) == [255])
+    _ = node.handle(.reconfigure([]), at: at(.seconds(1)))
+    #expect(sent(node.handle(.reconfigure(own), at: at(.milliseconds(1100)))) == [255])
     #expect(
       node.node.routers[first]?.blocker == nil
         && !node.node.routers.contains(where: { $0.election.phase.handover != nil }))
@@ -60,7 +60,7 @@ struct FileTests {
     var node = TestNode.started([configuration(vrid: first).on("eth0")])
     _ = node.setLink("eth0", isUp: false, at: at(.seconds(1)))
     _ = node.handle(
-      .file([configuration(vrid: first, priority: 120).on("eth0"), configuration(vrid: second).on("eth1")]),
+      .reconfigure([configuration(vrid: first, priority: 120).on("eth0"), configuration(vrid: second).on("eth1")]),
       at: at(.seconds(2)))
     #expect(node.node.routers.map(\.blocker) == [.interfaceDown("eth0"), nil])
     #expect(node.states == [.initialize, .backup])
@@ -71,7 +71,7 @@ struct FileTests {
   func inPlace() {
     var node = TestNode.started([configuration(name: "ingress", priority: 100)])
     _ = node.handle(.deadline, at: at(.seconds(4)))
-    let directives = node.handle(.file([configuration(name: "front", priority: 150)]), at: at(.seconds(5)))
+    let directives = node.handle(.reconfigure([configuration(name: "front", priority: 150)]), at: at(.seconds(5)))
     #expect(sent(directives) == [150] && transitions(directives) == [])
     #expect(node.node.configurations.map(\.name) == ["front"] && node.states == [.active])
   }
@@ -82,7 +82,7 @@ struct FileTests {
     var new = configuration(
       priority: 255, every: 200, addresses: ["10.0.0.39/24", "10.0.0.40/24"], transport: .multicast)
     (new.version, new.password) = (.v2, SimplePassword("secret"))
-    let directives = node.handle(.file([new]), at: at(.milliseconds(500)))
+    let directives = node.handle(.reconfigure([new]), at: at(.milliseconds(500)))
     let all = directives.compactMap { if case .sockets(.send(let transmission)) = $0 { transmission } else { nil } }
     #expect(all.map(\.advertisement.version) == [.v2] && all.map(\.advertisement.interval) == [every(200)])
     #expect(all.map(\.advertisement.password) == [new.password])
@@ -98,7 +98,7 @@ struct FileTests {
     _ = node.handle(.deadline, at: at(.seconds(4)))
     let file = [configuration(vrid: second)]
     #expect(file.changes(since: node.node.configurations) == "ingress changed")
-    #expect(transitions(node.handle(.file(file), at: at(.seconds(5)))) == [])
+    #expect(transitions(node.handle(.reconfigure(file), at: at(.seconds(5)))) == [])
     #expect(node.node.configurations.map(\.vrid) == [second] && node.states == [.active])
     let later = node.handle(.deadline, at: at(.seconds(6)))
     #expect(
@@ -120,7 +120,7 @@ struct FileTests {
     _ = node.handle(.deadline, at: at(.milliseconds(3700)))
     try #require(node.states == [.active])
 
-    let directives = node.handle(.file([new]), at: at(.seconds(5)))
+    let directives = node.handle(.reconfigure([new]), at: at(.seconds(5)))
     let first = directives.first { if case .sockets(.send) = $0 { true } else { false } }
     guard case .sockets(.send(let release))? = first else { return #expect(Bool(false), "nothing was sent") }
     #expect(release.advertisement.priority == .releasing)
@@ -140,12 +140,12 @@ struct FileTests {
     #expect(node.node.routers[0].participation.priority == priority(100))
     // The driver checks new trackers before it passes the file to the node.
     _ = node.handle(
-      .file([configuration(trackers: [docker, proxy])], trackers: ["proxy": TrackerResult(isUp: true)]),
+      .reconfigure([configuration(trackers: [docker, proxy])], trackers: ["proxy": TrackerResult(isUp: true)]),
       at: at(.seconds(1)))
     #expect(node.node.routers[0].participation.priority == priority(100))
-    _ = node.handle(.file([configuration(trackers: [proxy])]), at: at(.seconds(2)))
+    _ = node.handle(.reconfigure([configuration(trackers: [proxy])]), at: at(.seconds(2)))
     #expect(node.node.conditions.trackers == ["proxy": TrackerResult(isUp: true)])
-    _ = node.handle(.file([configuration(trackers: [docker])]), at: at(.seconds(3)))
+    _ = node.handle(.reconfigure([configuration(trackers: [docker])]), at: at(.seconds(3)))
     #expect(node.node.routers[0].participation.priority == priority(80))
   }
 
@@ -155,7 +155,7 @@ struct FileTests {
     var node = TestNode.started(file)
     _ = node.handle(.tracker("load", isUp: true, weight: -50), at: at(.seconds(1)))
     #expect(node.node.routers[0].participation.priority == priority(50))
-    _ = node.handle(.file(file, trackers: ["load": TrackerResult(isUp: true)]), at: at(.seconds(2)))
+    _ = node.handle(.reconfigure(file, trackers: ["load": TrackerResult(isUp: true)]), at: at(.seconds(2)))
     #expect(node.node.routers[0].participation.priority == priority(100))
   }
 }

@@ -54,7 +54,7 @@ struct EnvelopeTests {
   private static let ballot = RouterBallot(
     Ballot(
       stamp: .init(incarnation: .max, microseconds: 2), echo: .init(incarnation: 3, microseconds: 4),
-      flags: [.ask, .removed],
+      flags: [.requestsPromise, .removed],
       priority: priority(100), promisedTo: ip("fd00::32"), term: .milliseconds(4250), list: 5), for: vrid(12))
 
   private static let list = {

@@ -270,7 +270,7 @@ public struct AddressClaims: Sendable {
       // advertisement. If the handover fails, this node announces the addresses again.
       if router.election.phase.handover?.isTransferring == true { return }
       routers[index].handle(.addressConflict, &outbox, at: now)
-      let member = Self.aliveMember(with: claim.hardwareAddress, in: router, among: members, at: now)
+      let member = Self.aliveMember(with: claim.hardwareAddress, in: router.members, among: members, at: now)
       // Do not report a conflict with a member that is Active too, or was a moment ago. Split-brain detection covers
       // that case.
       if let member, member.isActive || member.report.hasYielded || router.splitBrain.present != nil { return }
@@ -291,10 +291,10 @@ public struct AddressClaims: Sendable {
 
   /// The state of the member whose host has this hardware address; nil if there is none, or it is not alive.
   private static func aliveMember(
-    with hardwareAddress: MACAddress, in router: RouterController, among members: Members, at now: Instant
+    with hardwareAddress: MACAddress, in routerMembers: RouterMembers, among members: Members, at now: Instant
   ) -> MemberState? {
     guard let member = members.first(where: { $0.paths.has(hardwareAddress) }) else { return nil }
-    guard let state = router.members[member.node], state.isAlive(at: now) else { return nil }
+    guard let state = routerMembers[member.node], state.isAlive(at: now) else { return nil }
     return state
   }
 

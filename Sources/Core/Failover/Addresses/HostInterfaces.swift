@@ -41,7 +41,7 @@ public struct HostInterfaces: Sendable {
 
   /// Resolves newly loaded configurations with ``resolve(_:virtual:)``. Also records which addresses have a configured
   /// interface, so that later calls do not move them to another one.
-  mutating func resolveFile(_ configurations: [VirtualRouterConfiguration], virtual: Set<IPAddress>)
+  mutating func resolveConfigurations(_ configurations: [VirtualRouterConfiguration], virtual: Set<IPAddress>)
     -> [VirtualRouterConfiguration]
   {
     addressesWithInterface = Set(

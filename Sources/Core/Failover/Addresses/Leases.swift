@@ -12,9 +12,9 @@ struct Leases: Sendable {
   private var number = 0
   /// When the leases were last renewed. All virtual routers renew together, because each renewal makes the kernel check
   /// all addresses, and there may be hundreds.
-  private var renewed = Instant(sinceBoot: .zero)
+  private var renewedAt = Instant(sinceBoot: .zero)
   /// When the desired state is sent again, unless an advertisement causes that sooner; nil if nothing needs renewing.
-  private var repetition: Instant?
+  private var repeatAt: Instant?
   /// When this node began to wait for the reconciler's report; nil if the last desired state is confirmed.
   private var unconfirmedSince: Instant?
   /// When the first of the kernel's leases ends, according to the last report.
@@ -30,37 +30,37 @@ struct Leases: Sendable {
   /// Whether the reconciler has confirmed the latest desired state, and no unwanted address is left in the kernel.
   var areSettled: Bool { unconfirmedSince == nil && isComplete }
 
-  var deadline: Instant? { earliest(repetition, stallTime) }
+  var deadline: Instant? { earliest(repeatAt, stallTime) }
 
   /// Whether enough time has passed for another renewal. Renewals normally accompany advertisements, which may be much
   /// more frequent than the leases need.
-  func mayRenew(at now: Instant) -> Bool { now - renewed >= Timing.renewal }
+  func mayRenew(at now: Instant) -> Bool { now - renewedAt >= Timing.renewal }
 
   /// Whether the scheduled renewal is overdue. This node may then have stalled for so long that leases have expired.
   func areOverdue(at now: Instant) -> Bool {
-    guard let repetition else { return false }
-    return repetition < now
+    guard let repeatAt else { return false }
+    return repeatAt < now
   }
 
   /// Makes the next desired state, and begins to wait for its confirmation.
   ///
   /// - Parameter renewsNow: whether to renew even if that was done a moment ago.
   mutating func nextDesiredState(of routers: Routers, renewsNow: Bool, at now: Instant) -> DesiredState {
-    if renewsNow || mayRenew(at: now) { renewed = now }
+    if renewsNow || mayRenew(at: now) { renewedAt = now }
     number += 1
     unconfirmedSince = unconfirmedSince ?? now
     var desired = DesiredState()
     desired.number = number
     desired.fileAddresses = routers.virtualAddresses
     desired.fileRoutes = routers.routes
-    desired.holdings = routers.indices.compactMap { routers[$0].holding(renewedAt: renewed) }
+    desired.holdings = routers.indices.compactMap { routers[$0].holding(renewedAt: renewedAt) }
     held = Set(desired.holdings.map(\.vrid))
     // A lost route is repaired only by installing it again, so with routes, resend the desired state at every renewal
     // interval. Otherwise resend it shortly before the shortest lease ends.
     let hasRoutes = desired.holdings.contains { !$0.routes.isEmpty }
     let active = routers.indices.lazy.filter { routers[$0].isActive }
     let minLease = active.compactMap { routers[$0].configuration.lease }.min()
-    repetition = hasRoutes ? now + Timing.renewal : minLease.map { lease in renewed + lease - Timing.renewal }
+    repeatAt = hasRoutes ? now + Timing.renewal : minLease.map { lease in renewedAt + lease - Timing.renewal }
     return desired
   }
 
@@ -75,7 +75,7 @@ struct Leases: Sendable {
     isComplete = report.isComplete
     areStalled = false
     confirmed = held
-    if !isComplete { repetition = earliest(repetition, now + Timing.renewal) }
+    if !isComplete { repeatAt = earliest(repeatAt, now + Timing.renewal) }
   }
 
   /// Marks the leases as stalled if the kernel's confirmation is overdue.
@@ -90,7 +90,7 @@ struct Leases: Sendable {
         areStalled = true
       }
     }
-    return repetition.takeIfDue(at: now)
+    return repeatAt.takeIfDue(at: now)
   }
 
   /// When the reconciler counts as stalled unless it reports; nil if no such timeout is running.

@@ -66,7 +66,7 @@ struct CheckComparison: Sendable {
 
     let canCompare = own.areAllFailuresPolled && rivals.allSatisfy { $0.report.rawPenalty != nil }
     let compared = canCompare ? rivals : []
-    let better = compared.filter { rival in rival.report.rawPenalty ?? 0 < own.penalty }
+    let better = compared.filter { rival in (rival.report.rawPenalty ?? 0) < own.penalty }
     unproven = compared.map(\.address)
     // Base the decision on the best rival: the holder, or else the one with the highest rank. If a lesser rival took
     // over because it responded first, the addresses would move again to the best one.

@@ -16,10 +16,10 @@ struct HelloSchedule: Sendable {
   /// Whether the next hellos request a reply.
   private var requestsReplies = false
   /// When hellos are sent once more, in case the first ones were lost.
-  private var repetition: Instant?
-  private var lastSent: Instant?
+  private var repeatAt: Instant?
+  private var lastSentAt: Instant?
 
-  var deadline: Instant? { next.flatMap { earliest($0, repetition) } }
+  var deadline: Instant? { next.flatMap { earliest($0, repeatAt) } }
 
   mutating func setRunning(_ isRunning: Bool, at now: Instant) {
     if !isRunning {
@@ -32,7 +32,7 @@ struct HelloSchedule: Sendable {
   /// Brings the next hellos forward to `time`, unless they are due sooner.
   mutating func send(at time: Instant) { next = next.map { min($0, time) } }
 
-  mutating func repeatLater(at now: Instant) { repetition = now + Timing.helloRepetition }
+  mutating func repeatLater(at now: Instant) { repeatAt = now + Timing.helloRepetition }
 
   /// Removes the follow-ups that concern hellos from the outbox, and schedules those hellos.
   ///
@@ -50,8 +50,8 @@ struct HelloSchedule: Sendable {
   /// The kind of hellos to send now, which then count as sent; nil if none are due.
   mutating func takeIfDue(at now: Instant) -> Kind? {
     guard let deadline, deadline <= now || isNearlyDue(at: now) else { return nil }
-    _ = repetition.takeIfDue(at: now)
-    lastSent = now
+    _ = repeatAt.takeIfDue(at: now)
+    lastSentAt = now
     next = now + PeerTiming.helloInterval
     defer { requestsReplies = false }
     return requestsReplies ? .requests : .statements
@@ -59,8 +59,8 @@ struct HelloSchedule: Sendable {
 
   /// Schedules the next hellos as early as possible, but at least `distance` after the previous ones.
   private mutating func send(keeping distance: Duration, at now: Instant) {
-    if let lastSent, now < lastSent + distance {
-      send(at: lastSent + distance)
+    if let lastSentAt, now < lastSentAt + distance {
+      send(at: lastSentAt + distance)
     } else {
       send(at: now)
     }
@@ -68,7 +68,7 @@ struct HelloSchedule: Sendable {
 
   /// Whether the regular hellos may be sent a little early, because the thread is awake anyway.
   private func isNearlyDue(at now: Instant) -> Bool {
-    guard let lastSent else { return false }
-    return now - lastSent > PeerTiming.helloInterval - PeerTiming.earliness
+    guard let lastSentAt else { return false }
+    return now - lastSentAt > PeerTiming.helloInterval - PeerTiming.earliness
   }
 }

@@ -19,7 +19,7 @@ public struct OneWayLink: Sendable, Hashable {
     /// A firewall or the network drops the advertisements.
     case unknown
     /// The configuration of the named node does not list the other node.
-    case file(of: String)
+    case configuration(of: String)
     /// The two nodes are configured with different VRIDs. The value is the sender's.
     case vrid(VRID)
   }
@@ -31,7 +31,7 @@ extension RouterController {
     guard role != .initialize, !isRemoved else { return [] }
     var links: [OneWayLink] = []
     for index in all.indices where !all[index].isConfigured && !all[index].hasLeft && all[index].isAlive(at: now) {
-      links.append(OneWayLink(from: all[index].node, to: nodeName, cause: .file(of: nodeName)))
+      links.append(OneWayLink(from: all[index].node, to: nodeName, cause: .configuration(of: nodeName)))
     }
     for member in members.states
     where member.isConfigured && member.isAlive(at: now) && member.report.fitness.participates {
@@ -39,7 +39,7 @@ extension RouterController {
       // separately.
       if all.contains(where: { $0.node == member.node && $0.hasKeyMismatch(at: now) }) { continue }
       guard member.report.namesReceiver else {
-        links.append(OneWayLink(from: nodeName, to: member.node, cause: .file(of: member.node)))
+        links.append(OneWayLink(from: nodeName, to: member.node, cause: .configuration(of: member.node)))
         continue
       }
       let missesThisHolder = isActive && member.report.lacksAdvertisements
@@ -97,7 +97,7 @@ struct LinkReports: Sendable {
       due[link] = .some(time)
       guard isDue else { continue }
       let text = MessageFormatter(configuration: configuration, now: now).problem(link).sentence
-      guard link.cause != .file(of: node) else {
+      guard link.cause != .configuration(of: node) else {
         outbox.report(.warning, text, .peer, from: nil, about: configuration.name, at: now)
         continue
       }

@@ -99,8 +99,8 @@ struct Persistence: Sendable {
       }
     }
     let before = (plainPeers, hasSilentPeer, allSendHellos)
-    let answering = others.filter { member in now - (member.probeReplyAt ?? now) < PeerTiming.peerTimeout }
-    plainPeers = Set(answering.map(\.node))
+    let replying = others.filter { member in now - (member.probeReplyAt ?? now) < PeerTiming.peerTimeout }
+    plainPeers = Set(replying.map(\.node))
     plainPeers.formUnion(configured.filter { $0.hasKeyMismatch(at: now) }.map(\.node))
     // Probes do not reach a peer behind a router, so assume that such a peer is up.
     plainPeers.formUnion(configured.filter { !$0.runsVipd && !host.isNeighbor($0) }.map(\.node))

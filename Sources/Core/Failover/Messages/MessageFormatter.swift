@@ -165,7 +165,7 @@ extension MessageFormatter {
         .oneWay, virtualRouter: configuration.name, subject: link.to, text, advice: "`vipctl doctor` on \(link.to)")
       problem.peer = link.from
       return problem
-    case .file(let node):
+    case .configuration(let node):
       text += ": the cluster file of \(node) does not name \(node == link.from ? link.to : link.from)"
       advice = "`vipctl reload` on \(node), if its file is new"
     case .vrid(let theirs):

@@ -29,7 +29,7 @@ extension Voting {
   public func listProblem(at now: Instant) -> Problem? {
     let awaited = votes(at: now).filter(\.isAwaited)
     guard !awaited.isEmpty else { return nil }
-    let removed = awaited.first { $0.state == .silent && !lists.isInFile($0.voter.address) }
+    let removed = awaited.first { $0.state == .silent && !lists.isConfigured($0.voter.address) }
     let fix = removed.map { vote in "; if it is permanently gone, `vipctl forget \(vote.voter.node)`" }
     return Problem(
       .quorum, "\(awaited.names) must confirm the list of nodes",

@@ -22,7 +22,7 @@ public struct CommandChecks {
   /// from every node that loads it.
   public func rejection(of configurations: [VirtualRouterConfiguration]) -> String? {
     for configuration in configurations {
-      if let (address, old) = addressOfAnotherRouter(in: configuration, file: configurations) {
+      if let (address, old) = addressOfAnotherRouter(in: configuration, among: configurations) {
         if let service = configuration.service,
           node.configurations.contains(where: { $0.name == old && $0.service != nil })
         {
@@ -49,10 +49,10 @@ public struct CommandChecks {
   /// Finds an address of `new` that currently belongs to another virtual router, and returns it with that router's
   /// name. Moving it is unsafe: the nodes reload one after another, so two elections could each give it a holder.
   private func addressOfAnotherRouter(
-    in new: VirtualRouterConfiguration, file: [VirtualRouterConfiguration]
+    in new: VirtualRouterConfiguration, among newConfigurations: [VirtualRouterConfiguration]
   ) -> (IPAddress, String)? {
     var others = node.configurations
-    if let index = new.predecessor(in: others, file: file) { others.remove(at: index) }
+    if let index = new.predecessor(in: others, new: newConfigurations) { others.remove(at: index) }
     let wanted = Set(new.addresses.map(\.ip).filter { !$0.isLinkLocal })
     for other in others {
       if let shared = other.addresses.map(\.ip).first(where: wanted.contains) {

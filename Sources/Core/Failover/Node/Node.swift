@@ -26,7 +26,7 @@ public struct Node: Sendable {
   private var persistence: Persistence
   private var outbox = Outbox()
   /// Nodes that exchange hellos even if they share no virtual router, each with its first address of each family.
-  /// A change takes effect with the next ``NodeEvent/start(_:)`` or ``NodeEvent/file(_:trackers:)``.
+  /// A change takes effect with the next ``NodeEvent/start(_:)`` or ``NodeEvent/reconfigure(_:trackers:)``.
   public var permanentMembers: [String: [IPAddress]] = [:]
 
   /// A node that does nothing before ``NodeEvent/start(_:)``.
@@ -75,7 +75,8 @@ public struct Node: Sendable {
       conditions.record([name: result])
       updateNodeEnvironment(at: now)
     // Ignore a reload while vipd is stopping. If it removed the successor, the handover would end too early.
-    case .file(let configurations, let trackers): if conditions.isStarted { apply(configurations, trackers, at: now) }
+    case .reconfigure(let configurations, let trackers):
+      if conditions.isStarted { apply(configurations, trackers, at: now) }
     case .drain(let drain):
       conditions.drain = drain
       // Only a resume clears pins here. A drain may fail, so it keeps the pin until the addresses have moved.
@@ -170,10 +171,10 @@ public struct Node: Sendable {
 
   private mutating func start(_ interfaces: [NetworkInterface], at now: Instant) {
     host.update(to: interfaces)
-    let file = host.resolveFile(configurations, virtual: [])
+    let resolved = host.resolveConfigurations(configurations, virtual: [])
     conditions.isStarted = true
-    reception.setFilter(for: file, &outbox)
-    setUp(Routers().matching(file, conditions, at: now), isStart: true, at: now)
+    reception.setFilter(for: resolved, &outbox)
+    setUp(Routers().matching(resolved, conditions, at: now), isStart: true, at: now)
     for text in host.leftovers(besides: routers.virtualAddresses) { outbox.log(.warning, text) }
     recheckAddresses(at: now)
   }
@@ -184,10 +185,10 @@ public struct Node: Sendable {
   }
 
   private mutating func apply(
-    _ file: [VirtualRouterConfiguration], _ trackers: [String: TrackerResult], at now: Instant
+    _ newConfigurations: [VirtualRouterConfiguration], _ trackers: [String: TrackerResult], at now: Instant
   ) {
     conditions.record(trackers)
-    reconfigure(to: host.resolveFile(file, virtual: routers.virtualLinkLocals), at: now)
+    reconfigure(to: host.resolveConfigurations(newConfigurations, virtual: routers.virtualLinkLocals), at: now)
     recheckAddresses(at: now)
     outbox.request(.hellos)
   }
@@ -248,8 +249,8 @@ public struct Node: Sendable {
   private mutating func findMembers(of setups: [RouterSetup], at now: Instant) {
     if networks.update(setups, at: now) { members.linkReturned() }
     var roster = members.roster
-    let file = setups.filter { !$0.isRemoved }.map(\.configuration)
-    roster.read(file, leaving: setups.filter(\.isRemoved).map(\.configuration), of: conditions.name)
+    let remaining = setups.filter { !$0.isRemoved }.map(\.configuration)
+    roster.read(remaining, leaving: setups.filter(\.isRemoved).map(\.configuration), of: conditions.name)
     roster.add(permanentMembers, besides: conditions.name)
     let unreachable = Set(members.filter { $0.interfaceIndex == nil }.map(\.node))
     members.update(
@@ -363,10 +364,10 @@ public struct Node: Sendable {
     let suspects = routers[index].suspects(among: members, at: now)
     // Probe less often if there are many virtual routers, so that the replies stay below the rate limit of
     // `AddressClaims`.
-    let pause = max(Timing.leaseProbe, .milliseconds(2) * routers.count)
-    pass(.probeSent(hostAnswer: suspects.compactMap(\.probeReplyAt).max(), pause: pause), to: index, at: now)
+    let spacing = max(Timing.leaseProbe, .milliseconds(2) * routers.count)
+    pass(.probeSent(hostRepliedAt: suspects.compactMap(\.probeReplyAt).max(), spacing: spacing), to: index, at: now)
     guard !claims.isPaused else {
-      pass(.probeAnswered(suspects: suspects, isAssumed: true), to: index, at: now)
+      pass(.probeReply(suspects: suspects, isAssumed: true), to: index, at: now)
       return
     }
     // Probe the suspected holders' own addresses first. A reply for a virtual address counts only after such a host has
@@ -403,7 +404,7 @@ public struct Node: Sendable {
       }
     case .probeReply(let index):
       let suspects = routers[index].suspects(among: members, at: now)
-      pass(.probeAnswered(suspects: suspects, isAssumed: false), to: index, at: now)
+      pass(.probeReply(suspects: suspects, isAssumed: false), to: index, at: now)
     case .conflict(let claim, let interface): claims.handle(claim, on: interface, &routers, members, &outbox, at: now)
     case nil: break
     }
@@ -460,7 +461,7 @@ public struct Node: Sendable {
   /// most half an advertisement interval, because a Backup sends its request in the last interval before it would take
   /// over.
   private mutating func reply(to member: Int, at now: Instant) {
-    let distance = min(Timing.minAnswerDistance, (minInterval ?? PeerTiming.helloInterval) / 2)
+    let distance = min(Timing.minHelloReplyDistance, (minInterval ?? PeerTiming.helloInterval) / 2)
     if let later = members.claimReply(to: member, distance: max(distance, longHelloDistance), at: now) {
       hellos.send(at: later)
       return
@@ -474,7 +475,7 @@ public struct Node: Sendable {
   private mutating func replyToUnprovenRequest(_ stamp: PeerMessage.Stamp, of member: Int, at now: Instant) {
     probe(members.claimDueProbe(for: member, at: now))
     let hello = hello(to: member, requestsReply: true, at: now)
-    outbox.send(members.envelopes(with: hello, answering: stamp, of: member, at: now))
+    outbox.send(members.envelopes(with: hello, replyingTo: stamp, of: member, at: now))
   }
 
   private mutating func sendHellos(_ kind: HelloSchedule.Kind, at now: Instant) {

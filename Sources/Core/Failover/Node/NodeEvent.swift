@@ -31,7 +31,7 @@ public enum NodeEvent: Sendable {
   /// A tracker was checked for the first time or on request, or its result changed.
   case tracker(String, TrackerResult)
   /// The cluster file was read again. New trackers have already been checked.
-  case file([VirtualRouterConfiguration], trackers: [String: TrackerResult] = [:])
+  case reconfigure([VirtualRouterConfiguration], trackers: [String: TrackerResult] = [:])
   /// An admin drains this node, or wants it to participate like the others again (nil).
   case drain(Drain?)
   /// A drain has failed, so the previous drain state is restored. Unlike `vipctl resume`, this changes nothing else.

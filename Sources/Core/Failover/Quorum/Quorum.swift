@@ -54,7 +54,7 @@ public struct Quorum: Sendable {
   /// from the configuration keeps voting as long as an older list contains it.
   public func voter(_ member: Member) -> IPAddress? {
     guard member.isConfigured || member.removedAt != nil else { return nil }
-    let known = member.isConfigured ? voters : voting.voters.filter { !voting.lists.isInFile($0.address) }
+    let known = member.isConfigured ? voters : voting.voters.filter { !voting.lists.isConfigured($0.address) }
     return known.first { $0.node == member.node }?.address
   }
 

@@ -34,13 +34,13 @@ extension Voting {
 
   /// The vote of each voter that is in one of the lists.
   public func votes(at now: Instant) -> [Vote] {
-    let answering = [own] + seats.indices.filter { answers($0, at: now) }.map { seats[$0].voter.address }
+    let replying = [own] + seats.indices.filter { isReplying($0, at: now) }.map { seats[$0].voter.address }
     return seats.indices.filter { lists.contains(seats[$0].voter.address) }.map { index in
-      let isNeeded = !lists.isQuorum { $0 != seats[index].voter.address && answering.contains($0) }
+      let isNeeded = !lists.isQuorum { $0 != seats[index].voter.address && replying.contains($0) }
       let isOwn = seats[index].voter.address == own
       let ballot = seats[index].latest?.ballot
       var vote = Vote(voter: seats[index].voter, state: .silent, isAwaited: isAwaited(seats[index]), isNeeded: isNeeded)
-      guard isOwn || answers(index, at: now) else { return vote }
+      guard isOwn || isReplying(index, at: now) else { return vote }
       let isVoterStarting = isOwn ? isStarting(at: now) : ballot?.flags.contains(.starting) == true
       vote.state = isVoterStarting ? .starting : .voting
       let promisedAddress = isOwn ? promisee(at: now) : ballot?.promisedTo

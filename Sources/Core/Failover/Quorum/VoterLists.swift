@@ -49,7 +49,7 @@ public struct VoterLists: Codable, Sendable, Hashable {
   func isConfirmation(_ ballot: Ballot, from voter: IPAddress) -> Bool {
     // A voter that was removed from that configurations own configuration has no list to compare. Its release counts as
     // the confirmation, provided that this node's configuration has removed it too.
-    if ballot.flags.contains([.removed, .release]) { return !isInFile(voter) }
+    if ballot.flags.contains([.removed, .release]) { return !isConfigured(voter) }
     let voterDigest = ballot.list
     guard voterDigest == digest else { return false }
     // The second stage waits until the voter has dropped its older lists, because this node may not know them.
@@ -74,7 +74,7 @@ public struct VoterLists: Codable, Sendable, Hashable {
   func contains(_ voter: IPAddress) -> Bool { lists.joined().contains { $0.address == voter } }
 
   /// Whether the present cluster file has this voter.
-  public func isInFile(_ voter: IPAddress) -> Bool {
+  public func isConfigured(_ voter: IPAddress) -> Bool {
     guard let newest = lists.last else { return false }
     return newest.contains { $0.address == voter }
   }

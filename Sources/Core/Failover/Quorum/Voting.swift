@@ -204,7 +204,7 @@ public struct Voting: Sendable {
     let ownSeat = seat(of: own)
     if hasReleased, let ownSeat { seats[ownSeat].promiseEnd = nil }
 
-    let state = (flags(at: now).union(asks ? .ask : []), priority)
+    let state = (flags(at: now).union(asks ? .requestsPromise : []), priority)
     guard nextRound <= now || state != lastSentState else { return [] }
     lastSentState = state
     // Candidates and holders schedule a quick retry. If a quorum responds, `countYes` postpones it to the normal
@@ -221,8 +221,7 @@ public struct Voting: Sendable {
   private mutating func ballotsForOtherVoters(asksForPromise: Bool, at now: Instant)
     -> [(ballot: Ballot, voter: IPAddress)]
   {
-    // The flag `question` only requests a reply. The flag `ask` requests a promise too.
-    let request: Ballot.Flags = asksForPromise ? [.question, .ask] : .question
+    let request: Ballot.Flags = asksForPromise ? [.requestsReply, .requestsPromise] : .requestsReply
     // All voters get the same ballot, each with its own echo.
     var ballot = makeBallot(lists.isNodeRemoved ? [] : request, echo: Self.noEcho, at: now)
     return seats.compactMap { seat in
@@ -236,17 +235,17 @@ public struct Voting: Sendable {
   /// - Returns: The reply; nil if none is due.
   public mutating func receive(_ received: Ballot, from voter: IPAddress, at now: Instant) -> Ballot? {
     guard let index = seat(of: voter), voter != own else { return nil }
-    var answer: Ballot.Flags = []
+    var reply: Ballot.Flags = []
     if isLatest(received, of: index) {
       seats[index].latest = (received, now, stamp.microseconds)
       if now - received.echo.time < Self.maxReplyTime { seats[index].respondedAt = now }
       if received.flags.contains(.release) { seats[index].promiseEnd = nil }  // Release rule
       endAssumedPromises(after: received, of: index)
-      if received.flags.contains(.ask),
+      if received.flags.contains(.requestsPromise),
         mayPromise(to: voter, received.priority, isHolder: received.flags.contains(.holder), at: now)
       {
         promise(to: index, for: min(received.term, maxTerm), at: now)
-        answer = .yes
+        reply = .yes
       }
       if received.flags.contains(.yes) { countYes(of: index, to: received.echo, at: now) }
       settleLists(at: now)
@@ -256,7 +255,7 @@ public struct Voting: Sendable {
     }
     // After a restart of either node, the first request does not count, because it lacks a fresh echo. It still gets a
     // reply, which gives the sender a stamp to echo.
-    return received.flags.contains(.question) ? makeBallot(answer, echo: received.stamp, at: now) : nil
+    return received.flags.contains(.requestsReply) ? makeBallot(reply, echo: received.stamp, at: now) : nil
   }
 
   public var isHolder: Bool {
@@ -334,7 +333,7 @@ extension Voting {
   private func mayPromise(to voter: IPAddress, _ priority: Priority?, isHolder: Bool, at now: Instant) -> Bool {
     // Promise only to configured voters. A node that was itself removed has no list to check, but keeps voting, because
     // the others still need a quorum of the old list.
-    guard !mayHaveUnknownPromise(at: now), lists.isInFile(voter) || lists.isNodeRemoved else { return false }
+    guard !mayHaveUnknownPromise(at: now), lists.isConfigured(voter) || lists.isNodeRemoved else { return false }
     let isPromisedToOther = seats.indices.contains { index in
       isPromised(to: index, at: now) && seats[index].voter.address != voter
     }
@@ -349,7 +348,7 @@ extension Voting {
   private func isOutranked(_ candidate: IPAddress, _ priority: Priority, at now: Instant) -> Bool {
     seats.indices.contains { index in
       let other = seats[index].voter.address
-      guard other != candidate, let ballot = recentBallot(of: index, at: now), lists.isInFile(other) else {
+      guard other != candidate, let ballot = recentBallot(of: index, at: now), lists.isConfigured(other) else {
         return false
       }
       if ballot.flags.contains(.holder) { return true }
@@ -404,18 +403,18 @@ extension Voting {
 // MARK: - Asking
 
 extension Voting {
-  /// Whether a quorum answers, and could promise the addresses to this node if the holder released them.
+  /// Whether a quorum replies, and could promise the addresses to this node if the holder released them.
   public func isElectable(at now: Instant) -> Bool {
     !isStarting(at: now)
       && lists.isQuorum { voter in
         // This node counts itself. The look-up cannot fail: `apply` gives each listed voter a seat.
         guard voter != own, let index = seat(of: voter) else { return true }
-        return answers(index, at: now) && seats[index].latest?.ballot.flags.contains(.starting) == false
+        return isReplying(index, at: now) && seats[index].latest?.ballot.flags.contains(.starting) == false
       }
   }
 
-  /// Whether a voter has answered in one of the last two rounds.
-  func answers(_ index: Int, at now: Instant) -> Bool {
+  /// Whether a voter has replied in one of the last two rounds.
+  func isReplying(_ index: Int, at now: Instant) -> Bool {
     guard let respondedAt = seats[index].respondedAt else { return false }
     return now - respondedAt < Self.responseValidity
   }

@@ -8,12 +8,12 @@ import VRRP
 extension VirtualRouterConfiguration {
   /// The index of the old virtual router whose state this one inherits at a reload; nil if it is new. They are matched
   /// by VRID or, if the VRID has changed, by name (by address, for those created from labels).
-  func predecessor(in old: [VirtualRouterConfiguration], file: [VirtualRouterConfiguration]) -> Int? {
+  func predecessor(in old: [VirtualRouterConfiguration], new: [VirtualRouterConfiguration]) -> Int? {
     if let index = old.firstIndex(where: { $0.vrid == vrid && mayInherit(from: $0) }) { return index }
     return old.firstIndex { candidate in
       let areBothFromLabels = settings.service != nil && candidate.service != nil
       guard candidate.name == name || areBothFromLabels else { return false }
-      let isVRIDStillUsed = file.contains { $0.vrid == candidate.vrid }
+      let isVRIDStillUsed = new.contains { $0.vrid == candidate.vrid }
       return !isVRIDStillUsed && mayInherit(from: candidate)
     }
   }
@@ -36,7 +36,7 @@ extension [VirtualRouterConfiguration] {
   public func changes(
     since old: Self, changedJobs: [VRID] = [], changedTrackers: [String] = [], haveAlertsChanged: Bool = false
   ) -> String {
-    let predecessors = map { $0.predecessor(in: old, file: self) }
+    let predecessors = map { $0.predecessor(in: old, new: self) }
     let kept = zip(self, predecessors).compactMap { new, index in index.map { (old: old[$0], new: new) } }
     let added = indices.filter { predecessors[$0] == nil }.map { "\(self[$0].name) added" }
     let removed = old.indices.filter { !predecessors.contains($0) }.map { "\(old[$0].name) removed" }

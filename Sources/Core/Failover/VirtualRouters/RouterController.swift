@@ -94,10 +94,10 @@ extension RouterController {
 
     case .advertisement(let accepted): return receiveAdvertisement(accepted, &outbox, at: now)
     case .hello(let report, let origin): return receiveHello(report, from: origin, at: now)
-    case .probeSent(let hostAnswer, let pause):
+    case .probeSent(let hostRepliedAt, let spacing):
       silenceWatch.recordProbe(
-        hostRepliedAt: hostAnswer, spacing: pause, by: ownCandidate, inputs, election, &outbox, at: now)
-    case .probeAnswered(let suspects, let isAssumed):
+        hostRepliedAt: hostRepliedAt, spacing: spacing, by: ownCandidate, inputs, election, &outbox, at: now)
+    case .probeReply(let suspects, let isAssumed):
       silenceWatch.recordReply(suspects: suspects, isAssumed: isAssumed, at: now)
     case .ballot(let ballot, let member): receiveBallot(ballot, from: member, &outbox, at: now)
     case .voting(let isKernelSettled): vote(isKernelSettled: isKernelSettled, &outbox, at: now)
@@ -143,7 +143,7 @@ extension RouterController {
     if !new.canReconfigureInPlace(from: old) { interrupt(because: .reconfigured, &outbox, at: now) }
     inputs.binding = setup.binding
     if case .replaced(let name) = setup.bindingChange { interrupt(because: .interfaceReplaced(name), &outbox, at: now) }
-    guard setup.isFromFile else { return .conditions }
+    guard setup.isNewConfiguration else { return .conditions }
 
     inputs.adoptConfiguration(of: setup, at: now)
     health.adoptConfiguration(of: setup, at: now)

@@ -32,10 +32,10 @@ enum RouterEvent {
   indirect case hello(Hello.RouterReport, RouterMembers.Origin)
   /// This node is sending a probe to learn whether a silent holder's kernel still has the addresses. See
   /// ``HolderProbe/recordProbe(hostRepliedAt:spacing:rank:at:)``.
-  case probeSent(hostAnswer: Instant?, pause: Duration)
+  case probeSent(hostRepliedAt: Instant?, spacing: Duration)
   /// A host has replied to a probe for the addresses. `suspects` are the members that may still have them. `isAssumed`
   /// means that no reply was seen, but one may have been missed, because a flood has paused reception.
-  case probeAnswered(suspects: [Member], isAssumed: Bool)
+  case probeReply(suspects: [Member], isAssumed: Bool)
   /// Another host has claimed the addresses without speaking VRRP to this node.
   case addressConflict
   indirect case ballot(Ballot, from: Member)
@@ -85,7 +85,7 @@ struct RouterSetup: Sendable {
   /// How the binding differs from the previous one, if a holder has to react to the difference.
   var bindingChange: InterfaceBinding.Change?
   /// Whether this setup comes from loading the configuration. False if only the interfaces have changed.
-  var isFromFile = false
+  var isNewConfiguration = false
 
   // The state restored from the previous run of vipd.
   var savedVoters: VoterLists?

@@ -124,15 +124,15 @@ public struct Routers: Sendable, RandomAccessCollection {
 
   /// Pairs each entry of a new configuration with an existing or new virtual router, and the setup to apply to it.
   /// Removed virtual routers are appended if they still have to hand over or to vote.
-  func matching(_ file: [VirtualRouterConfiguration], _ conditions: NodeConditions, at now: Instant)
+  func matching(_ newConfigurations: [VirtualRouterConfiguration], _ conditions: NodeConditions, at now: Instant)
     -> [(router: RouterController, setup: RouterSetup)]
   {
     let before = all.map(\.configuration)
     var pairs: [(router: RouterController, setup: RouterSetup)] = []
     var continued: Set<Int> = []
-    for configuration in file {
-      var setup = RouterSetup(configuration: configuration, isFromFile: true)
-      guard let index = configuration.predecessor(in: before, file: file) else {
+    for configuration in newConfigurations {
+      var setup = RouterSetup(configuration: configuration, isNewConfiguration: true)
+      guard let index = configuration.predecessor(in: before, new: newConfigurations) else {
         pairs.append((RouterController(configuration, conditions, since: now), setup))
         continue
       }
@@ -140,11 +140,11 @@ public struct Routers: Sendable, RandomAccessCollection {
       pairs.append((all[index], setup))
       continued.insert(index)
     }
-    let usedVRIDs = Set(file.map(\.vrid))
+    let usedVRIDs = Set(newConfigurations.map(\.vrid))
     for (index, router) in all.enumerated() where !continued.contains(index) && !usedVRIDs.contains(router.vrid) {
       guard !router.isIdle || router.quorum != nil else { continue }
       let setup = RouterSetup(
-        configuration: router.configuration, isRemoved: true, binding: router.binding, isFromFile: true)
+        configuration: router.configuration, isRemoved: true, binding: router.binding, isNewConfiguration: true)
       pairs.append((router, setup))
     }
     return pairs

@@ -39,5 +39,5 @@ public struct EnvelopeKey: Sendable, Hashable, CustomStringConvertible {
     UInt32(bigEndianBytes: hmac(of: bigEndianBytes(of: Int64(second)), key: ticketKey).prefix(4))
   }
 
-  public var description: String { "key with mark \(keyID)" }
+  public var description: String { "key with ID \(keyID)" }
 }

@@ -6,8 +6,10 @@
 
 import NetworkTypes
 
-/// A peer on the encrypted channel. It can also be an unknown host, which has the cluster key but is not in this node's
-/// configuration. Such a host gets responses, but its reports are ignored unless it was removed only recently.
+/// The encrypted channel's record of a peer. The peer counts as a member once ``runsVipd`` is true.
+///
+/// An unknown host, which has the cluster key but is not in this node's configuration, has such a record too. It gets
+/// replies, but its reports are ignored unless it was removed only recently.
 public struct Member: Sendable {
   /// The member's configured name, or its address if it was never configured.
   public let node: String

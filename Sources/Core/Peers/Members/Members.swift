@@ -371,7 +371,7 @@ extension Members {
   }
 
   /// The reply to a ``Delivery/Content/unprovenRequest(_:)``.
-  public mutating func envelopes(with hello: Hello, answering stamp: PeerMessage.Stamp, of index: Int, at now: Instant)
+  public mutating func envelopes(with hello: Hello, replyingTo stamp: PeerMessage.Stamp, of index: Int, at now: Instant)
     -> [OutgoingEnvelope]
   {
     let bodies = PeerMessage.bodies(of: completed(hello, for: index, at: now))

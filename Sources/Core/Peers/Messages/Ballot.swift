@@ -55,9 +55,9 @@ public struct Ballot: Sendable, Hashable {
     public init(rawValue: UInt8) { self.rawValue = rawValue }
 
     /// The ballot is a request: the receiver must reply.
-    public static let question = Flags(rawValue: 1)
+    public static let requestsReply = Flags(rawValue: 1)
     /// The request asks for a promise.
-    public static let ask = Flags(rawValue: 2)
+    public static let requestsPromise = Flags(rawValue: 2)
     /// The reply gives the promise.
     public static let yes = Flags(rawValue: 4)
     /// The sender has given up the addresses, and will not use the promises that it has got so far.

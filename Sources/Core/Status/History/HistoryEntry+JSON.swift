@@ -60,6 +60,7 @@ extension HistoryEntry: Codable {
     return fields
   }
 
+  /// - Throws: `DecodingError` if a required key is missing, or a value is invalid.
   public init(from decoder: any Decoder) throws {
     if try decoder.container(keyedBy: Fields.CodingKeys.self).contains(.cause) {
       self.init(try Fields(from: decoder))
@@ -68,6 +69,7 @@ extension HistoryEntry: Codable {
     }
   }
 
+  /// - Throws: Only the encoder's own errors.
   public func encode(to encoder: any Encoder) throws {
     guard let transition else { return try fields.encode(to: encoder) }
     try transition.encode(to: encoder)

@@ -47,6 +47,7 @@ extension AddressSummary: Codable {
       outsideView: fields.outsideView, isPinned: fields.isPinned, movesLastHour: fields.movesLastHour)
   }
 
+  /// - Throws: Only the encoder's own errors.
   public func encode(to encoder: any Encoder) throws {
     let fields = Fields(
       virtualRouter: virtualRouter, addresses: addresses, holders: holders, since: since, next: successor.node,

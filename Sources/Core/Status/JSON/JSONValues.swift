@@ -22,6 +22,7 @@ public struct Seconds: Codable, Sendable, Hashable {
     wrappedValue = .milliseconds(Int64((seconds * 1000).rounded()))
   }
 
+  /// - Throws: Only the encoder's own errors.
   public func encode(to encoder: any Encoder) throws {
     let (seconds, attoseconds) = wrappedValue.components
     let milliseconds = (Double(attoseconds) / Self.attosecondsPerMillisecond).rounded()
@@ -36,8 +37,10 @@ public struct OptionalSeconds: Codable, Sendable, Hashable {
 
   public init(wrappedValue: Duration?) { self.wrappedValue = wrappedValue }
 
+  /// - Throws: `DecodingError` if the value is neither null nor a number, or is out of range.
   public init(from decoder: any Decoder) throws { wrappedValue = try Seconds?(from: decoder)?.wrappedValue }
 
+  /// - Throws: Only the encoder's own errors.
   public func encode(to encoder: any Encoder) throws {
     try wrappedValue.map(Seconds.init(wrappedValue:)).encode(to: encoder)
   }
@@ -50,8 +53,10 @@ public struct ExplicitNull<Value: Codable & Sendable & Hashable>: Codable, Senda
 
   public init(wrappedValue: Value?) { self.wrappedValue = wrappedValue }
 
+  /// - Throws: `DecodingError` if the value is neither null nor a valid `Value`.
   public init(from decoder: any Decoder) throws { wrappedValue = try Value?(from: decoder) }
 
+  /// - Throws: Only the encoder's own errors.
   public func encode(to encoder: any Encoder) throws { try wrappedValue.encode(to: encoder) }
 }
 

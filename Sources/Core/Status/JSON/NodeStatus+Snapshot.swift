@@ -265,7 +265,7 @@ extension OneWayLinkStatus {
     let cause: Cause? =
       switch link.cause {
       case .unknown: nil
-      case .file: .file
+      case .configuration: .file
       case .vrid: .vrid
       }
     self.init(from: link.from, to: link.to, cause: cause)

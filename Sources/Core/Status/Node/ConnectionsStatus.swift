@@ -82,7 +82,7 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
     }
   }
 
-  private static func text(for obstacle: ConnectionSettings.Obstacle) -> String {
+  private static func text(for obstacle: ConnectionSettings.KeepingObstacle) -> String {
     switch obstacle {
     case .noOwnAddress(let address):
       "\(address): this host has no address of its own on that interface (add one, or remove `connections: keep`)"

@@ -42,7 +42,7 @@ struct LabelLedger {
   /// The services that are known only from this host's containers, by name.
   private var localServices: [String: LocalService] = [:]
   private var containerProblems: [Problem] = []
-  /// Since when the containers cannot be listed; nil after an answer.
+  /// When listing the containers began to fail; nil after a response.
   private var unreadableSince: Instant?
   private var judges: [String: ServiceJudge] = [:]
 

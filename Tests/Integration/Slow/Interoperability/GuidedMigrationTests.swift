@@ -121,7 +121,7 @@ struct GuidedMigrationTests {
       watch.stop()
       #expect(Set(record.responders).isSubset(of: ["n1", "n2"]))
       // keepalived sends priority 0 when it stops, and n2 takes over after 0.6 s. Without priority 0, that would take 3.6 s.
-      #expect(record.longestOutage(since: record.started) < .seconds(3))
+      #expect(record.longestOutage(since: record.startedAt) < .seconds(3))
       #expect(twice < .seconds(3))
 
       // The cluster then behaves as `check` predicted.

@@ -1,4 +1,4 @@
-// The channel between nodes on real kernels: each carrier alone, neither of them, and hosts that are not members.
+// The channel between nodes on real kernels: each transport alone, neither of them, and hosts that are not members.
 
 import NetworkTypes
 import TestTraits
@@ -24,11 +24,11 @@ struct ChannelTests {
     }
   }
 
-  private func waitForReports(_ cluster: Cluster, by carriers: [String]) async throws {
+  private func waitForReports(_ cluster: Cluster, by transports: [String]) async throws {
     for node in cluster.testbed.nodes {
-      try await cluster.wait(until: "\(node.name) knows all nodes by \(carriers)") {
+      try await cluster.wait(until: "\(node.name) knows all nodes by \(transports)") {
         let status = try cluster.status(node.name)
-        return status.nodes?.allSatisfy(\.isAlive) == true && status.peers.allSatisfy { $0.carriers == carriers }
+        return status.nodes?.allSatisfy(\.isAlive) == true && status.peers.allSatisfy { $0.carriers == transports }
           && status.summary?.addresses.first?.isReady == true
       }
     }
@@ -50,13 +50,13 @@ struct ChannelTests {
       try await cluster.holder(is: "n1")
       try await waitForReports(cluster, by: ["udp"])
       #expect(try cluster.status("n3").summary?.problems == [])
-      let conversations = try cluster.testbed.client.converse(with: address)
+      let connections = try cluster.testbed.client.converse(with: address)
       try cluster["n2"].require(Programs.beside("vipctl"), ["move", "n3"])
       try await cluster.holder(is: "n3")
       try await cluster.wait(until: "n3 has the list of n1") {
         try cluster.status("n3").connections?.oldElsewhere["n1"] == 1
       }
-      #expect(conversations.map(\.isWhole) == [true])
+      #expect(connections.map(\.isWhole) == [true])
     }
   }
 
@@ -71,7 +71,7 @@ struct ChannelTests {
     }
   }
 
-  @Test("Neither carrier passes: plain VRRP fails over, and each node names the port to open")
+  @Test("Neither transport passes: plain VRRP fails over, and each node names the port to open")
   func neither() async throws {
     try await Cluster.with(ClusterFile(), on: .lan(nodes: 2), daemons: false) { cluster in
       try start(cluster, behind: Self.dropFrames, Self.drop("udp dport 9112"))
@@ -199,12 +199,12 @@ struct ChannelTests {
 
       // The filter opens again after two seconds.
       try await Task.sleep(for: .seconds(3))
-      let conversations = try cluster.testbed.client.converse(with: Cluster.address)
+      let connections = try cluster.testbed.client.converse(with: Cluster.address)
       try cluster.command("drain", on: "n1")
       try await cluster.wait(until: "n2 has the list of n1") {
         try cluster.status("n2").connections?.oldElsewhere["n1"] == 1
       }
-      #expect(conversations.map(\.isWhole) == [true])
+      #expect(connections.map(\.isWhole) == [true])
     }
   }
 

@@ -120,12 +120,12 @@ struct FrameFloodTests {
       let before = try #require(try cluster.daemon("n2").firstThreadTime)
       let flood = try Flood(from: cluster.testbed.client, frames)
       try await Task.sleep(for: .seconds(5))
-      let carriers = try cluster.status("n2").peers.first?.carriers
+      let transports = try cluster.status("n2").peers.first?.carriers
       let record = try flood.stop()
       let used = try #require(try cluster.daemon("n2").firstThreadTime) - before
       print("\(record.perSecond) frames a second have used \(used) of CPU time")
       #expect(record.perSecond > 7500 && used < record.duration / 20)
-      #expect(carriers == ["udp", "ethernet"])
+      #expect(transports == ["udp", "ethernet"])
       #expect(cluster.testbed.holders(of: Cluster.address).map(\.name) == ["n1"])
     }
   }

@@ -14,13 +14,13 @@ import VRRP
 
 struct AgreementChecker: Checker {
   /// The last disturbance after which the settled cluster was checked.
-  private var examined: Instant?
+  private var checkedDisturbanceAt: Instant?
 
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     guard model.isSettled else { return [] }
     // Without a new disturbance, only a transition can change the result.
-    guard examined != model.lastDisturbance || step.trace.contains(where: \.isTransition) else { return [] }
-    examined = model.lastDisturbance
+    guard checkedDisturbanceAt != model.lastDisturbance || step.trace.contains(where: \.isTransition) else { return [] }
+    checkedDisturbanceAt = model.lastDisturbance
     return model.vrids.flatMap { violations(about: $0, model) }
   }
 

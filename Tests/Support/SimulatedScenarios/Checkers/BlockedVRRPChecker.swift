@@ -7,14 +7,15 @@ import VRRP
 
 struct BlockedVRRPChecker: Checker {
   /// The last disturbance after which each virtual router was checked.
-  private var examined: [VRID: Instant] = [:]
+  private var checkedDisturbanceAt: [VRID: Instant] = [:]
 
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     guard !model.carriesVRRP || model.nodes.contains(where: { !$0.hasLink }) else { return [] }
     return model.vrids.compactMap { vrid in
-      guard examined[vrid] != model.lastDisturbance, model.isSettledDirectly(vrid) && !model.hasOutcast(vrid)
+      guard checkedDisturbanceAt[vrid] != model.lastDisturbance,
+        model.isSettledDirectly(vrid) && !model.hasOutcast(vrid)
       else { return nil }
-      examined[vrid] = model.lastDisturbance
+      checkedDisturbanceAt[vrid] = model.lastDisturbance
       return violation(about: vrid, model)
     }
   }

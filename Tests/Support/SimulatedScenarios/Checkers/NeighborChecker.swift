@@ -19,7 +19,7 @@ struct NeighborChecker: Checker {
   private var deaf: [Place: [String]] = [:]
   /// The last advertisement of each node to each receiver when it stopped being Active, and whether it arrived.
   private var lastAdvertisements: [LastAdvertisement: (time: Instant, passage: Passage)] = [:]
-  private var examined: Instant?
+  private var checkedDisturbanceAt: Instant?
 
   private struct LastAdvertisement: Hashable {
     var from: Place
@@ -33,7 +33,7 @@ struct NeighborChecker: Checker {
     var announcer: String?
     var announcedAt = Instant(sinceBoot: .zero)
     /// Nodes that announced while the path to this client was cut, and when.
-    var missed: [String: Instant] = [:]
+    var missedAt: [String: Instant] = [:]
     /// Nodes whose last announcement arrived.
     var received: Set<String> = []
   }
@@ -44,10 +44,10 @@ struct NeighborChecker: Checker {
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     for event in step.trace { note(event, model) }
     noteLastAdvertisements(step)
-    guard let quiet = model.quietSince, examined != model.lastDisturbance,
+    guard let quiet = model.quietSince, checkedDisturbanceAt != model.lastDisturbance,
       step.time >= quiet + model.settlingTime + Self.announcingTime
     else { return [] }
-    examined = model.lastDisturbance
+    checkedDisturbanceAt = model.lastDisturbance
     return model.vrids.flatMap { violations(about: $0, model) }
   }
 
@@ -112,7 +112,7 @@ struct NeighborChecker: Checker {
   private func isExcused(
     _ log: AnnouncementLog, _ holder: String, _ vrid: VRID, _ lastIncompatibility: Instant?
   ) -> Bool {
-    guard let announcer = log.announcer else { return log.missed[holder] != nil }
+    guard let announcer = log.announcer else { return log.missedAt[holder] != nil }
     // Two holders that discard each other's advertisements do not know that the other one has misled a client.
     if let since = lastIncompatibility, log.announcedAt <= since { return true }
     let other = Place(node: announcer, vrid: vrid)
@@ -132,8 +132,8 @@ struct NeighborChecker: Checker {
         return true
       }
     }
-    guard let missed = log.missed[holder] else { return false }
-    return (yieldedAt ?? missed) <= missed
+    guard let missedAt = log.missedAt[holder] else { return false }
+    return (yieldedAt ?? missedAt) <= missedAt
   }
 }
 
@@ -149,7 +149,7 @@ extension NeighborChecker.AnnouncementLog {
       announcedAt = now
       received.remove(node)
     case .cut:
-      missed[node] = now
+      missedAt[node] = now
       received.remove(node)
     }
   }

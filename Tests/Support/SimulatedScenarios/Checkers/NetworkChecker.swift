@@ -9,7 +9,7 @@ import VRRP
 struct NetworkChecker: Checker {
   private var faults: [VRID: Fault] = [:]
   /// Nodes that have exchanged hellos with all others.
-  private var acquainted: Set<String> = []
+  private var discoveredNodes: Set<String> = []
 
   private struct Fault {
     var words: String
@@ -17,7 +17,7 @@ struct NetworkChecker: Checker {
   }
 
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
-    if model.isSettled { acquainted = Set(model.nodes.filter { $0.isRunning && $0.hasLink }.map(\.name)) }
+    if model.isSettled { discoveredNodes = Set(model.nodes.filter { $0.isRunning && $0.hasLink }.map(\.name)) }
     guard model.lastNetworkFault != nil else { return [] }
     var violations: [String] = []
     for (vrid, fault) in faults where fault.end < step.time {
@@ -47,7 +47,7 @@ struct NetworkChecker: Checker {
     return model.nodes.allSatisfy { node in
       !node.isFrozen && !node.isHanging && !node.hasManualAddresses
         && !node.hasOrphanedAddresses
-        && (!node.isRunning || acquainted.contains(node.name)) && model.isNamedByAll(node, vrid)
+        && (!node.isRunning || discoveredNodes.contains(node.name)) && model.isNamedByAll(node, vrid)
     } && files.allSatisfy { Set($0.addresses) == Set(files[0].addresses) }
   }
 

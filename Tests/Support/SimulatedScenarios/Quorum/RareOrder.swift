@@ -54,7 +54,7 @@ extension VotingHosts {
     pass(tenths: 10) { $0.sender + $0.receiver != 1 }
     for host in 0..<3 { reload(host, file: [0, 1, 2, 3, 4]) }
     hosts[0].wants = true
-    pass(tenths: 3) { !$0.ballot.flags.contains(.ask) }
+    pass(tenths: 3) { !$0.ballot.flags.contains(.requestsPromise) }
     daemons[1] = nil
     pass(tenths: 60)
   }

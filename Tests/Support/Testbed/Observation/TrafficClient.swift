@@ -44,7 +44,7 @@ public final class TrafficClient: Sendable {
 
     let namespaces = try node.living()
     let loop = try RequestLoop(target, period, deadline)
-    state = Mutex(State(tally: TrafficTally(started: .now(), noticed: noticed)))
+    state = Mutex(State(tally: TrafficTally(startedAt: .now(), noticed: noticed)))
     let thread = try startThread(named: "vipd-traffic") { [self] in
       guard namespaces.enterNetwork() == 0 else { return }
       HostThread.becomeRealTime()

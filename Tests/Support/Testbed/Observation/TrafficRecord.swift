@@ -2,7 +2,7 @@
 
 import NetworkTypes
 
-/// The record of a measuring client up to `ended`.
+/// The record of a measuring client up to `endedAt`.
 public struct TrafficRecord: Sendable, Hashable {
   /// Which nodes responded, in order. A new span begins when another node responds, and after each outage.
   public internal(set) var spans: [Span] = []
@@ -16,8 +16,8 @@ public struct TrafficRecord: Sendable, Hashable {
   /// The number of failed requests for each reason.
   public internal(set) var failures: [RequestFailure: Int] = [:]
 
-  public internal(set) var started: Instant
-  public internal(set) var ended: Instant
+  public internal(set) var startedAt: Instant
+  public internal(set) var endedAt: Instant
   /// The longest time for which the client did not get CPU time, and so did not measure.
   public internal(set) var longestStall: Duration = .zero
 
@@ -47,7 +47,7 @@ public struct TrafficRecord: Sendable, Hashable {
   /// The longest outage after `moment`, including the current one; zero if there was none. If it began before `moment`, only the
   /// rest counts.
   public func longestOutage(since moment: Instant) -> Duration {
-    let ongoing = ongoingOutage.map { ended - max($0, moment) } ?? .zero
+    let ongoing = ongoingOutage.map { endedAt - max($0, moment) } ?? .zero
     return outages.filter { $0.end > moment }.map { $0.end - max($0.start, moment) }.reduce(ongoing, max)
   }
 
@@ -78,10 +78,10 @@ struct TrafficTally: Sendable {
   /// When each request after the latest answered one was sent.
   private var sendTimes: [Instant] = []
 
-  init(started: Instant, noticed: Duration) {
-    record = TrafficRecord(started: started, ended: started)
+  init(startedAt: Instant, noticed: Duration) {
+    record = TrafficRecord(startedAt: startedAt, endedAt: startedAt)
     self.noticed = noticed
-    latestAnswer = started
+    latestAnswer = startedAt
   }
 
   /// Requests are numbered from 0, without gaps.
@@ -122,7 +122,7 @@ struct TrafficTally: Sendable {
   /// The record up to `moment`.
   func record(at moment: Instant) -> TrafficRecord {
     var record = record
-    record.ended = moment
+    record.endedAt = moment
     if let start = sendTimes.first.map({ max($0, latestAnswer) }), moment - start > noticed {
       record.ongoingOutage = start
     }

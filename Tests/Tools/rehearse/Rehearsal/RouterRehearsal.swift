@@ -36,7 +36,7 @@ struct RouterRehearsal {
     }
     report = RehearsalReport.Router(
       name: router.name.rawValue, addresses: addresses, port: port, interval: router.interval.duration,
-      nodes: router.candidates.map(\.node.rawValue), started: .now(), ended: .now())
+      nodes: router.candidates.map(\.node.rawValue), startedAt: .now(), endedAt: .now())
   }
 
   /// - Parameters:
@@ -61,7 +61,7 @@ struct RouterRehearsal {
       }
     }
     report.traffic = clients.map { $0.stop() }
-    report.ended = .now()
+    report.endedAt = .now()
     report.holdings = harness.watch.holdings(of: report.addresses.first ?? "")
     return report
   }

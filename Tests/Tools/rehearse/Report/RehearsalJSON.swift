@@ -18,8 +18,8 @@ extension RehearsalReport.Router {
   fileprivate var json: JSONObject {
     [
       "name": name, "addresses": addresses, "port": port, "interval_seconds": interval.inSeconds,
-      "duration_seconds": (ended - started).inSeconds, "longest_hiccup_seconds": longestHiccup.inSeconds,
-      "rows": rows.map { $0.json(since: started) },
+      "duration_seconds": (endedAt - startedAt).inSeconds, "longest_hiccup_seconds": longestHiccup.inSeconds,
+      "rows": rows.map { $0.json(since: startedAt) },
     ]
   }
 }

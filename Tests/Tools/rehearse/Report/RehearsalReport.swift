@@ -26,8 +26,8 @@ struct RehearsalReport: Sendable, Hashable {
     /// In order of preference.
     var nodes: [String]
     var rows: [Row] = []
-    var started: Instant
-    var ended: Instant
+    var startedAt: Instant
+    var endedAt: Instant
     /// Which node held the first address at which time, as reported by the nodes' kernels.
     var holdings: [HolderWatch.Holding] = []
     /// The record of each address's client.

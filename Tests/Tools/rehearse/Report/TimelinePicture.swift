@@ -68,8 +68,8 @@ private struct TimelinePanel {
   }
 
   private static func x(_ moment: Instant, in router: RehearsalReport.Router) -> Double {
-    let whole = max((router.ended - router.started) / .milliseconds(1), 1)
-    let part = (moment - router.started) / .milliseconds(1)
+    let whole = max((router.endedAt - router.startedAt) / .milliseconds(1), 1)
+    let part = (moment - router.startedAt) / .milliseconds(1)
     return left + (right - left) * min(max(part / whole, 0), 1)
   }
 
@@ -82,11 +82,11 @@ private struct TimelinePanel {
   }
 
   private var axis: String {
-    let whole = (router.ended - router.started) / .seconds(1)
+    let whole = (router.endedAt - router.startedAt) / .seconds(1)
     let step = [0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600].first { whole / $0 <= 14 } ?? 1200
     return (0...Int(whole / step)).map { tick in
       let seconds = Double(tick) * step
-      let x = x(router.started + .milliseconds(Int(seconds * 1000)))
+      let x = x(router.startedAt + .milliseconds(Int(seconds * 1000)))
       let label = step < 1 ? "\((seconds * 10).rounded() / 10) s" : "\(Int(seconds)) s"
       return element("line", ["class": "rule", "x1": x, "y1": lanesTop, "x2": x, "y2": lanesBottom + 4])
         + centered(label, "quiet", x, lanesBottom + 20)
@@ -108,9 +108,9 @@ private struct TimelinePanel {
     let top = lanesTop + Double(index) * Self.laneHeight
     var drawing = laneHead(node, top: top)
     for holding in router.holdings where holding.node == node {
-      let end = holding.to ?? router.ended
-      guard end > router.started, holding.from < router.ended else { continue }
-      let text = "\(node) held it for \((end - max(holding.from, router.started)).inWords)"
+      let end = holding.to ?? router.endedAt
+      guard end > router.startedAt, holding.from < router.endedAt else { continue }
+      let text = "\(node) held it for \((end - max(holding.from, router.startedAt)).inWords)"
       drawing += bar(color(of: node), holding.from, end, top: top + 8, height: 18, text)
     }
     for fault in router.rows where fault.node == node && !fault.isRepair {
