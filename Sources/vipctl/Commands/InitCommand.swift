@@ -38,7 +38,7 @@ struct InitCommand: AsyncParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Write the checks and settings for Traefik on Swarm managers, and open the monitoring port. `docker service ls` shows the service's name.",
+      "Write the checks and settings for Traefik on Swarm managers. `docker service ls` shows the service's name.",
       valueName: "service"))
   var traefik: String?
 
