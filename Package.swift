@@ -248,7 +248,10 @@ let package = Package(
     program("Tests/Tools/benchmark", ["Testbed", argumentParser] + support, exclude: ["run"]),
     program(
       "Tests/Tools/explore",
-      ["SimulatedScenarios", "Simulator", "Failover", "Connections", "HostTools", "Repository", "CLinux"],
+      [
+        "SimulatedScenarios", "Simulator", "Failover", "Connections", "NetworkTypes", "HostTools", "Repository",
+        "CLinux",
+      ],
       exclude: ["run"]),
     program("Tests/Tools/draw", ["Testbed"]),
     // For `swift build --target programs`.

@@ -36,9 +36,14 @@ public struct Simulation: Sendable {
   /// The index of the host that receives datagrams to an address.
   var owners: [IPAddress: Int] = [:]
 
+  @TaskLocal public static var observer: (any Observer)?
+
   /// Sees each node after each event, with all directives, including those that the simulation does not perform.
-  @TaskLocal public static var observer: Observer?
-  public typealias Observer = @Sendable (Node, [Directive], Instant) -> Void
+  ///
+  /// This is a protocol because binding a task-local closure crashes in optimized builds of Swift 6.3.
+  public protocol Observer: Sendable {
+    func record(_ directives: [Directive], of node: Node, at now: Instant)
+  }
 
   /// Time from the start of vipd to the first results of its trackers.
   static let firstCheckDelay: Duration = .milliseconds(10)
@@ -333,7 +338,7 @@ extension Simulation {
   mutating func handle(_ event: NodeEvent, on node: Int, isRoutine: Bool = false) {
     if !isRoutine { hosts[node].isSpinning = false }
     let directives = hosts[node].vipd?.handle(event, at: now) ?? []
-    if let observer = Self.observer, let vipd = hosts[node].vipd { observer(vipd, directives, now) }
+    if let observer = Self.observer, let vipd = hosts[node].vipd { observer.record(directives, of: vipd, at: now) }
     traceState(of: node)
     let isRoutine = isRoutine && !directives.contains(where: \.isTransition)
     // As in the daemon, reports come last.

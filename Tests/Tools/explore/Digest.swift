@@ -8,6 +8,7 @@ import Connections
 import Failover
 import Glibc
 import HostTools
+import NetworkTypes
 import Repository
 import SimulatedScenarios
 import Simulator
@@ -18,27 +19,48 @@ func printDigests(of seeds: ClosedRange<UInt64>) -> Never {
   guard getenv("SWIFT_DETERMINISTIC_HASHING") != nil else { fail("a digest needs SWIFT_DETERMINISTIC_HASHING=1") }
   let directory = Repository.root + "/Tests/Simulation/Scenarios"
   let files = SmallFile.names(in: directory).filter { $0.hasSuffix(".txt") }.sorted()
-  printDigest(of: "scenarios", files) { _ = scenario(in: "\(directory)/\($0)").run(detail: .nothing) }
-  printDigest(of: "random clusters", seeds) { _ = ScenarioGenerator.scenario(seed: $0).run(detail: .nothing) }
+  printDigest(of: "scenarios", files) { _ = scenario(in: "\(directory)/\($0)").run(detail: .nothing, checkers: []) }
+  printDigest(of: "random clusters", seeds) {
+    _ = ScenarioGenerator.scenario(seed: $0).run(detail: .nothing, checkers: [])
+  }
   printDigest(of: "clusters in quorum mode", seeds) { _ = QuorumCluster.drawn(seed: $0) }
   exit(0)
 }
 
-private final class Digest: Sendable {
-  struct State {
+private func printDigest<Input>(of title: String, _ inputs: some Collection<Input>, run: (Input) -> Void) {
+  let digest = Digest()
+  for (index, input) in inputs.enumerated() {
+    show("\(index) of \(inputs.count) \(title)")
+    digest.beginRun()
+    Simulation.$observer.withValue(digest) { run(input) }
+  }
+  show("")
+  print("\(digest.hexadecimal)  \(inputs.count) \(title), \(digest.directiveCount) directives")
+}
+
+private final class Digest: Simulation.Observer {
+  private struct State {
     var hasher = Hasher()
     var directiveCount = 0
     /// The observer of each node in the present run, by the node's name.
     var connectionObservers: [String: NodeObserver] = [:]
   }
 
-  let state = Mutex(State())
-}
+  private let state = Mutex(State())
 
-private func printDigest<Input>(of title: String, _ inputs: some Collection<Input>, run: (Input) -> Void) {
-  let digest = Digest()
-  let record: Simulation.Observer = { node, directives, now in
-    digest.state.withLock { state in
+  var directiveCount: Int { state.withLock { $0.directiveCount } }
+
+  var hexadecimal: String {
+    let hasher = state.withLock { $0.hasher }
+    return String(UInt(bitPattern: hasher.finalize()), radix: 16)
+  }
+
+  func beginRun() {
+    state.withLock { $0.connectionObservers = [:] }
+  }
+
+  func record(_ directives: [Directive], of node: Node, at now: Instant) {
+    state.withLock { state in
       let name = node.conditions.name
       let events = state.connectionObservers[name, default: NodeObserver()].events(for: directives, of: node, at: now)
       state.hasher.combine(name)
@@ -49,13 +71,4 @@ private func printDigest<Input>(of title: String, _ inputs: some Collection<Inpu
       state.directiveCount += directives.count
     }
   }
-  for (index, input) in inputs.enumerated() {
-    show("\(index) of \(inputs.count) \(title)")
-    digest.state.withLock { $0.connectionObservers = [:] }
-    Simulation.$observer.withValue(record) { run(input) }
-  }
-  show("")
-  let result = digest.state.withLock { $0 }
-  let hash = String(UInt(bitPattern: result.hasher.finalize()), radix: 16)
-  print("\(hash)  \(inputs.count) \(title), \(result.directiveCount) directives")
 }
