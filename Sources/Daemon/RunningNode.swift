@@ -113,7 +113,6 @@ actor RunningNode {
   func start() throws {
     let delegate = NodeDriver.Delegate(
       perform: { directive, now in self.perform(directive, at: now) },
-      desiredStateChanged: { desired in self.sendQuorumLimits(of: desired) },
       takeEvents: { self.hooks.takeEvents() },
       nextDeadline: { earliest(self.watchdog?.nextFeed, self.hooks.deadline) },
       timerFired: { now in self.timerFired(at: now) },
@@ -248,10 +247,6 @@ actor RunningNode {
     }
   }
 
-  private func sendQuorumLimits(of desired: DesiredState) {
-    for holding in desired.holdings where holding.isStrict { hooks.sendQuorumLimit(of: holding.vrid) }
-  }
-
   /// Why the election has made a transition.
   private func reason(for transition: Transition, in router: VirtualRouterConfiguration, at now: Instant) -> String {
     let health = driver.node.routers[router.vrid]?.participation.health
@@ -294,14 +289,12 @@ extension RunningNode: ControlSource {
 
   private func dispatch(_ command: ControlCommand) async throws(ControlFailure) -> String {
     let drainCommands = DrainCommands(context: context, drains: drains, connections: setup.connections)
-    let electionCommands = ElectionCommands(context: context)
     switch command {
     case .reload: return try await reload(for: .request)
     case .compareFiles: return try await reloader.compareFiles()
     case .drain(let request): return try await drainCommands.drain(request)
     case .resume: return try await drainCommands.resume()
-    case .move(let successor, let words): return try await electionCommands.move(words, to: successor)
-    case .forget(let voter): return try electionCommands.forget(voter)
+    case .move(let successor, let words): return try await ElectionCommands(context: context).move(words, to: successor)
     }
   }
 

@@ -37,7 +37,6 @@ struct Vipctl: AsyncParsableCommand {
         subcommands: [
           StatusCommand.self, HistoryCommand.self, WatchCommand.self, ProbeCommand.self,
           MoveCommand.self, DrainCommand.self, ResumeCommand.self, ReloadCommand.self,
-          ForgetCommand.self,
         ]),
       CommandGroup(name: "Network and host", subcommands: [DoctorCommand.self, KeygenCommand.self]),
       // These do not need a running vipd.

@@ -1,5 +1,4 @@
-// The durations of the protocol between nodes, each with the reason for its value. VRRP's own are in `VirtualRouter`,
-// and those on which the proof of the quorum rests are in `QuorumRule`.
+// The durations of the protocol between nodes, each with the reason for its value. VRRP's own are in `VirtualRouter`.
 
 import Peers
 import RouterTypes
@@ -166,7 +165,6 @@ extension VirtualRouterConfiguration {
 
   /// The time within which a handover to one successor has succeeded or failed.
   public var maxHandoverTime: Duration {
-    let steps = Timing.handoverStepTimeout * 2 + Timing.plainTakeoverTimeout(parameters, afterRelease: false)
-    return steps + (quorumRule?.term ?? .zero)
+    Timing.handoverStepTimeout * 2 + Timing.plainTakeoverTimeout(parameters, afterRelease: false)
   }
 }

@@ -2,10 +2,9 @@
 //
 // Hooks run in a helper process, and normally follow the target role that vipd sends. But if vipd fails while it is the
 // holder, another node takes over, and vipd cannot tell the hooks. So the Active role is a lease:
-// - Each heartbeat from vipd renews it. In quorum mode, it lasts as long as the votes instead.
-// - When it expires, the helper switches to a *substitute* role: `fault` if vipd hangs, and `stop` if vipd has exited
-//   or in quorum mode.
-// - The substitute ends when vipd sends a new target role, or when regular heartbeats (in quorum mode, votes) return.
+// - Each heartbeat from vipd renews it.
+// - When it expires, the helper switches to a *substitute* role: `fault` if vipd hangs, and `stop` if vipd has exited.
+// - The substitute ends when vipd sends a new target role, or when regular heartbeats return.
 
 import Configuration
 import NetworkTypes
@@ -20,7 +19,6 @@ struct HookLease: Sendable {
 
   /// The latest target role that vipd has sent.
   private var target: TargetRole?
-  private(set) var needsQuorum = false
   /// The target role that replaces vipd's after the Active role has expired; otherwise nil.
   private(set) var substitute: TargetRole?
   /// Whether an expired Active role may be restored. False if vipd has since sent a target role that the helper
@@ -29,25 +27,22 @@ struct HookLease: Sendable {
   private var hasDaemonExited = false
   private var lastHeardAt = Instant(sinceBoot: .zero)
   private var leaseEnd: Instant?
-  private var votesEnd = Instant(sinceBoot: .zero)
 
   var effectiveTarget: TargetRole? { substitute ?? target }
 
   /// When the hooks switch to the substitute role unless the lease is renewed; nil if no switch is pending.
   var deadline: Instant? {
     guard target?.isHolding == true, substitute?.role != substituteRole else { return nil }
-    return needsQuorum ? votesEnd : leaseEnd
+    return leaseEnd
   }
 
   /// The role that follows an expired Active role. A hung vipd may recover, so it causes `fault` rather than `stop`.
-  /// Quorum mode always uses `stop`, because that role runs the hooks that protect data.
-  private var substituteRole: ClusterConfiguration.Role { hasDaemonExited || needsQuorum ? .stop : .fault }
+  private var substituteRole: ClusterConfiguration.Role { hasDaemonExited ? .stop : .fault }
 
   // MARK: What vipd does
 
-  mutating func receive(_ new: TargetRole, needsQuorum: Bool, at now: Instant) {
+  mutating func receive(_ new: TargetRole, at now: Instant) {
     target = new
-    self.needsQuorum = needsQuorum
     substitute = nil
     mayResume = true
     renew(at: now)
@@ -55,16 +50,11 @@ struct HookLease: Sendable {
 
   mutating func refuseTarget() { mayResume = false }
 
-  /// Renews the lease. Outside quorum mode, the second heartbeat after a stall also restores an expired Active role.
-  /// The first one does not, because vipd may be about to report that it has lost the addresses.
+  /// Renews the lease. The second heartbeat after a stall also restores an expired Active role. The first one does not,
+  /// because vipd may be about to report that it has lost the addresses.
   mutating func receiveHeartbeat(at now: Instant) {
-    if !needsQuorum, now - lastHeardAt < Self.maxHeartbeatGap { resume() }
+    if now - lastHeardAt < Self.maxHeartbeatGap { resume() }
     renew(at: now)
-  }
-
-  mutating func receiveVotes(until end: Instant, at now: Instant) {
-    votesEnd = end
-    if needsQuorum, now < end { resume() }
   }
 
   mutating func daemonExited(at now: Instant) {

@@ -6,7 +6,6 @@
 //   through restarting a service.
 // - The interruptible queue has all other hooks. They are retried until they succeed, and killed if the node gains or
 //   loses the addresses. The queue is separate so that a hung script cannot delay the move of a cloud address.
-// - In quorum mode, all hooks use the interruptible queue, because the next holder waits only for a limited time.
 //
 // Each queue runs one hook at a time. If the role changes several times while a hook runs, only the hooks of the latest
 // role run afterward.
@@ -24,11 +23,9 @@ public struct HookSchedule: Sendable {
   public enum Event: Sendable {
     /// vipd has sent a target role. `hooks` lists all of the virtual router's hooks that this helper is responsible for
     /// on this node, regardless of their roles.
-    case target(TargetRole, hooks: [Hook], needsQuorum: Bool)
+    case target(TargetRole, hooks: [Hook])
     /// vipd has sent a target role for a virtual router whose definition the helper cannot find in the cluster file.
     case refusedTarget
-    /// A quorum has voted for this node as the holder until the given time.
-    case votes(until: Instant)
     /// A periodic message that shows that vipd's VRRP thread is still running.
     case heartbeat
     case daemonExited
@@ -77,14 +74,11 @@ public struct HookSchedule: Sendable {
     let oldTarget = lease.effectiveTarget
     var isTargetNew = false
     switch event {
-    case .target(let target, let hooks, let needsQuorum):
+    case .target(let target, let hooks):
       self.hooks = hooks
       isTargetNew = true
-      lease.receive(target, needsQuorum: needsQuorum, at: now)
-      // Check for expiry right away, because the votes may have run out before the helper read this message.
-      lease.expireIfDue(at: now)
+      lease.receive(target, at: now)
     case .refusedTarget: lease.refuseTarget()
-    case .votes(let end): lease.receiveVotes(until: end, at: now)
     case .heartbeat: lease.receiveHeartbeat(at: now)
     case .daemonExited: lease.daemonExited(at: now)
     case .pause: lease.excusePause(at: now)
@@ -100,7 +94,9 @@ public struct HookSchedule: Sendable {
     var actions: [Action] = []
     if isTargetNew || target.role != oldTarget?.role {
       begin(target, after: oldTarget)
-      actions += QueueKind.allCases.filter { mustInterrupt($0, for: target) }.map(Action.kill)
+      if let run = runs[.interruptible], run.target.isHolding != target.isHolding {
+        actions.append(.kill(.interruptible))
+      }
     }
     for queueKind in QueueKind.allCases {
       let target = queueKind == .uninterruptible ? scriptTarget ?? target : target
@@ -134,12 +130,6 @@ public struct HookSchedule: Sendable {
   /// Whether a hook is running, or hooks will have to run when the lease ends.
   public var hasWork: Bool { isRunningHook || lease.deadline != nil }
 
-  public var needsQuorum: Bool { lease.needsQuorum }
-
-  /// Whether, in quorum mode, a hook is running although this node's target role is not the holder's. The next holder
-  /// waits for such a hook.
-  public var isStoppingForQuorum: Bool { needsQuorum && isRunningHook && lease.effectiveTarget?.isHolding == false }
-
   // MARK: - Target roles
 
   private mutating func begin(_ target: TargetRole, after old: TargetRole?) {
@@ -159,27 +149,13 @@ public struct HookSchedule: Sendable {
     }
   }
 
-  private func queueKind(of hook: Hook) -> QueueKind {
-    hook.runsOnce && !needsQuorum ? .uninterruptible : .interruptible
-  }
-
-  private func mustInterrupt(_ queueKind: QueueKind, for target: TargetRole) -> Bool {
-    // In quorum mode, even the uninterruptible queue's script is killed. It may have started before a reload turned
-    // quorum mode on.
-    guard queueKind == .interruptible || needsQuorum else { return false }
-    guard let run = runs[queueKind], run.target.isHolding != target.isHolding else { return false }
-    // In quorum mode, let a run-once script from the standby role finish if no hook of the Active role is waiting for
-    // it.
-    let isIdleTakeover = target.isHolding && queues[.interruptible]?.isInFirstRound != true
-    return !run.hook.runsOnce || !isIdleTakeover
-  }
+  private func queueKind(of hook: Hook) -> QueueKind { hook.runsOnce ? .uninterruptible : .interruptible }
 
   // MARK: - Runs
 
   /// - Returns: The hook to start; nil if the queue is busy, or nothing is due.
   private mutating func startRun(in queueKind: QueueKind, for target: TargetRole, at now: Instant) -> Hook? {
-    let isBusy = needsQuorum ? isRunningHook : runs[queueKind] != nil
-    guard !isBusy else { return nil }
+    guard runs[queueKind] == nil else { return nil }
     while let hook = queues[queueKind]?.dueHook(at: now) {
       if let failure = deferral(of: hook, at: now) {
         queues[queueKind]?.finishTurn(with: failure, at: now)

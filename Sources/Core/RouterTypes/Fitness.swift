@@ -13,8 +13,7 @@ public struct Fitness: Sendable, Hashable {
   /// How much lower the priority is than in good health. It ranks nodes that are all unhealthy.
   public var penalty: UInt8
   public var failback: Failback
-  /// Whether the node could hold the addresses if it were asked to. False if it cannot get a quorum, or is missing from
-  /// a member's configuration.
+  /// Whether the node could hold the addresses if it were asked to. False if a member's configuration lacks it.
   public var isEligible: Bool
 
   /// When a node takes the addresses from a holder that has a lower priority, but is as healthy.

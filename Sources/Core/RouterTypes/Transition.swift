@@ -42,8 +42,6 @@ public struct Transition: Sendable, Hashable {
     case absence(Duration)
     /// This node was Active until vipd restarted, a moment ago. No other node can have taken over.
     case resumption
-    /// No quorum has renewed this holder's lease.
-    case noQuorum
   }
 }
 
@@ -54,7 +52,7 @@ extension Transition.Reason {
     case .silence(let router), .released(let router), .preemption(let router), .moved(let router),
       .superseded(let router), .unheard(let router):
       router
-    case .startup, .addressOwner, .noAdvertisement, .blocker, .absence, .resumption, .noQuorum: nil
+    case .startup, .addressOwner, .noAdvertisement, .blocker, .absence, .resumption: nil
     }
   }
 }
@@ -98,8 +96,7 @@ public enum ParticipationBlocker: Sendable, Hashable {
   /// This node is drained. Unless the drain is forced, a holder keeps the addresses until another node takes
   /// over.
   case drained(isForced: Bool)
-  /// A reload changed this node's own address, its interface, address ownership, or quorum mode, so the virtual router
-  /// restarts.
+  /// A reload changed this node's own address, its interface, or address ownership, so the virtual router restarts.
   case reconfigured
   /// The virtual router, or this node's part in it, was removed from the configuration.
   case removed
@@ -139,8 +136,6 @@ public enum ParticipationBlocker: Sendable, Hashable {
   case notPrimary(String)
   /// A tracker of weight 0 was not checked yet.
   case trackerUnchecked(String)
-  /// This node only votes.
-  case witness
 }
 
 extension ParticipationBlocker {
@@ -150,7 +145,7 @@ extension ParticipationBlocker {
     case .interfaceMissing, .interfaceDown, .addressNotHeld, .addressNotOn: true
     case .stopped, .drained, .reconfigured, .removed, .interfaceReplaced, .addressOnLoopback, .peersElsewhere,
       .linkLocalMissing, .groupJoinFailed, .networkMissing, .networkFailed, .addressesRefused, .firewall,
-      .trackerDown, .unhealthy, .trackerUnchecked, .witness, .notPrimary, .leaseNotRenewed:
+      .trackerDown, .unhealthy, .trackerUnchecked, .notPrimary, .leaseNotRenewed:
       false
     }
   }
@@ -161,7 +156,7 @@ extension ParticipationBlocker {
     case .stopped, .drained, .unhealthy, .trackerDown, .removed: true
     case .reconfigured, .interfaceMissing, .interfaceDown, .interfaceReplaced, .addressNotHeld, .addressNotOn,
       .addressOnLoopback, .peersElsewhere, .linkLocalMissing, .groupJoinFailed, .networkMissing, .networkFailed,
-      .addressesRefused, .leaseNotRenewed, .trackerUnchecked, .witness, .notPrimary, .firewall:
+      .addressesRefused, .leaseNotRenewed, .trackerUnchecked, .notPrimary, .firewall:
       false
     }
   }
@@ -172,7 +167,7 @@ extension ParticipationBlocker {
     case .drained(isForced: false), .networkFailed: true
     case .drained(isForced: true), .stopped, .reconfigured, .removed, .interfaceMissing, .interfaceDown,
       .interfaceReplaced, .addressNotHeld, .addressNotOn, .addressOnLoopback, .peersElsewhere, .linkLocalMissing,
-      .groupJoinFailed, .networkMissing, .addressesRefused, .trackerDown, .unhealthy, .trackerUnchecked, .witness,
+      .groupJoinFailed, .networkMissing, .addressesRefused, .trackerDown, .unhealthy, .trackerUnchecked,
       .notPrimary, .firewall, .leaseNotRenewed:
       false
     }

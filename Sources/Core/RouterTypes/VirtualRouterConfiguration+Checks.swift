@@ -45,13 +45,12 @@ extension FamilyConfiguration {
 
 extension VirtualRouterConfiguration {
   /// Whether the virtual router can switch from `old` to this configuration without a restart. The node's own addresses
-  /// and interfaces must stay the same, and so must whether it is the address owner, and whether it needs a quorum.
+  /// and interfaces must stay the same, and so must whether it is the address owner.
   public func canReconfigureInPlace(from old: VirtualRouterConfiguration) -> Bool {
-    let hasSameQuorumMode = (quorumRule == nil) == (old.quorumRule == nil)
     let hasSameOwnership = (priority == .addressOwner) == (old.priority == .addressOwner)
     let hasSameAddresses = families.map(\.localAddress) == old.families.map(\.localAddress)
     let hasSameInterfaces = families.map(\.interface) == old.families.map(\.interface)
-    return hasSameQuorumMode && hasSameOwnership && hasSameAddresses && hasSameInterfaces
+    return hasSameOwnership && hasSameAddresses && hasSameInterfaces
   }
 
   /// The parameters of the state machine. Both families share one, which uses the first family's primary address.

@@ -35,8 +35,8 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
   /// The settings for signed advertisements; nil for none. They are equal in all virtual routers of a node, except for
   /// the window.
   public var signing: Signing?
-  /// The settings of quorum mode; nil if that mode is off, so that each side of a partition elects its own holder.
-  public var quorumRule: QuorumRule?
+  /// Always nil.
+  private var quorumRule: Bool?
   /// The addresses at which the vipd daemons reach each other, by node name: each node's first configured address of
   /// each family. If there is no entry, the addresses for VRRP are used.
   public var firstAddresses: [String: [IPAddress]]
@@ -47,7 +47,6 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
     trackers: [TrackerWeight] = [], demotionStep: Int? = nil, password: SimplePassword? = nil, routes: [Route] = [],
     hookTimeout: Duration? = nil, restartTime: Duration? = nil,
     signing: Signing? = nil,
-    quorumRule: QuorumRule? = nil,
     firstAddresses: [String: [IPAddress]] = [:]
   ) {
     self.name = name
@@ -64,7 +63,6 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
     self.hookTimeout = hookTimeout
     self.restartTime = restartTime
     self.signing = signing
-    self.quorumRule = quorumRule
     self.firstAddresses = firstAddresses
   }
 }

@@ -1,5 +1,5 @@
-// The state machine of RFC 9568 §6.4. It knows nothing about members, leases, trackers, or votes: `Election` in the
-// module `Failover` does.
+// The state machine of RFC 9568 §6.4. It knows nothing about members, leases, or trackers: `Election` in the module
+// `Failover` does.
 //
 // A value without a clock or I/O. The caller passes in events and the time, and performs the returned actions. The ids
 // in the comments are those of Protocol.md. Two events are not in the RFC. Each makes one of the RFC's transitions, for

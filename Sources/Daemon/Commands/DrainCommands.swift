@@ -111,8 +111,7 @@ struct DrainCommands {
   /// The setting that --wait needs in order to keep connections, as words for the admin; nil if none is missing.
   private var missingSettingForWaiting: String? {
     let all = driver.node.configurations
-    // In quorum mode, --wait only waits until the other nodes have a quorum.
-    let unkept = all.filter { !$0.keepsConnections && $0.quorumRule == nil }
+    let unkept = all.filter { !$0.keepsConnections }
     let keepsNone = unkept.count == all.count
     let concerned = unkept.filter { router in
       let isWholeFileUnkept = keepsNone && router.service == nil
@@ -139,9 +138,7 @@ struct DrainCommands {
   private func confirmation(of request: DrainRequest, handedOver: [VirtualRouterConfiguration]) -> String {
     let end = request.duration.map { "for \($0.inWords)" } ?? "until `vipctl resume` or its next boot"
     let handover = handedOver.isEmpty ? "it held no address" : "\(handedOver.names) handed over"
-    let isWitness = context.cluster.labels == nil && driver.node.routers.allSatisfy(\.isWitness)
-    let effect =
-      request.isForced || isWitness ? "it takes no address" : "it takes an address only if no other node can"
+    let effect = request.isForced ? "it takes no address" : "it takes an address only if no other node can"
     return "\(context.name) is drained \(end): \(handover), and \(effect)"
   }
 

@@ -1,4 +1,4 @@
-// `vipctl move`, which pins addresses to a node, and `vipctl forget`, which gives up on a voter.
+// `vipctl move`, which pins addresses to a node.
 
 import Configuration
 import ControlAPI
@@ -31,14 +31,6 @@ struct ElectionCommands {
     if let failure = await observer.waitForTakeover(of: moving, by: successor) { throw ControlFailure(failure) }
     await driver.waitForKernel()
     return "\(successor) holds \(moving.names) until it fails, or until `vipctl resume` on \(successor)"
-  }
-
-  /// An admin declares that a node is gone, so that this one no longer waits for it to confirm a list of voters.
-  func forget(_ voter: String) throws(ControlFailure) -> String {
-    if let obstacle = driver.checks.forgetObstacle(voter) { throw ControlFailure("\(voter): \(obstacle)") }
-    context.reporter.publish(.daemon, "an admin has declared that \(voter) is gone")
-    driver.submit(.forget(voter))
-    return "\(context.name) no longer waits for \(voter) (run this on the other nodes too)"
   }
 
   /// The virtual routers that a request means: at least one.

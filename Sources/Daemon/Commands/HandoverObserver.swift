@@ -54,14 +54,7 @@ struct HandoverObserver {
 
   /// When a virtual router's handover is over at the latest; nil if it is over.
   private func handoverDeadline(of configuration: VirtualRouterConfiguration) -> Instant? {
-    if driver.checks.isHandingOver(configuration.vrid) { return .now() + configuration.maxHandoverTime }
-    // In quorum mode, the successor gets its votes only after this node has released the addresses.
-    guard let term = configuration.quorumRule?.term, let router = driver.node.routers[configuration.vrid] else {
-      return nil
-    }
-    let awaitsVotes = !router.isActive && !hasSuccessor(configuration)
-    let end = router.roleHistory.since + term
-    return awaitsVotes && .now() < end ? end : nil
+    driver.checks.isHandingOver(configuration.vrid) ? .now() + configuration.maxHandoverTime : nil
   }
 }
 

@@ -15,8 +15,6 @@ public enum ControlCommand: Sendable {
   ///
   /// - Parameter only: names of virtual routers, or addresses. Empty for all that the node can hold.
   case move(to: String, only: [String])
-  /// Stops waiting for a voter that is gone.
-  case forget(node: String)
   /// Ends a drain, all demotions, and a move to this node.
   case resume
 
@@ -26,7 +24,6 @@ public enum ControlCommand: Sendable {
     case .reload, .compareFiles: "reload"
     case .drain: "drain"
     case .move: "move"
-    case .forget(let node): "forget \(node)"
     case .resume: "resume"
     }
   }
@@ -92,15 +89,6 @@ extension ControlCommand {
     }
     guard !node.isEmpty else { throw ControlFailure("to: name the node that takes over (to=NODE)") }
     return .move(to: node, only: selection)
-  }
-
-  /// Parses `node=NAME`.
-  static func forget(query: Substring) throws(ControlFailure) -> ControlCommand {
-    let node = String(query.trimmingPrefix("node="))
-    guard query.hasPrefix("node="), NodeName(node) != nil else {
-      throw ControlFailure("node: name the node that is gone (node=NAME)")
-    }
-    return .forget(node: node)
   }
 
   private static func nameAndValue(of option: Substring) -> (String, String)? {

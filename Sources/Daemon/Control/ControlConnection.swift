@@ -172,7 +172,6 @@ final class ControlConnection: ChannelInboundHandler {
     case .success(.reload): perform(query, as: ControlCommand.reload(query:))
     case .success(.resume): perform(.resume)
     case .success(.move): perform(query, as: ControlCommand.move(query:))
-    case .success(.forget): perform(query, as: ControlCommand.forget(query:))
     case .success(.drain): perform(query, as: ControlCommand.drain(query:))
     }
   }

@@ -16,7 +16,6 @@ enum ControlRoute: String, CaseIterable, Sendable {
   case history = "/v1/history"
   case reload = "/v1/reload"
   case move = "/v1/move"
-  case forget = "/v1/forget"
   case drain = "/v1/drain"
   case resume = "/v1/resume"
 
@@ -25,7 +24,7 @@ enum ControlRoute: String, CaseIterable, Sendable {
   var isCommand: Bool {
     switch self {
     case .index, .health, .metrics, .status, .events, .history: false
-    case .reload, .move, .forget, .drain, .resume: true
+    case .reload, .move, .drain, .resume: true
     }
   }
 
@@ -54,7 +53,6 @@ enum ControlRoute: String, CaseIterable, Sendable {
     case .history: "the last 1,000 transitions, as JSON"
     case .reload: "reload the cluster file (Unix socket only)"
     case .move: "move addresses to a node; ?to=NODE&only=ADDRESS (Unix socket only)"
-    case .forget: "stop waiting for a voter that is gone; ?node=NAME (Unix socket only)"
     case .drain: "move the addresses to other nodes; ?for=SECONDS&force=true (Unix socket only)"
     case .resume: "end a drain, a demotion, or a move (Unix socket only)"
     }

@@ -28,8 +28,6 @@ final class NodeDriver {
     /// Gets each directive that concerns neither sockets nor the kernel. It must not call the driver: the node's other
     /// directives are still waiting.
     var perform: (DaemonDirective, Instant) -> Void
-    /// Called with each desired state that goes to the kernel. It must not call the driver either.
-    var desiredStateChanged: (DesiredState) -> Void
     /// Removes and returns the events that have resulted from such directives.
     var takeEvents: () -> [NodeEvent]
     /// When ``timerFired`` is due at the latest.
@@ -328,9 +326,7 @@ final class NodeDriver {
     switch directive {
     case .sockets(let directive):
       if let result = perform(directive, at: now) { followUps.events.append(result) }
-    case .kernel(let directive):
-      followUps.forWorker.append(directive)
-      if case .want(let desired) = directive { delegate?.desiredStateChanged(desired) }
+    case .kernel(let directive): followUps.forWorker.append(directive)
     case .daemon(let directive) where directive.canWait: followUps.postponed.append(directive)
     case .daemon(let directive): delegate?.perform(directive, now)
     case .connections: break  // The observer has turned it into events.

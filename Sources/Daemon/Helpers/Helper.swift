@@ -1,7 +1,5 @@
 // A process beside vipd that does its jobs (`Jobs/Job.swift`): `vipd --helper KIND`, with the socket to vipd as
 // standard input. It ends with that connection.
-//
-// A limit is a job that says when the quorum's votes expire, and so when a hook must leave the Active role.
 
 import CLinux
 import Configuration
@@ -65,39 +63,28 @@ public struct Helper {
   /// Blocks until vipd has closed the connection, and all programs have ended.
   mutating func run() {
     var nextHeartbeat = Instant.now()
-    var received: [JobMessage<Job>] = []
     while true {
-      // All waiting messages are read before any job starts: if this process has stalled, newer limits are among them.
-      let hasInput = channel.hasInput
-      if !hasInput {
-        start(all: received)
-        received = []
-        // vipd expects the faster heartbeats of quorum mode at once.
-        if nextHeartbeat > .now() + heartbeatInterval { nextHeartbeat = .now() }
-      }
-      // With a deadline in the past, the channel would not read the waiting input.
-      let deadline = hasInput ? .now() + heartbeatInterval : min(nextHeartbeat, hooks.deadline ?? nextHeartbeat)
+      // Waiting input is read before any timer fires, because it may renew the hooks' lease. With a deadline in the
+      // past, the channel would not read it.
+      let nextTimer = min(nextHeartbeat, hooks.deadline ?? nextHeartbeat)
+      let deadline = channel.hasInput ? .now() + HelperWatch.heartbeatInterval : nextTimer
 
       switch channel.receive(until: deadline) {
-      case .message(let message): received.append(message)
+      case .message(let message): start(message)
       case .unknown(let job): refuseUnknown(job)
       case .heartbeat: hooks.broadcast(.heartbeat)
       case .timeout:
         let hasStalled = .now() - nextHeartbeat >= Self.stallThreshold
         hooks.broadcast(hasStalled ? .pause : .timer)
         guard nextHeartbeat <= .now() else { continue }
-        nextHeartbeat = .now() + heartbeatInterval
+        nextHeartbeat = .now() + HelperWatch.heartbeatInterval
         channel.sendHeartbeat()
         ServiceManager.notify("WATCHDOG=1")
         for message in refused.values { start(message) }
-      case .closed:
-        start(all: received)
-        return finish()
+      case .closed: return finish()
       }
     }
   }
-
-  private var heartbeatInterval: Duration { HelperWatch.heartbeatInterval(inQuorumMode: hooks.needQuorum) }
 
   private func refuseUnknown(_ job: JobHeader) {
     let failure = "\(kind.name): it is a different version, and does not support this job (restart vipd)"
@@ -116,12 +103,6 @@ public struct Helper {
 
 extension Helper {
   private typealias Report = @Sendable (Job.Result) -> Void
-
-  /// Starts the limits first, because a hook's limit must be known before its role.
-  private mutating func start(all messages: [JobMessage<Job>]) {
-    for message in messages where message.isLimit { start(message) }
-    for message in messages where !message.isLimit { start(message) }
-  }
 
   /// Replaces the job that has the message's ID, or ends it.
   private mutating func start(_ message: JobMessage<Job>) {
@@ -144,8 +125,6 @@ extension Helper {
 
   private mutating func start(_ job: Job, id: String, report: @escaping Report) throws(ControlFailure) {
     switch job {
-    case .limit(let hook, let end):
-      hooks.runner(for: hook).handle(.votes(until: end))
     case .tracker(let digest, let wasUp, let mesh):
       let tracker = try definitions.tracker(digest)
       let signal = RecheckSignal()

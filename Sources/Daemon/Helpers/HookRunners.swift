@@ -19,8 +19,6 @@ struct HookRunners {
   /// When ``HookSchedule/Event/timer`` is due.
   var deadline: Instant? { schedules.compactMap(\.deadline).min() }
 
-  var needQuorum: Bool { schedules.contains(where: \.needsQuorum) }
-
   mutating func runner(for id: String) -> HookRunner {
     let runner = runners[id] ?? HookRunner()
     runners[id] = runner
@@ -41,8 +39,6 @@ struct HookRunners {
       broadcast(.timer)
       waitBriefly()
     }
-    // The next helper would start the time limit of a stop again, but the next holder does not wait any longer.
-    while schedules.contains(where: \.isStoppingForQuorum) { waitBriefly() }
     broadcast(.cancel)
     while schedules.contains(where: \.isRunningHook) { waitBriefly() }
   }

@@ -3,8 +3,6 @@
 //
 // The link has a thread of its own while there are jobs, so that the VRRP thread never parses what a helper sends.
 // `HelperWatch` has the timing.
-//
-// A limit is a job that says when the quorum's votes expire, and so when a hook must leave the Active role.
 
 import HostTools
 import Logging
@@ -38,7 +36,6 @@ final class HelperLink: Sendable {
     var report: @Sendable (Job.Result) -> Void
     /// Whether the present helper has reported a result.
     var hasResult = false
-    var isUrgent = false
     /// The timeout of a health check; nil for other jobs.
     var timeout: Duration?
 
@@ -53,7 +50,6 @@ final class HelperLink: Sendable {
     /// The time without a heartbeat after which this job needs a new helper. For a check, that is a second before it would
     /// fail, so that the service can still pass.
     var silenceToReplace: Duration {
-      if isUrgent, !hasResult { return HelperWatch.maxUrgentSilence }
       guard let silenceToFail else { return HelperWatch.maxSilence }
       return min(silenceToFail - .seconds(1), HelperWatch.maxSilence)
     }
@@ -73,20 +69,14 @@ final class HelperLink: Sendable {
 
   /// Starts or replaces a job. `report` is called on the link's thread.
   ///
-  /// - Parameters:
-  ///   - isUrgent: whether the next holder starts after a certain time, whatever has become of this job.
-  ///   - timeout: the time without a heartbeat after which a health check fails. It is raised to at least 3 s.
-  func start(
-    _ id: String, _ job: Job, isUrgent: Bool = false, timeout: Duration? = nil,
-    report: @escaping @Sendable (Job.Result) -> Void
-  ) {
+  /// - Parameter timeout: the time without a heartbeat after which a health check fails. It is raised to at least 3 s.
+  func start(_ id: String, _ job: Job, timeout: Duration? = nil, report: @escaping @Sendable (Job.Result) -> Void) {
     state.withLock { state in
       state.serial += 1
       let message = JobMessage(id: id, serial: state.serial, content: job)
       let timeout = timeout.map { max($0, Self.minCheckTimeout) }
-      state.jobs[id] = Entry(message: message, report: report, isUrgent: isUrgent, timeout: timeout)
-      // A hook's limit must be known before its role, even if a newer limit replaces the one that waits.
-      state.channel.send(message, isFirst: message.isLimit)
+      state.jobs[id] = Entry(message: message, report: report, timeout: timeout)
+      state.channel.send(message)
       guard !state.hasThread else { return }
       let thread = HostThread(named: "to-\(kind.name)") { self.run() }
       state.hasThread = thread != nil
@@ -127,11 +117,6 @@ final class HelperLink: Sendable {
 extension HelperLink {
   private var jobs: [Entry] { state.withLock { Array($0.jobs.values) } }
 
-  /// Only hooks in quorum mode have limits.
-  private var heartbeatInterval: Duration {
-    HelperWatch.heartbeatInterval(inQuorumMode: jobs.contains(where: \.message.isLimit))
-  }
-
   private func run() {
     var watch = HelperWatch(at: .now())
     while watch.phase != .absent || keepThreadIfNeeded() {
@@ -141,10 +126,10 @@ extension HelperLink {
       case .message(let message): deliver(message)
       case .unknown: break
       case .heartbeat:
-        watch.heartbeatArrived(interval: heartbeatInterval, at: .now())
+        watch.heartbeatArrived(at: .now())
         if jobs.isEmpty { disconnect(&watch) }
       case .timeout:
-        watch.timerFired(interval: heartbeatInterval, at: .now())
+        watch.timerFired(at: .now())
         handleSilence(&watch)
       case .closed: disconnect(&watch, because: "it has exited")
       }
@@ -164,8 +149,7 @@ extension HelperLink {
     }
     guard let limit = jobs.map(\.silenceToReplace).min() else { return disconnect(&watch) }
     guard watch.mustReplace(limit: limit) else { return }
-    let detail = limit == HelperWatch.maxUrgentSilence ? "while it must stop programs" : "for \(watch.silence.inWords)"
-    disconnect(&watch, because: "no answer \(detail)")
+    disconnect(&watch, because: "no answer for \(watch.silence.inWords)")
   }
 
   /// Closes the connection, which makes the helper exit.
@@ -189,11 +173,7 @@ extension HelperLink {
   private func attach(_ channel: Channel) {
     state.withLock { state in
       state.channel = channel
-      // A hook's limit must be known before its role.
-      let limitsFirst = state.jobs.sorted { first, second in
-        first.value.message.isLimit && !second.value.message.isLimit
-      }
-      for (id, entry) in limitsFirst {
+      for (id, entry) in state.jobs {
         state.jobs[id]?.hasResult = false
         channel.send(entry.message)
       }

@@ -69,9 +69,6 @@ enum Job: Codable, Sendable {
   case crossCheck(digest: String)
   /// Bring the hooks of a virtual router to a role.
   case follow(TargetRole)
-  /// Unless this job is replaced, end the Active role of the job with the given ID at this time, when the quorum's
-  /// votes expire.
-  case limit(of: String, Instant)
   /// Deliver a message to an entry of `alerts`, once. Without a message, the job only keeps the helper running, so that
   /// it still knows the entry after a faulty edit of the cluster file.
   case alert(digest: String, AlertMessage?)
@@ -154,13 +151,6 @@ struct JobMessage<Content: Codable & Sendable>: Codable, Sendable {
 struct JobHeader: Decodable, Sendable, Hashable {
   var id: String
   var serial: Int
-}
-
-extension JobMessage<Job> {
-  var isLimit: Bool {
-    guard case .limit? = content else { return false }
-    return true
-  }
 }
 
 extension ClusterConfiguration {

@@ -40,12 +40,10 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
 
   /// Queues a message, in place of a waiting one of the same job. The thread in ``receive(until:)`` encodes and sends
   /// it.
-  ///
-  /// - Parameter isFirst: whether the message goes to the front of the queue.
-  func send(_ message: JobMessage<Sent>, isFirst: Bool = false) {
+  func send(_ message: JobMessage<Sent>) {
     queue.withLock { queue in
       queue.removeAll { $0.id == message.id }
-      queue.insert(message, at: isFirst ? 0 : queue.count)
+      queue.append(message)
     }
     eventfd_write(wakeUp, 1)
   }

@@ -39,7 +39,7 @@ extension SavedState {
     var losses: [String] = []
 
     private enum Key: CodingKey { case boot, drain, members, meshServices, labels, hookRoles }
-    private enum MemberKey: CodingKey { case vipds, others, isComplete, chosen, demotions, voters }
+    private enum MemberKey: CodingKey { case vipds, others, isComplete, chosen, demotions }
 
     init(from decoder: any Decoder) throws {
       let file = try decoder.container(keyedBy: Key.self)
@@ -60,7 +60,6 @@ extension SavedState {
       // In the file, pins keep their older name, "chosen", which other versions read too.
       persistedState.pinned = read(.chosen, in: members, "a `vipctl move` to this node")
       persistedState.demotions = read(.demotions, in: members, "a demotion, which has now ended")
-      persistedState.voters = read(.voters, in: members, "the lists of voters, which all nodes must confirm again")
       state.members = persistedState
     }
 

@@ -1,6 +1,5 @@
 // Reads the cluster key, at the start and at each reload.
 
-import Configuration
 import ControlAPI
 import Glibc
 import HostTools
@@ -27,6 +26,13 @@ final class KeyFile: Sendable {
     var keys: ClusterKeys?
     /// A warning for the log and the status: the key is missing, or other users can read it.
     var problem: Problem?
+
+    /// This reading, with a warning if a key is needed but missing.
+    func checked(needsKey: Bool) -> Reading {
+      guard keys == nil else { return self }
+      let text = "there is no cluster key, so this node uses plain VRRP, and cannot see the other nodes' health"
+      return Reading(problem: needsKey ? Problem(.noKey, text, advice: KeyLocation.advice) : nil)
+    }
   }
 
   init(paths: [String] = KeyLocation.paths) { self.paths = paths }
@@ -37,31 +43,13 @@ final class KeyFile: Sendable {
 
   /// Reads the first key file that exists. May block.
   ///
-  /// - Throws: If the file is not usable, or if there is none although the cluster file needs it.
-  func read(for need: ClusterConfiguration.KeyNeed) throws(ControlFailure) -> Reading {
+  /// - Throws: If the file is not usable.
+  func read() throws(ControlFailure) -> Reading {
     for path in paths {
       guard let (bytes, status) = try content(of: path) else { continue }
       return Reading(keys: try Self.keys(in: bytes, at: path), problem: Self.exposure(of: status, at: path))
     }
-    return try Self.absence(for: need)
-  }
-
-  /// An earlier reading for other nodes, which may need the key more or less.
-  static func reuse(_ reading: Reading, for need: ClusterConfiguration.KeyNeed) throws(ControlFailure) -> Reading {
-    guard reading.keys == nil else { return reading }
-    return try absence(for: need)
-  }
-
-  private static func absence(for need: ClusterConfiguration.KeyNeed) throws(ControlFailure) -> Reading {
-    switch need {
-    case .none:
-      return Reading()
-    case .recommended:
-      let text = "there is no cluster key, so this node uses plain VRRP, and cannot see the other nodes' health"
-      return Reading(problem: Problem(.noKey, text, advice: KeyLocation.advice))
-    case .required(let setting):
-      throw ControlFailure("there is no cluster key, and \(setting) is not safe without it (\(KeyLocation.advice))")
-    }
+    return Reading()
   }
 
   /// The bytes and the metadata of the file at `path`; nil if there is no such file.

@@ -29,11 +29,8 @@ struct LoadedConfiguration: Sendable {
     try Credentials.fill(&cluster)
     digest = outcome.digest
     warnings = outcome.diagnostics.filter { $0.severity == .warning }.map(\.description)
-    if let accepted {
-      key = try KeyFile.reuse(accepted.key, for: cluster.keyNeed)
-    } else {
-      key = try source.keyFile.read(for: cluster.keyNeed)
-    }
+    let reading = if let accepted { accepted.key } else { try source.keyFile.read() }
+    key = reading.checked(needsKey: cluster.needsKey)
     if let problem = key.problem { warnings.append(problem.sentence) }
   }
 }

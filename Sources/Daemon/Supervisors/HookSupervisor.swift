@@ -44,12 +44,8 @@ final class HookSupervisor {
 
   // MARK: Roles
 
-  /// Clears the previous vipd's roles from the state file, and gives the hooks in quorum mode their first role at once:
-  /// what they have started must not run without the votes.
-  func start() {
-    context.store.update { $0.hookRoles = nil }
-    applyConfiguration(because: "vipd has started without the addresses", to: \.needsQuorum)
-  }
+  /// Clears the previous vipd's roles from the state file.
+  func start() { context.store.update { $0.hookRoles = nil } }
 
   func run(for transition: Transition, of router: VirtualRouterConfiguration, reason: String) {
     let peer = transition.reason.otherRouter.map { other in router.peer(at: other.address)?.node ?? "\(other.address)" }
@@ -74,9 +70,7 @@ final class HookSupervisor {
   }
 
   /// Handles what has changed without a transition: the file has other hooks, or a virtual router has not started.
-  func applyConfiguration(
-    because reason: String, to isIncluded: (ClusterConfiguration.VirtualRouterEntry) -> Bool = { _ in true }
-  ) {
+  func applyConfiguration(because reason: String) {
     // While vipd stops, finished jobs are removed. They would look new here, and their scripts would run again.
     guard !context.isStopping else { return }
     for (name, job) in jobs {
@@ -85,7 +79,7 @@ final class HookSupervisor {
       endJob(of: name)
       unreported[job.vrid] = .done
     }
-    for entry in context.cluster.virtualRouters where isIncluded(entry) {
+    for entry in context.cluster.virtualRouters {
       let job = jobs[entry.name.rawValue]
       guard !entry.notify.isEmpty || job != nil else { continue }
       let isOutdated = job?.target.digest != entry.hookDigest
@@ -148,43 +142,27 @@ final class HookSupervisor {
 
   // MARK: Jobs
 
-  /// Tells the helpers when the present votes expire. They end the Active role then, even if vipd hangs.
-  func sendQuorumLimit(of vrid: VRID) {
-    guard let name = routers[vrid]?.configuration.name, let job = jobs[name], let end = routers[vrid]?.quorum?.hookEnd
-    else { return }
-    for kind in job.helpers {
-      context.helper(kind).start(Self.limitID(name), .limit(of: Self.jobID(name), end)) { _ in }
-    }
-  }
-
   private static func jobID(_ name: String) -> String { "follow \(name)" }
-  private static func limitID(_ name: String) -> String { "limit \(name)" }
 
   private func begin(_ job: HookJob) {
     jobs[job.target.virtualRouter] = job
     unreported[job.vrid] = job.progress
-    sendQuorumLimit(of: job.vrid)
     for kind in job.helpers { sendOrder(of: job, to: kind) }
     if deadline == nil { deadline = .now() }
   }
 
   private func sendOrder(of job: HookJob, to kind: HelperKind) {
     let name = job.target.virtualRouter
-    let endsActiveRole = job.target.from == .active && job.target.role != .active
-    let isUrgent = endsActiveRole && routers[job.vrid]?.quorum != nil
     let receiver = context.driver.callback { [self] (result: Job.Result) in
       let isOfCurrentOrder = jobs[name]?.since == job.since
       if isOfCurrentOrder { record(result, of: name, from: kind) }
     }
-    context.helper(kind).start(Self.jobID(name), .follow(job.target), isUrgent: isUrgent, report: receiver)
+    context.helper(kind).start(Self.jobID(name), .follow(job.target), report: receiver)
   }
 
   private func endJob(of name: String, except kept: [HelperKind] = []) {
     guard let job = jobs.removeValue(forKey: name) else { return }
-    for kind in job.helpers where !kept.contains(kind) {
-      context.helper(kind).end(Self.jobID(name))
-      context.helper(kind).end(Self.limitID(name))
-    }
+    for kind in job.helpers where !kept.contains(kind) { context.helper(kind).end(Self.jobID(name)) }
   }
 
   /// Shows the helpers that the VRRP thread runs, and forgets the jobs that are over.

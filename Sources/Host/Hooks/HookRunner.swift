@@ -42,7 +42,7 @@ public final class HookRunner: Sendable {
   ) {
     state.withLock { state in
       state.context = Context(router: router, cluster: cluster, report: report)
-      handle(.target(target, hooks: hooks, needsQuorum: router.needsQuorum), &state)
+      handle(.target(target, hooks: hooks), &state)
     }
   }
 

@@ -18,7 +18,7 @@ public enum EnvelopeTransport: String, Sendable, Hashable, CaseIterable {
 }
 
 /// A class of traffic between nodes. Each class has sockets and keys of its own, so that a long list of connections
-/// never queues before a ballot.
+/// never queues before a hello.
 public enum TrafficClass: UInt8, Sendable, Hashable {
   case states
   case connections

@@ -13,7 +13,7 @@ struct ControlClient: Sendable {
   private static let maxResponseBytes = 16 << 20
   private static let maxErrorBytes = 4096
   private static let maxAgeOfLastMove = Duration.seconds(3600)
-  /// The timeout for commands that make vipd wait for a quorum or check new trackers, whose own timeout can be an hour.
+  /// The timeout for commands that wait for a handover, or check new trackers, whose own timeout can be an hour.
   private static let longTimeout = Duration.seconds(3620)
   /// After this silence, the event stream counts as lost. vipd sends something at least every 15 seconds.
   private static let streamIdleTimeout = Duration.seconds(40)
@@ -65,8 +65,6 @@ struct ControlClient: Sendable {
     _ = try await status()
     return try await withLongTimeout.command("move?to=\(node)" + addresses.map { "&only=\($0)" }.joined())
   }
-
-  func forget(_ node: String) async throws(ClientFailure) -> String { try await command("forget?node=\(node)") }
 
   func resume() async throws(ClientFailure) -> String { try await command("resume") }
 

@@ -58,7 +58,7 @@ struct ConvertCommand: ParsableCommand {
     guard let configuration = conversion.configuration else { throw CommandFailure("no cluster file was generated") }
     let mayContainKeys = configuration.signing != nil
     try write(conversion.text, mode: mayContainKeys ? 0o640 : 0o644)
-    if configuration.keyNeed != .none {
+    if configuration.needsKey {
       Terminal.report("note: the nodes also need a cluster key (\(KeyLocation.advice))")
     }
   }

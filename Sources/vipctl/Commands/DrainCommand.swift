@@ -56,8 +56,7 @@ struct DrainCommand: AsyncParsableCommand {
     try await NewHolderCheck(client: daemon.client, moved: moved, remedy: "`vipctl resume` ends the drain").run()
     guard let wait else { return }
     try await waitForConnections(atMost: wait.duration, after: before)
-    reportEndOfConnections(after: before)
-    try await requireQuorumWithoutThisNode(after: before)
+    Terminal.write("no connections are left on \(printable(before.node))\n")
   }
 
   /// Throws if a successor cannot forward the packets of this node's old connections.
@@ -93,26 +92,6 @@ struct DrainCommand: AsyncParsableCommand {
     }
     let widthWithoutWrapping = 1000
     return table.rendered(width: widthWithoutWrapping, style: .plain)
-  }
-
-  private func reportEndOfConnections(after before: NodeStatus) {
-    let withQuorum = before.virtualRouters.filter { $0.state == .active && $0.quorum != nil }
-    for name in withQuorum.map(\.name).uniqued {
-      Terminal.writeToStandardError(printable("\(name): its connections were not kept (`when_cut_off: release`)"))
-    }
-    Terminal.write("no connections are left on \(printable(before.node))\n")
-  }
-
-  /// Throws if stopping this node would leave a virtual router without a quorum.
-  private func requireQuorumWithoutThisNode(after before: NodeStatus) async throws {
-    // Wait first, because the quorum's status still counts a node that has failed a moment ago.
-    if before.virtualRouters.contains(where: { $0.quorum != nil }) { try await Task.sleep(for: QuorumStatus.delay) }
-    for router in try await daemon.client.status().virtualRouters
-    where router.quorum?.needed.contains(before.node) == true {
-      throw failure(
-        "\(router.name): there is no majority without \(before.node), so do not stop it (start the missing nodes first)"
-      )
-    }
   }
 
   /// The connections that this node still serves; nil if all have ended normally.

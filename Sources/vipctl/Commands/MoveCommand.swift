@@ -9,7 +9,7 @@ struct MoveCommand: AsyncParsableCommand {
     commandName: "move",
     abstract: "Move addresses to a node, which keeps them until it fails.",
     discussion: """
-      Works on any node but a witness. The old holder serves until the new one does. The addresses stay there, regardless of the other nodes' \
+      Works on any node. The old holder serves until the new one does. The addresses stay there, regardless of the other nodes' \
       priorities, until that node fails, or until `vipctl resume` there. With `verify` in the cluster file, this reports \
       whether the new holder responds, and exits with 1 if it does not.
       """)

@@ -16,7 +16,7 @@ struct OverviewPage {
   var text: String {
     let layout = AddressEntries(status.clusterSummary, routers: status.virtualRouters)
     let parts = [
-      heading(with: layout.general), table(of: layout.entries), unusedLabels, unverified, pins, reasonsToWait, votes,
+      heading(with: layout.general), table(of: layout.entries), unusedLabels, unverified, pins, reasonsToWait,
       oldConnections, lastMoveLine,
     ]
     return parts.filter { !$0.isEmpty }.joined(separator: "\n")
@@ -83,11 +83,6 @@ struct OverviewPage {
     let text =
       "no service has an address here; give one the label vipd.address under `labels` in its stack or Compose file, with one of \(ranges.joined(separator: ", "))"
     return style.paragraph(text, width: width)
-  }
-
-  private var votes: String {
-    let votes = status.virtualRouters.compactMap { router in router.quorum.map { (router.name, $0.inWords) } }
-    return paragraphs(votes) { names, votes in "votes on \(names): \(votes)" }
   }
 
   private var oldConnections: String {

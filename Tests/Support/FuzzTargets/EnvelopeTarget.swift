@@ -57,9 +57,6 @@ public enum EnvelopeTarget: FuzzTarget {
       let again = PeerMessage.bodies(of: hello).compactMap { PeerMessage(decoding: $0)?.hello }
       try require(again.flatMap(\.routers) == hello.routers && again[0].networks == hello.networks, "\(hello) changes")
     }
-    if let ballot = message?.ballot {
-      try require(PeerMessage(decoding: PeerMessage.body(of: ballot))?.ballot == ballot, "\(ballot) changes")
-    }
     if let list = ListMessage(decoding: bytes) {
       try require(ListMessage(decoding: list.encoded) == list, "\(list) changes")
     }
@@ -84,12 +81,7 @@ extension EnvelopeTarget {
       router.addresses = [AddressDigest(Victim.virtual)]
       let network = AddressDigest(Victim.virtual)
       let hello = Hello(requestsReply: true, networks: [network], routers: [router])
-      let stamp = victim?.ballotStamp ?? Ballot.Stamp(incarnation: 1, microseconds: 1)
-      let ballot = Ballot(
-        stamp: stamp, echo: stamp, flags: [.requestsReply, .requestsPromise], priority: .standard,
-        promisedTo: Victim.member,
-        term: .seconds(4), list: 1)
-      return PeerMessage.bodies(of: hello) + [PeerMessage.body(of: RouterBallot(ballot, for: vrid))]
+      return PeerMessage.bodies(of: hello)
     }
   }
 
@@ -119,7 +111,7 @@ extension EnvelopeTarget {
 
 // MARK: - The node
 
-/// A node that holds one virtual router, and votes in another one. The fuzzer plays its member `b`.
+/// A node that holds two virtual routers. The fuzzer plays its member `b`.
 private struct Victim {
   static let own = IPAddress.v4(IPv4Address(rawValue: 0x0a00_0001))
   static let member = IPAddress.v4(IPv4Address(rawValue: 0x0a00_0002))
@@ -129,12 +121,11 @@ private struct Victim {
     nodes: [{name: a, address: 10.0.0.1}, {name: b, address: 10.0.0.2}, {name: c, address: 10.0.0.3}]
     virtual_routers:
       - {name: r, vrid: 12, addresses: [10.0.0.39/24], connections: keep}
-      - {name: q, vrid: 13, addresses: [10.0.0.40/24], when_cut_off: release}
+      - {name: q, vrid: 13, addresses: [10.0.0.40/24]}
     """
 
   private(set) var node: Node
   /// What the member must echo to be believed.
-  private(set) var ballotStamp: Ballot.Stamp?
   private var echo: PeerMessage.Echo?
   private var observer = NodeObserver()
   private var connections: Connections
@@ -161,7 +152,6 @@ private struct Victim {
       let content = Envelope(envelope.bytes)?.open(with: EnvelopeKey(key, trafficClass: .states, to: Self.member))
       guard let message = content.flatMap(PeerMessage.init(decoding:)) else { continue }
       echo = PeerMessage.Echo(message.stamp)
-      ballotStamp = message.ballot?.content.stamp ?? ballotStamp
     }
   }
 

@@ -175,7 +175,6 @@ public struct Transcript: Sendable {
     case .superseded(let router): "\(name(router)) has the better claim, \(router.priority.fieldValue)"
     case .blocker(let blocker): words(blocker)
     case .absence(let duration): "was away for \(duration.shortText)"
-    case .noQuorum: "no majority"
     case .resumption: "resumes"
     }
   }
@@ -202,7 +201,6 @@ public struct Transcript: Sendable {
     case .firewall: "its firewall refuses its packets"
     case .trackerDown(let tracker): "\(tracker) is down"
     case .unhealthy(let tracker): "\(tracker) is down, and unfit nodes hold nothing"
-    case .witness: "only votes"
     case .notPrimary: "is not the primary"
     case .trackerUnchecked(let tracker): "\(tracker) was not checked yet"
     }

@@ -73,6 +73,6 @@ struct SimulatedHelper: Sendable {
 
   private mutating func give(_ order: TargetRole, at now: Instant) {
     lastOrder = order
-    handle(.target(order, hooks: [Self.script], needsQuorum: false), at: now)
+    handle(.target(order, hooks: [Self.script]), at: now)
   }
 }

@@ -14,7 +14,7 @@ import SimulatedScenarios
 import Simulator
 import Synchronization
 
-/// Prints one digest each for the named scenarios, for random clusters, and for random clusters in quorum mode.
+/// Prints one digest for the named scenarios, and one for random clusters.
 func printDigests(of seeds: ClosedRange<UInt64>) -> Never {
   guard getenv("SWIFT_DETERMINISTIC_HASHING") != nil else { fail("a digest needs SWIFT_DETERMINISTIC_HASHING=1") }
   let directory = Repository.root + "/Tests/Simulation/Scenarios"
@@ -23,7 +23,6 @@ func printDigests(of seeds: ClosedRange<UInt64>) -> Never {
   printDigest(of: "random clusters", seeds) {
     _ = ScenarioGenerator.scenario(seed: $0).run(detail: .nothing, checkers: [])
   }
-  printDigest(of: "clusters in quorum mode", seeds) { _ = QuorumCluster.drawn(seed: $0) }
   exit(0)
 }
 

@@ -1,7 +1,5 @@
 // `explore FIRST-LAST`: simulates every seed of a range with all checkers, and prints the progress and the failures.
 // ExplorationTests does the same for a fixed set of seeds. `explore FILE` runs one scenario, and prints the transcript.
-// For `when_cut_off: release`: `explore majority FIRST-LAST` with whole nodes, `explore votes FIRST-LAST` with the vote
-// alone, and `explore orders DEPTH` for every order of events.
 
 import CLinux
 import Glibc
@@ -13,11 +11,8 @@ import Simulator
     let words = CommandLine.arguments.dropFirst()
     if let path = words.first, path.hasSuffix(".txt") { runFile(path) }
     if words.first == "digest", let seeds = words.last.flatMap(range(of:)) { printDigests(of: seeds) }
-    if words.count == 2, let kind = words.first, let range = words.last.flatMap(range(of:)) { runQuorum(kind, range) }
     guard let range = range(of: words.first ?? "1-20000"), words.count <= 1 else {
-      fail(
-        "usage: explore [[majority | votes | digest] FIRST-LAST | orders DEPTH | FILE.txt], for example: explore 1-20000"
-      )
+      fail("usage: explore [[digest] FIRST-LAST | FILE.txt], for example: explore 1-20000")
     }
     let failures = explore(range) {
       ScenarioGenerator.scenario(seed: $0).run(detail: .nothing).examination.violations.first?.rule
@@ -33,22 +28,6 @@ import Simulator
 
   /// Only this many failures are printed in full.
   private static let reportLimit = 5
-}
-
-/// Returns if it does not know the kind.
-private func runQuorum(_ kind: String, _ range: ClosedRange<UInt64>) {
-  if kind == "orders" {
-    let orders = AllOrders(depth: Int(range.upperBound))
-    print(orders.violation ?? "\(orders.count) orders, none with two holders")
-    exit(orders.violation == nil ? 0 : 1)
-  }
-  guard kind == "votes" || kind == "majority" else { return }
-  let failures = explore(range) {
-    kind == "votes" ? DrawnVote.violation(seed: $0) : QuorumCluster.drawn(seed: $0).violation
-  }
-  if kind == "majority", let first = failures.first { print(QuorumCluster.drawn(seed: first.seed).transcript) }
-  print("\(range.count) seeds, \(failures.count) violated an invariant")
-  exit(failures.isEmpty ? 0 : 1)
 }
 
 private func runFile(_ path: String) -> Never {

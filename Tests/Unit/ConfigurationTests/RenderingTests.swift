@@ -86,6 +86,20 @@ import TextOutput
     #expect(text.contains("remove it: each takeover is final"))
   }
 
+  @Test(
+    "A key of quorum mode is an error, and only its former default may simply be deleted",
+    arguments: [
+      ("when_cut_off: release", "Pacemaker"), ("when_cut_off: relaese", "Pacemaker"),
+      ("when_cut_off: keep", "delete this key"),
+      ("witness: true", "remove the whole node"), ("witness: false", "delete this key"),
+    ])
+  func quorumMode(setting: String, advice: String) {
+    let nodes = "nodes: [{name: a, address: 10.0.0.1}, {name: b, address: 10.0.0.2, \(setting)}]"
+    let file = setting.hasPrefix("witness") ? clusterFile(nodes: nodes) : clusterFile(routerKey: setting)
+    #expect(diagnostics(of: file).map { $0.contains("error: quorum mode was withdrawn") } == [true])
+    #expect(hints(about: file).map { $0.contains(advice) } == [true])
+  }
+
   @Test func colorsOnlyOnRequest() {
     let bad = report("cluster: [x]\n")
     #expect(!bad.text().contains("\u{1b}"))
@@ -138,16 +152,14 @@ import TextOutput
                   "10.0.0.1"
                 ],
                 "name" : "a",
-                "priority" : 250,
-                "witness" : false
+                "priority" : 250
               },
               {
                 "addresses" : [
                   "10.0.0.2"
                 ],
                 "name" : "b",
-                "priority" : 240,
-                "witness" : false
+                "priority" : 240
               }
             ],
             "virtual_routers" : [
@@ -188,8 +200,7 @@ import TextOutput
                 ],
                 "interval_ms" : 1000,
                 "name" : "web",
-                "vrid" : 12,
-                "when_cut_off" : "keep"
+                "vrid" : 12
               }
             ]
           },

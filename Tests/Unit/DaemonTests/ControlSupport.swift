@@ -52,7 +52,6 @@ final class FakeDaemon: ControlSource {
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {
     case .reload, .compareFiles: return try await reload().get()
-    case .forget: return "forgotten"
     case .move(let node, let wanted): return ([node] + wanted).joined(separator: " ")
     case .drain(let request):
       state.withLock { $0.drains.append(request) }

@@ -12,10 +12,10 @@ struct HelperWatchTests {
   func pause() {
     var watch = HelperWatch(at: begin)
     watch.started(at: begin)
-    watch.heartbeatArrived(interval: .seconds(1), at: begin)
-    watch.timerFired(interval: .seconds(1), at: begin + .seconds(60))
+    watch.heartbeatArrived(at: begin)
+    watch.timerFired(at: begin + .seconds(60))
     #expect(!watch.mustReplace(limit: .seconds(2)))
-    watch.timerFired(interval: .seconds(1), at: watch.deadline)
+    watch.timerFired(at: watch.deadline)
     #expect(watch.mustReplace(limit: .seconds(2)))
   }
 
@@ -26,10 +26,10 @@ struct HelperWatchTests {
       let now = begin + .seconds(second)
       #expect(watch.mustStart(at: now))
       watch.started(at: now)
-      watch.heartbeatArrived(interval: .seconds(1), at: now)
+      watch.heartbeatArrived(at: now)
       watch.ended()
       #expect(!watch.mustStart(at: now + .milliseconds(900)))
-      watch.timerFired(interval: .seconds(1), at: watch.deadline)
+      watch.timerFired(at: watch.deadline)
     }
     #expect(watch.outage == .seconds(12))
   }

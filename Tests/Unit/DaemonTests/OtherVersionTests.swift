@@ -24,10 +24,18 @@ struct OtherVersionTests {
     #expect(state.members?.isComplete == true && state.members?.pinned?.map(\.rawValue) == [12])
   }
 
+  @Test("A state file with the voters of 0.6 loses nothing")
+  func stateFileWithVoters() {
+    let voters = #"[12,{"lists":[[{"node":"n1","address":"10.0.10.31"}]]}]"#
+    let (state, losses) = read(#"{"members":{"isComplete":true,"chosen":[12],"voters":\#(voters)}}"#)
+    #expect(losses == [])
+    #expect(state.members?.pinned?.map(\.rawValue) == [12])
+  }
+
   @Test("A part of the state file that cannot be read is reported, and the others stay")
   func damagedStateFile() {
-    let (state, losses) = read(#"{"node":"web1","drain":"soon","members":{"isComplete":true,"voters":7}}"#)
-    #expect(losses == ["a drain, which has now ended", "the lists of voters, which all nodes must confirm again"])
+    let (state, losses) = read(#"{"node":"web1","drain":"soon","members":{"isComplete":true,"chosen":7}}"#)
+    #expect(losses == ["a drain, which has now ended", "a `vipctl move` to this node"])
     #expect(state.members?.isComplete == true)
     #expect(read(#"{"node":"we"#).losses.map { $0.hasPrefix("the file") } == [true])
   }

@@ -256,23 +256,4 @@ struct ChannelTests {
     harness.run(for: .milliseconds(1100))
     #expect(harness.isActive(1))
   }
-
-  @Test("A ballot that asks for a promise of 49 days gets one of the term in this node's file")
-  func longPromise() throws {
-    let voters = (1...3).map { Voter(node: "n\($0)", address: ip("10.0.0.\($0)")) }
-    var voter = Voting(
-      QuorumRule(voters: voters), own: voters[0].address, saved: nil, hasAddresses: false, incarnation: 1, at: at(.zero)
-    )
-    func isPromised(to number: Int, at seconds: Int) throws -> Bool {
-      let now = at(.seconds(seconds))
-      let question = try #require(voter.startRoundIfDue(at: now).first).ballot
-      let ask = Ballot(
-        stamp: .init(incarnation: 2, microseconds: UInt64(seconds)), echo: question.stamp,
-        flags: [.requestsReply, .requestsPromise],
-        priority: priority(100), promisedTo: nil, term: .seconds(49 * 86_400), list: 0)
-      return voter.receive(ask, from: voters[number].address, at: now)?.flags.contains(.yes) == true
-    }
-    #expect(
-      try [isPromised(to: 1, at: 10), isPromised(to: 2, at: 14), isPromised(to: 2, at: 15)] == [true, false, true])
-  }
 }

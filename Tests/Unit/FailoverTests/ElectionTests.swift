@@ -215,13 +215,10 @@ struct ElectionTests {
     #expect(harness.role == role)
   }
 
-  @Test("Lease-wait and quorum rules: a Backup waits for the probe, and for its quorum")
+  @Test("Lease-wait rule: a Backup waits for the probe")
   func waiting() {
     var harness = Harness(as: .backup)
     #expect(harness.update(.wait, at: 5000) == [] && harness.election.deadline(.wait) == nil)
-    harness.conditions.hasQuorum = false
-    #expect(harness.update(at: 5100) == [] && harness.election.phase.awaitsQuorum)
-    harness.conditions.hasQuorum = true
     _ = harness.update(at: 5200)
     #expect(harness.role == .active)
   }
@@ -245,16 +242,6 @@ struct ElectionTests {
     #expect(
       harness.hear(50, at: 6900) == [.transition(Transition(from: .active, to: .backup, reason: .absence(.seconds(3))))]
     )
-  }
-
-  @Test("Quorum rule: a holder gives up without its quorum")
-  func lostQuorum() {
-    var harness = Harness(as: .active)
-    harness.conditions.hasQuorum = false
-    #expect(
-      harness.update(at: 1100) == [
-        .advertise(.releasing), .transition(Transition(from: .active, to: .backup, reason: .noQuorum)),
-      ])
   }
 
   @Test("A holder that wakes just in time does not step back a moment later, before its next advertisement")

@@ -28,14 +28,12 @@ struct ReconcilerTests {
     /// - Parameters:
     ///   - hosts: the last bytes of the wanted addresses, each in a virtual router of its own.
     ///   - end: of the right to them, in milliseconds.
-    mutating func want(_ hosts: [UInt8], until end: Int?, isStrict: Bool = false, at now: Int) -> [String] {
+    mutating func want(_ hosts: [UInt8], until end: Int?, at now: Int) -> [String] {
       var wanted = DesiredState()
       wanted.fileAddresses = [ip("10.0.0.39"), ip("10.0.0.40")]
       wanted.holdings = hosts.map { host in
         let place = AddressPlacement(address: virtual("10.0.0.\(host)/24").address, interfaceIndex: 1)
-        var holding = DesiredState.Holding(vrid: vrid(host), places: [place], end: end.map { at(.milliseconds($0)) })
-        holding.isStrict = isStrict
-        return holding
+        return DesiredState.Holding(vrid: vrid(host), places: [place], end: end.map { at(.milliseconds($0)) })
       }
       (kernel.now, kernel.calls) = (at(.milliseconds(now)), [])
       report = reconciler.reconcile(wanted, on: &kernel)
@@ -115,15 +113,6 @@ struct ReconcilerTests {
     #expect(harness.want([], until: nil, at: 100) == ["remove 10.0.0.41/24"] && harness.report?.isComplete == false)
     harness.kernel.failure = nil
     #expect(harness.want([], until: nil, at: 600) == ["remove 10.0.0.41/24"] && harness.report?.isComplete == true)
-  }
-
-  @Test(
-    "With a majority, a lease that the kernel may have started too late is shortened or ended",
-    arguments: [(500, "renew 10.0.0.39/24 for 1"), (1500, "remove 10.0.0.39/24")])
-  func slowKernel(_ delay: Int, _ correction: String) {
-    var harness = Harness()
-    harness.kernel.delay = .milliseconds(delay)
-    #expect(harness.want([39], until: 2300, isStrict: true, at: 0) == ["install 10.0.0.39/24 for 2", correction])
   }
 
   @Test(

@@ -47,7 +47,7 @@ struct SuccessionTests {
       "an unhealthy holder does not wait", node(180, penalty: 20), [node(220, penalty: 30, .later), node(190, .later)],
       1),
     Row(
-      "a node without a majority is passed over", .absent, [Fitness(priority: 250, isEligible: false), node(240)], 1),
+      "an ineligible node is passed over", .absent, [Fitness(priority: 250, isEligible: false), node(240)], 1),
     Row("a holder that stops takes the last resort", .absent, [.absent, node(1, penalty: 239, .never)], 1),
     Row("two last resorts do not swap", node(1, penalty: 249), [node(1, penalty: 239)], nil),
     Row("no node participates", .absent, [.absent], nil),

@@ -8,8 +8,6 @@ struct TestKernel: AddressKernel {
   var now: Instant
   /// `install 10.0.0.39/24 for 2`
   var calls: [String] = []
-  /// How long the next installation or renewal takes.
-  var delay = Duration.zero
   /// What the rules for connections would take for held.
   var held: Set<AddressPlacement> = []
   var failure: HostNetworkFailure?
@@ -50,7 +48,6 @@ struct TestKernel: AddressKernel {
     calls.append(
       "\(verb) \(places.map(\.address.description).joined(separator: " "))"
         + (lease.map { " for \($0.components.seconds)" } ?? ""))
-    (now, delay) = (now + delay, .zero)
     if let failure { return places.map { _ in .failure(failure) } }
     for place in places { edit(&interfaces[place.interfaceIndex - 1].addresses, place) }
     return places.map { _ in .success(()) }

@@ -12,7 +12,6 @@ struct HookScheduleTests {
   private final class Helper {
     private(set) var schedule = HookSchedule()
     private let hooks: [Hook]
-    private let needsQuorum: Bool
     private var now = Instant(sinceBoot: .seconds(100))
     private var queueKinds: [String: HookSchedule.QueueKind] = [:]
     private var lastOrder = TargetRole(
@@ -20,19 +19,17 @@ struct HookScheduleTests {
       lease: .seconds(3), controlSocket: "")
 
     /// Only the hook with the name "claim" has `retry`.
-    init(_ names: String..., needsQuorum: Bool = false) {
-      self.needsQuorum = needsQuorum
+    init(_ names: String...) {
       hooks = names.map { name in
         var hook = Hook([name])
         hook.retries = name == "claim"
         return hook
       }
-      _ = handle(.votes(until: now + .seconds(2)))
     }
 
     func order(_ role: ClusterConfiguration.Role) -> [String] {
       lastOrder.role = role
-      return handle(.target(lastOrder, hooks: hooks, needsQuorum: needsQuorum))
+      return handle(.target(lastOrder, hooks: hooks))
     }
 
     func repeatOrder(afterReinstallation: Bool) -> [String] {
@@ -44,9 +41,9 @@ struct HookScheduleTests {
       handle(.finished(try #require(queueKinds[name]), failure))
     }
 
-    func wait(_ seconds: Double) -> [String] {
+    func wait(_ seconds: Double, then event: HookSchedule.Event = .timer) -> [String] {
       now = now + .seconds(seconds)
-      return handle(.timer)
+      return handle(event)
     }
 
     func handle(_ event: HookSchedule.Event) -> [String] {
@@ -134,20 +131,18 @@ struct HookScheduleTests {
     #expect(helper.handle(.heartbeat) == ["script active"])
   }
 
+  @Test("A helper that was stalled beyond the lease gives vipd time for a heartbeat")
+  func stalledHelper() throws {
+    let helper = try holder()
+    #expect(helper.wait(4, then: .pause) + helper.wait(0.5) == [])
+    #expect(helper.handle(.heartbeat) + helper.wait(3) == [])
+  }
+
   @Test("`stop` runs when the lease of a vipd that has exited is over")
   func daemonExits() throws {
     let helper = try holder()
     #expect(helper.handle(.daemonExited) + helper.wait(3) == [])
     #expect(try helper.wait(1) + helper.finish("script") == ["script stop"])
     #expect(!helper.schedule.hasWork)
-  }
-
-  @Test("In quorum mode, the end of the votes kills even a script without `retry`")
-  func quorum() throws {
-    let helper = Helper("script", "claim", needsQuorum: true)
-    #expect(helper.order(.active) == ["script active"])
-    #expect(helper.wait(2) == ["kill"])
-    #expect(try helper.finish("script", HookFailure("killed")) == ["script stop"])
-    #expect(try helper.finish("script") == ["claim stop"])
   }
 }

@@ -51,12 +51,6 @@ struct EnvelopeTests {
     return hello
   }
 
-  private static let ballot = RouterBallot(
-    Ballot(
-      stamp: .init(incarnation: .max, microseconds: 2), echo: .init(incarnation: 3, microseconds: 4),
-      flags: [.requestsPromise, .removed],
-      priority: priority(100), promisedTo: ip("fd00::32"), term: .milliseconds(4250), list: 5), for: vrid(12))
-
   private static let list = {
     let connection = ClientConnection(from: (ip("10.0.0.7"), 4711), to: (ip("10.0.0.39"), 443))
     let role = ListMessage.AddressRole(isHolder: true, nextHop: ip("10.0.0.31"))
@@ -135,7 +129,6 @@ struct EnvelopeTests {
     let message = PeerMessage(decoding: PeerMessage.encode(body, stamp: stamp, echo: echo) + newField)
     #expect(message?.stamp == stamp && message?.echo == echo)
     #expect(message?.hello == Self.hello(routers: 2) && message?.statusParts == status)
-    #expect(PeerMessage(decoding: PeerMessage.body(of: Self.ballot) + newField)?.ballot == Self.ballot)
     #expect(ListMessage(decoding: Self.list.encoded + newField) == Self.list)
   }
 

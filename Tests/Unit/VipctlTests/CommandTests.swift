@@ -296,7 +296,6 @@ private final class FakeSource: ControlSource {
       try? await Task.sleep(for: reloadTime.withLock { $0 })
       guard refusesReloads.withLock({ $0 }) else { return "nothing changed" }
       throw ControlFailure("vipd.yaml:3:5: unknown key\nvipd.yaml:7:1: no addresses")
-    case .forget: return "forgotten"
     case .move: return "moved"
     case .drain(let request):
       guard request.isForced else { throw ControlFailure("no other node has taken over ingress") }

@@ -29,10 +29,7 @@ extension CheckReport {
   }
 
   private func object(for node: ClusterConfiguration.NodeEntry) -> JSONObject {
-    [
-      "name": node.name.rawValue, "addresses": node.addresses, "priority": node.priority.rawValue,
-      "witness": node.isWitness,
-    ]
+    ["name": node.name.rawValue, "addresses": node.addresses, "priority": node.priority.rawValue]
   }
 
   private func object(for router: ClusterConfiguration.VirtualRouterEntry, in cluster: ClusterConfiguration)
@@ -42,7 +39,6 @@ extension CheckReport {
       "name": router.name.rawValue, "vrid": router.advertisedVRID.rawValue,
       "interval_ms": router.interval.centiseconds * 10,
       "addresses": router.addresses.map(\.address.description),
-      "when_cut_off": router.needsQuorum ? "release" : "keep",
       "failover_cases": cluster.failoverCases(of: router).map { object(for: $0, router.trackers) },
     ]
   }

@@ -98,7 +98,7 @@ private struct ConfigurationSummary {
     for node in cluster.nodes {
       table.addRow(
         .init("  \(node.name)"), .init(node.addresses.map(\.description).joined(separator: ", ")),
-        .init(node.isWitness ? "witness" : "priority \(node.priority)"))
+        .init("priority \(node.priority)"))
     }
     let rows = table.rendered(width: Self.tableWidth, style: style).dropLast()
     return style("cluster \(cluster.name)", .bold) + "\n" + rows
@@ -111,12 +111,8 @@ private struct ConfigurationSummary {
       "  VRID \(router.advertisedVRID), advertised every \(router.interval)\(nonDefaultSettings(of: router))",
     ]
     lines += holders(of: router, cases)
-    if let term = router.term {
-      lines += quorum(term: term)
-    } else if !router.tracksPrimary {
-      lines += failoverTimeLines(in: cases)
-    }
-    if router.interval < .oneSecond, !router.keepsConnections, !router.needsQuorum {
+    if !router.tracksPrimary { lines += failoverTimeLines(in: cases) }
+    if router.interval < .oneSecond, !router.keepsConnections {
       let pause = (router.interval.duration * 2).inWords
       lines.append("  note: a pause of more than \(pause) can move the addresses, and break open connections")
       lines.append("    for a web proxy, add `connections: keep`; otherwise remove `interval`")
@@ -177,15 +173,6 @@ private struct ConfigurationSummary {
     guard !cases.isEmpty else { return [] }
     let ranking = cases.map(\.holder).map { node in "\(node.name) (\(node.priority))" }
     return ["  held by " + ranking.joined(separator: ", then ")]
-  }
-
-  private func quorum(term: Duration) -> [String] {
-    let voters = cluster.nodes.count
-    let quorum = voters / 2 + 1
-    return [
-      "  held only while \(quorum) of \(voters) nodes agree; a dead holder is replaced after about \(term.inWords)",
-      "  connections are not kept when the addresses move",
-    ]
   }
 
   private func failoverTimeLines(in cases: [FailoverCase]) -> [String] {

@@ -43,7 +43,7 @@ struct ClusterChecks {
     checkVRIDs()
     problems.add(LabelChecks.problems(in: cluster, root: root))
     for (router, yaml) in zip(cluster.virtualRouters, routerEntries) {
-      problems.add(VirtualRouterChecks.problems(of: router, at: yaml, in: cluster, root: root))
+      problems.add(VirtualRouterChecks.problems(of: router, at: yaml, in: cluster))
     }
     checkAlerts()
     checkControl()

@@ -28,10 +28,10 @@ public struct FailoverCase: Sendable, Hashable {
 
   /// The longest time from the death of the holder's host until the next node takes over; nil for the last node.
   ///
-  /// That is Active_Down_Interval (RFC 9568 §6.1). In quorum mode, the votes for the dead holder must expire too.
+  /// That is Active_Down_Interval (RFC 9568 §6.1).
   public var maxFailoverTime: Duration? {
     guard let next else { return nil }
-    return max(router.version.activeDownInterval(of: next.priority, at: router.interval), router.term ?? .zero)
+    return router.version.activeDownInterval(of: next.priority, at: router.interval)
   }
 
   /// Whether the holder has this tracker.

@@ -1,7 +1,6 @@
-// Checks the list `nodes` of a cluster file: names, addresses, priorities, and witnesses.
+// Checks the list `nodes` of a cluster file: names, addresses, and priorities.
 //
-// A witness is a node that only votes. An address owner is a node with priority 255, which has the virtual addresses as
-// its own.
+// An address owner is a node with priority 255, which has the virtual addresses as its own.
 
 import NetworkTypes
 import VRRP
@@ -23,17 +22,16 @@ struct NodeChecks {
     checks.checkInterfaces(localOnly: localOnly)
     checks.checkPriorities()
     checks.checkAddressOwners()
-    checks.checkWitnesses()
     return checks.problems
   }
 
   /// The file's entry for each of `cluster.nodes`.
   private var entries: [YAMLNode] { root.entries(of: "nodes") }
 
-  /// The nodes for which the file has a priority, with the place of that value. Witnesses do not count.
+  /// The nodes for which the file has a priority, with the place of that value.
   private var explicitPriorities: [(node: ClusterConfiguration.NodeEntry, place: YAMLNode)] {
     zip(cluster.nodes, entries).compactMap { node, entry in
-      guard !node.isWitness, let place = entry["priority"] else { return nil }
+      guard let place = entry["priority"] else { return nil }
       return (node, place)
     }
   }
@@ -82,7 +80,7 @@ struct NodeChecks {
       }
       return
     }
-    for (node, place) in zip(cluster.nodes, entries) where place["priority"] == nil && !node.isWitness {
+    for (node, place) in zip(cluster.nodes, entries) where place["priority"] == nil {
       problems.error(
         "missing priority of '\(node.name)': '\(first.node.name)' has one", at: place["name"],
         hint: "set a priority for every node or for none")
@@ -97,21 +95,6 @@ struct NodeChecks {
       at: first.place, hint: "use 254 or less")
     for other in owners.dropFirst() {
       problems.error("only one node can have priority 255: '\(first.node.name)' has it", at: other.place)
-    }
-  }
-
-  private mutating func checkWitnesses() {
-    for (node, place) in zip(cluster.nodes, entries) where node.isWitness {
-      if place["priority"] != nil {
-        problems.error("a witness has no priority", at: place["priority"], hint: "remove it")
-      }
-      if cluster.nodes.allSatisfy(\.isWitness) {
-        problems.error("every node is a witness, so none can hold an address", at: place["witness"])
-      } else if !cluster.virtualRouters.contains(where: \.needsQuorum) {
-        problems.warn(
-          "witness '\(node.name)' has nothing to vote on", at: place["witness"],
-          hint: "add 'when_cut_off: release' to a virtual router")
-      }
     }
   }
 }

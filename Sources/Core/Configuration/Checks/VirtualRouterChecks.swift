@@ -23,8 +23,7 @@ struct VirtualRouterChecks {
 
   /// The errors and warnings about `router`, which was read from `yaml`.
   static func problems(
-    of router: ClusterConfiguration.VirtualRouterEntry, at yaml: YAMLNode, in cluster: ClusterConfiguration,
-    root: YAMLNode
+    of router: ClusterConfiguration.VirtualRouterEntry, at yaml: YAMLNode, in cluster: ClusterConfiguration
   ) -> Problems {
     var checks = VirtualRouterChecks(cluster: cluster, router: router, yaml: yaml)
     checks.checkReferences()
@@ -33,19 +32,15 @@ struct VirtualRouterChecks {
     checks.checkFamilies()
     checks.checkNetworks()
     checks.checkVersion()
-    checks.checkListedWitnesses()
-    checks.problems.add(QuorumChecks.problems(of: router, at: yaml, in: cluster, root: root))
     checks.checkMulticastPriorities()
     checks.checkPrimary()
     checks.checkDemotion()
-    checks.checkHookRetries()
     checks.checkAddressOwner()
     checks.checkHopLimit()
     return checks.problems
   }
 
-  /// The nodes that participate or vote, without the witnesses.
-  private var candidates: [ClusterConfiguration.NodeEntry] { cluster.participants(in: router).filter { !$0.isWitness } }
+  private var candidates: [ClusterConfiguration.NodeEntry] { cluster.participants(in: router) }
 
   private var addressOwner: ClusterConfiguration.NodeEntry? { candidates.first { $0.priority == .addressOwner } }
 
@@ -67,15 +62,6 @@ struct VirtualRouterChecks {
       problems.warn(
         "virtual router '\(router.name)' has only one node, so no other node can take over",
         at: yaml["nodes"]?.keyPosition, hint: "list a second node")
-    }
-  }
-
-  private mutating func checkListedWitnesses() {
-    for (candidate, place) in zip(router.candidates, yaml.entries(of: "nodes")) {
-      guard let node = cluster.node(named: candidate.node), node.isWitness else { continue }
-      problems.error(
-        "'\(candidate.node)' is a witness, and cannot hold an address", at: place, hint: "it votes without being listed"
-      )
     }
   }
 
@@ -128,15 +114,6 @@ struct VirtualRouterChecks {
       guard let request = program.request else { continue }
       let holders = router.candidates.isEmpty ? cluster.defaultCandidates : router.candidates
       problems.checkRequest(request, at: place["http"], senders: holders.map(\.node).filter(program.runs))
-    }
-  }
-
-  private mutating func checkHookRetries() {
-    let lacksRetryKey = router.notify.contains { hook in hook.runsOnce && hook.retries == nil }
-    if router.needsQuorum, lacksRetryKey {
-      problems.warn(
-        "if a script fails, it is not retried, and the next holder does not wait for it", at: yaml["notify"],
-        hint: "give it 'retry: true' if it guards data, and otherwise 'retry: false'")
     }
   }
 

@@ -42,8 +42,6 @@ public struct ClusterConfiguration: Sendable, Hashable {
     public var addresses: [IPAddress]
     /// The node's VRRP priority. Default: 250, 240, 230, … in the file's order.
     public var priority: Priority
-    /// Whether it only votes, and never holds an address.
-    public var isWitness = false
 
     public init(name: NodeName, addresses: [IPAddress], priority: Priority) {
       self.name = name

@@ -12,36 +12,24 @@ extension ClusterConfiguration {
     return virtualRouters.compactMap { configuration(of: $0, for: ownNode) }
   }
 
-  /// One node's part in a virtual router; nil if the node is neither a member nor a voter.
+  /// One node's part in a virtual router; nil if the node does not participate in it.
   private func configuration(of router: VirtualRouterEntry, for ownNode: NodeEntry) -> VirtualRouterConfiguration? {
-    var router = router
-    let ownCandidate = router.candidates.first { $0.node == ownNode.name }
-    let quorumRule = router.term.map { term in
-      QuorumRule(voters: voters(on: router), isWitness: ownCandidate == nil, term: term)
-    }
-    guard ownCandidate != nil || quorumRule != nil else { return nil }
-    if ownCandidate == nil {
-      // This node only votes.
-      router.trackers = []
-      router.routes = []
-      router.notify = []
-    }
+    guard let ownCandidate = router.candidates.first(where: { $0.node == ownNode.name }) else { return nil }
     return VirtualRouterConfiguration(
       name: router.name.rawValue,
       vrid: router.vrid,
       advertisedVRID: router.advertisedVRID,
       settings: router.settings,
-      priority: ownCandidate?.priority ?? .least,
+      priority: ownCandidate.priority,
       interval: router.interval,
       families: router.families.compactMap { familyConfiguration(of: router, family: $0, for: ownNode) },
       trackers: router.on(ownNode.name).trackerWeights,
-      demotionStep: ownCandidate?.priority == .addressOwner ? nil : router.demotionStep,
+      demotionStep: ownCandidate.priority == .addressOwner ? nil : router.demotionStep,
       password: router.password?.text,
       routes: router.routes.map(router.withSource),
       hookTimeout: router.notify.isEmpty ? nil : router.timeout,
       restartTime: restartTime(of: router, on: ownNode.name),
       signing: signing?.signing(interval: router.interval),
-      quorumRule: quorumRule,
       firstAddresses: firstAddresses(of: participants(in: router))
     )
   }
@@ -54,12 +42,6 @@ extension ClusterConfiguration {
   private func firstAddresses(of nodes: [NodeEntry]) -> [String: [IPAddress]] {
     nodes.reduce(into: [:]) { addresses, node in
       addresses[node.name.rawValue] = node.addresses.filter { address in address == node.address(address.family) }
-    }
-  }
-
-  private func voters(on router: VirtualRouterEntry) -> [Voter] {
-    nodes.compactMap { node in
-      address(of: node, in: router, router.families[0]).map { Voter(node: node.name.rawValue, address: $0) }
     }
   }
 
@@ -102,12 +84,13 @@ extension ClusterConfiguration {
     return withFamily ?? candidates.first
   }
 
-  /// The nodes that participate in `router`, or vote on it. In a configuration that is not resolved yet, a virtual
-  /// router without `candidates` has all nodes but the witnesses.
+  /// Whether there are other nodes to talk to. Without the cluster key, they know nothing of each other's health.
+  public var needsKey: Bool { nodes.count > 1 }
+
+  /// The nodes that participate in `router`. In a configuration that is not resolved yet, a virtual router without
+  /// `candidates` has all nodes.
   public func participants(in router: VirtualRouterEntry) -> [NodeEntry] {
-    if router.needsQuorum { return nodes }
-    return router.candidates.isEmpty
-      ? nodes.filter { !$0.isWitness } : router.candidates.compactMap { node(named: $0.node) }
+    router.candidates.isEmpty ? nodes : router.candidates.compactMap { node(named: $0.node) }
   }
 
   /// Whether the advertisements of two virtual routers never meet, so that they may have the same VRID.

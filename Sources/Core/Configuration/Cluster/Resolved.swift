@@ -42,8 +42,7 @@ extension ClusterConfiguration {
   /// The members of each virtual router, with their priorities.
   private var resolvedCandidates: [[Participant]] {
     let routersWithoutList = virtualRouters.count { $0.candidates.isEmpty }
-    let candidates = nodes.filter { !$0.isWitness }
-    var orders = ArraySlice(spread(0..<routersWithoutList, over: candidates))
+    var orders = ArraySlice(spread(0..<routersWithoutList, over: nodes))
     return virtualRouters.map { router in
       guard router.candidates.isEmpty else {
         return PriorityRules.candidates(router.candidates.compactMap { node(named: $0.node) })
@@ -54,7 +53,7 @@ extension ClusterConfiguration {
 
   /// The members of a virtual router without its own list of `nodes`.
   var defaultCandidates: [Participant] {
-    nodes.filter { !$0.isWitness }.map { Participant(node: $0.name, priority: $0.priority) }
+    nodes.map { Participant(node: $0.name, priority: $0.priority) }
   }
 
   /// The file's VRID or, if an earlier virtual router on another network has it, the highest one that is free.

@@ -30,8 +30,6 @@ extension ClusterConfiguration {
     public var settings = VirtualRouterSettings()
     /// VRRPv2's simple password, in clear text on the wire.
     public var password: Password?
-    /// Whether a node holds the addresses only while a majority of all nodes agrees.
-    public var needsQuorum = false
     /// The routes that are installed and removed with the addresses.
     public var routes: [Route] = []
     /// The hooks that run when a node's role changes.
@@ -51,14 +49,6 @@ extension ClusterConfiguration {
     public var interval: AdvertisementInterval {
       get { configuredInterval ?? .oneSecond }
       set { configuredInterval = newValue }
-    }
-
-    /// How long a vote binds a node; nil if no quorum is needed. Each program may take `timeout` to stop.
-    public var term: Duration? {
-      guard needsQuorum else { return nil }
-      let hooksPerRole = [Role.backup, .fault, .stop].map { role in notify.count { $0.roles.contains(role) } }
-      let stopSteps = hooksPerRole.max() ?? 0
-      return QuorumRule.term(stopTime: stopSteps == 0 ? nil : timeout * stopSteps)
     }
 
     /// Whether the addresses belong on the primary of a database.

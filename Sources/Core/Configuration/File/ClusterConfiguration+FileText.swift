@@ -47,7 +47,6 @@ extension ClusterConfiguration.VirtualRouterEntry {
     var part = Self(name: name, vrid: advertisedVRID, addresses: addresses, candidates: [])
     part.notify = notify
     part.timeout = timeout
-    part.needsQuorum = needsQuorum
     return helperDigest(of: Self.keys.lines(for: part))
   }
 }

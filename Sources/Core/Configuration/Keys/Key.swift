@@ -71,6 +71,10 @@ struct Mapping<Target: Sendable>: Sendable {
     var problems = Problems()
     var misspelled: Set<String> = []
     for value in try values(in: node) where !keys.contains(where: { $0.name == value.key }) {
+      if let removed = RemovedKey(value, in: path) {
+        problems.error(removed.message, at: value.keyPosition, hint: removed.hint)
+        continue
+      }
       let nearest = NearestWord.to(value.key, among: keys.map(\.name))
       if let nearest { misspelled.insert(nearest) }
       problems.error(
@@ -95,16 +99,8 @@ struct Mapping<Target: Sendable>: Sendable {
     throw node.mismatch("a mapping (key: value)", hint: keys.first.map { "for example: \($0.name): \($0.example)" })
   }
 
-  /// The hint for an unknown key, which may be obsolete, misspelled, or one of keepalived's.
+  /// The hint for an unknown key, which may be misspelled, or one of keepalived's.
   private func hint(for word: String, nearest: String?) -> String {
-    if word == "one_way" { return "remove it: a holder now always yields to a node that does not receive it" }
-    if word == "provisional_for" {
-      return "remove it: each takeover is final, and a longer 'interval' tolerates longer pauses"
-    }
-    if word == "units", path == "virtual_routers" {
-      return "it was removed: start and stop the service with two 'notify' entries, as in the section "
-        + "'Run a service on the holder' of Packaging/Documentation/guides/Following.md"
-    }
     if let nearest { return "did you mean '\(nearest)'?" }
     let names = keys.map(\.name)
     if let ours = keywordHints[word.lowercased()], names.contains(ours) { return "use '\(ours)'" }

@@ -77,11 +77,8 @@ extension ClusterConfiguration.NodeEntry {
       ) { node, target in
         target.priority = valid(Priority(rawValue: UInt8(try Format.integer(1...255).read(node))))
       } write: { target, _ in
-        target.isWitness ? nil : "\(target.priority)"
+        "\(target.priority)"
       },
-      Key(
-        "witness", \.isWitness, .boolean, example: "false",
-        "`true`: the node never holds an address, and only votes on virtual routers with `when_cut_off: release`."),
     ])
 
   /// Reads the list `nodes`. If it has no priorities, the nodes get those of their order.
@@ -91,17 +88,9 @@ extension ClusterConfiguration.NodeEntry {
     }
     var nodes = try list.readElements(keys.read)
     guard !nodes.isEmpty else { throw list.error("'nodes' is empty") }
-    for index in nodes.indices where nodes[index].isWitness {
-      nodes[index].priority = .least
-    }
-    let candidates = nodes.indices.filter { !nodes[$0].isWitness }
-    let hasExplicitPriority = zip(nodes, list.elements).contains { node, entry in
-      !node.isWitness && entry["priority"] != nil
-    }
+    let hasExplicitPriority = list.elements.contains { $0["priority"] != nil }
     guard !hasExplicitPriority else { return nodes }
-    for (rank, index) in candidates.enumerated() {
-      nodes[index].priority = PriorityRules.implicitPriority(at: rank)
-    }
+    for rank in nodes.indices { nodes[rank].priority = PriorityRules.implicitPriority(at: rank) }
     return nodes
   }
 

@@ -56,7 +56,7 @@ extension ClusterConfiguration {
     var verification = Verification(check: options.check, addresses: global)
     guard options.failsOver else { return verification }
     let families = Set(global.map(\.family))
-    for node in participants(in: router) where !node.isWitness {
+    for node in participants(in: router) {
       let own = node.addresses.filter { families.contains($0.family) && !$0.isLinkLocal }
       // An open port in one family says nothing about the other.
       if Set(own.map(\.family)) == families { verification.candidates[node.name.rawValue] = own }
@@ -66,7 +66,7 @@ extension ClusterConfiguration {
 
   /// Why `failover: true` can never demote a holder of this virtual router; nil if it can.
   func obstacleToDemotion(in router: VirtualRouterEntry) -> String? {
-    if participants(in: router).count(where: { !$0.isWitness }) < 2 { return "there is no standby" }
+    if participants(in: router).count < 2 { return "there is no standby" }
     if router.trackers.contains(where: { tracker(named: $0.tracker)?.isPrimary == true }) {
       return "only the primary may hold the addresses"
     }

@@ -77,11 +77,6 @@ extension ClusterConfiguration.VirtualRouterEntry {
         "If every node is unhealthy: `keep` (default) leaves the addresses on the best one, `release` removes them from every "
           + "node."),
       Key(
-        "when_cut_off", \.needsQuorum, .words(["keep": false, "release": true]), example: "keep",
-        "In a partition: with `keep` (default), each side has a holder. With `release`, only a side with a majority of all nodes "
-          + "has one, so two hosts never have the addresses. A failover then takes 4 s or more, and connections are not kept."
-      ),
-      Key(
         "routes", \.routes, .list(of: Format(read: Route.keys.read, write: Route.keys.inline)),
         example: "[{to: default, via: 10.0.10.1}]",
         "Routes that are installed and removed with the addresses."),

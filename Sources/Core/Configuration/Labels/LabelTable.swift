@@ -125,7 +125,7 @@ public struct LabelTable: Sendable {
       report("\(address) is refused: \(refusal.reason)", about: service, address: address, advice: refusal.advice)
       return nil
     }
-    if let lacking = file.nodes.first(where: { !$0.isWitness && $0.address(address.family) == nil }) {
+    if let lacking = file.nodes.first(where: { $0.address(address.family) == nil }) {
       let text = "\(lacking.name) cannot hold \(address), because vipd knows no \(address.family.label) address of it"
       report(text, about: service, address: address, advice: Self.familyAdvice)
     }
@@ -137,7 +137,7 @@ public struct LabelTable: Sendable {
     "give each manager the node label vipd.address=IPV4,IPV6, or list both addresses of each node under `nodes`"
 
   private func nodes(with family: IPFamily) -> [ClusterConfiguration.NodeEntry] {
-    file.nodes.filter { !$0.isWitness && $0.address(family) != nil }
+    file.nodes.filter { $0.address(family) != nil }
   }
 
   /// Why no service may have `address`; nil if one may.

@@ -23,12 +23,8 @@ struct Leases: Sendable {
   private var held: Set<VRID> = []
   /// The virtual routers of the last desired state that the kernel has confirmed.
   private var confirmed: Set<VRID> = []
-  private var isComplete = true
   /// Whether the kernel has not confirmed a desired state in time.
   private(set) var areStalled = false
-
-  /// Whether the reconciler has confirmed the latest desired state, and no unwanted address is left in the kernel.
-  var areSettled: Bool { unconfirmedSince == nil && isComplete }
 
   var deadline: Instant? { earliest(repeatAt, stallTime) }
 
@@ -72,10 +68,9 @@ struct Leases: Sendable {
       return
     }
     unconfirmedSince = nil
-    isComplete = report.isComplete
     areStalled = false
     confirmed = held
-    if !isComplete { repeatAt = earliest(repeatAt, now + Timing.renewal) }
+    if !report.isComplete { repeatAt = earliest(repeatAt, now + Timing.renewal) }
   }
 
   /// Marks the leases as stalled if the kernel's confirmation is overdue.

@@ -128,7 +128,6 @@ public struct Reconciler: Sendable {
     for lease in Set(steps.map(\.lease)).sorted(by: { $0 ?? .zero < $1 ?? .zero }) {
       perform(steps.filter { $0.lease == lease }, lease: lease, on: &kernel, &report)
     }
-    for step in steps where step.holding.isStrict { enforceStrictLease(step, on: &kernel, &report) }
   }
 
   /// Records which addresses the kernel has now, and adds that result to the report.
@@ -180,7 +179,7 @@ public struct Reconciler: Sendable {
   /// Plans the work for one holding. Returns nil if there is nothing to do, or if the holding ends in less than a
   /// second, the shortest possible lease. An address that an admin has added counts as present, unless it was adopted.
   private func step(for holding: DesiredState.Holding, at now: Instant) -> Step? {
-    let lease = holding.end.flatMap { end in QuorumRule.lease(until: end, at: now) }
+    let lease = holding.end.flatMap { end in Self.lease(until: end, at: now) }
     guard lease != nil || holding.end == nil else { return nil }
     let missing = holding.places.filter { present[$0] == nil }
     let current = leases[holding.vrid]
@@ -243,24 +242,12 @@ public struct Reconciler: Sendable {
     }
   }
 
-  /// Makes sure that a strict lease is over by its holding's end.
-  ///
-  /// The kernel counts a lease from an unknown moment during the call. If that may have been too late, the lease is
-  /// shortened, or the addresses are removed.
-  private mutating func enforceStrictLease(
-    _ step: Step, on kernel: inout some AddressKernel, _ report: inout KernelReport
-  ) {
-    guard let end = step.holding.end else { return }
-    let places = step.holding.places.filter(present.has)
-    var started = step.lease
-    while let lease = QuorumRule.lease(until: end, at: kernel.now) {
-      if lease == started { return }
-      leases[step.holding.vrid]?.expiry = kernel.now + lease
-      report.failures += kernel.renew(places, lease: lease).compactMap(\.failure)
-      started = lease
-    }
-    leases[step.holding.vrid]?.expiry = kernel.now
-    remove(places, on: &kernel, &report)
+  /// The longest lease that expires no later than `end`. The kernel counts whole seconds, so this is nil if less than a
+  /// second remains.
+  private static func lease(until end: Instant, at now: Instant) -> Duration? {
+    let remaining = end - now
+    guard remaining >= .seconds(1) else { return nil }
+    return .seconds(remaining.components.seconds)
   }
 
   private mutating func remove(
@@ -312,8 +299,7 @@ public struct Reconciler: Sendable {
     if !unwanted.isEmpty { _ = kernel.changeRoutes(removing: unwanted, installing: [], lease: nil) }
     for holding in desired.holdings where !holding.routes.isEmpty {
       // The kernel expires routes on time, unlike addresses, so a route's lease can include the slack for late expiry.
-      let lease = holding.end.flatMap { end in QuorumRule.lease(until: end + Timing.addressExpirySlack, at: kernel.now)
-      }
+      let lease = holding.end.flatMap { end in Self.lease(until: end + Timing.addressExpirySlack, at: kernel.now) }
       guard lease != nil || holding.end == nil else { continue }
       let failures = kernel.changeRoutes(removing: [], installing: holding.routes, lease: lease)
       report.outcomes[holding.vrid, default: .init()].routeFailures = failures.map(\.description)

@@ -12,9 +12,9 @@
 //   firewall that drops VRRP does not cause two holders.
 // - Deaf-holder rule: the other nodes ignore a holder that receives no packets, because it cannot serve clients.
 // - Handover rule: the holder picks its successor, and keeps serving until that node has the addresses. It releases
-//   them first only in quorum mode, or if it cannot serve. A standby preempts only a holder that cannot hand over to
-//   it. A handover has three steps: in the prepare step, the successor confirms that it is ready; in the transfer step,
-//   it installs the addresses; in the release step, the old holder removes them.
+//   them first only if it cannot serve. A standby preempts only a holder that cannot hand over to it. A handover has
+//   three steps: in the prepare step, the successor confirms that it is ready; in the transfer step, it installs the
+//   addresses; in the release step, the old holder removes them.
 // - One-way-link rule: if a second holder does not receive this holder's packets, it will never yield. So this holder
 //   yields, provided that the other one can serve equally well.
 // - Lease-wait rule: a standby delays its takeover while a silent holder's kernel still replies for the addresses.
@@ -23,7 +23,6 @@
 // - Stall rule: a holder that was stalled for longer than its lease becomes a standby, because another node may have
 //   taken over.
 // - Restart rule: if vipd starts and finds its addresses still in the kernel, it continues as the holder.
-// - Quorum rule: in quorum mode, a node holds the addresses only while a quorum of the nodes votes for it.
 
 import NetworkTypes
 import Peers
@@ -103,7 +102,7 @@ public struct Election: Sendable {
   public mutating func handle(_ event: Event, under conditions: ElectionConditions, at now: Instant) -> [Action] {
     let oldRole = phase.role
     self.conditions = conditions
-    giveUpIfOverdue(at: now)
+    stepDownIfStalled(at: now)
     joinOrLeave(at: now)
 
     switch event {
@@ -116,7 +115,6 @@ public struct Election: Sendable {
     case .interrupt(let blocker): becomeInactive(because: blocker, at: now)
     }
 
-    if case .awaitingQuorum(let reason, _) = phase { takeOver(because: reason, at: now) }
     advanceHandover(at: now)
     publishFitness(at: now)
     if phase.role != oldRole { actions.append(.transition(Transition(from: oldRole, to: phase.role, reason: reason))) }
@@ -128,7 +126,6 @@ public struct Election: Sendable {
     switch phase {
     case .inactive: nil
     case .standby: permission == .wait ? nil : stateMachine.deadline
-    case .awaitingQuorum(_, let known): known.router == nil ? nil : stateMachine.deadline
     case .holding(let tenure): earliest(stateMachine.deadline, tenure.backoff?.end)
     case .handingOver(_, let handover): earliest(stateMachine.deadline, handover.deadline)
     }
@@ -139,9 +136,7 @@ public struct Election: Sendable {
       // Lease-wait rule: an expired timer is not enough for a takeover. `HolderProbe` must permit it too.
       let hasExpired = permission == .byTimer && stateMachine.deadline.isDue(at: now)
       guard hasExpired || permission == .atOnce else { return }
-      if !phase.awaitsQuorum { takeOver(because: reasonToReplace(known), at: now) }
-      // If this node still awaits its quorum, forget the silent holder.
-      phase.learn(.nobody)
+      takeOver(because: reasonToReplace(known), at: now)
       return
     }
     if stateMachine.deadline.isDue(at: now) { run(.timer, at: now) }
@@ -167,27 +162,19 @@ extension Election {
     if case .inactive = phase { becomeStandby(.nobody, because: .startup, at: now) }
   }
 
-  /// Makes this node the holder, or makes it wait if it still lacks the votes (quorum rule).
+  /// Makes this node the holder.
   private mutating func takeOver(because reason: Transition.Reason, at now: Instant) {
-    guard conditions.hasQuorum else {
-      phase = .awaitingQuorum(reason, phase.knownHolder ?? .nobody)
-      return
-    }
     self.reason = reason
     phase = .holding(Tenure(since: now, publishedFitness: conditions.fitness, lastAdvertisement: now))
     stateMachine.priority = Priority(rawValue: advertisedFitness.priority) ?? stateMachine.priority
     run(.takeOver, at: now)
   }
 
-  /// Makes a holder step down if it has lost its quorum (quorum rule), or has not advertised for so long that another
-  /// node may have taken over (stall rule).
-  private mutating func giveUpIfOverdue(at now: Instant) {
+  /// Stall rule: makes a holder step down if it has not advertised for so long that another node may have taken over.
+  private mutating func stepDownIfStalled(at now: Instant) {
     guard let tenure = phase.tenure else { return }
     let absence = now - tenure.lastAdvertisement
-    if !conditions.hasQuorum {
-      stopAdvertising(at: now)
-      stepDown(for: nil, because: .noQuorum, at: now)
-    } else if isAdvertising, absence >= conditions.maxAbsence {
+    if isAdvertising, absence >= conditions.maxAbsence {
       // Stay the holder if this check passed a moment ago, because the overdue advertisement is about to be sent.
       if let wakeUp = tenure.lastWakeUp, now - wakeUp < Timing.maxResponseTime { return }
       stepDown(for: nil, because: .absence(absence), at: now)
@@ -278,7 +265,7 @@ extension Election {
 //
 // A plain peer cannot respond to requests, so the prepare step is skipped, and its advertisement counts as proof that
 // it has the addresses. No step waits for a hook. The holder removes the addresses before the successor has them only
-// in quorum mode, or if it cannot serve.
+// if it cannot serve.
 
 extension Election {
   /// Begins a handover if there is a successor, and takes each step whose condition is met.
@@ -342,19 +329,6 @@ extension Election {
   private mutating func awaitTakeover(in handover: Handover, since: Instant, at now: Instant) {
     let member = conditions.state(of: handover.successor, at: now)
     let knowsOfRequest = member?.hasConfirmed(since) == true
-
-    // Quorum rule: a successor gets the votes only after this node has released the addresses, so step down first.
-    let electable = conditions.electable.first { address in
-      let isInformedSuccessor = address == member?.address && knowsOfRequest
-      return isInformedSuccessor || !isAdvertising
-    }
-    if let electable {
-      let priority = conditions.members.current(electable, at: now)?.report.fitness.priority ?? Priority.least.rawValue
-      let successor = ActiveRouter(
-        address: electable, priority: AdvertisedPriority(fieldValue: priority), lastHeardAt: now)
-      stepDown(for: successor, because: .superseded(successor), at: now)
-      return
-    }
 
     if let member, knowsOfRequest, !member.isActive, !member.report.fitness.shouldReplace(advertisedFitness) {
       fail(handover, because: .noTakeover, at: now)
@@ -577,11 +551,11 @@ extension Election {
   /// advertisement with priority 0 that the holder could not send, which speeds up the takeover.
   private mutating func acceptResignation(of holder: ActiveRouter, at now: Instant) {
     guard let silence, now - silence.since >= silence.interval.duration * 2 else {
-      phase.learn(.resigned(holder))
+      phase = .standby(.resigned(holder))
       return
     }
     shortenTimerToSkewTime(after: holder, interval: silence.interval, at: now)
-    phase.learn(.releasing(ActiveRouter(address: holder.address, priority: .releasing, lastHeardAt: now)))
+    phase = .standby(.releasing(ActiveRouter(address: holder.address, priority: .releasing, lastHeardAt: now)))
   }
 
   /// Shared-silence rule: backdates this standby's timer to when a standby with a lower priority began to wait.
@@ -636,7 +610,7 @@ extension Election {
     }
     switch phase {
     case .inactive: break
-    case .standby(let known), .awaitingQuorum(_, let known): follow(observed, from: member, after: known)
+    case .standby(let known): follow(observed, from: member, after: known)
     case .handingOver(_, let handover) where handover.isTransferring || !isAdvertising:
       meetInTransfer(observed, from: member, at: now)
     case .holding, .handingOver:
@@ -657,20 +631,14 @@ extension Election {
     _ = updated.handle(observed.event(preemptMode: preemptMode), at: other.lastHeardAt)
     if other.priority == .releasing {
       stateMachine = updated
-      phase.learn(.releasing(other))
+      phase = .standby(.releasing(other))
     } else if isPreempted {
-      phase.learn(.preempting(other))
+      phase = .standby(.preempting(other))
     } else {
       // A hello describes an advertisement in the past, so it could shorten the timer of a node that has just started.
       // If no holder was known before, accept the new timer only if it expires later.
       if known.router != nil || !updated.deadline.isDue(at: oldTimer) { stateMachine = updated }
-      // A live holder ends this node's wait for a quorum, unless it is asking this node to take over.
-      let isAsked = member?.report.request == .takeOver
-      if isAsked {
-        phase.learn(.following(other))
-      } else {
-        phase = .standby(.following(other))
-      }
+      phase = .standby(.following(other))
     }
   }
 

@@ -1,5 +1,5 @@
 // The inputs that an election needs from the rest of the node. `RouterHealth` computes them for each event, so the
-// election does not have to know about trackers, links, or ballots.
+// election does not have to know about trackers or links.
 
 import NetworkTypes
 import RouterTypes
@@ -28,10 +28,6 @@ public struct ElectionConditions: Sendable {
   /// cannot know for sure, because a VRRP Backup sends no packets.
   public var hasSilentPeer = false
 
-  /// False if the configuration requires a quorum, and this node does not have one.
-  public var hasQuorum = true
-  /// The members that can get a quorum as soon as this node has released its votes.
-  public var electable: [IPAddress] = []
   /// How long a holder may go without advertising before it must assume that another node took over (stall rule).
   public var maxAbsence = Duration.seconds(3)
 

@@ -1,6 +1,6 @@
 // Where a node is in the election of one virtual router. Each case holds the data that exists only in that phase.
 //
-//   inactive ─▶ standby ─▶ (awaitingQuorum) ─▶ holding ◀─▶ handingOver ─▶ standby or inactive
+//   inactive ─▶ standby ─▶ holding ◀─▶ handingOver ─▶ standby or inactive
 
 import NetworkTypes
 import RouterTypes
@@ -13,8 +13,6 @@ public enum Phase: Sendable {
   /// The node does not participate. `successor` is the router to which it has left the addresses.
   case inactive(ParticipationBlocker, successor: ActiveRouter?)
   case standby(KnownHolder)
-  /// A standby that takes over as soon as it has the votes. Its transition then reports the stored reason.
-  indirect case awaitingQuorum(Transition.Reason, KnownHolder)
   case holding(Tenure)
   indirect case handingOver(Tenure, Handover)
 
@@ -22,7 +20,7 @@ public enum Phase: Sendable {
   public var role: StateName {
     switch self {
     case .inactive: .initialize
-    case .standby, .awaitingQuorum: .backup
+    case .standby: .backup
     case .holding: .active
     case .handingOver(_, let handover): handover.keepsAddresses ? .active : .initialize
     }
@@ -30,17 +28,15 @@ public enum Phase: Sendable {
 
   /// What the node knows about the holder; nil unless it is a standby.
   var knownHolder: KnownHolder? {
-    switch self {
-    case .standby(let known), .awaitingQuorum(_, let known): known
-    case .inactive, .holding, .handingOver: nil
-    }
+    guard case .standby(let known) = self else { return nil }
+    return known
   }
 
   /// The present period as the holder; nil unless the node is the holder.
   var tenure: Tenure? {
     switch self {
     case .holding(let tenure), .handingOver(let tenure, _): tenure
-    case .inactive, .standby, .awaitingQuorum: nil
+    case .inactive, .standby: nil
     }
   }
 
@@ -51,19 +47,6 @@ public enum Phase: Sendable {
 
   /// Whether the holder is waiting before it retries an aborted handover.
   public var isBackingOff: Bool { tenure?.backoff?.end != nil }
-
-  public var awaitsQuorum: Bool {
-    if case .awaitingQuorum = self { true } else { false }
-  }
-
-  /// Replaces a standby's known holder. Does nothing in other phases.
-  mutating func learn(_ known: KnownHolder) {
-    switch self {
-    case .standby: self = .standby(known)
-    case .awaitingQuorum(let reason, _): self = .awaitingQuorum(reason, known)
-    case .inactive, .holding, .handingOver: break
-    }
-  }
 
   /// Modifies a holder's ``Tenure`` in place. Does nothing in other phases.
   mutating func updateTenure(_ change: (inout Tenure) -> Void) {

@@ -1,6 +1,6 @@
 // The state that a node persists across restarts, and the detection of plain peers, which depends on that state.
 //
-// `PersistedState` is the persisted value: which peers run vipd, and the pins, demotions, and lists of voters.
+// `PersistedState` is the persisted value: which peers run vipd, the pins, and the demotions.
 // `Persistence` tracks changes to it. At the end of each event, `Node` calls `takeChange`, and tells the daemon to save
 // the result.
 //
@@ -25,14 +25,14 @@ public struct PersistedState: Codable, Sendable, Hashable {
   public var pinned: Set<VRID>?
   /// The virtual routers in which this node is demoted. A boot ends the demotions.
   public var demotions: [VRID: Demotion]?
-  /// The lists of voters of each virtual router with `when_cut_off: release`.
-  public var voters: [VRID: VoterLists]?
+  /// Always nil.
+  private var voters: Bool?
 
   /// The keys in the state file, which other versions of vipd read and write too.
   private enum CodingKeys: String, CodingKey {
     case vipds, others, isComplete
     case pinned = "chosen"
-    case demotions, voters
+    case demotions
   }
 
   public init() {}
@@ -76,11 +76,6 @@ struct Persistence: Sendable {
   mutating func remember(demotions: [VRID: Demotion]) {
     guard demotions != value.demotions ?? [:] else { return }
     change { $0.demotions = demotions }
-  }
-
-  mutating func remember(voters: [VRID: VoterLists]) {
-    guard voters != value.voters ?? [:] else { return }
-    change { $0.voters = voters }
   }
 
   /// Finds the members that may run another VRRP implementation.

@@ -25,7 +25,6 @@ public struct DebugLog: Sendable {
 
   private static func ownState(in router: RouterController) -> String {
     var parts = ["this node is \(router.role.rawValue)", words(for: router.participation.fitness)]
-    if router.election.phase.awaitsQuorum { parts.append("waits for a quorum") }
     if router.health.comparison.request != 0 { parts.append("has asked all nodes to repeat their checks") }
     if router.heldAddresses.kernel == .ready { parts.append("is ready to take over") }
     if router.heldAddresses.kernel == .installing { parts.append("is installing the addresses") }

@@ -46,7 +46,6 @@ public struct MessageFormatter {
     case .blocker(let blocker): configuration.sentence(for: blocker)
     case .absence(let absence):
       "vipd was stalled for \(absence.inWords), so another node may have taken over"
-    case .noQuorum: "no majority of the nodes has renewed the lease (when_cut_off: release)"
     case .resumption: "vipd restarted before another node could take over"
     }
   }

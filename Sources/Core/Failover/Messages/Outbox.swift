@@ -33,9 +33,6 @@ struct Outbox: Sendable {
   private var directives: [Directive] = []
   /// The announcements, kept apart because they must come after the desired state.
   private var announcements: [Directive] = []
-  /// The ballots of the virtual router that is being handled. ``Node`` puts them in encrypted envelopes, and sends
-  /// them.
-  private var ballots: [(ballot: Ballot, voter: IPAddress)] = []
   private var followUps: FollowUps = []
   private var limiter = LogRateLimiter<String>()
   /// The rate limits for messages that received packets cause: one for each member, and one (nil) for all unknown
@@ -57,10 +54,6 @@ struct Outbox: Sendable {
   mutating func send(_ envelopes: [OutgoingEnvelope]) {
     if !envelopes.isEmpty { add(.sockets(.sendEnvelopes(envelopes))) }
   }
-
-  mutating func cast(_ ballot: Ballot, to voter: IPAddress) { ballots.append((ballot, voter)) }
-
-  mutating func takeBallots() -> [(ballot: Ballot, voter: IPAddress)] { ballots.takeAll() }
 
   mutating func request(_ more: FollowUps) { followUps.formUnion(more) }
 

@@ -34,7 +34,6 @@ extension ParticipationBlocker {
     case .drained(isForced: true): "drained by an admin: it holds no address (until `vipctl resume`)"
     case .drained(isForced: false):
       "drained: it holds the addresses only if no other node can (until `vipctl resume`)"
-    case .witness: "this node only votes"
     case .reconfigured: "the cluster file changed"
     case .removed: "this virtual router, or this node in it, was removed from the configuration"
     case .interfaceMissing(let name): "there is no interface \(name)"

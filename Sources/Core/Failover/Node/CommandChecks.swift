@@ -113,7 +113,6 @@ public struct CommandChecks {
   public func moveObstacle(_ vrid: VRID, to successor: String) -> String? {
     guard let router = node.routers[vrid] else { return "there is no such virtual router" }
     let name = router.nodeName
-    if router.isWitness { return "\(name) only votes (run this on a node that can hold the addresses)" }
     if router.role == .initialize, !router.lacksContainer {
       return router.unhealthyCause ?? "\(name) does not participate"
     }
@@ -159,25 +158,6 @@ public struct CommandChecks {
     }.first
   }
 
-  // MARK: forget
-
-  /// Why an admin cannot declare that a node is gone; nil if that is possible.
-  public func forgetObstacle(_ name: String) -> String? {
-    let quorums = node.routers.compactMap(\.quorum)
-    let awaited = quorums.flatMap { $0.voting.votes(at: now) }.filter { $0.voter.node == name && $0.isAwaited }
-    if awaited.isEmpty {
-      return node.members.contains { $0.isConfigured && $0.node == name }
-        ? "it is still in the cluster file (remove it, and run `vipctl reload` first)"
-        : "no vote is waiting for a node with that name"
-    }
-    // After a node changes its address, an older list of voters still has its name with the old address. Allow
-    // forgetting that entry, but not the address from which the node votes now.
-    let running = node.members.first { member in member.isConfigured && member.node == name && member.isAlive(at: now) }
-    let current = running.map { member in quorums.compactMap { $0.voter(member) } } ?? []
-    let isGone = awaited.contains { vote in vote.state == .silent && !current.contains(vote.voter.address) }
-    return isGone ? nil : "it answers (give it the same cluster file, and `vipctl reload` there)"
-  }
-
   // MARK: Members
 
   /// Why a member would be a poor successor; nil if it is alive and healthy.
@@ -189,13 +169,8 @@ public struct CommandChecks {
     return state.report.fitness.isHealthy ? nil : "\(member.node) is drained or unhealthy"
   }
 
-  /// Whether the configuration lets a member hold the addresses. A witness, which is recognized by having no priority,
-  /// only votes.
+  /// Whether the configuration lets a member hold the addresses.
   private func mayHold(_ member: Member, in router: RouterController) -> Bool {
-    guard member.isConfigured else { return false }
-    return router.configuration.families[0].peers.contains { peer in
-      let isWitness = router.quorum != nil && peer.healthyPriority == nil
-      return peer.node == member.node && !isWitness
-    }
+    member.isConfigured && router.configuration.families[0].peers.contains { $0.node == member.node }
   }
 }

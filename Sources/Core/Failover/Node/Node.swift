@@ -41,7 +41,7 @@ public struct Node: Sendable {
     name: String, configurations: [VirtualRouterConfiguration], keys: ClusterKeys?, persistedState: PersistedState,
     seed: UInt64
   ) {
-    let conditions = NodeConditions(name: name, seed: seed)
+    let conditions = NodeConditions(name: name)
     self.conditions = conditions
     self.persistence = Persistence(persistedState)
     members = Members(keys: keys, incarnation: seed)
@@ -50,7 +50,7 @@ public struct Node: Sendable {
 
   /// Handles an event that happened at `now`, and returns directives in order.
   public mutating func handle(_ event: NodeEvent, at now: Instant) -> [Directive] {
-    endExpiredRights(at: now)
+    wakeStalledHolders(at: now)
     switch event {
     case .start(let interfaces): start(interfaces, at: now)
     case .stop:
@@ -91,9 +91,6 @@ public struct Node: Sendable {
       for index in routers.indices where vrids.contains(routers[index].vrid) {
         pass(.move(to: node), to: index, at: now)
       }
-    case .forget(let node):
-      for index in routers.voting { pass(.forget(voter: node), to: index, at: now) }
-      rememberVoters()
     case .status(let encoded):
       let hasChanged = members.setStatus(encoded)
       if hasChanged { hellos.send(at: now) }
@@ -227,7 +224,6 @@ public struct Node: Sendable {
       }
       let explained = placement.mapError { setup.binding.cause(of: $0, on: host) }
       setup.bindingChange = setup.binding.move(to: explained, for: configuration, isHolder: router.isActive, at: now)
-      setup.savedVoters = persistence.value.voters?[configuration.vrid]
       guard isStart else { return setup }
       setup.hasLeasedAddresses = setup.binding.places.contains { host.present.has($0) && host.present.isLeased($0) }
       setup.wasPinned = persistence.value.pinned?.contains(configuration.vrid) == true
@@ -243,7 +239,6 @@ public struct Node: Sendable {
       updated[index].handle(.setup(setup, nodeEnvironment(of: setup, isWaiting: isWaiting)), &outbox, at: now)
     }
     routers = Routers(updated)
-    rememberVoters()
   }
 
   private mutating func findMembers(of setups: [RouterSetup], at now: Instant) {
@@ -293,13 +288,8 @@ public struct Node: Sendable {
 
   // MARK: - The virtual routers
 
-  /// Lets one virtual router handle an event, and sends the ballots that it casts.
   private mutating func pass(_ event: RouterEvent, to index: Int, at now: Instant) {
     routers[index].handle(event, &outbox, at: now)
-    for (ballot, voter) in outbox.takeBallots() {
-      guard let member = members.firstIndex(where: { routers[index].quorum?.voter($0) == voter }) else { continue }
-      outbox.send(members.envelopes(with: RouterBallot(ballot, for: routers[index].vrid), to: member, at: now))
-    }
   }
 
   private mutating func updateNodeEnvironment(at now: Instant) {
@@ -334,9 +324,9 @@ public struct Node: Sendable {
   }
 
   /// Lets each holder whose deadline has passed check whether it must step down. This runs before every event, so that
-  /// a holder that has stalled or lost its quorum does not renew addresses that another node may have taken over.
-  private mutating func endExpiredRights(at now: Instant) {
-    guard leases.areOverdue(at: now) || !routers.voting.isEmpty else { return }
+  /// a holder that has stalled does not renew addresses that another node may have taken over.
+  private mutating func wakeStalledHolders(at now: Instant) {
+    guard leases.areOverdue(at: now) else { return }
     for index in routers.indices where routers[index].isActive && routers[index].deadline.isDue(at: now) {
       pass(.wakeUp, to: index, at: now)
     }
@@ -429,7 +419,6 @@ public struct Node: Sendable {
       if hasOtherNetworks { rebindRouters(at: now) }
       receive(hello, made: made, from: member, at: now)
     case .unprovenRequest(let stamp): replyToUnprovenRequest(stamp, of: member, at: now)
-    case .ballot(let ballot): receive(ballot, from: member, at: now)
     case .outdated: break
     }
   }
@@ -447,13 +436,7 @@ public struct Node: Sendable {
     if outbox.take(.response) || hello.requestsReply { reply(to: member, at: now) }
   }
 
-  private mutating func receive(_ ballot: RouterBallot, from member: Int, at now: Instant) {
-    guard let index = routers.index(of: ballot.vrid) else { return }
-    pass(.ballot(ballot.content, from: members[member]), to: index, at: now)
-    if routers[index].quorum?.voting.lists != persistence.value.voters?[ballot.vrid] { rememberVoters() }
-  }
-
-  // MARK: - Hellos and ballots
+  // MARK: - Hellos
 
   private var longHelloDistance: Duration { Timing.longHelloDistance(routers: routers.count) }
 
@@ -517,22 +500,10 @@ public struct Node: Sendable {
     AddressClaims.sendProbes(for: silent.compactMap(host.watchedAddress), routers, members, host, &outbox)
   }
 
-  private mutating func rememberVoters() {
-    var voters: [VRID: VoterLists] = [:]
-    for index in routers.voting where !routers[index].isRemoved {
-      voters[routers[index].vrid] = routers[index].quorum?.voting.lists
-    }
-    persistence.remember(voters: voters)
-  }
-
   // MARK: - At the end of each event
 
-  /// Performs the follow-ups that the event has left in the outbox, and sends the ballots and hellos that are due.
+  /// Performs the follow-ups that the event has left in the outbox, and sends the hellos that are due.
   private mutating func followUp(at now: Instant) {
-    // Send the desired state before voting, so that `leases.areSettled` is false while a removal is pending. A ballot
-    // may say that the addresses are gone only after the kernel has confirmed that.
-    sendDesiredState(at: now)
-    for index in routers.voting { pass(.voting(isKernelSettled: leases.areSettled), to: index, at: now) }
     sendDesiredState(at: now)
     hellos.scheduleFollowUps(&outbox, minDistance: longHelloDistance, at: now)
     if let kind = hellos.takeIfDue(at: now) {

@@ -8,8 +8,6 @@ import VRRP
 public struct NodeConditions: Sendable {
   /// This node's name in the cluster file.
   public let name: String
-  /// A random number, new at each start of vipd.
-  let seed: UInt64
   /// When the host booted, as time since 1970 by its present clock. Only signatures and the status depend on it.
   var bootTime = Duration.zero
   var isStarted = false
@@ -22,10 +20,7 @@ public struct NodeConditions: Sendable {
   /// routers that use such a tracker get the same ``TakeoverGrace``, so that they stay on the same node.
   var takeoverScripts: [String: Duration] = [:]
 
-  init(name: String, seed: UInt64) {
-    self.name = name
-    self.seed = seed
-  }
+  init(name: String) { self.name = name }
 
   mutating func record(_ results: [String: TrackerResult]) { trackers.merge(results) { _, new in new } }
 

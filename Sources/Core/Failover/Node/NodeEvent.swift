@@ -40,8 +40,6 @@ public enum NodeEvent: Sendable {
   case demotion(Demotion?, in: VRID)
   /// An admin wants these virtual routers on the node with this name.
   case move(Set<VRID>, to: String)
-  /// An admin declares that the node with this name is gone, and will not confirm a list of voters.
-  case forget(String)
   /// vipd is about to exit without releasing its addresses. Advertise and renew the leases now, so that the next vipd
   /// has as much time as possible to start.
   case refresh

@@ -20,12 +20,6 @@ public struct HookState: Sendable {
   /// Whether this node is Active, and a hook has not succeeded yet.
   public var areUnfinished: Bool { role == .active && progress?.isDone == false }
 
-  /// Whether the hooks have finished leaving the Active role. In quorum mode, a node releases its votes only then.
-  func haveStopped(in configuration: VirtualRouterConfiguration) -> Bool {
-    guard let progress else { return configuration.hookTimeout == nil }
-    return role != .active && progress.isDone
-  }
-
   // MARK: The target role
 
   /// Runs the hooks for the election's role if that has changed. The hooks of the Active role wait until the kernel has

@@ -39,7 +39,7 @@ struct MoveCauses {
       let followsPrimary = inputs.configuration.trackers.contains(where: \.isPrimary)
       return followsPrimary ? "\(nodeName) is the primary" : "no other node held it"
     case .addressOwner: return "\(nodeName) owns it"
-    case .resumption, .startup, .superseded, .unheard, .blocker, .absence, .noQuorum: return nil
+    case .resumption, .startup, .superseded, .unheard, .blocker, .absence: return nil
     }
   }
 

@@ -64,9 +64,7 @@ struct MoveRecorder: Sendable {
     defer { standbys = [] }
     if transition.to == .active { lastTenure = (causes.now, nil) }
     if transition.from == .active { lastTenure?.end = causes.now }
-    // After a stall or a lost quorum, the kernel may have removed the addresses long ago, so no overlap can be
-    // computed.
-    if transition.reason == .noQuorum { lastTenure = nil }
+    // After a stall, the kernel may have removed the addresses long ago, so no overlap can be computed.
     if case .absence(let duration) = transition.reason {
       lastTenure = nil
       stall = duration

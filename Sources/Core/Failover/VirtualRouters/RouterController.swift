@@ -24,8 +24,6 @@ import VRRP
 public struct RouterController: Sendable {
   private(set) var inputs: RouterInputs
   private(set) var silenceWatch = SilenceWatch()
-  /// The vote on this virtual router; nil unless the holder needs a quorum.
-  public private(set) var quorum: Quorum?
 
   private(set) var health: RouterHealth
   public private(set) var election: Election
@@ -39,8 +37,7 @@ public struct RouterController: Sendable {
 
   /// When ``RouterEvent/deadline`` is due: the earliest of all timers.
   private(set) var deadline: Instant?
-  /// vipd delays its exit until this time, so that clients can finish their TCP handshakes after a handover, and voters
-  /// can learn that this node has left.
+  /// vipd delays its exit until this time, so that clients can finish their TCP handshakes after a handover.
   private(set) var lingerEnd: Instant?
 
   init(_ configuration: VirtualRouterConfiguration, _ conditions: NodeConditions, since now: Instant) {
@@ -99,8 +96,6 @@ extension RouterController {
         hostRepliedAt: hostRepliedAt, spacing: spacing, by: ownCandidate, inputs, election, &outbox, at: now)
     case .probeReply(let suspects, let isAssumed):
       silenceWatch.recordReply(suspects: suspects, isAssumed: isAssumed, at: now)
-    case .ballot(let ballot, let member): receiveBallot(ballot, from: member, &outbox, at: now)
-    case .voting(let isKernelSettled): vote(isKernelSettled: isKernelSettled, &outbox, at: now)
 
     case .kernel(let outcome, let hasAddresses):
       heldAddresses.record(outcome, hasAddresses: hasAddresses, isHolder: isActive, at: now)
@@ -119,7 +114,6 @@ extension RouterController {
 
     case .move(let node): health.move(to: node, inputs, &outbox, at: now)
     case .resume: health.resume()
-    case .forget(let node): quorum?.forget(node, at: now)
     }
     return .conditions
   }
@@ -148,7 +142,6 @@ extension RouterController {
     inputs.adoptConfiguration(of: setup, at: now)
     health.adoptConfiguration(of: setup, at: now)
     advertiser.forgetComparisons(new)
-    updateQuorum(setup, at: now)
     if case .inactive = election.phase { election = Election(VirtualRouter(new.parameters, priority: new.priority)) }
     if setup.hasLeasedAddresses { return .restartedAsHolder }
 
@@ -215,8 +208,7 @@ extension RouterController {
     while true {
       let oldRole = role
       let conditions = health.assess(
-        inputs, roleHistory, heldAddresses, quorum, isHolder: isActive, isResuming: event.isRestartAsHolder, &outbox,
-        at: now)
+        inputs, roleHistory, heldAddresses, isHolder: isActive, isResuming: event.isRestartAsHolder, &outbox, at: now)
       perform(election.handle(event, under: conditions, at: now), &outbox, at: now)
       if role == oldRole { return }
       event = .conditions
@@ -257,7 +249,7 @@ extension RouterController {
       if inputs.members.hadUnfinishedHooks(at: now) { hooks.scheduleRepetitions(inputs.configuration, at: now) }
     } else if transition.from == .active {
       let isStoppingAlone = !hasSuccessor && transition.reason == .blocker(.stopped)
-      heldAddresses.release(mayLeaveToLease: isStoppingAlone && quorum == nil, inputs, &outbox, at: now)
+      heldAddresses.release(mayLeaveToLease: isStoppingAlone, inputs, &outbox, at: now)
       if hasSuccessor, configuration.keepsConnections { lingerEnd = now + Timing.connectionOverlap }
     }
     let causes = MoveCauses(inputs: inputs, health: health, takeoverReason: roleHistory.takeoverReason, now: now)
@@ -328,11 +320,7 @@ extension RouterController {
       restoreService(wereReinstalled: false, &outbox)
     case .kernel(let outcome?, _):
       guard let repair = outcome.repair else { return }
-      if case .expired = repair {
-        reportContest(&outbox, at: now)
-        // In quorum mode, the hooks keep their role for as long as the votes last, so they need not run again.
-        guard quorum == nil else { return announce(&outbox) }
-      }
+      if case .expired = repair { reportContest(&outbox, at: now) }
       restoreService(wereReinstalled: true, &outbox)
     default: break
     }
@@ -345,9 +333,8 @@ extension RouterController {
   private mutating func restoreService(wereReinstalled: Bool, _ outbox: inout Outbox) {
     announce(&outbox)
     guard hooks.role == .active else { return }
-    let includesAllScripts = wereReinstalled && quorum == nil
     outbox.add(
-      .daemon(.repeatHooks(vrid, includesAllScripts: includesAllScripts, reason: "an address was installed again")))
+      .daemon(.repeatHooks(vrid, includesAllScripts: wereReinstalled, reason: "an address was installed again")))
   }
 
   /// Tells the `Connections` module that another host may have accepted connections to the addresses. Right after a
@@ -399,50 +386,12 @@ extension RouterController {
   }
 }
 
-// MARK: - Quorum mode
-
-extension RouterController {
-  private mutating func updateQuorum(_ setup: RouterSetup, at now: Instant) {
-    guard let rule = configuration.quorumRule, let own = configuration.families.first?.localAddress else {
-      quorum = nil
-      return
-    }
-    guard quorum?.voting.own == own else {
-      quorum = Quorum(
-        rule, own: own, saved: setup.savedVoters, hasAddresses: setup.hasLeasedAddresses, seed: conditions.seed, at: now
-      )
-      return
-    }
-    quorum?.apply(setup.isRemoved ? nil : rule, at: now)
-    if isRemoved { lingerEnd = now + Quorum.lingerAfterRemoval }
-  }
-
-  private mutating func receiveBallot(_ ballot: Ballot, from member: Member, _ outbox: inout Outbox, at now: Instant) {
-    guard let voter = quorum?.voter(member) else { return }
-    let oldLeaseEnd = quorum?.voting.leaseEnd
-    if let response = quorum?.receive(ballot, from: member, at: now) {
-      outbox.cast(response, to: voter)
-      if isRemoved, conditions.isStarted { lingerEnd = now + Quorum.lingerAfterRemoval }
-    }
-    if quorum?.voting.leaseEnd != oldLeaseEnd { outbox.request(.desiredState) }
-  }
-
-  private mutating func vote(isKernelSettled: Bool, _ outbox: inout Outbox, at now: Instant) {
-    if !isActive {
-      let haveHooksStopped = hooks.haveStopped(in: inputs.configuration)
-      let priority = election.phase.awaitsQuorum ? election.stateMachine.priority : nil
-      quorum?.stand(with: priority, isVacant: isKernelSettled && haveHooksStopped)
-    }
-    for (ballot, voter) in quorum?.startRoundIfDue(at: now) ?? [] { outbox.cast(ballot, to: voter) }
-  }
-}
-
 // MARK: - Timers
 
 extension RouterController {
   /// All reasons for which a virtual router wakes up.
   private enum Timer: CaseIterable {
-    case election, probe, health, quorum
+    case election, probe, health
     case ownAddressGap, addressBackoff
     case announcement, hookRepetition, splitBrain, linger
   }
@@ -453,7 +402,6 @@ extension RouterController {
     case .election: silenceWatch.deadline(of: election, at: now)
     case .probe: silenceWatch.probeDeadline(in: election, at: now)
     case .health: health.deadline
-    case .quorum: quorum?.deadline
     case .ownAddressGap: inputs.binding.deadline
     case .addressBackoff: heldAddresses.failures.deadline
     case .announcement: heldAddresses.nextAnnouncementAt
@@ -466,7 +414,7 @@ extension RouterController {
   private mutating func expire(_ timer: Timer, _ outbox: inout Outbox, at now: Instant) {
     switch timer {
     // These timers only wake the node. The code that owns each deadline checks whether it is due.
-    case .election, .probe, .health, .quorum: break
+    case .election, .probe, .health: break
     case .ownAddressGap: inputs.binding.stopWaiting()
     case .addressBackoff: heldAddresses.endBackoff()
     case .announcement: if heldAddresses.takeDueAnnouncement(at: now) { announce(&outbox) }

@@ -18,8 +18,8 @@ enum RouterEvent {
   indirect case nodeEnvironment(NodeEnvironment)
   /// ``RouterController/deadline`` is due, and all packets that have arrived were handled.
   case deadline
-  /// This node may have been stalled. Runs the election, so that a holder whose lease or quorum has expired steps down
-  /// before it acts as the holder again.
+  /// This node may have been stalled. Runs the election, so that a holder whose lease has expired steps down before it
+  /// acts as the holder again.
   case wakeUp
   /// Sent once a second, to expire the states of silent members and to log one-way links.
   indirect case tick(Members)
@@ -38,10 +38,6 @@ enum RouterEvent {
   case probeReply(suspects: [Member], isAssumed: Bool)
   /// Another host has claimed the addresses without speaking VRRP to this node.
   case addressConflict
-  indirect case ballot(Ballot, from: Member)
-  /// Lets the virtual router send the ballots that are due. `isKernelSettled` is true if the kernel has confirmed the
-  /// removal of all addresses that this node has released.
-  case voting(isKernelSettled: Bool)
 
   // MARK: This host
 
@@ -59,7 +55,6 @@ enum RouterEvent {
   case move(to: String)
   /// `vipctl resume` ends a pin and a demotion.
   case resume
-  case forget(voter: String)
 }
 
 /// The node-wide state that a virtual router needs for its decisions.
@@ -88,7 +83,6 @@ struct RouterSetup: Sendable {
   var isNewConfiguration = false
 
   // The state restored from the previous run of vipd.
-  var savedVoters: VoterLists?
   var savedDemotion: Demotion?
   var hasLeasedAddresses = false
   var wasPinned = false

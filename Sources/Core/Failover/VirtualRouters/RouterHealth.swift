@@ -29,21 +29,21 @@ struct RouterHealth: Sendable {
   ///
   /// - Parameter isResuming: whether vipd has just restarted, and is about to continue as the holder.
   mutating func assess(
-    _ inputs: RouterInputs, _ history: RoleHistory, _ addresses: HeldAddresses, _ quorum: Quorum?, isHolder: Bool,
-    isResuming: Bool, _ outbox: inout Outbox, at now: Instant
+    _ inputs: RouterInputs, _ history: RoleHistory, _ addresses: HeldAddresses, isHolder: Bool, isResuming: Bool,
+    _ outbox: inout Outbox, at now: Instant
   ) -> ElectionConditions {
     let isDemoted = participation.demotion != nil
     let situation = Participation.Situation(
       blocker: hostBlocker(inputs, addresses, isHolder: isHolder, at: now),
       isHolder: isHolder || isResuming,
-      isEligible: quorum?.isElectable != false && inputs.members.allNameThisNode(at: now),
+      isEligible: inputs.members.allNameThisNode(at: now),
       mayFailBack: history.memberThatMissesThisNode(among: inputs.members, at: now) == nil,
       hasHeardNobody: inputs.nodeEnvironment.hasHeardNobody,
       lacksFamily: inputs.binding.familyFailure != nil,
       sharesDemotionWithHolder: isDemoted && inputs.members.isHolderDemoted(in: inputs.configuration, at: now))
     participation.assess(inputs.configuration, inputs.nodeEnvironment.conditions, situation, at: now)
 
-    var result = electionConditions(inputs, quorum, isHolder: isHolder, at: now)
+    var result = electionConditions(inputs)
     guard !inputs.configuration.trackers.isEmpty else {
       comparison = CheckComparison()
       return result
@@ -58,9 +58,7 @@ struct RouterHealth: Sendable {
     return result
   }
 
-  private func electionConditions(_ inputs: RouterInputs, _ quorum: Quorum?, isHolder: Bool, at now: Instant)
-    -> ElectionConditions
-  {
+  private func electionConditions(_ inputs: RouterInputs) -> ElectionConditions {
     var result = ElectionConditions()
     let blocker = participation.blocker
     let canServe = blocker?.allowsHandover != false || blocker?.isLastResort == true
@@ -70,12 +68,9 @@ struct RouterHealth: Sendable {
     result.isPinned = participation.isPinned
     result.isFlapping = participation.damping.failures > 1
     result.members = inputs.members.states
-    result.hasSilentPeer = inputs.nodeEnvironment.hasSilentPeer && quorum == nil
+    result.hasSilentPeer = inputs.nodeEnvironment.hasSilentPeer
     result.maxAbsence = inputs.configuration.maxAbsence
-    if let quorum {
-      result.hasQuorum = quorum.end != nil && !quorum.end.isDue(at: now)
-      result.electable = isHolder ? quorum.electable(among: inputs.members, at: now) : []
-    } else if !inputs.nodeEnvironment.plainPeers.isEmpty {
+    if !inputs.nodeEnvironment.plainPeers.isEmpty {
       let plainPeers = inputs.configuration.families[0].peers.filter { peer in
         inputs.nodeEnvironment.plainPeers.contains(peer.node)
       }
@@ -149,7 +144,6 @@ extension RouterHealth {
     -> ParticipationBlocker?
   {
     if inputs.isRemoved { return .removed }
-    if inputs.isWitness { return .witness }
     if let blocker = inputs.binding.blocker ?? inputs.nodeEnvironment.obstacle ?? addresses.failures.blocker {
       return blocker
     }

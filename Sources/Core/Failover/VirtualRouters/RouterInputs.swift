@@ -27,7 +27,6 @@ struct RouterInputs: Sendable {
 
   @inline(__always) var conditions: NodeConditions { nodeEnvironment.conditions }
   var nodeName: String { nodeEnvironment.conditions.name }
-  var isWitness: Bool { configuration.quorumRule?.isWitness == true }
   /// Whether this host can serve only one of the virtual router's two address families.
   var lacksFamily: Bool { binding.placement?.familyFailure != nil }
 

@@ -24,7 +24,6 @@ extension RouterController {
   @inline(__always) public var role: StateName { election.phase.role }
   @inline(__always) public var isActive: Bool { role == .active }
   public var blocker: ParticipationBlocker? { participation.blocker }
-  public var isWitness: Bool { inputs.isWitness }
   /// Whether the virtual router was removed from the configuration and has released its addresses. It may still serve
   /// connections.
   public var hasLeft: Bool { isRemoved && role == .initialize }
@@ -37,7 +36,7 @@ extension RouterController {
   /// Whether the virtual router neither participates nor has a move to finish.
   var isIdle: Bool {
     guard case .inactive = election.phase else { return false }
-    return lingerEnd == nil && quorum?.voting.hasReleased != false
+    return lingerEnd == nil
   }
 
   /// The name of the node that sends from this address; nil if it is not known.
@@ -224,12 +223,7 @@ extension RouterController {
     // Do not adopt an address that the host already has if it comes from a label's range, where it may be a typo, or if
     // this node is the address owner, whose addresses belong to the host.
     holding.adopts = !configuration.takesOnlyFreeAddresses && configuration.priority != .addressOwner
-    if let quorum {
-      // After a restart, vipd briefly keeps the addresses without a quorum. An end in the past prevents their renewal.
-      let alreadyOver = Instant(sinceBoot: .zero)
-      holding.end = quorum.voting.leaseEnd ?? alreadyOver
-      holding.isStrict = true
-    } else if case .leftToLease(let end) = heldAddresses.kernel {
+    if case .leftToLease(let end) = heldAddresses.kernel {
       holding.end = end
       holding.routes.removeAll { !$0.ends(with: binding.places.map(\.ip)) }
     }

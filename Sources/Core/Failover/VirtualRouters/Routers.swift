@@ -14,8 +14,6 @@ public struct Routers: Sendable, RandomAccessCollection {
   private var deadlines: [Instant] = []
   /// Maps each VRID to its index in `all`; 255 if the VRID is unused.
   private var positions = [UInt8](repeating: .max, count: 256)
-  /// The indices of the virtual routers that need a quorum.
-  private(set) var voting: [Int] = []
   private(set) var virtualAddresses: Set<IPAddress> = []
   private(set) var virtualLinkLocals: Set<IPAddress> = []
   /// This node's own (not virtual) addresses, as configured.
@@ -31,7 +29,6 @@ public struct Routers: Sendable, RandomAccessCollection {
     deadlines = routers.map { $0.deadline ?? Self.never }
     for (index, router) in routers.enumerated() { positions[Int(router.vrid.rawValue)] = UInt8(index) }
     let configurations = routers.map(\.configuration)
-    voting = routers.indices.filter { configurations[$0].quorumRule != nil }
     virtualAddresses = Set(configurations.flatMap(\.addresses).map(\.ip))
     virtualLinkLocals = configurations.linkLocals
     ownAddresses = Set(configurations.flatMap(\.families).map(\.localAddress))
@@ -123,7 +120,7 @@ public struct Routers: Sendable, RandomAccessCollection {
   // MARK: Reloading the configuration
 
   /// Pairs each entry of a new configuration with an existing or new virtual router, and the setup to apply to it.
-  /// Removed virtual routers are appended if they still have to hand over or to vote.
+  /// Removed virtual routers are appended if they still have to hand over.
   func matching(_ newConfigurations: [VirtualRouterConfiguration], _ conditions: NodeConditions, at now: Instant)
     -> [(router: RouterController, setup: RouterSetup)]
   {
@@ -142,7 +139,7 @@ public struct Routers: Sendable, RandomAccessCollection {
     }
     let usedVRIDs = Set(newConfigurations.map(\.vrid))
     for (index, router) in all.enumerated() where !continued.contains(index) && !usedVRIDs.contains(router.vrid) {
-      guard !router.isIdle || router.quorum != nil else { continue }
+      guard !router.isIdle else { continue }
       let setup = RouterSetup(
         configuration: router.configuration, isRemoved: true, binding: router.binding, isNewConfiguration: true)
       pairs.append((router, setup))

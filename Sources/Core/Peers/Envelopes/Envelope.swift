@@ -8,7 +8,7 @@
 // restored from a snapshot.
 //
 // - The *key ID* identifies the key, so that the kernel's filter can drop envelopes with other keys.
-// - The *traffic class* is the kind of traffic: states (hellos and ballots), or lists of connections.
+// - The *traffic class* is the kind of traffic: states (hellos), or lists of connections.
 // - The *ticket* changes every second. The kernel's filter checks it only during a flood; see ``FloodGuard``.
 // - The *tag* authenticates the header and the content.
 

@@ -1,4 +1,4 @@
-// Opens incoming envelopes that carry hellos and ballots, and builds the kernel filter that drops unwanted ones.
+// Opens incoming envelopes that carry hellos, and builds the kernel filter that drops unwanted ones.
 //
 // `FloodGuard.swift` explains key IDs, tickets, and paths.
 

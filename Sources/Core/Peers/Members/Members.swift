@@ -175,8 +175,6 @@ public struct Delivery: Sendable {
     /// A request that cannot be proven to be recent, because one of the two nodes has restarted or the request is a
     /// replay. This node's response echoes the stamp, and the member's response to that proves that it is alive.
     case unprovenRequest(PeerMessage.Stamp)
-    /// A ballot, which may be old or replayed. `Voting` checks that itself.
-    case ballot(RouterBallot)
     /// A message that may be older than the member's latest one, or has no content that this node can use.
     case outdated
   }
@@ -217,7 +215,7 @@ extension Members {
   private mutating func apply(_ message: PeerMessage, from index: Int, on interface: Int, at now: Instant)
     -> Delivery.Content
   {
-    guard let hello = message.hello else { return message.ballot.map(Delivery.Content.ballot) ?? .outdated }
+    guard let hello = message.hello else { return .outdated }
     let isOnFirstNetwork = interface == all[index].interfaceIndex
     let wasAlive = all[index].isAlive(at: now)
     let isNewIncarnation = message.stamp.incarnation != all[index].clock.incarnation
@@ -376,10 +374,6 @@ extension Members {
   {
     let bodies = PeerMessage.bodies(of: completed(hello, for: index, at: now))
     return seal(bodies, echo: PeerMessage.Echo(stamp), to: index, at: now)
-  }
-
-  public mutating func envelopes(with ballot: RouterBallot, to index: Int, at now: Instant) -> [OutgoingEnvelope] {
-    seal([PeerMessage.body(of: ballot)], echo: nil, to: index, at: now)
   }
 
   /// The hello with its fields about the channel filled in, such as the clock and the transports.

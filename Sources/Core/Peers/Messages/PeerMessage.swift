@@ -1,17 +1,16 @@
-// The content of an envelope that carries a hello or a ballot.
+// The content of an envelope that carries a hello.
 //
 // The types that protobuf generates (`Wire…`) allow any value in any field. So they are converted at once into vipd's
 // own types, which allow only valid values. Invalid parts of a message are skipped.
 
 import SwiftProtobuf
 
-/// A decoded message of a member: a hello, perhaps with parts of a status, or a ballot.
+/// A decoded message of a member: a hello, perhaps with parts of a status.
 public struct PeerMessage: Sendable, Hashable {
   public let stamp: Stamp
   public let echo: Echo?
   public let hello: Hello?
   public let statusParts: [StatusPart]
-  public let ballot: RouterBallot?
 
   /// When a message was made, by its sender's clock.
   public struct Stamp: Sendable, Hashable {
@@ -46,7 +45,6 @@ public struct PeerMessage: Sendable, Hashable {
     echo = wire.hasEcho ? Echo(Stamp(wire.echo), delay: .microseconds(wire.echoDelayMicroseconds)) : nil
     hello = wire.hasHello ? Hello(wire.hello, routers: wire.routers) : nil
     statusParts = wire.statusParts.compactMap(StatusPart.init)
-    ballot = wire.hasBallot ? RouterBallot(wire.ballot) : nil
   }
 }
 
@@ -69,8 +67,6 @@ extension PeerMessage {
     }
     return wire.encoded + body
   }
-
-  public static func body(of ballot: RouterBallot) -> [UInt8] { WireMessage.with { $0.ballot = ballot.wire }.encoded }
 
   /// The encoded bodies of a hello: more than one if there are many virtual routers. Each is a valid hello, so losing
   /// one does not affect the others.

@@ -109,22 +109,12 @@ struct AddressDiagnosis {
 
   /// The problem that no node holds the addresses, with the cause if one is known.
   private var noHolder: Problem {
-    if let quorum = election.quorum, let obstacle = quorum.obstacle, mayHaveCandidate {
-      let hasSilentVoter = quorum.votes.contains { $0.state == .silent }
-      let nobody = hasSilentVoter ? "no node that \(cluster.local.name) reaches" : "no node"
-      return location.problem(.noHolder, .critical, "\(nobody) holds it: \(obstacle)")
-    }
     if cluster.liveNodes.allSatisfy(\.known.report.isDrained) {
       let text = "no node holds it: every node is drained"
       return location.problem(.noHolder, .critical, text, advice: "`vipctl resume` on one of them")
     }
     guard let causes = causesOfAllNodes else { return location.problem(.noHolder, .critical, "no node holds it now") }
     return location.problem(.noHolder, .critical, "no node holds it (\(causes))")
-  }
-
-  /// Whether some node is a Backup, or is silent and so may be one.
-  private var mayHaveCandidate: Bool {
-    members.contains { $0.state == .backup } || cluster.nodeNames.contains(where: cluster.isSilent)
   }
 
   /// Why each node cannot hold the addresses; nil if no node reports a cause.

@@ -112,10 +112,9 @@ struct AddressLocator {
     let others = cluster.nodeNames.filter { $0 != holder }
     if others.contains(where: cluster.mayBePlainRouter) { return true }
     // A holder that receives nothing names no successor, even if there are healthy standbys.
-    let hasStandby = members.contains { member in
+    return members.contains { member in
       member.node != holder && member.state == .backup && member.role.fault == nil
     }
-    return hasStandby && election.quorum == nil
   }
 
   /// The successor that the election names; nil unless it is a live Backup.
@@ -127,9 +126,7 @@ struct AddressLocator {
   /// Why the successor is not ready; nil if it is ready.
   private func obstacle(for next: ReportedRole, toReplacing holder: String, isSplitBrain: Bool) -> String? {
     if let problem = next.role.fault?.text { return problem }
-    if !isSplitBrain, let mismatch = mismatch(of: next, with: holder) { return mismatch }
-    let quorumNeedsHolder = election.quorum?.needed.contains(holder) == true
-    return quorumNeedsHolder ? "it has no majority if \(holder) fails" : nil
+    return isSplitBrain ? nil : mismatch(of: next, with: holder)
   }
 
   /// Why the successor's report conflicts with the holder's: it misses the advertisements, or lacks an address. Nil if

@@ -161,7 +161,6 @@ extension StatusSnapshot {
       isCutOff: router.blocker?.isCutOff,
       oneWayLinks: router.oneWayLinks(among: node.members, at: now).map { OneWayLinkStatus($0) },
       settings: configuration.settings.lines,
-      quorum: election.quorum,
       primaryTracker: configuration.trackers.first(where: \.isPrimary)?.tracker,
       service: configuration.service,
       successor: election.successor,
@@ -205,7 +204,7 @@ extension StatusSnapshot {
     return VirtualAddressStatus(
       address: address.address.description, installed: condition.isInstalled,
       interface: router.binding.placement?.addressInterfaces[address]?.name ?? address.interface,
-      problem: router.isWitness ? nil : condition.problem?.sentence)
+      problem: condition.problem?.sentence)
   }
 
   // MARK: Other routers

@@ -71,8 +71,6 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var oneWayLinks: [OneWayLinkStatus]?
   /// The settings that differ from the defaults, as in the cluster file: `preempt: false`.
   public var settings: [String]?
-  /// The votes; nil unless the holder needs a quorum.
-  public var quorum: QuorumStatus?
   /// The tracker that passes only on a database's primary; nil if the addresses follow none.
   public var primaryTracker: String?
   /// The service whose label created the virtual router; nil if the cluster file defines it.
@@ -90,7 +88,6 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   enum CodingKeys: String, CodingKey {
     case name, family, vrid, interface, state, priority, reason, addresses, transitions, discarded, adjustments,
       conflicts, problem, impact, settings, service, successor, trackers, checks, reachability, holders
-    case quorum = "majority"
     case isPinned = "chosen"
     case isCutOff = "cut_off"
     case primaryTracker = "primary_tracker"

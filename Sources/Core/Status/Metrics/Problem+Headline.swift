@@ -50,7 +50,6 @@ extension Problem {
     case .addressConflict: "another host claims \(address)"
     case .keepalived: "keepalived runs alongside vipd on \(node)"
     case .route: "\(node) cannot add a route for \(address)"
-    case .quorum: "the vote on \(address) is incomplete"
     case .connections: "\(node) cannot keep open connections"
     case .connectionTracking: "the connection tracking table of \(node) is nearly full"
     case .clusterFile: "the cluster file does not match the host of \(node)"

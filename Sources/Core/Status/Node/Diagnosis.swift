@@ -14,9 +14,6 @@ public struct Diagnosis {
   private let node: Node
   private let now: Instant
 
-  /// A member is reported as not voting if its hellos still arrive this long after its last ballot.
-  private static let maxBallotSilence = Duration.seconds(3)
-
   public init(of node: Node, at now: Instant) {
     self.node = node
     self.now = now
@@ -34,7 +31,6 @@ public struct Diagnosis {
 
   private func problems(of router: RouterController) -> [Problem] {
     guard !router.hasLeft else { return [] }
-    guard !router.isWitness else { return votingProblems(of: router) }
     var problems: [Problem] = []
     switch router.blocker {
     // Drains and failed checks are reported once for the whole node, not here. Being a replica, or waiting for the
@@ -56,23 +52,7 @@ public struct Diagnosis {
     var addresses = router.configuration.addresses.compactMap { address in condition(of: address, router).problem }
     // An address that the kernel rejected is already reported as the blocker.
     if case .addressesRefused? = router.blocker { addresses.removeAll { $0.kind == .missingAddress } }
-    return problems + addresses + votingProblems(of: router)
-  }
-
-  private func votingProblems(of router: RouterController) -> [Problem] {
-    guard let quorum = router.quorum else { return [] }
-    let abstaining = node.members.filter { member in
-      guard member.isConfigured, member.isAlive(at: now), let voter = quorum.voter(member),
-        let confirmedAt = member.confirmedAt
-      else { return false }
-      return confirmedAt - quorum.voting.lastBallot(of: voter) > Self.maxBallotSilence
-    }
-    return [quorum.voting.listProblem(at: now)].compactMap(\.self)
-      + abstaining.map { member in
-        Problem(
-          .quorum, "\(member.node) runs, but does not vote, so a partition may cause a split brain",
-          advice: "does it have the same cluster file?")
-      }
+    return problems + addresses
   }
 
   /// The problems, each with the name of its virtual router.

@@ -39,7 +39,6 @@ extension StatusSnapshot {
       holders: router.holders(at: now),
       successor: router.nextHolder(at: now),
       memberRoles: memberRoles(in: router),
-      quorum: router.quorum.map { QuorumStatus($0.voting, at: now) },
       isCutOff: router.role == .initialize && router.blocker?.isCutOff == true,
       isMovePending: router.isMovePending,
       areHooksUnfinished: areHooksUnfinishedOnHolder(of: router),

@@ -43,8 +43,6 @@ struct ElectionState: Sendable {
   var successor: String?
   /// The roles in the live members' hellos, by name.
   var memberRoles: [String: MemberRole] = [:]
-  /// The votes; nil unless the holder needs a quorum.
-  var quorum: QuorumStatus?
   /// Whether this node stays out of the election because its host has no network for the virtual router.
   var isCutOff = false
   /// Whether this node holds the addresses, and may hand them over in a moment.

@@ -45,9 +45,6 @@ extension MessageFormatter {
 
   private func backupExplanation(_ router: RouterController) -> String {
     let ours = "this node has \(arithmetic(of: router.participation.health))"
-    if router.election.phase.awaitsQuorum, let voting = router.quorum?.voting {
-      return "waiting for a majority: \(voting.obstacle(at: now))"
-    }
     if router.isOccupied { return "another host answers for the address" }
     guard let active = router.election.holder else {
       let rest = max(.zero, (router.election.stateMachine.deadline ?? now) - now)
@@ -80,9 +77,7 @@ extension MessageFormatter {
     case .oneWayLink: return "but this node has missed the holder's hellos"
     case .notReady, .noTakeover:
       return "but the last handover was aborted: \(router.sentence(for: obstacle, of: .member(router.primaryAddress)))"
-    case .ineligible:
-      return router.quorum?.isElectable == false
-        ? "but cannot get a majority now" : "but some nodes' cluster files do not name this node yet"
+    case .ineligible: return "but some nodes' cluster files do not name this node yet"
     case .noFailback:
       guard configuration.preemption != .never, let node = router.memberThatMissesThisNode(at: now) else {
         return "but preempt is false"

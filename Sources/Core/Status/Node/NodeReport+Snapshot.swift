@@ -95,7 +95,6 @@ extension StatusSnapshot {
   }
 
   private func electionFault(in router: RouterController) -> NodeReport.Fault? {
-    if router.isWitness { return .init("it only votes", .outage) }
     let failed = failedTrackers(of: router)
     let isFailingHolder = router.isActive && !failed.isEmpty
     if case .drained? = router.blocker, !isFailingHolder { return .init("it is drained", .harmless) }

@@ -190,8 +190,6 @@ extension Problem.Kind {
   public static let unmanagedAddress: Self = "unmanaged_address"
   /// A route of a virtual router cannot be added.
   public static let route: Self = "route"
-  /// Another node does not vote, or must confirm the list of voters.
-  public static let quorum: Self = "majority"
   /// Connections cannot be kept or forwarded.
   public static let connections: Self = "connections"
   /// The kernel's table for connection tracking is nearly full.

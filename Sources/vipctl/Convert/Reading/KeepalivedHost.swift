@@ -63,7 +63,7 @@ struct KeepalivedSettings: Sendable {
     var command: [String] = []
     var isFullCommand = false
     var weight = 0
-    /// How many of the processes must run. This keyword is unrelated to vipd's quorum mode.
+    /// How many of the processes must run.
     var quorum = 1
   }
 

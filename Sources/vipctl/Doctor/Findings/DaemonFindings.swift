@@ -97,9 +97,7 @@ struct DaemonFindings: Sendable {
     case .failedScript: "its work may be incomplete"
     case .cutOff: "the others cannot reach this node"
     case .unreadyStandby: "if the holder fails now, clients may get no answer"
-    case .silentNode, .stoppedNode, .plainVRRP:
-      context.routers.contains(where: \.needsQuorum)
-        ? "if another node fails too, there may be no majority" : "it may not take over if the holder fails"
+    case .silentNode, .stoppedNode, .plainVRRP: "it may not take over if the holder fails"
     case .noKey, .wrongKey:
       "the nodes cannot communicate, so moves are slower, and a broken standby goes unnoticed"
     case .exposedSecret: "a user who has the key can move the addresses"

@@ -60,7 +60,6 @@ public struct Doctor: Sendable {
     findings += ScriptFindings(context: context).findings
     findings += SecretFindings(context: context).findings
     if let keepalived = await HostFindings.keepalived(beside: context) { findings.append(keepalived) }
-    if let clock = HostFindings.stoppingClock(of: context) { findings.append(clock) }
     return findings
   }
 

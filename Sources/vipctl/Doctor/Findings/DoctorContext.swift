@@ -40,15 +40,14 @@ public struct DoctorContext: Sendable {
     self.status = status
   }
 
-  /// The virtual routers in which this node is a member or a voter.
+  /// The virtual routers in which this node participates.
   var routers: [ClusterConfiguration.VirtualRouterEntry] {
     configuration.virtualRouters.filter { router in configuration.participants(in: router).contains(node) }
   }
 
-  /// The health checks that this node runs. A witness has none.
+  /// The health checks that this node runs.
   var trackers: [ClusterConfiguration.Tracker] {
-    let own = routers.filter { router in router.candidates.contains { $0.node == node.name } }
-    let names = Set(own.flatMap { router in router.on(node.name).trackers.map(\.tracker) })
+    let names = Set(routers.flatMap { router in router.on(node.name).trackers.map(\.tracker) })
     return configuration.trackers.filter { names.contains($0.name) }
   }
 

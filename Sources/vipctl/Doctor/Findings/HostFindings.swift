@@ -60,18 +60,4 @@ enum HostFindings {
       advice: "remove that vrrp_instance from \(file); disable keepalived only if nothing else needs it",
       fix: ["grep -n -e vrrp_instance -e virtual_server -e \(address) \(file.shellWord)"])
   }
-
-  /// A note for quorum mode: KVM's clock stops while the virtual machine is paused, and the lease with it.
-  static func stoppingClock(of context: DoctorContext) -> Problem? {
-    let directory = "/sys/devices/system/clocksource/clocksource0"
-    guard context.routers.contains(where: \.needsQuorum), !context.node.isWitness,
-      SmallFile.text("\(directory)/current_clocksource") == "kvm-clock\n"
-    else { return nil }
-    return Problem(
-      .clock, .note, "kvm-clock", seen: "this clock may stop while the virtual machine is paused",
-      why:
-        "after a pause or a snapshot with memory, two hosts may have the address for 3.3 s (or `vipctl drain` first)",
-      advice: "use the clock source tsc, if the hypervisor keeps that stable",
-      fix: ["cat \(directory)/available_clocksource"])
-  }
 }

@@ -41,15 +41,13 @@ struct SecretFindings {
   /// A missing or unreadable key, while vipd does not run. A running vipd knows better, because it may have the key as
   /// a credential.
   private var keyBeforeStart: Problem? {
-    let need = context.configuration.keyNeed
-    guard context.status == nil, need != .none else { return nil }
+    guard context.status == nil, context.configuration.needsKey else { return nil }
     guard let path = keyPath else {
-      var consequence = "vipd would use plain VRRP, and could not see the other nodes' health"
-      if case .required(let setting) = need { consequence = "vipd would not start, because of \(setting)" }
       return Problem(
         .noKey, .warning, KeyLocation.standardPath,
         seen: "there is no cluster key, unless vipd gets it as a credential",
-        why: consequence, advice: KeyLocation.advice, fix: [])
+        why: "vipd would use plain VRRP, and could not see the other nodes' health", advice: KeyLocation.advice, fix: []
+      )
     }
     guard canRead(path, as: "vipd") == false else { return nil }
     return Problem(

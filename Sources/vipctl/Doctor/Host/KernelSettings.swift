@@ -11,7 +11,6 @@ struct KernelSettings {
   let context: DoctorContext
 
   var findings: [Problem] {
-    guard !context.node.isWitness else { return [] }
     let interfaces = context.addressInterfaces.map(reversePathFilter)
     return ([nonlocalBind] + interfaces).compactMap(\.self)
   }

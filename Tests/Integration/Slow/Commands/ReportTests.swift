@@ -81,6 +81,26 @@ struct ReportTests {
     }
   }
 
+  @Test("A step of the wall clock moves nothing, and does not disturb a later handover")
+  func clockSteps() async throws {
+    try await Cluster.with(ClusterFile(), daemons: false) { cluster in
+      let settings = try "LD_PRELOAD=\(Programs.beside("libShiftedClock.so")) VIPD_CLOCK_OFFSET=/run/rehearsal/offset"
+      for node in cluster.testbed.nodes {
+        let script = try node.script("exec env \(settings) \(Programs.beside("vipd")) \"$@\"")
+        try cluster.start(node.name, executable: script)
+      }
+      try await cluster.holder(is: "n1")
+      let client = try await cluster.client()
+      try cluster["n1"].write("-3600", toRun: "rehearsal/offset")
+      try cluster["n2"].write("3600", toRun: "rehearsal/offset")
+      try await cluster.wait(until: "n3 knows that both clocks are wrong") {
+        try cluster.status("n3").nodes?.compactMap(\.clockError).count == 2
+      }
+      cluster.expectUndisturbed(client)
+      try await cluster.expectMove { try cluster.command("drain", on: "n1") }
+    }
+  }
+
   @Test("Before a drain, vipctl says which node takes over")
   func drain() async throws {
     try await Cluster.with(ClusterFile()) { cluster in

@@ -246,17 +246,6 @@ struct DemotionTests {
       try await cluster.expectMove(of: "fd10::39") { try cluster["n1"].filterInput("meta nfproto ipv6 \(closedPort)") }
     }
   }
-
-  @Test("In quorum mode, no two hosts have the address", arguments: outages.prefix(3))
-  func quorum(_ event: ClusterEvent) async throws {
-    try await Cluster.withReachableAddress(file("when_cut_off: release")) { cluster in
-      let watch = try cluster.watchHolders()
-      let begin = Instant.now()
-      try await cluster.expectMove { try await event.happen(cluster) }
-      #expect(watch.timeWithTwoHolders(of: Cluster.address, from: begin, to: .now()) == .zero)
-      #expect(try cluster.isDemoted("n1"))
-    }
-  }
 }
 
 extension Cluster {

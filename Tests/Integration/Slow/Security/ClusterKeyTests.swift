@@ -50,21 +50,6 @@ struct ClusterKeyTests {
   }
 
   @Test(
-    "A file whose safety needs the key is refused without it, at the start and at a reload")
-  func refusal() async throws {
-    try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
-      for node in cluster.testbed.nodes { try node.removeKey() }
-      try cluster.start("n1")
-      try await cluster.holder(is: "n1")
-      try cluster.write(ClusterFile(more: ["when_cut_off: release"]))
-      let advice = "is not safe without it (run `vipctl keygen`"
-      #expect(try vipctl("reload", on: cluster["n1"]).output.contains(advice))
-      #expect(try await cluster.start("n2").wait() == .exited(78))
-      #expect(try cluster.daemon("n2").log.contains(advice))
-    }
-  }
-
-  @Test(
     "A node with a wrong key is named as that on both sides, and no firewall is blamed",
     arguments: [[otherKey], [otherKey, TestbedKey.text]])
   func wrongKey(lines: [String]) async throws {
@@ -114,9 +99,9 @@ struct ClusterKeyTests {
     }
   }
 
-  @Test("The key is changed node by node without a move, also in quorum mode, and is never saved or shown")
+  @Test("The key is changed node by node without a move, and is never saved or shown")
   func rotation() async throws {
-    try await Cluster.with(ClusterFile(more: ["when_cut_off: release"]), daemons: false) { cluster in
+    try await Cluster.with(ClusterFile(), daemons: false) { cluster in
       // vipd can open this file only before it drops its privileges.
       try cluster["n2"].perform("chmod 600 \(TestbedKey.path)")
       try cluster.startAll()

@@ -73,11 +73,9 @@ struct KeylessAttackerTests {
     }
   }
 
-  @Test(
-    "A neighbor whose IP the firewalls drop cannot take a dead member's place with frames",
-    arguments: [[], ["when_cut_off: release"]])
-  func neighborWithFrames(settings: [String]) async throws {
-    try await Cluster.with(ClusterFile(more: settings), services: false) { cluster in
+  @Test("A neighbor whose IP the firewalls drop cannot take a dead member's place with frames")
+  func neighborWithFrames() async throws {
+    try await Cluster.with(ClusterFile(), services: false) { cluster in
       try await cluster.holder(is: "n1")
       try cluster.testbed.killHost(cluster["n1"])
       try await cluster.holder(is: "n2")

@@ -7,7 +7,6 @@
 import Configuration
 import Failover
 import NetworkTypes
-import Peers
 import RouterTypes
 import Testbed
 import VRRP
@@ -16,8 +15,8 @@ import VRRP
 /// ranges. They leave out the latency of the network.
 struct FailoverPrediction: Sendable, Hashable {
   var before: NodeName?
-  /// The nodes that hold the addresses in the end: none, one, or one on each side while a node is cut off.
-  var after: [NodeName]
+  /// The node that holds the addresses in the end.
+  var after: NodeName?
   /// From the change until the new holder has the addresses, the trackers' detection included; nil if no other node
   /// takes over.
   var movedAfter: ClosedRange<Duration>?
@@ -28,7 +27,7 @@ struct FailoverPrediction: Sendable, Hashable {
   var detection: ClosedRange<Duration>?
   var reason: String
 
-  var isMove: Bool { after != [before].compactMap(\.self) }
+  var isMove: Bool { after != before }
 }
 
 struct PredictedRouter: Sendable {
@@ -76,26 +75,19 @@ struct PredictedRouter: Sendable {
     let before = holder
     if isRepair { faults[node]?.subtract(changes) } else { faults[node, default: []].formUnion(changes) }
     let isSilent = !isRepair && node == before && !isReachable(node) && changes.contains(where: \.isSilent)
-    let isSplit = !isRepair && changes == [.node(.portSilent)] && !router.needsQuorum && fitness(of: node).priority > 0
-    // When a partition heals, the RFC decides between its two holders, whatever `preempt` says.
-    let isMerge = isRepair && changes == [.node(.portSilent)] && !router.needsQuorum
-    holder = isMerge ? best(replacing: .absent, among: [node] + [before].compactMap(\.self)) : before
     holder = settledHolder(after: holder)
 
-    let after = router.candidates.map(\.node).filter { $0 == holder || isSplit && $0 == node }
     let detection = detection(of: changes, isRepair: isRepair)
     let outage = isSilent ? holder.map(silence) : Self.noTime
-    let wait =
-      isRepair
-      ? failbackTime(from: before, wasCutOff: changes == [.node(.portSilent)])
-      : isSplit && !isSilent ? silence(until: node) : outage
+    let wait = isRepair ? failbackTime(from: before) : outage
+    let hasNewHolder = holder != nil && holder != before
     return FailoverPrediction(
-      before: before, after: after,
-      movedAfter: after.allSatisfy { $0 == before } ? nil : wait.map { $0 + (detection ?? Self.noTime) },
-      noHolder: after.isEmpty ? nil : before == nil ? wait : outage,
+      before: before, after: holder,
+      movedAfter: hasNewHolder ? wait.map { $0 + (detection ?? Self.noTime) } : nil,
+      noHolder: holder == nil ? nil : before == nil ? wait : outage,
       detection: detection,
       reason: PredictionReason(cases: cases, holder: before).message(
-        for: changes, on: node, isRepair: isRepair, after: after)
+        for: changes, on: node, isRepair: isRepair, successor: holder)
     )
   }
 
@@ -104,7 +96,6 @@ struct PredictedRouter: Sendable {
   /// When every delay is over.
   private func settledHolder(after holder: NodeName?) -> NodeName? {
     let reachable = configuration.participants(in: router).map(\.name).filter(isReachable)
-    if router.needsQuorum, reachable.count * 2 <= configuration.nodes.count { return nil }
     var holder = holder.flatMap { reachable.contains($0) && fitness(of: $0).priority > 0 ? $0 : nil }
     // Each successor has a higher priority, so this ends.
     while let next = best(replacing: holder.map(fitness) ?? .absent, among: reachable) { holder = next }
@@ -134,7 +125,7 @@ struct PredictedRouter: Sendable {
   /// Whether the other nodes receive this one. Without VRRP's link, they use the networks of the addresses.
   private func isReachable(_ node: NodeName) -> Bool {
     let own = faults[node] ?? []
-    return own.isDisjoint(with: [.node(.hostCrash), .node(.stop), .node(.portSilent)])
+    return own.isDisjoint(with: [.node(.hostCrash), .node(.stop)])
       && (!own.contains(.node(.linkDown)) || views[node]?.hasLinksOfItsOwn == true)
   }
 
@@ -144,27 +135,15 @@ struct PredictedRouter: Sendable {
   private func silence(until node: NodeName) -> ClosedRange<Duration> {
     let priority = Priority(rawValue: fitness(of: node).priority) ?? .least
     let down = router.version.activeDownInterval(of: priority, at: router.interval)
-    let timer = down - router.interval.duration...down
-    guard let term = router.term else { return timer }
-    // The promises to the old holder must have ended. It has asked for them twice a second.
-    return max(timer.lowerBound, term - Voting.round)...max(timer.upperBound, term + Voting.retry)
+    return down - router.interval.duration...down
   }
 
-  private func failbackTime(from before: NodeName?, wasCutOff: Bool) -> ClosedRange<Duration>? {
+  private func failbackTime(from before: NodeName?) -> ClosedRange<Duration>? {
     guard let holder else { return nil }
-    guard let before else {
-      return silence(until: holder).upperBound...silence(until: holder).upperBound + (router.term ?? .zero)
-    }
-    // A partition is no failure of the node, so no delay follows it.
-    if wasCutOff {
-      return
-        .zero...(router.needsQuorum
-        ? Voting.responseValidity : min(router.interval.duration, PeerTiming.helloInterval))
-    }
+    guard let before else { return silence(until: holder).upperBound...silence(until: holder).upperBound }
     let waits = fitness(of: holder).penalty >= fitness(of: before).penalty && views[holder]?.priority != .addressOwner
     let delay = waits ? router.preemption.delay : .zero
-    // A node that has started again votes only when it knows that its earlier promises have ended.
-    return delay...delay + (router.needsQuorum ? Voting.responseValidity : .zero)
+    return delay...delay
   }
 
   /// Processes are reported immediately, other checks fail when they run next; then a number of results in a row is
@@ -188,7 +167,7 @@ struct PredictedRouter: Sendable {
 
 extension PredictedRouter.Change {
   /// Whether the other nodes learn of it only because nothing arrives.
-  var isSilent: Bool { [.node(.hostCrash), .node(.linkDown), .node(.portSilent)].contains(self) }
+  var isSilent: Bool { [.node(.hostCrash), .node(.linkDown)].contains(self) }
 }
 
 extension VirtualRouterConfiguration {

@@ -17,7 +17,7 @@ struct Prediction: Sendable, Hashable {
 
 extension Prediction {
   init(_ predicted: FailoverPrediction, of fault: RehearsalFault, isRepair: Bool, interval: Duration) {
-    holder = predicted.after.first?.rawValue
+    holder = predicted.after?.rawValue
     if fault.keyword == .service, !(isRepair && predicted.isMove) {
       // A client gets no answer until the addresses have moved, or until the service is back.
       outage = predicted.isMove ? predicted.movedAfter.map { .zero...$0.upperBound } : nil

@@ -10,18 +10,14 @@ struct PredictionReason {
   let holder: NodeName?
 
   func message(
-    for faults: [PredictedRouter.Change], on node: NodeName, isRepair: Bool, after: [NodeName]
+    for faults: [PredictedRouter.Change], on node: NodeName, isRepair: Bool, successor: NodeName?
   ) -> String {
     var failed: Set<TrackerName> = []
     for case .trackerFails(let tracker) in faults where !isRepair { failed.insert(tracker) }
-    guard let successor = after.first else {
+    guard let successor else {
       return failed.isEmpty ? "no other node is left" : "\(node) does not participate, and no other node is left"
     }
-    if after.count > 1 { return "each side has a holder until it heals" }
     let change = failed.isEmpty ? "" : "\(node): \(change(failed, on: node)); "
-    if faults == [.node(.portSilent)], !isRepair, successor != holder {
-      return "\(node) has no majority, and \(successor) gets one"
-    }
     if successor != holder { return change + takeover(by: successor, after: isRepair ? [] : faults) }
     if isRepair { return "\(successor) keeps the addresses" }
     if node != holder { return "\(node) does not hold them" }

@@ -7,7 +7,6 @@ import Testbed
 enum RehearsalFault: Sendable, Hashable {
   /// The stub that these trackers check is killed.
   case stubKilled(Stub, trackers: [TrackerName])
-  /// A partition is injected only with `when_cut_off: release`.
   case node(Fault)
 
   /// What a rehearsal runs on each node for the trackers to check.
@@ -43,7 +42,6 @@ enum RehearsalFault: Sendable, Hashable {
     case .node(.stop): (.stop, "vipd", "stopped", "started")
     case .node(.hostCrash): (.host, "power", "cut", "restored")
     case .node(.linkDown): (.link, "link", "cut", "restored")
-    case .node(.portSilent): (.partition, "network", "partitioned", "healed")
     case .node(let fault): preconditionFailure("a rehearsal does not inject \(fault)")
     }
   }
@@ -65,7 +63,6 @@ enum RehearsalFault: Sendable, Hashable {
     case stop
     case host
     case link
-    case partition
   }
 }
 
@@ -83,7 +80,7 @@ extension ClusterConfiguration {
     let killed = usesByStub.map { stub, uses in
       RehearsalFault.stubKilled(stub, trackers: uses.map(\.tracker))
     }.sorted { $0.happening < $1.happening }
-    let ofNode: [Fault] = [.stop, .hostCrash, .linkDown] + (router.needsQuorum ? [.portSilent] : [])
+    let ofNode: [Fault] = [.stop, .hostCrash, .linkDown]
     let all = killed + ofNode.map(RehearsalFault.node)
     return RehearsalFault.Keyword.allCases.flatMap { keyword in all.filter { $0.keyword == keyword } }
   }

@@ -74,9 +74,7 @@ actor RehearsalHarness {
   /// Restarts a vipd at its second failure. Each step is predicted as a first failure, and flap damping would delay the
   /// next ones by minutes.
   func forgetEarlierFailures(than fault: RehearsalFault, on name: NodeName, isHolder: Bool) async throws {
-    guard ![.stop, .host, .partition].contains(fault.keyword), cluster.program(on: name.rawValue).name == "vipd" else {
-      return
-    }
+    guard ![.stop, .host].contains(fault.keyword), cluster.program(on: name.rawValue).name == "vipd" else { return }
     if failed.contains(name.rawValue), !isHolder {
       try await inject(.node(.stop), on: name.rawValue)
       try await repair(.node(.stop), on: name.rawValue)
