@@ -1,12 +1,19 @@
-// Checks that two hosts have the same addresses only for the few round trips that they need to notice each other. This
-// must hold whenever the nodes are connected at the link layer, even if VRRP is blocked, or one vipd was killed or is
-// frozen.
-
 import NetworkTypes
 import RouterTypes
 import Simulator
 import VRRP
 
+/// Checks that no lasting split brain begins while all nodes can exchange hellos, even if VRRP is blocked.
+///
+/// A pass proves that, on such a network, two running nodes with a virtual address in common were never both Active for
+/// longer than two round trips plus 20 ms. The addresses that a killed, frozen, or stopped vipd leaves in its kernel
+/// count too, but only if VRRP gets through and the overlap was avoidable: the successor had to probe for a holder
+/// first, or the stopping vipd could have predicted the takeover.
+///
+/// A pass does not prove that there was always at most one holder, or any holder at all. Nothing is checked during a
+/// partition, a link fault, an attack, or a stall, or while a node has a manually added address. A split brain that
+/// remains from such a period is exempt until it ends; ``AgreementChecker`` checks that it does. An address owner that
+/// is missing from a peer's configuration is exempt too, as are leftover addresses that are no longer configured.
 struct OneHolderChecker: Checker {
   /// When each virtual router began to have more than one holder.
   private var since: [VRID: Instant] = [:]
