@@ -5,7 +5,6 @@
 
 import Configuration
 import ControlAPI
-import Docker
 import Failover
 import HealthChecks
 import HostTools
@@ -69,10 +68,10 @@ actor RunningNode {
   /// - Parameter host: the VRRP thread and the address thread share it from now on.
   init(_ setup: Setup, loop: EpollLoop, host: any HostNetwork) throws {
     let store = StateStore(setup.storage, logger: setup.logger)
-    let interfaces = store.state.labels == nil ? [] : try host.interfaces()
-    let table = LabelTable(setup.configuration.cluster, store.state.labels, on: interfaces)
+    let restored = try store.state.labels?.table(for: setup.configuration.cluster, on: host.interfaces())
+    let cluster = restored?.cluster ?? setup.configuration.cluster
     let node = Node(
-      name: setup.node.rawValue, configurations: table.cluster.virtualRouters(for: setup.node),
+      name: setup.node.rawValue, configurations: cluster.virtualRouters(for: setup.node),
       keys: setup.configuration.key.keys, persistedState: store.state.members ?? PersistedState(),
       seed: .random(in: 0 ... .max))
 
@@ -88,10 +87,9 @@ actor RunningNode {
     self.events = events
     watchdog = setup.watchdog
     context = NodeContext(
-      name: setup.node, cluster: table.cluster, driver: driver, reporter: reporter, store: store, connect: setup.connect
-    )
+      name: setup.node, cluster: cluster, driver: driver, reporter: reporter, store: store, connect: setup.connect)
     trackers = TrackerSupervisor(context, verifications: verifications)
-    labels = LabelSupervisor(context, trackers: trackers, refusals: table.problems)
+    labels = LabelSupervisor(context, trackers: trackers, refusals: restored?.problems ?? [])
     hooks = HookSupervisor(context, controlSocket: setup.controlSocket)
     alerts = Alerts(events: events, logger: setup.logger)
     drains = DrainKeeper(context)
@@ -200,16 +198,6 @@ actor RunningNode {
     }
     // A rejection is in the log and in the status.
     _ = try? await reload(for: cause)
-  }
-
-  /// Updates the nodes whenever the Swarm has other managers.
-  ///
-  /// - Parameter ownID: this host's ID in the Swarm.
-  func followSwarm(as ownID: String) {
-    context.helper(.docker).start("swarm", .swarm) { [source = setup.source, loop] result in
-      guard case .swarm(let membership) = result, source.adopt(membership, own: ownID) else { return }
-      Task(executorPreference: loop) { await self.requestReload(for: .managers) }
-    }
   }
 
   private func reload(for cause: Reloader.Cause) async throws(ControlFailure) -> String {
@@ -346,6 +334,6 @@ extension RunningNode: ControlSource {
   private func makeStatusInputs() -> StatusInputs {
     StatusInputs(
       isStopped: ending == .stop, setup: setup, context: context, clockSteps: clockSteps, trackers: trackers,
-      hooks: hooks, alerts: alerts, labels: labels, reloader: reloader)
+      hooks: hooks, alerts: alerts, services: labels.status, reloader: reloader)
   }
 }

@@ -4,8 +4,10 @@
 import Configuration
 import Docker
 import Failover
+import HostTools
 import Logging
 import NetworkTypes
+import Peers
 import ProblemTypes
 import Status
 import TextOutput
@@ -15,13 +17,33 @@ struct SavedLabels: Codable, Sendable, Hashable {
   var services: [LabeledService]
   /// The name of the service that has each address.
   var owners: [IPAddress: String]
+
+  func table(for file: ClusterConfiguration, on interfaces: [NetworkInterface]) -> LabelTable {
+    let own = interfaces.flatMap(\.addresses).filter { !$0.isOurs }.map(\.ip)
+    return LabelTable(file, services: services, earlier: owners, hostAddresses: Set(own))
+  }
+}
+
+/// What the labeled services add to the node's status. It is empty on a node without labels.
+struct ServiceFindings: Sendable {
+  fileprivate let health: [String: ServiceHealth]
+  /// What is wrong with the labels themselves.
+  let warnings: [Problem]
+
+  /// The services for which Docker wants a container here, while none is healthy.
+  var faults: [Problem] {
+    let failed = health.filter { $0.value.state == .failed }.sorted { $0.key < $1.key }
+    return failed.map { service, health in Problem(.tracker, subject: service, health.detail) }
+  }
+
+  var containers: [String: ContainerHealth] { health.compactMapValues { $0.check.map(ContainerHealth.init) } }
 }
 
 final class LabelSupervisor {
   private static let jobID = "labels"
 
   /// Whether each service works on this host, by its name.
-  private(set) var health: [String: ServiceHealth] = [:]
+  private var health: [String: ServiceHealth] = [:]
   /// The problems that the helper has found, or why it finds nothing.
   private var findings: [Problem] = []
   /// The problems that ``LabelTable`` has found.
@@ -37,13 +59,9 @@ final class LabelSupervisor {
     self.refusals = refusals
   }
 
-  /// What is wrong with the labels themselves.
-  var problems: [Problem] { findings.flatMap(attributedToAddresses) + refusals }
-
-  /// The services for which Docker wants a container here, while none is healthy.
-  var failures: [Problem] {
-    let failed = health.filter { $0.value.state == .failed }.sorted { $0.key < $1.key }
-    return failed.map { service, health in Problem(.tracker, subject: service, health.detail) }
+  var status: ServiceFindings {
+    let problems = findings.flatMap(attributedToAddresses) + refusals
+    return ServiceFindings(health: health, warnings: problems.isEmpty ? missingLabelProblems : problems)
   }
 
   /// The results of the two trackers of each labeled address, by the tracker's name.
@@ -71,19 +89,32 @@ final class LabelSupervisor {
     }
   }
 
+  /// A deployment or a rollback can drop the only label, and with it the address.
+  private var missingLabelProblems: [Problem] {
+    guard let labels = context.cluster.labels, context.cluster.virtualRouters.isEmpty else { return [] }
+    let now = Instant.now()
+    let hasMemberAddress = context.driver.node.members.contains { $0.isAlive(at: now) && !$0.networks.isEmpty }
+    guard !hasMemberAddress, now - context.startedAt > PeerTiming.peerTimeout else { return [] }
+    let ranges = labels.ranges.map(\.description).joined(separator: ", ")
+    let advice = "add vipd.address under `labels` in the stack or Compose file, with an address of \(ranges)"
+    return [Problem(.noLabel, "no service requests an address", advice: advice)]
+  }
+
   // MARK: The cluster file
 
   /// Adds the virtual routers of the labels that are known now to a file.
-  func table(for file: ClusterConfiguration) -> LabelTable {
-    LabelTable(file, context.store.state.labels, on: context.driver.node.host.interfaces)
-  }
+  func addingRouters(to file: ClusterConfiguration) -> ClusterConfiguration { table(for: file).cluster }
 
-  /// Puts a new file into effect, together with the labels.
-  func use(_ file: ClusterConfiguration) {
+  /// Like ``addingRouters(to:)``, for a file that takes effect: also records which service has each address.
+  func assignAddresses(in file: ClusterConfiguration) -> ClusterConfiguration {
     let table = table(for: file)
     remember(table)
-    context.use(table.cluster)
-    updateWatch()
+    return table.cluster
+  }
+
+  private func table(for file: ClusterConfiguration) -> LabelTable {
+    let known = context.store.state.labels ?? SavedLabels(services: [], owners: [:])
+    return known.table(for: file, on: context.driver.node.host.interfaces)
   }
 
   /// Starts or ends the helper's job, as the file requires.
@@ -169,9 +200,15 @@ final class LabelSupervisor {
   }
 }
 
-extension LabelTable {
-  init(_ file: ClusterConfiguration, _ known: SavedLabels?, on interfaces: [NetworkInterface]) {
-    let own = interfaces.flatMap(\.addresses).filter { !$0.isOurs }.map(\.ip)
-    self.init(file, services: known?.services ?? [], earlier: known?.owners ?? [:], hostAddresses: Set(own))
+extension ContainerHealth {
+  fileprivate init(_ check: ServiceHealth.Check) {
+    self =
+      switch check {
+      case .absent: .withoutCheck
+      case .passing: .passing
+      case .starting: .starting
+      case .failing: .failing
+      case .unknown: .unknown
+      }
   }
 }

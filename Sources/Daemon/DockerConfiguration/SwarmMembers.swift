@@ -37,3 +37,15 @@ struct SwarmMembers: Sendable {
     }
   }
 }
+
+extension RunningNode {
+  /// Updates the nodes whenever the Swarm has other managers.
+  ///
+  /// - Parameter ownID: this host's ID in the Swarm.
+  func followSwarm(as ownID: String, updating source: ClusterSource) {
+    context.helper(.docker).start("swarm", .swarm) { [loop] result in
+      guard case .swarm(let membership) = result, source.adopt(membership, own: ownID) else { return }
+      Task(executorPreference: loop) { await self.requestReload(for: .managers) }
+    }
+  }
+}

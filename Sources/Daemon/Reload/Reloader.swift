@@ -139,7 +139,7 @@ final class Reloader {
   /// Throws if the running daemon cannot apply `file`. Otherwise the kernel's packet filter now passes the
   /// advertisements of both files; ``reject(because:)`` narrows it again.
   private func validateAndWidenFilter(_ file: ClusterConfiguration) throws(ControlFailure) {
-    let cluster = labels.table(for: file).cluster
+    let cluster = labels.addingRouters(to: file)
     let hostAddresses = Set(driver.node.host.interfaces.flatMap(\.addresses).map(\.ip))
     if cluster.node(named: context.name) == nil, let renamed = try? cluster.node(holding: hostAddresses) {
       throw ControlFailure("\(source.name): this node, \(context.name), is now called \(renamed.name) (restart vipd)")
@@ -172,7 +172,8 @@ final class Reloader {
   private func apply(_ loaded: LoadedConfiguration) -> String {
     let oldCluster = context.cluster
     let oldRouters = driver.node.configurations
-    labels.use(loaded.cluster)
+    context.use(labels.assignAddresses(in: loaded.cluster))
+    labels.updateWatch()
     accepted = loaded
 
     let checkResults = trackers.candidateResults

@@ -32,9 +32,7 @@ struct StatusInputs: Sendable {
   private let verifications: Verifications
   private let hooks: [String: HookJob]
   private let alerts: Alerts
-  private let services: [String: ServiceHealth]
-  private let failedServices: [Problem]
-  private let labelProblems: [Problem]
+  private let services: ServiceFindings
 
   private let file: ConfigurationStatus
   /// The problem that the cluster file does not name this node; nil if the file names it.
@@ -44,7 +42,7 @@ struct StatusInputs: Sendable {
   init(
     isStopped: Bool, setup: RunningNode.Setup, context: NodeContext, clockSteps: ClockSteps,
     trackers: TrackerSupervisor,
-    hooks: HookSupervisor, alerts: Alerts, labels: LabelSupervisor, reloader: Reloader
+    hooks: HookSupervisor, alerts: Alerts, services: ServiceFindings, reloader: Reloader
   ) {
     self.isStopped = isStopped
     self.setup = setup
@@ -63,9 +61,7 @@ struct StatusInputs: Sendable {
     verifications = trackers.verifications
     self.hooks = hooks.jobs
     self.alerts = alerts
-    services = labels.health
-    failedServices = labels.failures
-    labelProblems = labels.problems
+    self.services = services
 
     // The errors quote the file, which may have a secret. So the TCP port hides them like a program's output.
     let errors = reloader.lastRejection?.split(separator: "\n").map { ProgramOutput.quoted(String($0)) }
@@ -79,11 +75,11 @@ struct StatusInputs: Sendable {
   var snapshot: StatusSnapshot {
     let daemon = DaemonFacts(
       version: setup.version, uptime: now - startedAt, file: file, isStopped: isStopped,
-      faults: [absence].compactMap(\.self) + failedServices, warnings: warnings)
+      faults: [absence].compactMap(\.self) + services.faults, warnings: warnings)
     let helpers = HelperResults(
       trackers: configuration.trackers.compactMap(state), hooks: hookStatuses,
       reachability: verifications.results(at: now),
-      containers: services.compactMapValues { $0.check.map(ContainerHealth.init) })
+      containers: services.containers)
     return StatusSnapshot(of: node, in: configuration, daemon: daemon, helpers: helpers, at: now, wallClock: .wallClock)
   }
 
@@ -94,7 +90,7 @@ struct StatusInputs: Sendable {
   }
 
   private var warnings: [Problem] {
-    var warnings = labelProblems + missingLabelProblems
+    var warnings = services.warnings
     warnings += fileProblems + [setup.exposedCredential, setup.diskProblem()].compactMap(\.self)
     warnings += portProblems + keepalivedProblems + meshProblems + alerts.problems
     return warnings + (setup.connections?.status.problems ?? [])
@@ -103,18 +99,6 @@ struct StatusInputs: Sendable {
   private var hookStatuses: [HookStatus] {
     let byName = hooks.sorted { $0.key < $1.key }
     return byName.map { name, job in job.status(of: name, at: now) }
-  }
-
-  /// A deployment or a rollback can drop the only label, and with it the address.
-  private var missingLabelProblems: [Problem] {
-    guard let labels = configuration.labels, configuration.virtualRouters.isEmpty, labelProblems.isEmpty else {
-      return []
-    }
-    let hasMemberAddress = node.members.contains { $0.isAlive(at: now) && !$0.networks.isEmpty }
-    guard !hasMemberAddress, now - startedAt > PeerTiming.peerTimeout else { return [] }
-    let ranges = labels.ranges.map(\.description).joined(separator: ", ")
-    let advice = "add vipd.address under `labels` in the stack or Compose file, with an address of \(ranges)"
-    return [Problem(.noLabel, "no service requests an address", advice: advice)]
   }
 
   private var portProblems: [Problem] {
@@ -174,18 +158,5 @@ extension TrackerReport {
 
   fileprivate var statistics: TrackerState.Statistics {
     (duration: lastCheckDuration, output: output, streak: max(successes, failures), checks: checks, timeouts: timeouts)
-  }
-}
-
-extension ContainerHealth {
-  fileprivate init(_ check: ServiceHealth.Check) {
-    self =
-      switch check {
-      case .absent: .withoutCheck
-      case .passing: .passing
-      case .starting: .starting
-      case .failing: .failing
-      case .unknown: .unknown
-      }
   }
 }

@@ -154,7 +154,9 @@ public final class Daemon: Sendable {
       while let signal = signals.next() { runningNode.assumeIsolated { $0.signalled(signal) } }
     }
     try runningNode.assumeIsolated { runningNode throws in try runningNode.start() }
-    if let swarm = parts.swarm { runningNode.assumeIsolated { $0.followSwarm(as: swarm.own) } }
+    if let swarm = parts.swarm {
+      runningNode.assumeIsolated { [source] in $0.followSwarm(as: swarm.own, updating: source) }
+    }
     let started = startControl(parts)
     server.withLock { $0 = started }
     ServiceManager.notify("READY=1")
