@@ -32,8 +32,6 @@ public struct TargetRole: Codable, Sendable {
   /// The path of vipd's control socket. When the lease expires, the helper uses it to check whether a new vipd has
   /// started.
   public var controlSocket: String
-  /// Unused, but a version 0.3 helper cannot decode the message without this field.
-  private var isLeaving: Bool? = false
 
   public init(
     virtualRouter: String, digest: String, node: String, role: ClusterConfiguration.Role, from: StateName,

@@ -81,10 +81,4 @@ struct OtherVersionTests {
         "vipd-checks: it does not query Docker",
       ])
   }
-
-  @Test("A node that vipd 0.5 has drained because it was unreachable stays drained")
-  func selfDrain() {
-    let (state, losses) = read(#"{"drain":{"isForced":false,"outage":{"virtualRouters":["main"],"cause":"why"}}}"#)
-    #expect(losses == [] && state.drain?.isForced == false)
-  }
 }

@@ -11,11 +11,11 @@ public struct ClusterNodeStatus: Codable, Sendable, Hashable {
   public var report: ReportStatus?
   /// By how many seconds the node's clock is ahead of this host's; nil unless they differ by more than 10.
   public var clockError: Int?
-  /// Whether the node's hellos arrive, and its vipd has not announced a stop; nil in a status written by vipd 0.3.
-  var alive: Bool?
+  /// Whether the node's hellos arrive, and its vipd has not announced a stop.
+  var alive: Bool
 
   /// Whether ``report`` describes the node as it is now.
-  public var isAlive: Bool { alive != false && report != nil }
+  public var isAlive: Bool { alive && report != nil }
 
   enum CodingKeys: String, CodingKey {
     case node, report, alive

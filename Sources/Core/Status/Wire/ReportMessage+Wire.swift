@@ -135,8 +135,6 @@ extension Problem {
     self.init(
       Kind(rawValue: wire.kind), virtualRouter: wire.virtualRouter.nonEmpty, address: wire.address.nonEmpty,
       subject: wire.subject.nonEmpty, wire.text, advice: wire.advice.nonEmpty)
-    // vipd 0.5 drains an unreachable holder, and reports that as `self_drained`. Show it as an ordinary drain.
-    if kind == "self_drained" { kind = .drainedNode }
     // `peer` is a sender that the node `subject` does not receive, so it means nothing without a subject.
     peer = subject == nil ? nil : wire.peer.nonEmpty
   }

@@ -115,7 +115,7 @@ extension NodeStatus {
     status.virtualRouters[0].oneWayLinks = [OneWayLinkStatus(from: "swarm2", to: "swarm1")]
     (status.trackers[0].checks, status.trackers[0].timeouts) = (1, 0)
     (status.peers[0].protocolVersion, status.peers[0].interval) = (3, .seconds(1))
-    status.nodes = [ClusterNodeStatus(node: "swarm2", lastReport: .zero)]
+    status.nodes = [ClusterNodeStatus(node: "swarm2", lastReport: .zero, alive: true)]
     status = status.summarized
     status.summary?.addresses[0].outsideView = OutsideView(
       nodes: ["swarm2": Reachability(result: .reachable)], hasSucceeded: true)
