@@ -116,7 +116,7 @@ enum Job: Codable, Sendable {
 }
 
 extension Job.Result {
-  /// Uses the older cases where they fit, because vipd 0.3 knows no others.
+  /// Chooses the same cases as a helper of vipd 0.6. During an upgrade, vipd and its helpers may differ in version.
   init(_ progress: HookProgress) {
     switch (progress.isRunning, progress.failure, progress.warning) {
     case (false, nil, nil): self = .followed

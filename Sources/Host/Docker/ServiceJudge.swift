@@ -12,7 +12,7 @@ public struct ServiceHealth: Codable, Sendable, Hashable {
   public var state: State
   /// One line that names the service: `proxy is not healthy here: Up 3 minutes (unhealthy)`.
   public var detail: String
-  /// What Docker's health check says; nil if no container runs here, and from a helper of vipd 0.3.
+  /// What Docker's health check says; nil if no container runs here.
   public var check: Check?
 
   public enum Check: String, Codable, Sendable {

@@ -145,7 +145,7 @@ struct OverviewPage {
 }
 
 extension NodeStatus {
-  /// The summary that vipd has sent. vipd 0.4 sends none if its cluster file does not name its node.
+  /// The summary that vipd has sent, or this node's own problems if the status has no summary.
   var clusterSummary: ClusterSummary { summary ?? ClusterSummary(problems: health.problems, addresses: []) }
 
   /// The address that moved; the virtual router's name if this node does not know it.

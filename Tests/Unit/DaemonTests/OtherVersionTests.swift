@@ -1,5 +1,5 @@
 // What neighboring versions of vipd exchange on one host: the state file, and the messages to and from helpers. The
-// texts here were written by version 0.1, and must never be changed to make a test pass.
+// texts here are valid in version 0.6, and must never be changed to make a test pass.
 
 import HostTools
 import NetworkTypes
@@ -54,6 +54,7 @@ struct OtherVersionTests {
   @Test(
     "Results are understood, also with unknown properties",
     arguments: [
+      #"{"scriptFailed":{"_0":"why"}}"#,
       #"{"followed":{}}"#, #"{"failed":{"_0":"why","new":1}}"#, #"{"mesh":{}}"#, #"{"attempt":{"_0":{"answered":{}}}}"#,
       #"{"tracker":{"_0":{"name":"t","kind":"tcp","isUp":true,"detail":"","isStopping":false,"successes":1,"failures":0,"#
         + #""checks":1,"timeouts":0,"new":1}}}"#,

@@ -51,7 +51,10 @@ extension ClusterConfiguration.VirtualRouterEntry {
   }
 }
 
-/// After an upgrade, vipd 0.3 may start a helper of this version. It has written numeric arguments without quotes.
+/// Hashes the lines of a definition, without the quotes around arguments that look like numbers or Booleans.
+///
+/// The hashed text must stay as it is in vipd 0.6. During an upgrade or a downgrade, the running vipd may start a
+/// helper of the other version, which finds the definition of its job by this digest.
 private func helperDigest(of lines: [String]) -> String {
   let text = lines.joined(separator: "\n").replacing(#/, "(?<word>[\w.-]+)"(?=[,\]])/#) { match in
     String(match.word).looksLikeNumberOrBool ? ", \(match.word)" : String(match.0)

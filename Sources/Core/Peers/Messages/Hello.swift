@@ -62,7 +62,8 @@ public struct Hello: Sendable, Hashable {
     public var isUDPRefused = false
     /// Whether the sender can serve only one of the two address families.
     public var lacksFamily = false
-    /// The weights of the checks whose latest run has failed, regardless of `rise` and `fall`; nil from vipd 0.3.
+    /// The weights of the checks whose latest run has failed, regardless of `rise` and `fall`; nil if the virtual
+    /// router has no health checks on the sender.
     public var rawPenalty: UInt32?
     /// A number that identifies a request to rerun the receiver's health checks now; 0 if there is no request.
     public var recheckRequest: UInt32 = 0

@@ -1,5 +1,5 @@
-// Encodes a history entry as the flat record that the history file, the HTTP API, and the nodes' reports have used
-// since vipd 0.3.
+// Encodes a history entry as the flat record that the history file, the HTTP API, and the nodes' reports use.
+// Other versions of vipd read and write this record too.
 
 import TextOutput
 

@@ -27,7 +27,7 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   /// none.
   public var output: String?
   public var lastCheckDuration: Duration?
-  /// When the latest check began; nil from a helper of vipd 0.3.
+  /// When the latest check began; nil before the first result, and in the report of a single run.
   public var lastCheckBegin: Instant?
   /// Consecutive successful checks; 0 after a failure.
   public var successes = 0
