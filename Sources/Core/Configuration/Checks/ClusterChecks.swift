@@ -1,4 +1,4 @@
-// Checks whether the values of a cluster file are consistent. Every check reports all problems, each at the value to
+// Checks whether the values of a cluster file are consistent. Every check reports all diagnostics, each at the value to
 // change.
 
 import NetworkTypes
@@ -15,7 +15,7 @@ struct ClusterChecks {
   /// The configuration as it was read: its lists have the same order as in `root`.
   private let cluster: ClusterConfiguration
   private let root: YAMLNode
-  private var problems = Problems()
+  private var diagnostics = Diagnostics()
 
   private init(cluster: ClusterConfiguration, root: YAMLNode) {
     self.cluster = cluster
@@ -25,25 +25,27 @@ struct ClusterChecks {
   /// All errors and warnings about `cluster`, which was read from `root` and is not resolved yet.
   ///
   /// - Parameter localOnly: this host's addresses that are only on `lo` or a dummy interface, with its name.
-  static func problems(in cluster: ClusterConfiguration, root: YAMLNode, localOnly: [IPAddress: String]) -> Problems {
+  static func diagnostics(in cluster: ClusterConfiguration, root: YAMLNode, localOnly: [IPAddress: String])
+    -> Diagnostics
+  {
     var checks = ClusterChecks(cluster: cluster, root: root)
     checks.run(localOnly: localOnly)
-    return checks.problems
+    return checks.diagnostics
   }
 
   private var routerEntries: [YAMLNode] { root.entries(of: "virtual_routers") }
 
   private mutating func run(localOnly: [IPAddress: String]) {
     checkSize()
-    guard !problems.haveErrors else { return }
-    problems.add(NodeChecks.problems(in: cluster, root: root, localOnly: localOnly))
+    guard !diagnostics.haveErrors else { return }
+    diagnostics.add(NodeChecks.diagnostics(in: cluster, root: root, localOnly: localOnly))
     checkTrackers()
     checkVirtualAddresses()
     checkRouterNames()
     checkVRIDs()
-    problems.add(LabelChecks.problems(in: cluster, root: root))
+    diagnostics.add(LabelChecks.diagnostics(in: cluster, root: root))
     for (router, yaml) in zip(cluster.virtualRouters, routerEntries) {
-      problems.add(VirtualRouterChecks.problems(of: router, at: yaml, in: cluster))
+      diagnostics.add(VirtualRouterChecks.diagnostics(of: router, at: yaml, in: cluster))
     }
     checkAlerts()
     checkControl()
@@ -52,7 +54,7 @@ struct ClusterChecks {
   private mutating func checkAlerts() {
     for (alert, place) in zip(cluster.alerts, root.entries(of: "alerts")) {
       guard let request = alert.request else { continue }
-      problems.checkRequest(request, at: place["http"], senders: cluster.nodes.map(\.name))
+      diagnostics.checkRequest(request, at: place["http"], senders: cluster.nodes.map(\.name))
     }
   }
 
@@ -65,7 +67,7 @@ struct ClusterChecks {
     for (key, limit) in limits {
       let entries = root.entries(of: key)
       guard entries.count > limit else { continue }
-      problems.error("'\(key)' has \(entries.count) entries, but only \(limit) are allowed", at: entries[limit])
+      diagnostics.error("'\(key)' has \(entries.count) entries, but only \(limit) are allowed", at: entries[limit])
     }
   }
 
@@ -76,23 +78,23 @@ struct ClusterChecks {
     // An unknown name in `track` has an error of its own.
     let areAllUsedNamesKnown = used.isSubset(of: cluster.trackers.map(\.name))
     for (tracker, yaml) in zip(cluster.trackers, root.entries(of: "trackers")) {
-      problems.add(
+      diagnostics.add(
         NameChecks.references(tracker.nodes, in: yaml["nodes"], known: cluster.nodes.map(\.name), noun: "node"))
       if case .http(let check) = tracker.kind, !check.isSecure, !check.verifies {
-        problems.warn("'verify' has no effect without https", at: yaml["http"]?["verify"]?.keyPosition)
+        diagnostics.warn("'verify' has no effect without https", at: yaml["http"]?["verify"]?.keyPosition)
       }
       if let address = virtualAddress(probedBy: tracker) {
-        problems.warn(
+        diagnostics.warn(
           "'\(tracker.name)' checks the virtual address \(address), so all nodes get the holder's result, and none is better if that fails",
           at: yaml[tracker.kind.key], hint: "ask 127.0.0.1 or ::1")
       }
       if let node = singleNode(probedBy: tracker) {
-        problems.warn(
+        diagnostics.warn(
           "'\(tracker.name)' checks the address of \(node), so all nodes get the same result, and nothing fails over",
           at: yaml[tracker.kind.key], hint: "ask 127.0.0.1 or ::1, or give each node a tracker of its own with 'nodes'")
       }
       if !used.contains(tracker.name), areAllUsedNamesKnown {
-        problems.warn(
+        diagnostics.warn(
           "tracker '\(tracker.name)' is not used", at: yaml.keyPosition,
           hint: "add it to the 'track' list of a virtual router")
       }
@@ -140,7 +142,7 @@ struct ClusterChecks {
 
   private mutating func checkRouterNames() {
     let places = routerEntries.map { $0["name"] }
-    problems.add(NameChecks.duplicates(in: cluster.virtualRouters.map(\.name), noun: "virtual router", at: places))
+    diagnostics.add(NameChecks.duplicates(in: cluster.virtualRouters.map(\.name), noun: "virtual router", at: places))
   }
 
   private mutating func checkVirtualAddresses() {
@@ -148,10 +150,10 @@ struct ClusterChecks {
     let entries = routerEntries.flatMap { $0.entries(of: "addresses") }
     let places = entries.map { entry in entry["address"] ?? entry }
     let scoped = cluster.virtualRouters.flatMap { router in router.addresses.map { scope($0, in: router) } }
-    problems.add(NameChecks.duplicates(in: scoped, noun: "virtual address", at: places))
+    diagnostics.add(NameChecks.duplicates(in: scoped, noun: "virtual address", at: places))
     for (address, place) in zip(addresses, places) {
       guard let node = cluster.nodes.first(where: { $0.addresses.contains(address) }) else { continue }
-      problems.error(
+      diagnostics.error(
         "\(address) is the address of node '\(node.name)'", at: place,
         hint: "choose an unused address in the network")
     }
@@ -187,7 +189,7 @@ struct ClusterChecks {
       let remedies = [
         hintForSharingVRID(routers[rival], router), free.map { "VRID \($0) is free in this file" },
       ]
-      problems.error(
+      diagnostics.error(
         "duplicate VRID '\(router.advertisedVRID)'\(line)", at: places[index],
         hint: remedies.compactMap(\.self).joined(separator: "; "))
     }
@@ -223,7 +225,7 @@ struct ClusterChecks {
     guard let address = cluster.control.listen?.address else { return }
     let isWildcard = address.bytes.allSatisfy { $0 == 0 }
     guard !address.isLoopback, !isWildcard else { return }
-    problems.warn(
+    diagnostics.warn(
       "at most one node has the address \(address), but every node uses this file", at: root["control"]?["listen"],
       hint: "every node has 127.0.0.1 and ::1; 0.0.0.0 and :: are all addresses of a node")
   }

@@ -4,17 +4,17 @@ import NetworkTypes
 
 enum LabelChecks {
   /// An error if the ranges overlap, or have more addresses than there are free VRIDs.
-  static func problems(in cluster: ClusterConfiguration, root: YAMLNode) -> Problems {
-    var problems = Problems()
+  static func diagnostics(in cluster: ClusterConfiguration, root: YAMLNode) -> Diagnostics {
+    var diagnostics = Diagnostics()
     let addresses = cluster.labels?.addresses.map(\.ip) ?? []
     let room = PriorityRules.maxVirtualRouters - cluster.virtualRouters.count
     if Set(addresses).count < addresses.count {
-      problems.error("the ranges overlap", at: root["labels"])
+      diagnostics.error("the ranges overlap", at: root["labels"])
     } else if addresses.count > room {
-      problems.error(
+      diagnostics.error(
         "\(addresses.count) addresses for labels, but only \(room) are allowed", at: root["labels"],
         hint: "each needs its own VRID; make the ranges smaller")
     }
-    return problems
+    return diagnostics
   }
 }

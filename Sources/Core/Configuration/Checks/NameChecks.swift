@@ -8,31 +8,31 @@ enum NameChecks {
   /// An error for every value that is a duplicate of an earlier one.
   ///
   /// - Parameter noun: what the message calls a value: `node`, `tracker`.
-  static func duplicates<Value: Hashable>(in values: [Value], noun: String, at places: [YAMLNode?]) -> Problems {
-    var problems = Problems()
+  static func duplicates<Value: Hashable>(in values: [Value], noun: String, at places: [YAMLNode?]) -> Diagnostics {
+    var diagnostics = Diagnostics()
     var lines: [Value: Int] = [:]
     for (value, place) in zip(values, places) {
       if let line = lines[value] {
-        problems.error("duplicate \(noun) '\(value)' (first on line \(line))", at: place)
+        diagnostics.error("duplicate \(noun) '\(value)' (first on line \(line))", at: place)
       } else {
         lines[value] = place?.position.line
       }
     }
-    return problems
+    return diagnostics
   }
 
   /// An error for every name in `list` that is a duplicate, or not one of `known`.
   static func references<Named>(_ names: [Name<Named>], in list: YAMLNode?, known: [Name<Named>], noun: String)
-    -> Problems
+    -> Diagnostics
   {
-    guard let places = list?.elements else { return Problems() }
-    var problems = duplicates(in: names, noun: noun, at: places)
+    guard let places = list?.elements else { return Diagnostics() }
+    var diagnostics = duplicates(in: names, noun: noun, at: places)
     let unknown = zip(names, places).filter { name, _ in !known.contains(name) }
     for (name, place) in unknown.prefix(maxUnknownNames) {
-      problems.error(
+      diagnostics.error(
         "unknown \(noun) '\(name)'", at: place, hint: hint(for: name.rawValue, known: known.map(\.rawValue)))
     }
-    return problems
+    return diagnostics
   }
 
   private static func hint(for name: String, known: [String]) -> String {

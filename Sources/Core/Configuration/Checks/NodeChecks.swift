@@ -8,21 +8,23 @@ import VRRP
 struct NodeChecks {
   private let cluster: ClusterConfiguration
   private let root: YAMLNode
-  private var problems = Problems()
+  private var diagnostics = Diagnostics()
 
   private init(cluster: ClusterConfiguration, root: YAMLNode) {
     self.cluster = cluster
     self.root = root
   }
 
-  /// The errors and warnings about the nodes. See ``ClusterChecks/problems(in:root:localOnly:)`` for the parameters.
-  static func problems(in cluster: ClusterConfiguration, root: YAMLNode, localOnly: [IPAddress: String]) -> Problems {
+  /// The errors and warnings about the nodes. See ``ClusterChecks/diagnostics(in:root:localOnly:)`` for the parameters.
+  static func diagnostics(in cluster: ClusterConfiguration, root: YAMLNode, localOnly: [IPAddress: String])
+    -> Diagnostics
+  {
     var checks = NodeChecks(cluster: cluster, root: root)
     checks.checkList()
     checks.checkInterfaces(localOnly: localOnly)
     checks.checkPriorities()
     checks.checkAddressOwners()
-    return checks.problems
+    return checks.diagnostics
   }
 
   /// The file's entry for each of `cluster.nodes`.
@@ -38,11 +40,11 @@ struct NodeChecks {
 
   private mutating func checkList() {
     let namePlaces = entries.map { $0["name"] }
-    problems.add(NameChecks.duplicates(in: cluster.nodes.map(\.name), noun: "node", at: namePlaces))
+    diagnostics.add(NameChecks.duplicates(in: cluster.nodes.map(\.name), noun: "node", at: namePlaces))
     let addressPlaces = entries.flatMap { $0.entries(of: "address") }
-    problems.add(NameChecks.duplicates(in: cluster.nodes.flatMap(\.addresses), noun: "address", at: addressPlaces))
+    diagnostics.add(NameChecks.duplicates(in: cluster.nodes.flatMap(\.addresses), noun: "address", at: addressPlaces))
     if cluster.nodes.count == 1 {
-      problems.warn(
+      diagnostics.warn(
         "only one node, so no other node can take over", at: root["nodes"]?.keyPosition,
         hint: "list every node: they all use the same file")
     }
@@ -54,13 +56,14 @@ struct NodeChecks {
     for (node, place) in zip(cluster.nodes, entries) {
       for (address, position) in zip(node.addresses, place.entries(of: "address")) {
         guard let interface = localOnly[address], isUsedByVRRP(address, of: node) else { continue }
-        problems.error(
+        diagnostics.error(
           "this host has \(address) on \(interface), where VRRP reaches no other node", at: position, hint: hint)
       }
     }
     for (router, place) in zip(cluster.virtualRouters, root.entries(of: "virtual_routers"))
     where router.interface == "lo" {
-      problems.error("VRRP reaches no other node on lo", at: place["interface"], hint: "remove this key, and \(hint)")
+      diagnostics.error(
+        "VRRP reaches no other node on lo", at: place["interface"], hint: "remove this key, and \(hint)")
     }
   }
 
@@ -74,14 +77,14 @@ struct NodeChecks {
   private mutating func checkPriorities() {
     guard let first = explicitPriorities.first else {
       if cluster.nodes.count > PriorityRules.maxImplicitPriorities {
-        problems.error(
+        diagnostics.error(
           "more than \(PriorityRules.maxImplicitPriorities) nodes need explicit priorities",
           at: root["nodes"]?.keyPosition, hint: "set a priority for every node")
       }
       return
     }
     for (node, place) in zip(cluster.nodes, entries) where place["priority"] == nil {
-      problems.error(
+      diagnostics.error(
         "missing priority of '\(node.name)': '\(first.node.name)' has one", at: place["name"],
         hint: "set a priority for every node or for none")
     }
@@ -90,11 +93,11 @@ struct NodeChecks {
   private mutating func checkAddressOwners() {
     let owners = explicitPriorities.filter { $0.node.priority == .addressOwner }
     guard let first = owners.first else { return }
-    problems.warn(
+    diagnostics.warn(
       "255 makes this node the address owner: trackers never lower its priority, and it always takes the addresses back",
       at: first.place, hint: "use 254 or less")
     for other in owners.dropFirst() {
-      problems.error("only one node can have priority 255: '\(first.node.name)' has it", at: other.place)
+      diagnostics.error("only one node can have priority 255: '\(first.node.name)' has it", at: other.place)
     }
   }
 }

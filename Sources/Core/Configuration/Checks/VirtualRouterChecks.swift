@@ -13,7 +13,7 @@ struct VirtualRouterChecks {
   private let router: ClusterConfiguration.VirtualRouterEntry
   /// The virtual router's entry in the file.
   private let yaml: YAMLNode
-  private var problems = Problems()
+  private var diagnostics = Diagnostics()
 
   private init(cluster: ClusterConfiguration, router: ClusterConfiguration.VirtualRouterEntry, yaml: YAMLNode) {
     self.cluster = cluster
@@ -22,9 +22,9 @@ struct VirtualRouterChecks {
   }
 
   /// The errors and warnings about `router`, which was read from `yaml`.
-  static func problems(
+  static func diagnostics(
     of router: ClusterConfiguration.VirtualRouterEntry, at yaml: YAMLNode, in cluster: ClusterConfiguration
-  ) -> Problems {
+  ) -> Diagnostics {
     var checks = VirtualRouterChecks(cluster: cluster, router: router, yaml: yaml)
     checks.checkReferences()
     checks.checkHooks()
@@ -37,7 +37,7 @@ struct VirtualRouterChecks {
     checks.checkDemotion()
     checks.checkAddressOwner()
     checks.checkHopLimit()
-    return checks.problems
+    return checks.diagnostics
   }
 
   private var candidates: [ClusterConfiguration.NodeEntry] { cluster.participants(in: router) }
@@ -49,17 +49,17 @@ struct VirtualRouterChecks {
   private mutating func checkReferences() {
     checkNodeNames(router.candidates.map(\.node), in: yaml["nodes"])
     let tracked = router.trackers.map(\.tracker)
-    problems.add(
+    diagnostics.add(
       NameChecks.references(tracked, in: yaml["track"], known: cluster.trackers.map(\.name), noun: "tracker"))
   }
 
   private mutating func checkNodeNames(_ names: [NodeName], in list: YAMLNode?) {
-    problems.add(NameChecks.references(names, in: list, known: cluster.nodes.map(\.name), noun: "node"))
+    diagnostics.add(NameChecks.references(names, in: list, known: cluster.nodes.map(\.name), noun: "node"))
   }
 
   private mutating func checkCandidateCount() {
     if router.candidates.count == 1, cluster.nodes.count > 1 {
-      problems.warn(
+      diagnostics.warn(
         "virtual router '\(router.name)' has only one node, so no other node can take over",
         at: yaml["nodes"]?.keyPosition, hint: "list a second node")
     }
@@ -69,7 +69,7 @@ struct VirtualRouterChecks {
     guard let owner = addressOwner else { return }
     let restrictsPreemption = router.preemption != .immediate && router.preemption != .standard
     if restrictsPreemption {
-      problems.warn(
+      diagnostics.warn(
         "'preempt' does not apply to '\(owner.name)': a node with priority 255 always takes over", at: yaml["preempt"],
         hint: "give it 254 or less (RFC 9568 §6.1, Preempt_Mode)")
     }
@@ -80,19 +80,19 @@ struct VirtualRouterChecks {
     let checks = router.trackers.compactMap { cluster.tracker(named: $0.tracker) }.filter(\.isPrimary)
     guard !checks.isEmpty else { return }
     if let owner = addressOwner {
-      problems.error(
+      diagnostics.error(
         "with priority 255, '\(owner.name)' would hold the addresses as a replica too", at: yaml["track"],
         hint: "give it 254 or less")
     }
     for candidate in candidates {
       let hasCheck = checks.contains { check in check.nodes.isEmpty || check.nodes.contains(candidate.name) }
       guard !hasCheck else { continue }
-      problems.error(
+      diagnostics.error(
         "'\(candidate.name)' has no check with 'primary', so it could hold the addresses without a database",
         at: yaml["track"], hint: "remove 'nodes' from the tracker")
     }
     if router.keepsConnections {
-      problems.error(
+      diagnostics.error(
         "open connections would stay with the old primary", at: yaml["connections"], hint: "remove 'connections'")
     }
   }
@@ -100,7 +100,8 @@ struct VirtualRouterChecks {
   /// Warns if `verify` has `failover: true`, but can never demote a holder.
   private mutating func checkDemotion() {
     guard router.verify?.failsOver == true, let obstacle = cluster.obstacleToDemotion(in: router) else { return }
-    problems.warn("'failover' has no effect: \(obstacle)", at: yaml["verify"]?["failover"], hint: "remove 'failover'")
+    diagnostics.warn(
+      "'failover' has no effect: \(obstacle)", at: yaml["verify"]?["failover"], hint: "remove 'failover'")
   }
 
   // MARK: Hooks
@@ -113,7 +114,7 @@ struct VirtualRouterChecks {
       checkNodeNames(program.nodes, in: place["nodes"])
       guard let request = program.request else { continue }
       let holders = router.candidates.isEmpty ? cluster.defaultCandidates : router.candidates
-      problems.checkRequest(request, at: place["http"], senders: holders.map(\.node).filter(program.runs))
+      diagnostics.checkRequest(request, at: place["http"], senders: holders.map(\.node).filter(program.runs))
     }
   }
 
@@ -127,7 +128,7 @@ struct VirtualRouterChecks {
       let addresses = entries.filter { $0.address.family == family }
       let lacking = cluster.participants(in: router).filter { $0.address(family) == nil }.map(\.name.rawValue)
       if !lacking.isEmpty {
-        problems.error(
+        diagnostics.error(
           "\(addresses[0].address) needs nodes with an \(family.label) address: "
             + "\(lacking.joined(separator: ", ")) \(lacking.count == 1 ? "has" : "have") none",
           at: addresses[0].place, hint: "a node may have several addresses: address: [10.0.10.31, \"fd10::31\"]")
@@ -136,7 +137,7 @@ struct VirtualRouterChecks {
       let addsLinkLocal = family == .ipv6 && !addresses.contains { $0.address.ip.isLinkLocal }
       let limit = addsLinkLocal ? Self.maxAdvertisedAddresses - 1 : Self.maxAdvertisedAddresses
       if addresses.count > limit {
-        problems.error(
+        diagnostics.error(
           "\(addresses.count) \(family.label) addresses: an advertisement has room for \(limit)",
           at: addresses[limit].place,
           hint: "move the others to a second virtual router with its own VRID")
@@ -158,7 +159,7 @@ struct VirtualRouterChecks {
         let sameFamily = node.addresses.filter { $0.family == address.family }
         return "\(node.name) (\(sameFamily.map(\.description).joined(separator: ", ")))"
       }
-      problems.warn(
+      diagnostics.warn(
         "not in the network of \(address): \(names.joined(separator: ", "))", at: place,
         hint: outside.count < participants.count
           ? "add the node's address in that network: address: [\(outside[0].addresses[0]), …]"
@@ -172,23 +173,23 @@ struct VirtualRouterChecks {
   private mutating func checkVersion() {
     guard router.version == .v2 else {
       if router.password != nil {
-        problems.error(
+        diagnostics.error(
           "'password' needs 'version: 2'", at: yaml["password"], hint: "VRRPv3 has no passwords (RFC 9568 §9)")
       }
       return
     }
     if router.password != nil {
-      problems.warn(
+      diagnostics.warn(
         "the password is sent in clear text, so it protects nothing", at: yaml["password"],
         hint: "keep it while any host runs keepalived; after that, use 'signing'")
     }
-    if router.checksum != .auto { problems.warn("'checksum' has no effect with version 2", at: yaml["checksum"]) }
+    if router.checksum != .auto { diagnostics.warn("'checksum' has no effect with version 2", at: yaml["checksum"]) }
     if router.families.contains(.ipv6) {
-      problems.error("VRRPv2 supports only IPv4 addresses", at: yaml["addresses"], hint: "use 'version: 3'")
+      diagnostics.error("VRRPv2 supports only IPv4 addresses", at: yaml["addresses"], hint: "use 'version: 3'")
     }
     let isInWholeSeconds = router.interval.centiseconds.isMultiple(of: 100)
     if !isInWholeSeconds {
-      problems.error("VRRPv2 supports only whole seconds", at: yaml["interval"], hint: "use 'version: 3'")
+      diagnostics.error("VRRPv2 supports only whole seconds", at: yaml["interval"], hint: "use 'version: 3'")
     }
   }
 
@@ -198,7 +199,7 @@ struct VirtualRouterChecks {
     let isDualStack = router.families.count == 2
     let hasEqualPriorities = Set(candidates.map(\.priority)).count < candidates.count
     if router.transport == .multicast, isDualStack, hasEqualPriorities {
-      problems.error(
+      diagnostics.error(
         "multicast with IPv4 and IPv6 addresses needs a different priority for each node", at: yaml["transport"])
     }
   }
@@ -206,14 +207,14 @@ struct VirtualRouterChecks {
   private mutating func checkHopLimit() {
     let acceptedHops = UInt8.max - router.minimumHopLimit
     guard acceptedHops > 0 else { return }
-    problems.warn(
+    diagnostics.warn(
       "advertisements from up to \(acceptedHops) routers away are accepted",
       at: yaml["minimum_ttl"],
       hint: "255 rejects packets from other networks; use less only for peers that cannot send 255")
   }
 }
 
-extension Problems {
+extension Diagnostics {
   /// Checks a request of `notify` or `alerts` that these nodes may send.
   mutating func checkRequest(_ request: ClusterConfiguration.Request, at place: YAMLNode?, senders: [NodeName]) {
     for (name, values) in request.values.sorted(by: { $0.key < $1.key }) {

@@ -51,14 +51,14 @@ public enum ClusterFile {
     bytes: [UInt8], fileName: String, managers: [SwarmManager]? = nil, localOnly: [IPAddress: String] = [:]
   ) -> Outcome {
     let source = SourceText(bytes: bytes)
-    var problems = Problems()
+    var diagnostics = Diagnostics()
     var configuration: ClusterConfiguration?
     var followsSwarm = false
     var controlSocket: String?
     var validTrackers: [ClusterConfiguration.Tracker] = []
     var digestInput = bytes
     do {
-      var root = try YAMLParser.parse(source, problems: &problems)
+      var root = try YAMLParser.parse(source, diagnostics: &diagnostics)
       followsSwarm = root.followsSwarm
       controlSocket = root["control"]?["socket"]?.text
       validTrackers = root["trackers"].map(ClusterConfiguration.Tracker.readValid) ?? []
@@ -67,14 +67,14 @@ public enum ClusterFile {
         // The managers count for the digest, because all nodes must have the same list of them.
         if managers != nil { digestInput += nodeList(in: root).utf8 }
       }
-      configuration = try self.configuration(from: root, localOnly: localOnly, problems: &problems)
+      configuration = try self.configuration(from: root, localOnly: localOnly, diagnostics: &diagnostics)
     } catch {
-      problems.diagnostics += (error as? Problems)?.diagnostics ?? []
+      diagnostics.all += (error as? Diagnostics)?.all ?? []
     }
-    let diagnostics = problems.diagnostics.map { completed($0, fileName: fileName, source: source) }
+    let found = diagnostics.all.map { completed($0, fileName: fileName, source: source) }
     // Sorting is stable: at the same position, diagnostics stay in the order in which they were found.
     return Outcome(
-      fileName: fileName, configuration: configuration, diagnostics: diagnostics.sorted { $0.position < $1.position },
+      fileName: fileName, configuration: configuration, diagnostics: found.sorted { $0.position < $1.position },
       digest: digest(of: digestInput), followsSwarm: followsSwarm, controlSocket: controlSocket,
       validTrackers: validTrackers)
   }
@@ -109,16 +109,16 @@ public enum ClusterFile {
     return String(repeating: "0", count: 16 - digits.count) + digits
   }
 
-  /// Reads, checks, and resolves the configuration; nil if `problems` has errors afterwards.
-  private static func configuration(from root: YAMLNode, localOnly: [IPAddress: String], problems: inout Problems)
+  /// Reads, checks, and resolves the configuration; nil if `diagnostics` has errors afterwards.
+  private static func configuration(from root: YAMLNode, localOnly: [IPAddress: String], diagnostics: inout Diagnostics)
     throws -> ClusterConfiguration?
   {
     let cluster = try ClusterConfiguration.keys.read(root)
-    guard !problems.haveErrors else { return nil }
-    problems.add(ClusterChecks.problems(in: cluster, root: root, localOnly: localOnly))
-    guard !problems.haveErrors else { return nil }
+    guard !diagnostics.haveErrors else { return nil }
+    diagnostics.add(ClusterChecks.diagnostics(in: cluster, root: root, localOnly: localOnly))
+    guard !diagnostics.haveErrors else { return nil }
     let resolved = cluster.resolved
-    problems.diagnostics += WeightChecks(of: resolved, root).warnings
+    diagnostics.all += WeightChecks(of: resolved, root).warnings
     return resolved
   }
 }

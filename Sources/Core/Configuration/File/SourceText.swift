@@ -32,8 +32,12 @@ struct SourceText: Sendable {
       for (column, scalar) in line.unicodeScalars.enumerated() {
         let position = SourcePosition(line: row + 1, column: column + 1)
         // Decoding replaces invalid bytes with U+FFFD.
-        if !isUTF8, scalar == "\u{fffd}" { throw Problems("not UTF-8", at: position, hint: "save the file in UTF-8") }
-        if !Self.isAllowed(scalar) { throw Problems("the character \(scalar.displayed) is not allowed", at: position) }
+        if !isUTF8, scalar == "\u{fffd}" {
+          throw Diagnostics("not UTF-8", at: position, hint: "save the file in UTF-8")
+        }
+        if !Self.isAllowed(scalar) {
+          throw Diagnostics("the character \(scalar.displayed) is not allowed", at: position)
+        }
       }
     }
   }

@@ -14,7 +14,7 @@ final class YAMLParser {
   private let source: SourceText
   private let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
   /// Errors that do not prevent reading the rest of the file.
-  private var problems = Problems()
+  private var diagnostics = Diagnostics()
 
   private init(_ source: SourceText) {
     self.source = source
@@ -27,14 +27,14 @@ final class YAMLParser {
     parser.deallocate()
   }
 
-  /// The file's document. Errors after which the file can be read further are added to `problems`.
-  static func parse(_ source: SourceText, problems: inout Problems) throws -> YAMLNode {
+  /// The file's document. Errors after which the file can be read further are added to `diagnostics`.
+  static func parse(_ source: SourceText, diagnostics: inout Diagnostics) throws -> YAMLNode {
     guard source.bytes.count <= maxBytes else {
-      throw Problems("the file has more than \(maxBytes) bytes", at: .start)
+      throw Diagnostics("the file has more than \(maxBytes) bytes", at: .start)
     }
     try source.requireText()
     let parser = YAMLParser(source)
-    defer { problems = parser.problems }
+    defer { diagnostics = parser.diagnostics }
     return try source.bytes.withUnsafeBufferPointer { bytes in
       yaml_parser_set_input_string(parser.parser, bytes.baseAddress, bytes.count)
       return try parser.document()
@@ -44,13 +44,13 @@ final class YAMLParser {
   private func document() throws -> YAMLNode {
     _ = try nextEvent()  // the start of the stream
     guard try nextEvent().type == YAML_DOCUMENT_START_EVENT else {
-      throw Problems("the file is empty", at: .start, hint: "start with 'cluster: NAME'")
+      throw Diagnostics("the file is empty", at: .start, hint: "start with 'cluster: NAME'")
     }
     let root = try node(from: try nextEvent(), depth: 1, key: "")
     _ = try nextEvent()  // the end of the document
     let end = try nextEvent()
     guard end.type == YAML_STREAM_END_EVENT else {
-      throw Problems("a second document is not allowed", at: end.position)
+      throw Diagnostics("a second document is not allowed", at: end.position)
     }
     return root
   }
@@ -65,12 +65,12 @@ final class YAMLParser {
       throw failure("nested more than \(Self.maxDepth) levels deep", at: event.position)
     }
     if event.hasAnchor {
-      problems.error(
+      diagnostics.error(
         "anchors (&name) are not supported", at: event.position,
         hint: "write the value at each place; quote a string that starts with '&'")
     }
     if event.hasTag {
-      problems.error(
+      diagnostics.error(
         "tags (!name) are not supported", at: event.position,
         hint: "remove it; quote a string that starts with '!'")
     }
@@ -81,7 +81,7 @@ final class YAMLParser {
     case YAML_MAPPING_START_EVENT:
       content = .mapping(try values(depth: depth + 1))
     case YAML_ALIAS_EVENT:
-      problems.error(
+      diagnostics.error(
         "aliases (*name) are not supported", at: event.position,
         hint: "write the value itself; quote a string that starts with '*'")
       content = .unusable
@@ -110,13 +110,13 @@ final class YAMLParser {
       switch key.content {
       case .scalar(let text, _):
         if let line = lineOfKey[text] {
-          problems.error("duplicate key \(text.quoted) (first on line \(line))", at: key.position)
+          diagnostics.error("duplicate key \(text.quoted) (first on line \(line))", at: key.position)
         } else {
           lineOfKey[text] = key.position.line
           values.append(value)
         }
       case .sequence, .mapping:
-        problems.error("a key must be a string, not \(key.description)", at: key.position)
+        diagnostics.error("a key must be a string, not \(key.description)", at: key.position)
       case .unusable:
         break
       }
@@ -154,7 +154,7 @@ final class YAMLParser {
   }
 
   /// libyaml's error, with what it was reading, and where that began.
-  private var syntaxError: Problems {
+  private var syntaxError: Diagnostics {
     let state = parser.pointee
     guard let problem = state.problem else { return failure("out of memory", at: .start) }
     let position = SourcePosition(state.problem_mark)
@@ -164,11 +164,11 @@ final class YAMLParser {
     return failure("\(String(cString: problem)) (\(String(cString: context))\(begun))", at: position)
   }
 
-  private func failure(_ text: String, at position: SourcePosition) -> Problems {
+  private func failure(_ text: String, at position: SourcePosition) -> Diagnostics {
     switch source.scalar(at: position) {
-    case "\t": Problems("tabs are not allowed", at: position, hint: "replace each tab with spaces")
-    case "@", "`", "%": Problems("invalid YAML: \(text)", at: position, hint: "put the value in quotes")
-    default: Problems("invalid YAML: \(text)", at: position)
+    case "\t": Diagnostics("tabs are not allowed", at: position, hint: "replace each tab with spaces")
+    case "@", "`", "%": Diagnostics("invalid YAML: \(text)", at: position, hint: "put the value in quotes")
+    default: Diagnostics("invalid YAML: \(text)", at: position)
     }
   }
 }

@@ -7,7 +7,7 @@ import TextOutput
 
 /// Reads and writes the values of one type. What it writes, it reads as the same value.
 struct Format<Value: Sendable>: Sendable {
-  /// Reads a value from the file, or throws `Problems`.
+  /// Reads a value from the file, or throws `Diagnostics`.
   let read: @Sendable (YAMLNode) throws -> Value
   /// Writes a value as YAML on one line.
   let write: @Sendable (Value) -> String
@@ -220,7 +220,7 @@ extension Format<[String]> {
   static var command: Format {
     let word = Format<String> { node in
       guard case .scalar(let text, _) = node.content, !node.isEmpty, !text.utf8.contains(0) else {
-        if case .unusable = node.content { throw Problems.alreadyReported }
+        if case .unusable = node.content { throw Diagnostics.alreadyReported }
         throw node.error("an argument of '\(node.key)' must be a string, not \(node.description)")
       }
       return text

@@ -13,7 +13,7 @@ struct Key<Target>: Sendable {
   let example: String
   /// What the key does, for the documentation. Text in back-quotes is what an admin types.
   let meaning: String
-  /// Stores the key's value in the target, or throws `Problems`.
+  /// Stores the key's value in the target, or throws `Diagnostics`.
   let read: @Sendable (YAMLNode, inout Target) throws -> Void
   /// The value as the file has it; nil to leave the key out. The second parameter has the defaults.
   let write: @Sendable (_ target: Target, _ defaults: Target) -> String?
@@ -65,30 +65,30 @@ struct Mapping<Target: Sendable>: Sendable {
   /// Checks the rules that concern several keys, after each key was read without an error.
   var finish: @Sendable (YAMLNode, inout Target) throws -> Void = { _, _ in }
 
-  /// Reads the values in the order of ``keys``. Throws `Problems` with all unknown, invalid, and missing keys.
+  /// Reads the values in the order of ``keys``. Throws `Diagnostics` with all unknown, invalid, and missing keys.
   func read(_ node: YAMLNode) throws -> Target {
     var target = defaults
-    var problems = Problems()
+    var diagnostics = Diagnostics()
     var misspelled: Set<String> = []
     for value in try values(in: node) where !keys.contains(where: { $0.name == value.key }) {
       if let removed = RemovedKey(value, in: path) {
-        problems.error(removed.message, at: value.keyPosition, hint: removed.hint)
+        diagnostics.error(removed.message, at: value.keyPosition, hint: removed.hint)
         continue
       }
       let nearest = NearestWord.to(value.key, among: keys.map(\.name))
       if let nearest { misspelled.insert(nearest) }
-      problems.error(
+      diagnostics.error(
         "unknown key \(value.key.quoted)", at: value.keyPosition, hint: hint(for: value.key, nearest: nearest))
     }
     for key in keys {
       let example = "for example: \(key.name): \(key.example)"
       if let value = node[key.name] {
-        problems.collect(hint: example) { try key.read(value, &target) }
+        diagnostics.collect(hint: example) { try key.read(value, &target) }
       } else if key.isNeeded(in: node), !misspelled.contains(key.name) {
-        problems.error("missing key '\(key.name)'", at: node.position, hint: example)
+        diagnostics.error("missing key '\(key.name)'", at: node.position, hint: example)
       }
     }
-    try problems.throwIfAny()
+    try diagnostics.throwIfAny()
     try finish(node, &target)
     return target
   }
