@@ -97,11 +97,21 @@ struct EnvelopeTests {
   @Test("The numbers of a hello's fields never change")
   func goldenHello() {
     let expected = """
-      2237 0801 1801 2802 310300000000000000 3a06020000000001 4210fe800000000000000000000000000031
-           4a08 0d0000000a 10904e 5004 5801
-      2a25 0801 1050 1864 2014 2801 3001 381e 4001 4801 5028 5a0400000000 620178 7001 880101 a80101
+      2234 0801 1801 2802 310300000000000000 3a06020000000001 4210fe800000000000000000000000000031
+           4a05 0d0000000a 5004 5801
+      2a28 0801 1050 1864 2014 2801 3001 381e 4001 4801 5028 5a0400000000 620178 7001 880101 a80101 800200
       """
     #expect(PeerMessage.bodies(of: Self.hello()) == [Self.bytes(expected)])
+  }
+
+  @Test("A hello of vipd 0.6 is understood, although its networks have a field that is now reserved")
+  func helloWithReservedField() {
+    let body = """
+      2237 0801 1801 2802 310300000000000000 3a06020000000001 4210fe800000000000000000000000000031
+           4a08 0d0000000a 10904e 5004 5801
+      2a28 0801 1050 1864 2014 2801 3001 381e 4001 4801 5028 5a0400000000 620178 7001 880101 a80101 800200
+      """
+    #expect(PeerMessage(decoding: Self.bytes(body))?.hello == Self.hello())
   }
 
   @Test("An envelope does not open with a changed or missing byte, another receiver, or another traffic class")

@@ -53,8 +53,8 @@ public struct MemberState: Sendable {
     return report.isHolder ? .active : .backup
   }
 
-  /// When the member entered its role. vipd 0.3 does not report that, so ``roleSince`` is the fallback.
-  public var roleBegin: Instant { report.roleAge.map { time - $0 } ?? roleSince }
+  /// When the member entered its role.
+  public var roleBegin: Instant { time - report.roleAge }
 
   /// Converts a holder's hello into the equivalent advertisement (hello-as-advertisement rule).
   func observedRouter(at now: Instant) -> Election.ObservedRouter {

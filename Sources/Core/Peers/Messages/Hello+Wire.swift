@@ -42,12 +42,9 @@ extension Hello {
 }
 
 extension WireHello.Network {
-  /// Converts a network for a hello. It always reports the maximum silence, for compatibility with vipd 0.3. That
-  /// version gives up its addresses if a member reports traffic on a network where it receives none itself.
   fileprivate init(_ digest: AddressDigest) {
     self.init()
     self.digest = digest.rawValue
-    silenceMilliseconds = 10_000
   }
 }
 
@@ -86,7 +83,7 @@ extension Hello.RouterReport {
     isUDPRefused = wire.isUdpRefused
     lacksFamily = wire.lacksFamily
     if wire.hasRawPenalty { rawPenalty = wire.rawPenalty }
-    if wire.hasRoleMilliseconds { roleAge = .milliseconds(min(wire.roleMilliseconds, Self.maxRoleMilliseconds)) }
+    roleAge = .milliseconds(min(wire.roleMilliseconds, Self.maxRoleMilliseconds))
     recheckRequest = wire.recheckRequest
     recheckResponse = wire.recheckResponse
     if wire.hasSuccessor { succession.next = AddressDigest(rawValue: wire.successor) }
@@ -121,7 +118,7 @@ extension Hello.RouterReport {
     wire.isUdpRefused = isUDPRefused
     wire.lacksFamily = lacksFamily
     if let rawPenalty { wire.rawPenalty = rawPenalty }
-    if let roleAge { wire.roleMilliseconds = UInt64(max(0, roleAge / .milliseconds(1)).rounded()) }
+    wire.roleMilliseconds = UInt64(max(0, roleAge / .milliseconds(1)).rounded())
     wire.recheckRequest = recheckRequest
     wire.recheckResponse = recheckResponse
     if let next = succession.next { wire.successor = next.rawValue }

@@ -70,8 +70,8 @@ public struct Hello: Sendable, Hashable {
     /// Echoes the receiver's ``recheckRequest`` once ``rawPenalty`` reflects checks that started after that request;
     /// otherwise 0.
     public var recheckResponse: UInt32 = 0
-    /// How long the sender has been in its current role, for display only. vipd 0.3 does not send it.
-    public var roleAge: Duration?
+    /// How long the sender has been in its current role, for display only.
+    public var roleAge = Duration.zero
     /// Which node would take over next, and why each standby does not take over now; empty unless the sender is the
     /// holder.
     public var succession = Succession()

@@ -208,9 +208,6 @@ public nonisolated struct WireHello: Sendable {
     /// The digest of the network's address, as in `Router.addresses`.
     public var digest: UInt32 = 0
 
-    /// Always 10,000. Only vipd 0.3 reads it.
-    public var silenceMilliseconds: UInt32 = 0
-
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
     public init() {}
@@ -382,7 +379,8 @@ public nonisolated struct WireRouter: @unchecked Sendable {
     set {_uniqueStorage()._lacksFamily = newValue}
   }
 
-  /// The weights of the health checks whose latest run has failed, regardless of `rise` and `fall`. 0.3 does not send it.
+  /// The weights of the health checks whose latest run has failed, regardless of `rise` and `fall`. Absent if the
+  /// virtual router has no health checks on the sender.
   public var rawPenalty: UInt32 {
     get {_storage._rawPenalty ?? 0}
     set {_uniqueStorage()._rawPenalty = newValue}
@@ -404,7 +402,8 @@ public nonisolated struct WireRouter: @unchecked Sendable {
     set {_uniqueStorage()._recheckResponse = newValue}
   }
 
-  /// For display: the time since the sender entered its present role. 0.3 does not send it.
+  /// For display: the time since the sender entered its present role. It is sent even if it is 0, because vipd 0.6
+  /// takes a missing value as unknown.
   public var roleMilliseconds: UInt64 {
     get {_storage._roleMilliseconds ?? 0}
     set {_uniqueStorage()._roleMilliseconds = newValue}
@@ -745,9 +744,6 @@ public nonisolated struct WireStatus: Sendable {
     public var isUp: Bool = false
 
     public var detail: String = String()
-
-    /// Whether the check has never passed since the node's vipd started.
-    public var hasNeverPassed_p: Bool = false
 
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1306,7 +1302,7 @@ nonisolated extension WireHello.Hearing: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension WireHello.Network: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireHello.protoMessageName + ".Network"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}digest\0\u{3}silence_milliseconds\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}digest\0\u{c}\u{2}\u{1}")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1315,7 +1311,6 @@ nonisolated extension WireHello.Network: SwiftProtobuf.Message, SwiftProtobuf._M
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularFixed32Field(value: &self.digest) }()
-      case 2: try { try decoder.decodeSingularUInt32Field(value: &self.silenceMilliseconds) }()
       default: break
       }
     }
@@ -1325,15 +1320,11 @@ nonisolated extension WireHello.Network: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.digest != 0 {
       try visitor.visitSingularFixed32Field(value: self.digest, fieldNumber: 1)
     }
-    if self.silenceMilliseconds != 0 {
-      try visitor.visitSingularUInt32Field(value: self.silenceMilliseconds, fieldNumber: 2)
-    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: WireHello.Network, rhs: WireHello.Network) -> Bool {
     if lhs.digest != rhs.digest {return false}
-    if lhs.silenceMilliseconds != rhs.silenceMilliseconds {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1879,7 +1870,7 @@ nonisolated extension WireStatus.Problem: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Tracker"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}is_up\0\u{1}detail\0\u{3}has_never_passed\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}is_up\0\u{1}detail\0\u{c}\u{4}\u{1}")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1890,7 +1881,6 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
       case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
       case 2: try { try decoder.decodeSingularBoolField(value: &self.isUp) }()
       case 3: try { try decoder.decodeSingularStringField(value: &self.detail) }()
-      case 4: try { try decoder.decodeSingularBoolField(value: &self.hasNeverPassed_p) }()
       default: break
       }
     }
@@ -1906,9 +1896,6 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
     if !self.detail.isEmpty {
       try visitor.visitSingularStringField(value: self.detail, fieldNumber: 3)
     }
-    if self.hasNeverPassed_p != false {
-      try visitor.visitSingularBoolField(value: self.hasNeverPassed_p, fieldNumber: 4)
-    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1916,7 +1903,6 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
     if lhs.name != rhs.name {return false}
     if lhs.isUp != rhs.isUp {return false}
     if lhs.detail != rhs.detail {return false}
-    if lhs.hasNeverPassed_p != rhs.hasNeverPassed_p {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2488,4 +2474,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: cf7db603b59b0e3b4b37ade2d27231e49c87ddc748b50a3740c3593b9b4c71ae  peers.proto
+// SHA-256: 222ff01dc53bc2e04d8f649d2696d5a5a03d86238445ce8943023c2f4997e25b  peers.proto

@@ -55,8 +55,7 @@ extension StatusSnapshot {
   private func memberRoles(in router: RouterController) -> [String: MemberRole] {
     var roles: [String: MemberRole] = [:]
     for member in router.members.states where member.isAlive(at: now) {
-      let knowsBegin = member.report.roleAge != nil
-      roles[member.node] = MemberRole(state: member.role, since: knowsBegin ? now - member.roleBegin : nil)
+      roles[member.node] = MemberRole(state: member.role, since: now - member.roleBegin)
     }
     return roles
   }

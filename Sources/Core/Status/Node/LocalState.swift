@@ -56,8 +56,7 @@ struct ElectionState: Sendable {
 /// Another node's state in a virtual router, and for how long it has had it.
 struct MemberRole: Sendable {
   var state: StateName
-  /// Nil if the member runs vipd 0.3, whose hellos do not include the role's age.
-  var since: Duration?
+  var since: Duration
 }
 
 /// What this node currently receives from one peer.
