@@ -35,8 +35,6 @@ public struct VirtualRouterConfiguration: Sendable, Hashable, HasVirtualRouterSe
   /// The settings for signed advertisements; nil for none. They are equal in all virtual routers of a node, except for
   /// the window.
   public var signing: Signing?
-  /// Always nil.
-  private var quorumRule: Bool?
   /// The addresses at which the vipd daemons reach each other, by node name: each node's first configured address of
   /// each family. If there is no entry, the addresses for VRRP are used.
   public var firstAddresses: [String: [IPAddress]]

@@ -24,8 +24,6 @@ public struct DesiredState: Sendable, Hashable {
     /// The latest time at which the kernel's lease should end; nil if the addresses have no lease. The reconciler
     /// renews the lease whenever this value changes.
     public var end: Instant?
-    /// Always false.
-    public var isStrict = false
     /// Whether vipd takes over a copy of an address that an admin has added, when this holding begins. Otherwise the
     /// copy would stay on this host after the next move.
     public var adopts = false

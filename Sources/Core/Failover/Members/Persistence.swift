@@ -25,8 +25,6 @@ public struct PersistedState: Codable, Sendable, Hashable {
   public var pinned: Set<VRID>?
   /// The virtual routers in which this node is demoted. A boot ends the demotions.
   public var demotions: [VRID: Demotion]?
-  /// Always nil.
-  private var voters: Bool?
 
   /// The keys in the state file, which other versions of vipd read and write too.
   private enum CodingKeys: String, CodingKey {

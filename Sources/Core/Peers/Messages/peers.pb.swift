@@ -32,7 +32,7 @@ fileprivate nonisolated struct _GeneratedWithProtocGenSwiftVersion: SwiftProtobu
   typealias Version = _2
 }
 
-/// The content of one envelope: a hello with some of its routers and status parts, or a ballot.
+/// The content of one envelope: a hello with some of its routers and status parts.
 public nonisolated struct WireMessage: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -83,15 +83,6 @@ public nonisolated struct WireMessage: @unchecked Sendable {
     get {_storage._statusParts}
     set {_uniqueStorage()._statusParts = newValue}
   }
-
-  public var ballot: WireBallot {
-    get {_storage._ballot ?? WireBallot()}
-    set {_uniqueStorage()._ballot = newValue}
-  }
-  /// Returns true if `ballot` has been explicitly set.
-  public var hasBallot: Bool {_storage._ballot != nil}
-  /// Clears the value of `ballot`. Subsequent reads from it will return its default value.
-  public mutating func clearBallot() {_uniqueStorage()._ballot = nil}
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -566,56 +557,6 @@ public nonisolated struct WireRouter: @unchecked Sendable {
   fileprivate var _storage = _StorageClass.defaultInstance
 }
 
-/// A voter's whole state in one virtual router with `when_cut_off: release`. Voting.md has the rules.
-public nonisolated struct WireBallot: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  public var vrid: UInt32 = 0
-
-  public var stamp: WireStamp {
-    get {_stamp ?? WireStamp()}
-    set {_stamp = newValue}
-  }
-  /// Returns true if `stamp` has been explicitly set.
-  public var hasStamp: Bool {self._stamp != nil}
-  /// Clears the value of `stamp`. Subsequent reads from it will return its default value.
-  public mutating func clearStamp() {self._stamp = nil}
-
-  /// In a response, the stamp of the request. In a request, the latest stamp from the receiver.
-  public var echo: WireStamp {
-    get {_echo ?? WireStamp()}
-    set {_echo = newValue}
-  }
-  /// Returns true if `echo` has been explicitly set.
-  public var hasEcho: Bool {self._echo != nil}
-  /// Clears the value of `echo`. Subsequent reads from it will return its default value.
-  public mutating func clearEcho() {self._echo = nil}
-
-  /// From the lowest bit: question, ask, yes, release, holder, starting, older lists, removed.
-  public var flags: UInt32 = 0
-
-  /// 0 unless the sender is a candidate that can get a quorum.
-  public var priority: UInt32 = 0
-
-  /// The address of the node that has the sender's vote.
-  public var promisedTo: Data = Data()
-
-  /// How long a vote for the sender must last.
-  public var termMilliseconds: UInt32 = 0
-
-  /// The digest of the sender's newest list of voters.
-  public var voters: UInt64 = 0
-
-  public var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  public init() {}
-
-  fileprivate var _stamp: WireStamp? = nil
-  fileprivate var _echo: WireStamp? = nil
-}
-
 /// A piece of an encoded `Status`. All pieces go with the hellos until the receiver names their digest.
 public nonisolated struct WireStatusPart: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -1071,7 +1012,7 @@ fileprivate nonisolated let _protobuf_package = "vipd"
 
 nonisolated extension WireMessage: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Message"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}stamp\0\u{1}echo\0\u{3}echo_delay_microseconds\0\u{1}hello\0\u{1}routers\0\u{3}status_parts\0\u{1}ballot\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}stamp\0\u{1}echo\0\u{3}echo_delay_microseconds\0\u{1}hello\0\u{1}routers\0\u{3}status_parts\0\u{c}\u{7}\u{1}")
 
   fileprivate class _StorageClass {
     var _stamp: WireStamp? = nil
@@ -1080,7 +1021,6 @@ nonisolated extension WireMessage: SwiftProtobuf.Message, SwiftProtobuf._Message
     var _hello: WireHello? = nil
     var _routers: [WireRouter] = []
     var _statusParts: [WireStatusPart] = []
-    var _ballot: WireBallot? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1097,7 +1037,6 @@ nonisolated extension WireMessage: SwiftProtobuf.Message, SwiftProtobuf._Message
       _hello = source._hello
       _routers = source._routers
       _statusParts = source._statusParts
-      _ballot = source._ballot
     }
   }
 
@@ -1122,7 +1061,6 @@ nonisolated extension WireMessage: SwiftProtobuf.Message, SwiftProtobuf._Message
         case 4: try { try decoder.decodeSingularMessageField(value: &_storage._hello) }()
         case 5: try { try decoder.decodeRepeatedMessageField(value: &_storage._routers) }()
         case 6: try { try decoder.decodeRepeatedMessageField(value: &_storage._statusParts) }()
-        case 7: try { try decoder.decodeSingularMessageField(value: &_storage._ballot) }()
         default: break
         }
       }
@@ -1153,9 +1091,6 @@ nonisolated extension WireMessage: SwiftProtobuf.Message, SwiftProtobuf._Message
       if !_storage._statusParts.isEmpty {
         try visitor.visitRepeatedMessageField(value: _storage._statusParts, fieldNumber: 6)
       }
-      try { if let v = _storage._ballot {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1171,7 +1106,6 @@ nonisolated extension WireMessage: SwiftProtobuf.Message, SwiftProtobuf._Message
         if _storage._hello != rhs_storage._hello {return false}
         if _storage._routers != rhs_storage._routers {return false}
         if _storage._statusParts != rhs_storage._statusParts {return false}
-        if _storage._ballot != rhs_storage._ballot {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -1613,75 +1547,6 @@ nonisolated extension WireRouter.Request: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension WireRouter.Obstacle: SwiftProtobuf._ProtoNameProviding {
   public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0OBSTACLE_PRIORITY\0\u{1}OBSTACLE_INELIGIBLE\0\u{1}OBSTACLE_NO_FAILBACK\0\u{1}OBSTACLE_DELAY\0\u{1}OBSTACLE_BETTER_NODE\0\u{1}OBSTACLE_OTHER_FILE\0\u{1}OBSTACLE_ONE_WAY_LINK\0\u{1}OBSTACLE_NOT_READY\0\u{2}\u{2}OBSTACLE_NO_TAKEOVER\0")
-}
-
-nonisolated extension WireBallot: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  public static let protoMessageName: String = _protobuf_package + ".Ballot"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}vrid\0\u{1}stamp\0\u{1}echo\0\u{1}flags\0\u{1}priority\0\u{3}promised_to\0\u{3}term_milliseconds\0\u{1}voters\0")
-
-  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.vrid) }()
-      case 2: try { try decoder.decodeSingularMessageField(value: &self._stamp) }()
-      case 3: try { try decoder.decodeSingularMessageField(value: &self._echo) }()
-      case 4: try { try decoder.decodeSingularUInt32Field(value: &self.flags) }()
-      case 5: try { try decoder.decodeSingularUInt32Field(value: &self.priority) }()
-      case 6: try { try decoder.decodeSingularBytesField(value: &self.promisedTo) }()
-      case 7: try { try decoder.decodeSingularUInt32Field(value: &self.termMilliseconds) }()
-      case 8: try { try decoder.decodeSingularFixed64Field(value: &self.voters) }()
-      default: break
-      }
-    }
-  }
-
-  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.vrid != 0 {
-      try visitor.visitSingularUInt32Field(value: self.vrid, fieldNumber: 1)
-    }
-    try { if let v = self._stamp {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-    } }()
-    try { if let v = self._echo {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-    } }()
-    if self.flags != 0 {
-      try visitor.visitSingularUInt32Field(value: self.flags, fieldNumber: 4)
-    }
-    if self.priority != 0 {
-      try visitor.visitSingularUInt32Field(value: self.priority, fieldNumber: 5)
-    }
-    if !self.promisedTo.isEmpty {
-      try visitor.visitSingularBytesField(value: self.promisedTo, fieldNumber: 6)
-    }
-    if self.termMilliseconds != 0 {
-      try visitor.visitSingularUInt32Field(value: self.termMilliseconds, fieldNumber: 7)
-    }
-    if self.voters != 0 {
-      try visitor.visitSingularFixed64Field(value: self.voters, fieldNumber: 8)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  public static func ==(lhs: WireBallot, rhs: WireBallot) -> Bool {
-    if lhs.vrid != rhs.vrid {return false}
-    if lhs._stamp != rhs._stamp {return false}
-    if lhs._echo != rhs._echo {return false}
-    if lhs.flags != rhs.flags {return false}
-    if lhs.priority != rhs.priority {return false}
-    if lhs.promisedTo != rhs.promisedTo {return false}
-    if lhs.termMilliseconds != rhs.termMilliseconds {return false}
-    if lhs.voters != rhs.voters {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
 }
 
 nonisolated extension WireStatusPart: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -2474,4 +2339,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 222ff01dc53bc2e04d8f649d2696d5a5a03d86238445ce8943023c2f4997e25b  peers.proto
+// SHA-256: 085c2fa59d30fc526f1083467e014cb28382d9b952a19a8e246f485a02c6b78c  peers.proto
