@@ -130,9 +130,9 @@ let package = Package(
         "ProblemTypes", "Failover", "Connections", "Peers", "Configuration", "RouterTypes", "VRRP", "NetworkTypes",
         "TextOutput",
       ],
-      exclude: ["ProblemTypes"], settings: []),
+      settings: []),
     // A target of its own, because the modules that Status reads also name their problems.
-    pureModule("Sources/Core/Status/ProblemTypes", ["TextOutput"], settings: []),
+    pureModule("Sources/Core/ProblemTypes", ["TextOutput"], settings: []),
     pureModule("Sources/Core/ControlAPI", ["Status", "TextOutput"], settings: []),
 
     // MARK: Host: what touches the machine
@@ -164,12 +164,12 @@ let package = Package(
     .executableTarget(
       name: "vipctl", dependencies: ["ControlTool"], path: "Sources/vipctl/Main", swiftSettings: strict,
       linkerSettings: standalone),
-    .target(
-      name: "ControlTool",
-      dependencies: [
+    module(
+      "Sources/vipctl/ControlTool",
+      [
         "ControlAPI", "Status", "Convert", "Configuration", "Doctor", "Docker", "Peers", "ConfigurationFiles",
         "HealthChecks", "ProblemTypes", "RouterTypes", "VRRP", "HTTPClient", "CLinux", argumentParser, systemPackage,
-      ] + support, path: "Sources/vipctl", exclude: ["Convert", "Doctor", "Main"], swiftSettings: strict),
+      ] + support),
     pureModule(
       "Sources/vipctl/Convert", ["Configuration", "RouterTypes", "VRRP", "NetworkTypes", "TextOutput"], settings: []),
     module(
