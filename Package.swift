@@ -310,7 +310,7 @@ let firstTier: [Target] = [
     "VipctlTests",
     [
       "vipctl", "ControlTool", "Doctor", "Configuration", "ControlAPI", "Status", "HTTPClient", "Daemon", "Docker",
-      "ProblemTypes", "RouterTypes", "VRRP", "CLinux", logging,
+      "ProblemTypes", "RouterTypes", "VRRP", "ClusterSupport", "CLinux", logging,
     ]
       + support
       + nio),
@@ -331,6 +331,7 @@ let secondTier: [Target] = [
   integration("Pages", clusters),
   integration("Packages", clusters, exclude: ["image"]),
   integration("Kernels", clusters),
+  integration("Measuring", clusters + ["compare"]),
   linuxNetworkTests,
 ]
 

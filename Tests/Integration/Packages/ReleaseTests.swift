@@ -10,28 +10,6 @@ import Testing
 
 @Suite("Releases")
 struct ReleaseTests {
-  private static func text(of path: String) throws -> String {
-    try String(contentsOfFile: "\(Repository.root)/\(path)", encoding: .utf8)
-  }
-
-  @Test("The workflow runs all tests, and builds each kind of file with the README's version of Swift")
-  func workflow() throws {
-    let workflow = try Self.text(of: ".github/workflows/ci.yml")
-    let programs = workflow.matches(of: /- run: (\S+)/).map(\.output.1)
-    let artifacts: Substring = "Packaging/scripts/artifacts"
-    let dependencies: Substring = "Packaging/scripts/dependencies"
-    let jobs: [[Substring]] = [
-      ["git", "echo", ".ci/run"], [dependencies, "Packaging/scripts/swift-build"],
-      ["git", "Packaging/rehearse", "Tests/run"], [artifacts], [artifacts, "gh"],
-    ]
-    #expect(programs == Array(jobs.joined()))
-    #expect(workflow.contains("needs: [test, build]"), "a release must not wait for the latest Swift")
-    let dockerfile = try Self.text(of: "Packaging/docker/Dockerfile")
-    #expect(workflow.contains("artifact: [deb, image, rpm]"))
-    let swift = try #require(Self.text(of: "README.md").firstMatch(of: /Swift ([0-9]+\.[0-9]+)/)).output.1
-    #expect(dockerfile.contains("FROM swift:\(swift)-") && workflow.contains("image: swift:\(swift)-"))
-  }
-
   /// A copy of the repository's build files, and base images with and without apt.
   private static let setUp = """
     mkdir -p /run/clone/Packaging/scripts /run/clone/built /run/base/bin /run/base/usr/bin

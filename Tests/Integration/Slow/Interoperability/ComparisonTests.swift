@@ -22,28 +22,6 @@ struct ComparisonTests {
     #expect(!pair.vipd.isWorse(than: pair.keepalived), "\(pair)")
   }
 
-  @Test("With keepalived, a host's death breaks all open connections, and the clients measure the outage")
-  func death() async throws {
-    let outcome = try await play("host-crash/holder/for-good/unit+two-networks+dual-stack+nat", with: .keepalived)
-    #expect(outcome.failedOpen == 20 && outcome.failedNew >= 20, "\(outcome)")
-    #expect(outcome.secondsWithoutService > 1 && outcome.failedNew < outcome.opened / 2, "\(outcome)")
-    #expect(outcome.moves == 1)
-  }
-
-  @Test("A backend that fails everywhere takes keepalived's address away, unless the check has a weight")
-  func sharedFailure() async throws {
-    async let plain = play("backend-failure/all/2s/script", with: .keepalived)
-    async let weighted = play("backend-failure/all/2s/script", with: .weightedKeepalived)
-    let outcomes = try await [plain, weighted]
-    #expect(outcomes[0].secondsWithoutService > 1 && outcomes[1].failed == 0 && outcomes[1].moves == 0, "\(outcomes)")
-  }
-
-  @Test("A drill hits each new holder")
-  func drill() async throws {
-    let outcome = try await play("service-crash/holder/drill/script+notify-log", with: .keepalived)
-    #expect(outcome.moves == 6, "\(outcome)")
-  }
-
   @Test("A reload of a mixed cluster of gateways costs no connection")
   func reload() async throws {
     let outcome = try await play("reload/standby/moment/three+gateway+keepalived-first+vrrp-only", with: .vipd)
