@@ -1,9 +1,6 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// For `Tests/Tools/fuzz/run`: vipd's own code is instrumented, and its dependencies are not.
-let isFuzzed = Context.environment["VIPD_FUZZ"] != nil
-
 // Warnings are errors with the compilers that we test. A new warning of a later one must not break a user's build.
 #if compiler(>=6.4)
   let warningLevel = WarningLevel.warning
@@ -12,40 +9,30 @@ let isFuzzed = Context.environment["VIPD_FUZZ"] != nil
 #endif
 
 /// The settings of every target.
-let strict: [SwiftSetting] =
-  [
-    .swiftLanguageMode(.v6),
-    .treatAllWarnings(as: warningLevel),
-    .enableUpcomingFeature("ExistentialAny"),
-  ] + (isFuzzed ? [.unsafeFlags(["-sanitize=fuzzer,address"])] : [])
-
-/// Optimized in debug builds too: tests simulate thousands of clusters, seven times as fast.
-let optimized: [SwiftSetting] = [.unsafeFlags(["-O"])]
+let strict: [SwiftSetting] = [
+  .swiftLanguageMode(.v6),
+  .treatAllWarnings(as: warningLevel),
+  .enableUpcomingFeature("ExistentialAny"),
+]
 
 /// A library that is named like its folder.
 func module(
-  _ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [], resources: [Resource]? = nil,
-  settings: [SwiftSetting] = []
+  _ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [], resources: [Resource]? = nil
 ) -> Target {
   .target(
     name: folder(of: path), dependencies: dependencies, path: path, exclude: exclude, resources: resources,
-    swiftSettings: strict + settings)
+    swiftSettings: strict)
 }
 
 /// No clock, no I/O, and no randomness of its own: `.ci/check` holds these modules to it.
-func pureModule(
-  _ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [], settings: [SwiftSetting] = optimized
-) -> Target {
-  module(path, dependencies, exclude: exclude, settings: settings)
+func pureModule(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
+  module(path, dependencies, exclude: exclude)
 }
 
 /// A program that is named like its folder.
-func program(
-  _ path: String, _ dependencies: [Target.Dependency], exclude: [String] = [], linker: [LinkerSetting] = []
-) -> Target {
+func program(_ path: String, _ dependencies: [Target.Dependency], exclude: [String] = []) -> Target {
   .executableTarget(
-    name: folder(of: path), dependencies: dependencies, path: path, exclude: exclude, swiftSettings: strict,
-    linkerSettings: linker)
+    name: folder(of: path), dependencies: dependencies, path: path, exclude: exclude, swiftSettings: strict)
 }
 
 func systemLibrary(_ name: String, pkgConfig: String, apt: [String]) -> Target {
@@ -68,12 +55,6 @@ func integration(_ group: String, _ dependencies: [Target.Dependency], exclude: 
 }
 
 func folder(of path: String) -> String { String(path.split(separator: "/").last ?? "") }
-
-/// For `Tests/run`: links Swift's libraries into the programs that it has built, so that they run on hosts that have none.
-/// `--static-swift-stdlib` would compile everything again.
-let standalone: [LinkerSetting] =
-  Context.environment["VIPD_STANDALONE"] == nil
-  ? [] : [.unsafeFlags(["-static-stdlib", "-l_FoundationCollections", "-l_FoundationCShims"])]
 
 let argumentParser = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
@@ -129,11 +110,10 @@ let package = Package(
       [
         "ProblemTypes", "Failover", "Connections", "Peers", "Configuration", "RouterTypes", "VRRP", "NetworkTypes",
         "TextOutput",
-      ],
-      settings: []),
+      ]),
     // A target of its own, because the modules that Status reads also name their problems.
-    pureModule("Sources/Core/ProblemTypes", ["TextOutput"], settings: []),
-    pureModule("Sources/Core/ControlAPI", ["Status", "TextOutput"], settings: []),
+    pureModule("Sources/Core/ProblemTypes", ["TextOutput"]),
+    pureModule("Sources/Core/ControlAPI", ["Status", "TextOutput"]),
 
     // MARK: Host: what touches the machine
     module("Sources/Host/ConfigurationFiles", ["Configuration", systemPackage] + support),
@@ -146,7 +126,7 @@ let package = Package(
     module(
       "Sources/Host/Hooks",
       ["HookScheduling", "HealthChecks", "HTTPClient", "Configuration", "Status", "RouterTypes", "VRRP"] + support),
-    module("Sources/Host/LinuxNetwork", ["HostTools", "NetworkTypes", "CLibnl", "CLinux"], settings: optimized),
+    module("Sources/Host/LinuxNetwork", ["HostTools", "NetworkTypes", "CLibnl", "CLinux"]),
 
     // MARK: The programs
     module(
@@ -158,12 +138,10 @@ let package = Package(
       ]
         + support + nio, resources: [.embedInCode("Control/LivePage.html")]),
     program(
-      "Sources/vipd", ["Daemon", "ControlTool", "Configuration", "ControlAPI", "TextOutput", argumentParser, logging],
-      linker: standalone),
+      "Sources/vipd", ["Daemon", "ControlTool", "Configuration", "ControlAPI", "TextOutput", argumentParser, logging]),
     // For a clone. In a package, vipctl is a link to vipd, so that Swift's libraries are installed only once.
     .executableTarget(
-      name: "vipctl", dependencies: ["ControlTool"], path: "Sources/vipctl/Main", swiftSettings: strict,
-      linkerSettings: standalone),
+      name: "vipctl", dependencies: ["ControlTool"], path: "Sources/vipctl/Main", swiftSettings: strict),
     module(
       "Sources/vipctl/ControlTool",
       [
@@ -171,7 +149,7 @@ let package = Package(
         "HealthChecks", "ProblemTypes", "RouterTypes", "VRRP", "HTTPClient", "CLinux", argumentParser, systemPackage,
       ] + support),
     pureModule(
-      "Sources/vipctl/Convert", ["Configuration", "RouterTypes", "VRRP", "NetworkTypes", "TextOutput"], settings: []),
+      "Sources/vipctl/Convert", ["Configuration", "RouterTypes", "VRRP", "NetworkTypes", "TextOutput"]),
     module(
       "Sources/vipctl/Doctor",
       [
@@ -206,8 +184,7 @@ let package = Package(
     // Randomized simulations. The tests run some seeds, and `explore` runs any number.
     module(
       "Tests/Support/SimulatedScenarios",
-      ["Simulator", "Failover", "Peers", "Configuration", "RouterTypes", "VRRP", "NetworkTypes"],
-      settings: optimized),
+      ["Simulator", "Failover", "Peers", "Configuration", "RouterTypes", "VRRP", "NetworkTypes"]),
     // Three nodes and what they say to each other.
     module("Tests/Support/ProtocolFixtures", ["RouterTypes", "VRRP", "NetworkTypes"]),
     // What must hold for any input from outside.
@@ -241,7 +218,7 @@ let package = Package(
         "Repository", "CLinux", argumentParser,
       ]
         + support),
-    program("Tests/Tools/stub", ["Testbed"], linker: standalone),
+    program("Tests/Tools/stub", ["Testbed"]),
     program(
       "Tests/Tools/compare", ["Testbed", "Simulator", "Repository", "CLinux", argumentParser] + support,
       exclude: ["run", "fetch-keepalived", "accepted-losses.txt"]),
@@ -253,6 +230,7 @@ let package = Package(
         "CLinux",
       ],
       exclude: ["run"]),
+    program("Tests/Tools/fuzz", ["FuzzTargets"], exclude: ["run"]),
     program("Tests/Tools/draw", ["Testbed"]),
     // For `swift build --target programs`.
     .target(name: "programs", dependencies: ["vipd", "vipctl", "rehearse", "stub"], path: "Tests/Tools/programs"),
@@ -268,8 +246,6 @@ let clusters: [Target.Dependency] =
     "Status",
   ] + support
 let simulations: [Target.Dependency] = ["SimulatedScenarios", "Simulator", "RouterTypes", "VRRP", "NetworkTypes"]
-/// The second tier repeats these tests on a distribution's kernel.
-let linuxNetworkTests = tests("LinuxNetworkTests", ["LinuxNetwork", "NetworkTypes", "CLinux", "CLibcap"])
 
 /// For `Tests/run` and `swift test`.
 let firstTier: [Target] = [
@@ -297,7 +273,7 @@ let firstTier: [Target] = [
     ["HealthChecks", "Hooks", "HTTPClient", "Configuration", "Docker", "Watches", "CLinux", "CLibssl"] + support + nio
   ),
   tests("DockerTests", ["Docker", "Configuration", "HTTPClient", "ProblemTypes"] + support),
-  linuxNetworkTests,
+  tests("LinuxNetworkTests", ["LinuxNetwork", "NetworkTypes", "CLinux", "CLibcap"]),
   tests(
     "DaemonTests",
     [
@@ -321,9 +297,9 @@ let firstTier: [Target] = [
   tests("SystemTests", in: "Tests/System", clusters + ["rehearse"]),
 ]
 
-/// For `Tests/run integration`.
+/// For `Tests/run integration`. Their suites have the trait `.secondTier`, so `swift test` skips them.
 let secondTier: [Target] = [
-  integration("Sweeps", simulations + ["FuzzTargets", "Configuration"]),
+  integration("Sweeps", simulations + ["FuzzTargets", "Testbed"]),
   integration("Slow", clusters + ["rehearse", "compare"]),
   integration("Tools", clusters),
   integration("Browser", clusters),
@@ -332,18 +308,6 @@ let secondTier: [Target] = [
   integration("Packages", clusters, exclude: ["image"]),
   integration("Kernels", clusters),
   integration("Measuring", clusters + ["compare"]),
-  linuxNetworkTests,
 ]
 
-// SwiftPM links all test targets into one program. So a build has only one tier, and does not wait for the other.
-package.targets += Context.environment["VIPD_INTEGRATION"] == nil ? firstTier : secondTier
-
-// Other builds leave the fuzzer out, because it needs libFuzzer. It uses the same targets as they do, so a change cannot break it
-// unnoticed.
-if isFuzzed {
-  package.targets.append(
-    program(
-      "Tests/Tools/fuzz", ["FuzzTargets"], exclude: ["run"],
-      // The linker named gold cannot link libFuzzer.
-      linker: [.unsafeFlags(["-sanitize=fuzzer,address", "-use-ld=lld"])]))
-}
+package.targets += firstTier + secondTier

@@ -8,7 +8,7 @@ import Testing
 @testable import ClusterSupport
 
 @Suite(
-  "The live page", .runsClusters, .printsDaemonLogs,
+  "The live page", .secondTier, .runsClusters, .printsDaemonLogs,
   .disabled(if: Browser.isUnavailable, "Ubuntu has browsers only as snaps"))
 struct LivePageTests {
   private static let layout = {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("The verdict on the live page", .runsClusters, .printsDaemonLogs)
+@Suite("The verdict on the live page", .secondTier, .runsClusters, .printsDaemonLogs)
 struct LiveVerdictTests {
   @Test("The status, the probe, and the live page agree on each outage and its cause")
   func situations() async throws {

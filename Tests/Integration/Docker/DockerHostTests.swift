@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("Labels on Compose hosts and workers", .runsClusters)
+@Suite("Labels on Compose hosts and workers", .secondTier, .runsClusters)
 struct DockerHostTests {
   private static let nodes = ["n1", "n2"]
   private static let compose = "cd /run/app && docker-compose"

@@ -8,7 +8,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("vipd as a Swarm service", .runsClusters)
+@Suite("vipd as a Swarm service", .secondTier, .runsClusters)
 struct SwarmServiceTests {
   private static let managers = ["n1", "n2", "n3"]
 

@@ -10,7 +10,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("A Docker Swarm of three managers", .runsClusters, .printsDaemonLogs)
+@Suite("A Docker Swarm of three managers", .secondTier, .runsClusters, .printsDaemonLogs)
 struct SwarmTests {
   @Test("The address leaves a holder whose proxy or dockerd fails")
   func processFaults() async throws {

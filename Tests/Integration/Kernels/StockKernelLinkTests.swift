@@ -7,7 +7,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("Links on a stock kernel", .runsClusters, .printsDaemonLogs)
+@Suite("Links on a stock kernel", .secondTier, .runsClusters, .printsDaemonLogs)
 struct StockKernelLinkTests {
   /// Links on top of eth0 and eth1. The last one is called `lan`, and gets the node's addresses.
   struct Stack: Sendable, CustomTestStringConvertible {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("Swarm's routing mesh on a stock kernel", .runsClusters, .printsDaemonLogs)
+@Suite("Swarm's routing mesh on a stock kernel", .secondTier, .runsClusters, .printsDaemonLogs)
 struct StockKernelMeshTests {
   /// One emulated processor runs two Dockers here, which stops the daemons for longer than the default interval tolerates.
   private static let file = ClusterFile(

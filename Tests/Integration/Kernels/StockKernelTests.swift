@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("A stock kernel", .runsClusters, .printsDaemonLogs)
+@Suite("A stock kernel", .secondTier, .runsClusters, .printsDaemonLogs)
 struct StockKernelTests {
   @Test("A connection lasts as long as the host that serves it, wherever the address moves")
   func life() async throws {

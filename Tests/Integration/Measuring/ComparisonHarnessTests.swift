@@ -4,7 +4,7 @@ import Testing
 @testable import compare
 
 /// Shows that the comparison injects its faults and counts their damage, by runs of keepalived with known results.
-@Suite("The comparison's measurements", .needsNamespaces, .usesRealTime)
+@Suite("The comparison's measurements", .secondTier, .needsNamespaces, .usesRealTime)
 struct ComparisonHarnessTests {
   private func play(_ name: String, with contender: Contender = .keepalived) async throws -> Outcome {
     try await Run(subject: Case(name: name), contender: contender, phase: .zero).play()

@@ -8,7 +8,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Testbed
 
-@Suite("Faults", .runsClusters)
+@Suite("Faults", .secondTier, .runsClusters)
 struct FaultTests {
   /// Runs `body` with a node that runs a service, and a client that gets its answers.
   private func withTraffic(

@@ -7,7 +7,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Testbed
 
-@Suite("The test bed and its client, checked with keepalived", .runsClusters)
+@Suite("The test bed and its client, checked with keepalived", .secondTier, .runsClusters)
 struct KeepalivedTests {
   /// Three nodes with the priorities 200, 150, and 100. n1 is the holder.
   private func withCluster(

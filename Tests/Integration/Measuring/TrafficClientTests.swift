@@ -8,7 +8,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Testbed
 
-@Suite("HTTP service of a node", .runsClusters)
+@Suite("HTTP service of a node", .secondTier, .runsClusters)
 struct AnsweringServiceTests {
   @Test("A request that arrives in pieces is answered when it is complete, and no connection is reset")
   func pieces() async throws {
@@ -26,7 +26,7 @@ struct AnsweringServiceTests {
   }
 }
 
-@Suite("Traffic client", .runsClusters)
+@Suite("Traffic client", .secondTier, .runsClusters)
 struct TrafficClientTests {
   @Test("Each of thousands of requests gets an answer", arguments: ["10.0.10.31", "fd10::31"])
   func requests(_ address: String) async throws {

@@ -6,13 +6,14 @@ import Glibc
 import ProblemTypes
 import Repository
 import Status
+import TestTraits
 import Testbed
 import Testing
 import TextOutput
 
 /// One test runs at a time. Where the kernel limits the real-time share of control groups, each booted host reserves a
 /// tenth of it, so all suites together can boot at most ten hosts at once.
-@Suite("Booted hosts with the package", .serialized)
+@Suite("Booted hosts with the package", .secondTier, .serialized)
 struct BootedHostsTests {
   private static let address = "10.0.10.39"
   private static let file = """

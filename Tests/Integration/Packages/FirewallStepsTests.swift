@@ -3,10 +3,11 @@
 import FoundationEssentials
 import Repository
 import Status
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("The tutorials' firewall steps")
+@Suite("The tutorials' firewall steps", .secondTier)
 struct FirewallStepsTests {
   private struct Firewall {
     /// The program in the tutorials' commands.

@@ -3,11 +3,12 @@
 import FoundationEssentials
 import Repository
 import Status
+import TestTraits
 import Testbed
 import Testing
 
 /// One test runs at a time, because only a few hosts can be booted together: see `BootedHostsTests`.
-@Suite("A service that follows the address", .serialized)
+@Suite("A service that follows the address", .secondTier, .serialized)
 struct FollowingServiceTests {
   private static let unitPath = "/etc/systemd/system/app.service"
   private static let unit = """

@@ -2,10 +2,11 @@
 
 import Glibc
 import Repository
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("Packages")
+@Suite("Packages", .secondTier)
 struct PackageContentsTests {
   /// The files that every host gets.
   private static let files = [
@@ -81,21 +82,20 @@ struct PackageContentsTests {
     #expect(!versions.isEmpty && tooNew.map(\.0) == [])
   }
 
-  @Test("The programs' own code uses no function that came after glibc 2.34")
+  @Test("The programs' code uses no function that came after glibc 2.34")
   func glibcSymbols() throws {
     // `0000000000099a40 g DF .text 0000000000000025 (GLIBC_2.2.5) name`, a line for each version of a symbol.
-    let table = try shell("objdump -T $(ldd \(Repository.root)/.build/debug/vipd | grep -oE '/\\S+/lib[cm]\\.so\\.6')")
+    let table = try shell("objdump -T $(ldd \(Programs.beside("vipd")) | grep -oE '/\\S+/lib[cm]\\.so\\.6')")
     let all = table.matches(of: /GLIBC_([0-9.]+)\)?\s+(\w+)/).map {
       (name: $0.output.2, version: numbers(in: String($0.output.1)))
     }
     let old = Set(all.filter { ![2, 34].lexicographicallyPrecedes($0.version) }.map(\.name))
     // Newer headers turn `strtol` into `__isoc23_strtol`.
     let new = Set(all.map(\.name)).subtracting(old).filter { !$0.hasPrefix("__isoc23_") }
-    // Each module is named like its folder.
-    let modules = "$(find \(Repository.root)/Sources -mindepth 1 -type d -printf '%f\\n')"
-    let objects =
-      "$(for module in \(modules); do find \(Repository.root)/.build/debug/$module.build -name '*.o'; done 2>/dev/null)"
-    let used = Set(try shell("nm --undefined-only --format just-symbols \(objects)").split(separator: "\n"))
+    // The linker's list has the object files of all modules, including those of the dependencies.
+    let list = "\(Repository.root)/.build/shipped/release/vipd.product/Objects.LinkFileList"
+    try #require(shell("cat \(list)").contains("/ControlTool.build/"))
+    let used = Set(try shell("xargs nm --undefined-only --format just-symbols <\(list)").split(separator: "\n"))
     try #require(used.contains("setresuid") && old.contains("setresuid"))
     #expect(used.intersection(new) == [])
   }

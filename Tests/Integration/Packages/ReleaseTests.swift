@@ -5,10 +5,11 @@
 
 import FoundationEssentials
 import Repository
+import TestTraits
 import Testbed
 import Testing
 
-@Suite("Releases")
+@Suite("Releases", .secondTier)
 struct ReleaseTests {
   /// A copy of the repository's build files, and base images with and without apt.
   private static let setUp = """
@@ -54,7 +55,7 @@ struct ReleaseTests {
       #expect(Set(kinds) == [".deb", ".rpm", ".tar.gz"] && kinds.count == 3, "\(verified)")
       _ = try shell("cmp /run/release/*.deb /run/clone/built/*.deb && cmp /run/release/*.rpm /run/clone/built/*.rpm")
 
-      let version = try shell("$1/.build/debug/vipd --version")
+      let version = try shell("\(Programs.beside("vipd")) --version")
       _ = try shell(
         "docker image rm --force $(docker image ls --quiet vipd | uniq) && docker load --input /run/release/*.tar.gz")
       #expect(try shell("docker run --rm --network none vipd --version") == version)

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("The documentation")
+@Suite("The documentation", .secondTier)
 struct DocumentationTests {
   @Test(
     "Each command that a page shows does what the page says", .runsClusters,

@@ -3,8 +3,10 @@
 import NetworkTypes
 import SimulatedScenarios
 import Simulator
+import TestTraits
 import Testing
 
+@Suite(.secondTier)
 struct DeterminismTests {
   @Test(arguments: [1, 7, 42, 4046] as [UInt64])
   func sameSeedSameRun(_ seed: UInt64) {

@@ -1,31 +1,16 @@
 // Random scenarios, each with all checkers. The seeds are the same every time. `Tests/Tools/explore/run 1-100000` runs
 // more seeds, and `Tests/Tools/explore/run 4711` repeats one.
 
-import SimulatedScenarios
-import Simulator
+import TestTraits
 import Testing
 
+@Suite(.secondTier, .runsClusters)
 struct ExplorationTests {
   @Test("A random scenario violates no invariant", arguments: 1...120 as ClosedRange<UInt64>)
-  func exploration(seed: UInt64) { check(ScenarioGenerator.scenario(seed: seed)) }
+  func exploration(seed: UInt64) async throws { try await ShippedProgram.explore.expectSuccess("\(seed)") }
 
   @Test("A seed that once failed violates no invariant", arguments: regressions)
-  func regression(seed: UInt64) { check(ScenarioGenerator.baseScenario(seed: seed, .tuned)) }
-
-  private func check(_ scenario: Scenario) {
-    let rules = Set(scenario.run(detail: .nothing).examination.violations.map(\.rule))
-    guard !rules.isEmpty else { return }
-    let reduced = scenario.reduced()
-    let outcome = reduced.run()
-    Issue.record(
-      """
-      seed \(scenario.seed) violates \(rules.sorted())
-      Reduced, as a file for Scenarios/ or for Tests/Tools/explore/run:
-      \(reduced.text)
-      \(outcome.violations.joined(separator: "\n"))
-      \(outcome.examination.transcript.text)
-      """)
-  }
+  func regression(seed: UInt64) async throws { try await ShippedProgram.explore.expectSuccess("base", "\(seed)") }
 
   /// Seeds that once violated an invariant.
   private static let regressions: [UInt64] = [

@@ -4,8 +4,10 @@
 import NetworkTypes
 import SimulatedScenarios
 import Simulator
+import TestTraits
 import Testing
 
+@Suite(.secondTier)
 struct FalseAlarmTests {
   /// n2 is the holder. n1 is the better standby, and n3 the worse one.
   enum Pause: CaseIterable, Sendable {

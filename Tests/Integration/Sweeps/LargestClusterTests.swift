@@ -1,16 +1,17 @@
 // The checks of a cluster file try each failure on each node, which must stay feasible at the limits.
 
-import Configuration
+import TestTraits
 import Testing
 
+@Suite(.secondTier, .usesRealTime)
 struct LargestClusterTests {
-  @Test(.timeLimit(.minutes(5))) func theLargestClusterIsAccepted() throws {
+  @Test func theLargestClusterIsAccepted() async throws {
     let nodes = (0..<32).map { "  - {name: n\($0), address: 10.0.0.\($0 + 1), priority: \(254 - $0)}" }
     let trackers = (0..<32).map { "  t\($0): {process: p\($0), weight: \($0 % 2 == 0 ? -3 : 2)}" }
     let track = (0..<32).map { "t\($0)" }.joined(separator: ", ")
     let routers = (1...255).map { "  - {name: v\($0), vrid: \($0), addresses: [10.0.1.\($0)/32], track: [\(track)]}" }
     let sections = [["cluster: large", "nodes:"], nodes, ["trackers:"], trackers, ["virtual_routers:"], routers]
     let text = sections.joined().joined(separator: "\n")
-    #expect(ClusterFile.parse(text: text, fileName: "f").configuration != nil)
+    try await ShippedProgram.vipctl.expectSuccess("check", file: text)
   }
 }

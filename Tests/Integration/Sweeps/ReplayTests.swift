@@ -2,10 +2,11 @@
 
 import FuzzTargets
 import Simulator
+import TestTraits
 import Testing
 
 // Serialized: a target blocks its thread, and the control server needs one too.
-@Suite("Fuzz targets", .serialized)
+@Suite("Fuzz targets", .secondTier, .serialized)
 struct ReplayTests {
   @Test("The corpus meets the requirements of each target", arguments: allFuzzTargets.indices)
   func corpus(target: Int) {

@@ -1,13 +1,14 @@
 // A holder whose vipd does not run, while its kernel does.
 
-import SimulatedScenarios
+import TestTraits
 import Testing
 
+@Suite(.secondTier, .runsClusters)
 struct SilentHolderTests {
   @Test(
     "After the lease of a killed vipd, the best Backup takes over within 100 ms",
     arguments: [10, 80, 300, 1000, 1300, 5000])
-  func killed(interval: Int) throws {
+  func killed(interval: Int) async throws {
     for phase in 0..<12 {
       let events = """
         at \(30_000 + phase * 137)ms: kill n1
@@ -15,12 +16,12 @@ struct SilentHolderTests {
           expect r unheld for at most 100ms
           expect r held twice for at most 0s
         """
-      #expect(try violations(interval, events) == [], "phase \(phase)")
+      try await expectNoViolation(interval, events)
     }
   }
 
   @Test("A Backup that was delayed shortly before the end of the lease keeps its turn", arguments: [300, 1000])
-  func delayedBackup(interval: Int) throws {
+  func delayedBackup(interval: Int) async throws {
     for begin in [32_200, 32_600] {
       let events = """
         at 30s: kill n1
@@ -29,13 +30,13 @@ struct SilentHolderTests {
           expect r moves n1 > n2
           expect r unheld for at most 100ms
         """
-      #expect(try violations(interval, events) == [], "delayed at \(begin) ms")
+      try await expectNoViolation(interval, events)
     }
   }
 
   @Test(
     "A vipd that stands still for less than its lease keeps the address", arguments: [30, 80, 300], [200, 1000, 1400])
-  func frozen(interval: Int, pause: Int) throws {
+  func frozen(interval: Int, pause: Int) async throws {
     let events = """
       at 30s: freeze n1
         expect r unheld for at most 0s
@@ -43,13 +44,13 @@ struct SilentHolderTests {
         expect r unheld for at most 0s
         expect r held twice for at most 0s
       """
-    #expect(try violations(interval, events) == [])
+    try await expectNoViolation(interval, events)
   }
 
   @Test(
     "At the default interval, a killed vipd that is started again within 1.4 s keeps the address",
     arguments: [200, 1400])
-  func restarted(pause: Int) throws {
+  func restarted(pause: Int) async throws {
     for kill in stride(from: 30_000, to: 30_600, by: 50) {
       let events = """
         at \(kill)ms: kill n1
@@ -57,13 +58,13 @@ struct SilentHolderTests {
         at \(kill + pause)ms: start n1
           expect n1 keeps r
         """
-      #expect(try violations(80, events) == [], "killed at \(kill) ms")
+      try await expectNoViolation(80, events)
     }
   }
 
-  private func violations(_ interval: Int, _ events: String) throws -> [String] {
-    try Scenario(
-      text: """
+  private func expectNoViolation(_ interval: Int, _ events: String) async throws {
+    try await ShippedProgram.explore.expectSuccess(
+      file: """
         node n1 10.0.10.31
         node n2 10.0.10.32
         node n3 10.0.10.33
@@ -73,7 +74,6 @@ struct SilentHolderTests {
         \(events)
         end 50s
 
-        """
-    ).run(detail: .nothing).violations
+        """)
   }
 }

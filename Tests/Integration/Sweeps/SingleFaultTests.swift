@@ -2,8 +2,10 @@
 // clients are served again soon, and then the address stays where it is.
 
 import SimulatedScenarios
+import TestTraits
 import Testing
 
+@Suite(.secondTier)
 struct SingleFaultTests {
   struct Fault: Sendable, CustomTestStringConvertible {
     var testDescription: String

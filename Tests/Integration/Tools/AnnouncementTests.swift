@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("Announcements", .runsClusters, .printsDaemonLogs)
+@Suite("Announcements", .secondTier, .runsClusters, .printsDaemonLogs)
 struct AnnouncementTests {
   private static let second = "02:00:00:00:01:00"
 

@@ -9,7 +9,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("Clouds and chat messages", .runsClusters, .printsDaemonLogs)
+@Suite("Clouds and chat messages", .secondTier, .runsClusters, .printsDaemonLogs)
 struct CloudTests {
   private static let address = "203.0.113.9"
 

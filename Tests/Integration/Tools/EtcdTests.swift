@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("etcd", .runsClusters, .printsDaemonLogs)
+@Suite("etcd", .secondTier, .runsClusters, .printsDaemonLogs)
 struct EtcdTests {
   private static let virtualAddress = "192.168.20.41"
   private static let members: [(name: String, address: String)] = [

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("FRR as a peer", .runsClusters, .printsDaemonLogs)
+@Suite("FRR as a peer", .secondTier, .runsClusters, .printsDaemonLogs)
 struct FRRTests {
   private static let addresses = ["10.0.10.39/24", "fe80::39/64", "fd10::39/64"]
   /// FRR runs on n2 and needs a priority of its own.

@@ -8,7 +8,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("Monitoring", .runsClusters, .printsDaemonLogs)
+@Suite("Monitoring", .secondTier, .runsClusters, .printsDaemonLogs)
 struct MonitoringTests {
   private static let directory = Repository.root + "/Packaging/monitoring"
 

@@ -9,7 +9,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("nginx through the virtual address", .runsClusters, .printsDaemonLogs)
+@Suite("nginx through the virtual address", .secondTier, .runsClusters, .printsDaemonLogs)
 struct NginxTests {
   private func startNginx(on node: TestbedNode) throws -> NodeProcess {
     // All files that nginx writes are in the node's own /run, because the nodes share the rest of this machine's file system.

@@ -10,7 +10,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("Patroni", .runsClusters, .printsDaemonLogs)
+@Suite("Patroni", .secondTier, .runsClusters, .printsDaemonLogs)
 struct PatroniTests {
   @Test("With Patroni, a switchover, a partition, and a death lose no acknowledged write")
   func patroni() async throws {

@@ -7,7 +7,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Status
 
-@Suite("Routed networks", .runsClusters, .printsDaemonLogs)
+@Suite("Routed networks", .secondTier, .runsClusters, .printsDaemonLogs)
 struct RoutedTests {
   private static let address = "192.0.2.39"
 

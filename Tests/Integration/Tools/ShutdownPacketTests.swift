@@ -8,7 +8,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("The last packets of a stop", .runsClusters, .printsDaemonLogs)
+@Suite("The last packets of a stop", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ShutdownPacketTests {
   @Test(
     "vipd sends priority 0 before it removes the addresses, and leaves nothing behind",

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("Unbound through the virtual address", .runsClusters, .printsDaemonLogs)
+@Suite("Unbound through the virtual address", .secondTier, .runsClusters, .printsDaemonLogs)
 struct UnboundTests {
   private static let guide = "HealthChecks.md"
   private static let address = "10.0.10.39"

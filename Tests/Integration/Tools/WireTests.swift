@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("On the wire", .runsClusters, .printsDaemonLogs)
+@Suite("On the wire", .secondTier, .runsClusters, .printsDaemonLogs)
 struct WireTests {
   /// Excludes advertisements that are quoted in ICMP errors. Hosts whose daemon has stopped send those.
   private static let advertisements = "vrrp && !icmp && !icmpv6"

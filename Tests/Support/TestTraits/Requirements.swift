@@ -5,6 +5,11 @@ import Repository
 import Testing
 
 extension Trait where Self == ConditionTrait {
+  /// The suite needs the shipped programs and the packages that `Tests/run integration` provides.
+  public static var secondTier: Self {
+    .enabled(if: getenv("VIPD_INTEGRATION") != nil, "in the second tier (run it with Tests/run integration)")
+  }
+
   /// The test acts as another user.
   public static var needsRoot: Self { .enabled(if: geteuid() == 0, "not root (run it with sudo)") }
 

@@ -16,7 +16,10 @@ extension Trait where Self == UsesRealTime {
 
 extension Trait where Self == RunsClusters {
   /// The test makes hosts in network namespaces. It gets a thread of its own, and waits for a free slot.
-  public static var runsClusters: Self { RunsClusters() }
+  public static var runsClusters: Self { RunsClusters(isFirstInLine: false) }
+
+  /// The same for a serialized suite. Its tests get the next free slot, or the suite would run alone at the end.
+  public static var runsClustersFirst: Self { RunsClusters(isFirstInLine: true) }
 }
 
 public struct UsesRealTime: SuiteTrait, TestScoping {
@@ -33,8 +36,10 @@ public struct UsesRealTime: SuiteTrait, TestScoping {
 }
 
 public struct RunsClusters: TestTrait, SuiteTrait, TestScoping {
-  /// Two cores are enough for the default.
-  private static let slots = Slots(count: max(1, Terminal.variable("VIPD_MAX_CLUSTERS").flatMap { Int($0) } ?? 11))
+  /// The default suits two cores, and daemons that were built without optimization.
+  private static let slots = Slots(count: max(1, Terminal.variable("VIPD_MAX_CLUSTERS").flatMap { Int($0) } ?? 7))
+
+  fileprivate let isFirstInLine: Bool
 
   public var isRecursive: Bool { true }
 
@@ -46,7 +51,7 @@ public struct RunsClusters: TestTrait, SuiteTrait, TestScoping {
     try await endOfComputations.value
     // By now, all suites that use real time are in their queue, so this waits for the last of them.
     await UsesRealTime.slots.withSlot {}
-    try await Self.slots.withSlot {
+    try await Self.slots.withSlot(isFirstInLine: isFirstInLine) {
       try await withTaskExecutorPreference(OwnThreadExecutor()) { try await timing(test, function) }
     }
   }

@@ -117,9 +117,13 @@ struct PrivilegeTests {
       try await cluster.wait(until: "vipd responds") { (try? cluster.status("n1")) != nil }
       #expect(try node.run("stat", ["--format", "%U:%G %a", "/run/vipd/vipd.sock"]).output == "root:vipd 660\n")
 
+      // Other users cannot load Swift's libraries from a toolchain in a private home.
+      let vipctl = try Programs.beside("vipctl")
+      try node.perform("install -D -t /run/lib $(ldd '\(vipctl)' | grep -o '/[^ ]*/swift/linux/[^ ]*')")
+
       func ask(_ user: String, groups: String, _ command: String) throws -> CommandResult {
         let identity = ["--reuid", user, "--regid", user, groups.isEmpty ? "--clear-groups" : "--groups=\(groups)"]
-        return try node.run("setpriv", identity + [Programs.beside("vipctl"), command])
+        return try node.run("setpriv", identity + [vipctl, command], environment: ["LD_LIBRARY_PATH": "/run/lib"])
       }
       #expect(try ask("2001", groups: "", "status").status == .exited(1))
       #expect(try ask("2001", groups: "2000", "status").status.isSuccess)

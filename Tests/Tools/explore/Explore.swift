@@ -1,5 +1,6 @@
 // `explore FIRST-LAST`: simulates every seed of a range with all checkers, and prints the progress and the failures.
 // ExplorationTests does the same for a fixed set of seeds. `explore FILE` runs one scenario, and prints the transcript.
+// `explore base SEED` does that for the base scenario of a seed, as the regression seeds need.
 
 import CLinux
 import Glibc
@@ -9,10 +10,13 @@ import Simulator
 @main struct Explore {
   static func main() {
     let words = CommandLine.arguments.dropFirst()
-    if let path = words.first, path.hasSuffix(".txt") { runFile(path) }
+    if let path = words.first, path.hasSuffix(".txt") { run(scenario(in: path)) }
+    if words.first == "base", let seed = words.last.flatMap({ UInt64($0) }) {
+      run(ScenarioGenerator.baseScenario(seed: seed, .tuned))
+    }
     if words.first == "digest", let seeds = words.last.flatMap(range(of:)) { printDigests(of: seeds) }
     guard let range = range(of: words.first ?? "1-20000"), words.count <= 1 else {
-      fail("usage: explore [[digest] FIRST-LAST | FILE.txt], for example: explore 1-20000")
+      fail("usage: explore [[digest] FIRST-LAST | base SEED | FILE.txt], for example: explore 1-20000")
     }
     let failures = explore(range) {
       ScenarioGenerator.scenario(seed: $0).run(detail: .nothing).examination.violations.first?.rule
@@ -30,8 +34,8 @@ import Simulator
   private static let reportLimit = 5
 }
 
-private func runFile(_ path: String) -> Never {
-  let outcome = scenario(in: path).run()
+private func run(_ scenario: Scenario) -> Never {
+  let outcome = scenario.run()
   print(outcome.examination.transcript.text + outcome.violations.joined(separator: "\n"))
   exit(outcome.violations.isEmpty ? 0 : 1)
 }

@@ -10,13 +10,15 @@
 import FuzzTargets
 import Glibc
 
-/// libFuzzer's entry point for programs with their own `main`.
-@_silgen_name("LLVMFuzzerRunDriver")
-private func runDriver(
-  _ count: UnsafeMutablePointer<CInt>,
-  _ arguments: UnsafeMutablePointer<UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>>,
-  _ callback: @convention(c) (UnsafePointer<UInt8>?, Int) -> CInt
-) -> CInt
+#if FUZZING
+  /// libFuzzer's entry point for programs with their own `main`.
+  @_silgen_name("LLVMFuzzerRunDriver")
+  private func runDriver(
+    _ count: UnsafeMutablePointer<CInt>,
+    _ arguments: UnsafeMutablePointer<UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>>,
+    _ callback: @convention(c) (UnsafePointer<UInt8>?, Int) -> CInt
+  ) -> CInt
+#endif
 
 /// Global, because libFuzzer's callback takes no context.
 private nonisolated(unsafe) var chosen: any FuzzTarget.Type = allFuzzTargets[0]
@@ -48,16 +50,20 @@ struct Fuzz {
   }
 
   private static func run(_ words: ArraySlice<String>) -> CInt {
-    // libFuzzer keeps the pointers until the process ends.
-    let arguments = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>.allocate(capacity: words.count + 1)
-    for (index, word) in words.enumerated() { arguments[index] = strdup(word) }
-    arguments[words.count] = nil
-    var count = CInt(words.count)
-    var pointer = arguments
-    return runDriver(&count, &pointer) { data, size in
-      Fuzz.check(Array(UnsafeBufferPointer(start: data, count: size)))
-      return 0
-    }
+    #if FUZZING
+      // libFuzzer keeps the pointers until the process ends.
+      let arguments = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>.allocate(capacity: words.count + 1)
+      for (index, word) in words.enumerated() { arguments[index] = strdup(word) }
+      arguments[words.count] = nil
+      var count = CInt(words.count)
+      var pointer = arguments
+      return runDriver(&count, &pointer) { data, size in
+        Fuzz.check(Array(UnsafeBufferPointer(start: data, count: size)))
+        return 0
+      }
+    #else
+      fail("this build has no libFuzzer (use Tests/Tools/fuzz/run)")
+    #endif
   }
 
   private static func check(_ input: [UInt8]) {

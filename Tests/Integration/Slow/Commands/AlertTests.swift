@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("Alerts", .runsClusters, .printsDaemonLogs)
+@Suite("Alerts", .secondTier, .runsClusters, .printsDaemonLogs)
 struct AlertTests {
   private static let allIsWell = "OK. 10.0.10.39 is on n1."
 

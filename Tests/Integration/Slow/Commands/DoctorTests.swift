@@ -8,7 +8,7 @@ import TextOutput
 @testable import ClusterSupport
 @testable import Status
 
-@Suite("vipctl doctor", .runsClusters, .printsDaemonLogs)
+@Suite("vipctl doctor", .secondTier, .runsClusters, .printsDaemonLogs)
 struct DoctorTests {
   /// Runs `body` before vipd is started. The cluster file is in place.
   private func beforeSetUp(

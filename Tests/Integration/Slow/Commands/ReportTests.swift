@@ -7,7 +7,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Status
 
-@Suite("Reports between nodes", .runsClusters, .printsDaemonLogs)
+@Suite("Reports between nodes", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ReportTests {
   private func waitForStandby(_ successorSentence: String, in cluster: Cluster) async throws {
     for node in cluster.testbed.nodes where node.isAlive {

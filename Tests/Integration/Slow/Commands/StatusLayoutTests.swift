@@ -10,7 +10,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Peers
 
-@Suite("The status for people", .runsClusters, .printsDaemonLogs)
+@Suite("The status for people", .secondTier, .runsClusters, .printsDaemonLogs)
 struct StatusLayoutTests {
   @Test("Of eleven addresses, the broken ones come first, each with its cause, and the others by number")
   func order() async throws {

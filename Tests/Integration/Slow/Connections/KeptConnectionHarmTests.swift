@@ -9,7 +9,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("No harm from kept connections", .runsClusters, .printsDaemonLogs)
+@Suite("No harm from kept connections", .secondTier, .runsClusters, .printsDaemonLogs)
 struct KeptConnectionHarmTests {
   /// Runs `body` with gateways between the client and the host `inside`, at 192.168.50.9. All have the echo service.
   private func withGateways(_ body: (Cluster) async throws -> Void) async throws {

@@ -32,7 +32,7 @@ struct ClusterEvent: Sendable, CustomTestStringConvertible {
   }
 }
 
-@Suite("A holder that clients cannot reach", .runsClusters, .printsDaemonLogs)
+@Suite("A holder that clients cannot reach", .secondTier, .runsClusters, .printsDaemonLogs)
 struct DemotionTests {
   private static let outages: [ClusterEvent] = [
     .init("the switch drops its IP packets") { try await $0.inject(.portDropsIP, on: "n1") },

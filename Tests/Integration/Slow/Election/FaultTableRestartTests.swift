@@ -9,7 +9,7 @@ import Testing
 /// A restart must be over before a standby takes over. A dozen other clusters on the same cores can delay it for
 /// longer than that, so these rows have the machine to themselves.
 @Suite(
-  "The restarts of the fault table", .needsNamespaces, .usesRealTime, .serialized,
+  "The restarts of the fault table", .secondTier, .needsNamespaces, .usesRealTime, .serialized,
   .printsDaemonLogs)
 struct FaultTableRestartTests {
   private static let rows: [FaultTableRow] = [

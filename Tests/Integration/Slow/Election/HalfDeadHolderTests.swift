@@ -8,7 +8,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("Holders that only seem to work", .runsClusters, .printsDaemonLogs)
+@Suite("Holders that only seem to work", .secondTier, .runsClusters, .printsDaemonLogs)
 struct HalfDeadHolderTests {
   @Test(
     "A holder that sends, but receives nothing, is replaced in one move",

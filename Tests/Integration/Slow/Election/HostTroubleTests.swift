@@ -8,7 +8,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("A host in trouble", .runsClusters, .printsDaemonLogs)
+@Suite("A host in trouble", .secondTier, .runsClusters, .printsDaemonLogs)
 struct HostTroubleTests {
   @Test(
     "The address stays if the disk with vipd's files and its log hangs, and if another program empties these files")

@@ -9,7 +9,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("A holder that stands still", .runsClusters, .printsDaemonLogs)
+@Suite("A holder that stands still", .secondTier, .runsClusters, .printsDaemonLogs)
 struct PauseTests {
   private static let addresses = KeptConnections.addresses
 

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("Stability", .runsClusters, .printsDaemonLogs)
+@Suite("Stability", .secondTier, .runsClusters, .printsDaemonLogs)
 struct StabilityTests {
   @Test("Ten virtual routers while all processors and much memory are in use: no transition")
   func tenRouters() async throws {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("The end of a container", .runsClusters, .printsDaemonLogs)
+@Suite("The end of a container", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ContainerEndTests {
   private static let container = "0123456789abcdef"
 

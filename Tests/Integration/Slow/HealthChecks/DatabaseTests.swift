@@ -8,7 +8,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("An address for a primary", .runsClusters, .printsDaemonLogs)
+@Suite("An address for a primary", .secondTier, .runsClusters, .printsDaemonLogs)
 struct DatabaseTests {
   @Test("The address is only where the check passes, and the cluster is OK while that is one node")
   func verdicts() async throws {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("What follows the address", .runsClusters, .printsDaemonLogs)
+@Suite("What follows the address", .secondTier, .runsClusters, .printsDaemonLogs)
 struct HelperTests {
   @Test("A notify script always ends up in the node's latest role, also if vipd hangs or dies")
   func roles() async throws {

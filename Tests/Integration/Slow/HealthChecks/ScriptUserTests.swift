@@ -9,7 +9,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("Scripts and their users", .runsClusters, .printsDaemonLogs)
+@Suite("Scripts and their users", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ScriptUserTests {
   private func withNode(_ file: ClusterFile, _ body: (Cluster, TestbedNode) async throws -> Void) async throws {
     try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in

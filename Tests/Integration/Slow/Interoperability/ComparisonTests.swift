@@ -6,7 +6,7 @@ import Testing
 @testable import compare
 
 /// The clients have real timeouts, and would count the load of other tests as failures. So this suite runs alone.
-@Suite("What clients see, beside keepalived", .needsNamespaces, .usesRealTime)
+@Suite("What clients see, beside keepalived", .secondTier, .needsNamespaces, .usesRealTime)
 struct ComparisonTests {
   private func play(_ name: String, with contender: Contender) async throws -> Outcome {
     try await Run(subject: Case(name: name), contender: contender, phase: .zero).play()

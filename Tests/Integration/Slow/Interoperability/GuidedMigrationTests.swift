@@ -10,7 +10,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("A migration with only vipctl", .runsClusters)
+@Suite("A migration with only vipctl", .secondTier, .runsClusters)
 struct GuidedMigrationTests {
   /// /etc/keepalived/keepalived.conf, which is the same on each node and has conditions.
   private static let grown = """

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("What worked with keepalived", .runsClusters, .printsDaemonLogs)
+@Suite("What worked with keepalived", .secondTier, .runsClusters, .printsDaemonLogs)
 struct InheritedSetupTests {
   private static let notify = "notify: {run: [/run/notify, $STATE], root: true}"
 

@@ -11,7 +11,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("Rolling migration", .runsClusters)
+@Suite("Rolling migration", .secondTier, .runsClusters)
 struct MigrationTests {
   /// A form of VRRP, configured in both daemons.
   struct Dialect: Sendable {

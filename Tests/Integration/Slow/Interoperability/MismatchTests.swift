@@ -9,7 +9,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("Mismatches with keepalived", .runsClusters, .printsDaemonLogs)
+@Suite("Mismatches with keepalived", .secondTier, .runsClusters, .printsDaemonLogs)
 struct MismatchTests {
   struct Mismatch: Sendable, CustomTestStringConvertible {
     var testDescription: String

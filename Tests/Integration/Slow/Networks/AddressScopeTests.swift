@@ -7,7 +7,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("Addresses and their interfaces", .runsClusters, .printsDaemonLogs)
+@Suite("Addresses and their interfaces", .secondTier, .runsClusters, .printsDaemonLogs)
 struct AddressScopeTests {
   @Test("A node's address on lo is refused by check, and vipd logs it; it works once the network has it too")
   func ownAddressOnLoopback() async throws {

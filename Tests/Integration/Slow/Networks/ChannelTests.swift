@@ -8,7 +8,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Status
 
-@Suite("The channel between nodes", .runsClusters, .printsDaemonLogs)
+@Suite("The channel between nodes", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ChannelTests {
   private static let dropFrames =
     "table netdev fw { chain c { type filter hook ingress device eth0 priority 0; ether type 0x88b5 drop; }; }"

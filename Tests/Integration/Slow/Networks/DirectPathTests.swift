@@ -9,7 +9,7 @@ import TextOutput
 @testable import ClusterSupport
 @testable import Status
 
-@Suite("A Backup asks before it takes over", .runsClusters, .printsDaemonLogs)
+@Suite("A Backup asks before it takes over", .secondTier, .runsClusters, .printsDaemonLogs)
 struct DirectPathTests {
   @Test("A Backup's firewall drops VRRP: nothing moves, both nodes report it, and a planned move still works")
   func standbyFirewall() async throws {

@@ -8,7 +8,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("Multicast and version 2", .runsClusters, .printsDaemonLogs)
+@Suite("Multicast and version 2", .secondTier, .runsClusters, .printsDaemonLogs)
 struct GroupTests {
   struct Dialect: Sendable, CustomTestStringConvertible {
     var testDescription: String

@@ -8,7 +8,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("No harm to hosts", .runsClusters, .printsDaemonLogs)
+@Suite("No harm to hosts", .secondTier, .runsClusters, .printsDaemonLogs)
 struct HostHarmTests {
   @Test("A node that boots passes duplicate address detection while the others ask for it")
   func duplicateAddressDetection() async throws {

@@ -14,7 +14,7 @@ import VRRP
 @testable import ClusterSupport
 @testable import Status
 
-@Suite("Networks", .runsClusters, .printsDaemonLogs)
+@Suite("Networks", .secondTier, .runsClusters, .printsDaemonLogs)
 struct NetworkTests {
   // MARK: One LAN
 

@@ -7,7 +7,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Status
 
-@Suite("Topologies", .runsClusters, .printsDaemonLogs)
+@Suite("Topologies", .secondTier, .runsClusters, .printsDaemonLogs)
 struct TopologyTests {
   /// eth0 is on a private network, where the nodes have addresses. eth1 is on a public one, where they do not.
   private static let twoNetworks = TestbedLayout(

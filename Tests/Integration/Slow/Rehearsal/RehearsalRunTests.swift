@@ -11,7 +11,7 @@ import TextOutput
 @testable import Testbed
 @testable import rehearse
 
-@Suite("Rehearsal", .runsClusters)
+@Suite("Rehearsal", .secondTier, .runsClusters)
 struct RehearsalRunTests {
   /// keepalived with the same priorities, addresses, and checks. It runs each check every second.
   private static let keepalived: DaemonUnderTest = {

@@ -11,7 +11,7 @@ import Testing
 @testable import Testbed
 
 /// A rehearsal sends a thousand requests a second, so only one runs at a time.
-@Suite("The program rehearse", .runsClusters, .serialized)
+@Suite("The program rehearse", .secondTier, .runsClustersFirst, .serialized)
 struct RehearseCommandTests {
   static let cluster = """
     cluster: rehearsed
@@ -91,7 +91,7 @@ struct RehearseCommandTests {
       try outer.client.shareClone()
       let line = """
         exec setpriv --reuid 2001 --regid 2001 --clear-groups /mnt/Packaging/scripts/namespaces enter \
-        /mnt/.build/debug/rehearse /mnt/Packaging/examples/swarm.yaml --only service --only host --svg /dev/null
+        /mnt/.build/integration/rehearse /mnt/Packaging/examples/swarm.yaml --only service --only host --svg /dev/null
         """
       let command = try outer.client.spawn("sh", ["-c", line])
       _ = try await waitWhileItProceeds(command)

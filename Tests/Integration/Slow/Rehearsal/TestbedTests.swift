@@ -9,7 +9,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Testbed
 
-@Suite("Test bed", .runsClusters)
+@Suite("Test bed", .secondTier, .runsClusters)
 struct TestbedTests {
   @Test("Each node has its own name, processes, and /run")
   func nodesAreHosts() async throws {
@@ -72,7 +72,7 @@ struct TestbedTests {
   }
 }
 
-@Suite("A test bed leaves nothing behind", .runsClusters)
+@Suite("A test bed leaves nothing behind", .secondTier, .runsClusters)
 struct CleanupTests {
   @Test("Closing a test bed removes its processes, files, and control groups")
   func closed() async throws {

@@ -8,7 +8,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("Paths that another user chooses", .runsClusters, .printsDaemonLogs)
+@Suite("Paths that another user chooses", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ChosenPathTests {
   @Test("A process named keepalived cannot make the doctor read /dev/zero", arguments: ["daemon", "root"])
   func falseKeepalived(user: String) async throws {

@@ -9,7 +9,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("The cluster key", .runsClusters, .printsDaemonLogs)
+@Suite("The cluster key", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ClusterKeyTests {
   static let otherKey = String(repeating: "c3", count: 32)
 

@@ -6,7 +6,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("Foreign text", .runsClusters, .printsDaemonLogs)
+@Suite("Foreign text", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ForeignTextTests {
   private static let file = """
     cluster: marked

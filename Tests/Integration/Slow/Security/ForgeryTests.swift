@@ -9,7 +9,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("Forged advertisements", .runsClusters, .printsDaemonLogs)
+@Suite("Forged advertisements", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ForgeryTests {
   struct Forgery: Sendable, CustomTestStringConvertible {
     var testDescription: String

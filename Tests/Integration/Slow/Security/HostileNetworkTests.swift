@@ -13,7 +13,7 @@ import TextOutput
 
 /// A flood takes a core of its own, and would starve other tests. So these have the machine to themselves.
 @Suite(
-  "A flood of forged packets", .needsNamespaces, .usesRealTime, .serialized, .printsDaemonLogs)
+  "A flood of forged packets", .secondTier, .needsNamespaces, .usesRealTime, .serialized, .printsDaemonLogs)
 struct HostileNetworkTests {
   private static let file = ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"])
   /// n1's hardware address. The test bed assigns them in order.
@@ -214,7 +214,7 @@ struct HostileNetworkTests {
   }
 }
 
-@Suite("One address on two hosts", .runsClusters, .printsDaemonLogs)
+@Suite("One address on two hosts", .secondTier, .runsClusters, .printsDaemonLogs)
 struct DuplicateAddressTests {
   @Test(
     "vipd finds another host with its address by probing, in both families",

@@ -12,7 +12,7 @@ import VRRP
 
 @testable import ClusterSupport
 
-@Suite("Attackers without the key", .runsClusters, .printsDaemonLogs)
+@Suite("Attackers without the key", .secondTier, .runsClusters, .printsDaemonLogs)
 struct KeylessAttackerTests {
   private static let strangersHardware: [UInt8] = [2, 0, 0, 0, 0x66, 6]
 
@@ -102,7 +102,7 @@ struct KeylessAttackerTests {
 }
 
 /// A flood takes a core of its own, so these have the machine to themselves.
-@Suite("Floods of frames", .needsNamespaces, .usesRealTime, .serialized, .printsDaemonLogs)
+@Suite("Floods of frames", .secondTier, .needsNamespaces, .usesRealTime, .serialized, .printsDaemonLogs)
 struct FrameFloodTests {
   @Test(
     "Forged and replayed frames cost next to no CPU time, and the member's own frames still arrive",

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("Router advertisements", .runsClusters, .printsDaemonLogs)
+@Suite("Router advertisements", .secondTier, .runsClusters, .printsDaemonLogs)
 struct RouterAdvertisementTests {
   private static let layout = TestbedLayout("n", count: 2, client: .init(network: "outer", addresses: ["fd01::9/64"])) {
     number in

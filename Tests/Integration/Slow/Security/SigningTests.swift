@@ -7,7 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("Signing", .runsClusters, .printsDaemonLogs)
+@Suite("Signing", .secondTier, .runsClusters, .printsDaemonLogs)
 struct SigningTests {
   @Test("Signing is turned on, and its key is replaced, without a move")
   func rotation() async throws {

@@ -10,7 +10,7 @@ import Testing
 
 @testable import ClusterSupport
 
-@Suite("Unit file", .runsClusters, .printsDaemonLogs)
+@Suite("Unit file", .secondTier, .runsClusters, .printsDaemonLogs)
 struct UnitFileTests {
   /// The capabilities in a line of the unit file, such as `CAP_NET_ADMIN CAP_NET_RAW`.
   private func capabilities(of key: String) throws -> [String] {

@@ -8,7 +8,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("Addresses from labels", .runsClusters, .printsDaemonLogs)
+@Suite("Addresses from labels", .secondTier, .runsClusters, .printsDaemonLogs)
 struct AddressLabelTests {
   private static let all = ["n1", "n2", "n3"]
 

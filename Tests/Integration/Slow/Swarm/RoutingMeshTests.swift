@@ -7,7 +7,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-@Suite("Swarm's routing mesh", .runsClusters, .printsDaemonLogs)
+@Suite("Swarm's routing mesh", .secondTier, .runsClusters, .printsDaemonLogs)
 struct RoutingMeshTests {
   private static let file = ClusterFile(trackers: ["proxy": "docker: {service: proxy}"])
 

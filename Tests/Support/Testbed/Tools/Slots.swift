@@ -6,9 +6,12 @@ public actor Slots {
 
   public init(count: Int) { free = count }
 
-  /// Runs `body` when a slot is free. Callers get their turn in the order in which they came.
-  public nonisolated func withSlot<Value>(_ body: () async throws -> Value) async rethrows -> Value {
-    await acquire()
+  /// Runs `body` when a slot is free. Callers get their turn in the order in which they came, unless they are
+  /// first in line.
+  public nonisolated func withSlot<Value>(isFirstInLine: Bool = false, _ body: () async throws -> Value) async rethrows
+    -> Value
+  {
+    await acquire(isFirstInLine: isFirstInLine)
     do {
       let value = try await body()
       await release()
@@ -19,11 +22,11 @@ public actor Slots {
     }
   }
 
-  private func acquire() async {
+  private func acquire(isFirstInLine: Bool) async {
     if free > 0 {
       free -= 1
     } else {
-      await withCheckedContinuation { waiting.append($0) }
+      await withCheckedContinuation { waiting.insert($0, at: isFirstInLine ? 0 : waiting.count) }
     }
   }
 
