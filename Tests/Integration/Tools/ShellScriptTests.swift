@@ -1,0 +1,38 @@
+import Repository
+import TestTraits
+import Testbed
+import Testing
+
+/// Tests of the project's own scripts. They are in the second tier, so that newcomers do not need shellcheck.
+@Suite(.secondTier, .usesRealTime)
+struct ShellScriptTests {
+  private func run(_ script: String) async throws -> String {
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      let process = try testbed.client.spawn("sh", ["-c", "cd '\(Repository.root)'; \(script); echo status $?"])
+      _ = try await process.wait(within: .seconds(300))
+      return process.log
+    }
+  }
+
+  @Test("shellcheck has no warning about any script")
+  func shellcheck() async throws {
+    let scripts =
+      "grep -rlE --exclude='*.md' --exclude='*.swift' '^(#!.*|# shellcheck shell=ba)sh$' .ci Packaging Tests"
+    #expect(try await run("shellcheck --external-sources --severity warning $(\(scripts))") == "status 0\n")
+  }
+
+  @Test(".ci/check finds a clock or randomness in Core, and notices that SwiftPM has failed")
+  func rules() async throws {
+    let impure = ["import func Glibc.clock_gettime", "Bool.random()", "nodes.shuffle()"]
+    let pure = "nodes.shuffle(using: &generator)"
+    let output = try await run(
+      """
+      mkdir /run/clone /run/bin; cp -r .ci .github * /run/clone; cd /run/clone; git init --quiet; git add .
+      ln -s /bin/false /run/bin/swift
+      echo '\((impure + [pure]).joined(separator: "\n"))' >Sources/Core/VRRP/Planted.swift
+      PATH=/run/bin:$PATH bash .ci/check
+      """)
+    #expect(impure.allSatisfy { output.contains($0) } && !output.contains(pure), "\(output)")
+    #expect(output.contains("swift package describe has failed"), "\(output)")
+  }
+}
