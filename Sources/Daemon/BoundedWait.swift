@@ -1,9 +1,8 @@
-// Waits for asynchronous work in synchronous code, with a time limit. Used before the VRRP loop starts, and after it
-// has ended.
-
 import Dispatch
 import HostTools
 
+/// Waits for asynchronous work in synchronous code, with a time limit. Used before the VRRP loop starts, and after it
+/// has ended.
 enum BoundedWait {
   /// Returns when `work` is over, or when the time is up. `work` must not block.
   static func run(atMost limit: DispatchTimeInterval, for work: @escaping @Sendable () async -> Void) {

@@ -1,5 +1,3 @@
-// What the supervisors and the commands share. All of it belongs to the VRRP thread.
-
 import Configuration
 import ControlAPI
 import HostTools
@@ -7,6 +5,7 @@ import Logging
 import NetworkTypes
 import RouterTypes
 
+/// What the supervisors and the commands share. All of it belongs to the VRRP thread.
 final class NodeContext {
   /// This node's name in the cluster file.
   let name: NodeName

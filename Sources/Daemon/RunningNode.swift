@@ -1,8 +1,3 @@
-// Puts the daemon's parts together, starts and stops them in order, and routes directives and commands to them.
-//
-// This actor's executor is the VRRP thread's loop. Its parts are not Sendable, so the compiler keeps them on that
-// thread.
-
 import Configuration
 import ControlAPI
 import Failover
@@ -16,6 +11,10 @@ import RouterTypes
 import Status
 import TextOutput
 
+/// Puts the daemon's parts together, starts and stops them in order, and routes directives and commands to them.
+///
+/// This actor's executor is the VRRP thread's loop. Its parts are not Sendable, so the compiler keeps them on that
+/// thread.
 actor RunningNode {
   /// Settings that do not change while vipd runs.
   struct Setup: Sendable {

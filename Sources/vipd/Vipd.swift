@@ -1,6 +1,3 @@
-// The command line of vipd. Everything else is in the module Daemon: closures in the `main` of an `@main` type would
-// belong to the main actor, and crash on other threads.
-
 import ArgumentParser
 import Configuration
 import ControlAPI
@@ -19,6 +16,8 @@ enum Program {
   }
 }
 
+/// The command line of vipd. Everything else is in the module Daemon: closures in the `main` of an `@main` type would
+/// belong to the main actor, and crash on other threads.
 struct Vipd: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "vipd",

@@ -1,6 +1,3 @@
-// Tests the checkers: each gets an artificial run that violates its invariant, and must report it. Otherwise a checker
-// that never reports anything would pass every test.
-
 import NetworkTypes
 import RouterTypes
 import Testing
@@ -80,6 +77,8 @@ struct CheckerHarness {
   }
 }
 
+/// Tests the checkers: each gets an artificial run that violates its invariant, and must report it. Otherwise a checker
+/// that never reports anything would pass every test.
 struct CheckerTests {
   @Test("The best node as the only holder is accepted")
   func agreementHolds() throws {

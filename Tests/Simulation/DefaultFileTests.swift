@@ -1,6 +1,3 @@
-// Two nodes with a default file, a health check, and a notify script that needs 1 s to start a service and 3 s to stop
-// it.
-
 import NetworkTypes
 import RouterTypes
 import SimulatedScenarios
@@ -8,6 +5,8 @@ import Simulator
 import Testing
 import VRRP
 
+/// Two nodes with a default file, a health check, and a notify script that needs 1 s to start a service and 3 s to stop
+/// it.
 struct DefaultFileTests {
   private func scenario(_ events: String) throws -> Scenario {
     var scenario = try Scenario(

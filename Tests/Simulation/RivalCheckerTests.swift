@@ -1,6 +1,3 @@
-// More tests of the checkers: several Active Routers, preemption, and nodes that discard each other's advertisements
-// because their cluster files differ.
-
 import NetworkTypes
 import RouterTypes
 import Testing
@@ -9,6 +6,8 @@ import Testing
 @testable import Simulator
 @testable import VRRP
 
+/// More tests of the checkers: several Active Routers, preemption, and nodes that discard each other's advertisements
+/// because their cluster files differ.
 struct RivalCheckerTests {
   /// Both nodes are Active, and the one that must yield has sent the other an advertisement.
   private func twoActive(_ harness: CheckerHarness) -> [(Int, [TraceEvent])] {

@@ -1,15 +1,14 @@
-// The named scenarios. Each file in Scenarios/ has a cluster, events, and expectations. The transcript of the run
-// follows after a line of dashes, and must be reproduced byte for byte.
-//
-// After an intended change, record the transcripts again and read the diff:
-//   RECORD=1 Tests/run ScenarioTests
-
 import FoundationEssentials
 import Repository
 import SimulatedScenarios
 import Simulator
 import Testing
 
+/// The named scenarios. Each file in Scenarios/ has a cluster, events, and expectations. The transcript of the run
+/// follows after a line of dashes, and must be reproduced byte for byte.
+///
+/// After an intended change, record the transcripts again and read the diff:
+///   RECORD=1 Tests/run ScenarioTests
 struct ScenarioTests {
   @Test("A scenario meets its expectations, and reproduces its transcript", arguments: try ScenarioFile.all())
   func scenario(_ file: ScenarioFile) throws {

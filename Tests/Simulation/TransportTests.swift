@@ -1,10 +1,9 @@
-// Either transport of the channel between nodes is enough.
-
 import NetworkTypes
 import SimulatedScenarios
 import Simulator
 import Testing
 
+/// Either transport of the channel between nodes is enough.
 struct TransportTests {
   @Test(
     "With one transport and no VRRP, a failed check, a move, and a death each give one holder",

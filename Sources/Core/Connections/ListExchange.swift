@@ -1,13 +1,12 @@
-// Exchanges connection lists with one member: maintains a copy of the member's list, and sends this node's list to it.
-//
-// Each direction is a *stream*: a numbered series of messages that contains the whole list, followed by its changes.
-// There are no acknowledgments. A node that misses a message requests a new stream, and uses its existing copy until
-// that arrives.
-
 import NetworkTypes
 import Peers
 import VRRP
 
+/// Exchanges connection lists with one member: maintains a copy of the member's list, and sends this node's list to it.
+///
+/// Each direction is a *stream*: a numbered series of messages that contains the whole list, followed by its changes.
+/// There are no acknowledgments. A node that misses a message requests a new stream, and uses its existing copy until
+/// that arrives.
 struct ListExchange: Sendable {
   /// The member's role for each address that it holds or keeps.
   private(set) var addressRoles: [IPAddress: ListMessage.AddressRole] = [:]

@@ -1,9 +1,8 @@
-// Connections that no node serves any longer. Their clients would wait for hours, so the next holder of the address
-// resets them. It sends each client a ``Tickle``, an empty TCP segment, and answers the client's reply with a reset.
-
 import NetworkTypes
 import VRRP
 
+/// Connections that no node serves any longer. Their clients would wait for hours, so the next holder of the address
+/// resets them. It sends each client a ``Tickle``, an empty TCP segment, and answers the client's reply with a reset.
 struct LostConnections: Sendable {
   /// The lost connections of each address. They are reset as soon as this node holds the address.
   private var waiting: [IPAddress: (connections: Set<ClientConnection>, since: Instant)] = [:]

@@ -1,10 +1,9 @@
-// Tracks the addresses for which this host temporarily suppresses TCP resets.
-//
-// The kernel normally answers a packet of an unknown connection with a reset. That would destroy a connection that
-// another node still serves, but whose list has not arrived yet.
-
 import NetworkTypes
 
+/// Tracks the addresses for which this host temporarily suppresses TCP resets.
+///
+/// The kernel normally answers a packet of an unknown connection with a reset. That would destroy a connection that
+/// another node still serves, but whose list has not arrived yet.
 struct ResetPauses: Sendable {
   private var ends: [IPAddress: Instant] = [:]
   private var hasChanged = false

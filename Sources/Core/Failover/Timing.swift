@@ -1,9 +1,8 @@
-// The durations of the protocol between nodes, each with the reason for its value. VRRP's own are in `VirtualRouter`.
-
 import Peers
 import RouterTypes
 import VRRP
 
+/// The durations of the protocol between nodes, each with the reason for its value. VRRP's own are in `VirtualRouter`.
 public enum Timing {
   // MARK: Hellos
 

@@ -1,16 +1,15 @@
-// Decides which role the hooks of one virtual router should be in, even if vipd hangs or has exited.
-//
-// Hooks run in a helper process, and normally follow the target role that vipd sends. But if vipd fails while it is the
-// holder, another node takes over, and vipd cannot tell the hooks. So the Active role is a lease:
-// - Each heartbeat from vipd renews it.
-// - When it expires, the helper switches to a *substitute* role: `fault` if vipd hangs, and `stop` if vipd has exited.
-// - The substitute ends when vipd sends a new target role, or when regular heartbeats return.
-
 import Configuration
 import NetworkTypes
 import RouterTypes
 import VRRP
 
+/// Decides which role the hooks of one virtual router should be in, even if vipd hangs or has exited.
+///
+/// Hooks run in a helper process, and normally follow the target role that vipd sends. But if vipd fails while it is
+/// the holder, another node takes over, and vipd cannot tell the hooks. So the Active role is a lease:
+/// - Each heartbeat from vipd renews it.
+/// - When it expires, the helper switches to a *substitute* role: `fault` if vipd hangs, and `stop` if vipd has exited.
+/// - The substitute ends when vipd sends a new target role, or when regular heartbeats return.
 struct HookLease: Sendable {
   /// The hooks stay in the Active role for this long after the addresses' lease has expired.
   private static let margin = Duration.milliseconds(500)

@@ -1,5 +1,3 @@
-// Hooks that run one after another for one role. Those that fail are tried again in the next round, after a backoff.
-
 import Configuration
 import NetworkTypes
 
@@ -15,6 +13,7 @@ public struct HookFailure: Error, Sendable, Hashable {
   public init(_ cause: String) { self.cause = cause }
 }
 
+/// Hooks that run one after another for one role. Those that fail are tried again in the next round, after a backoff.
 struct HookQueue: Sendable {
   /// The limits of the backoff, which doubles with each round.
   private static let backoffRange = Duration.seconds(1) ... .seconds(60)

@@ -1,19 +1,18 @@
-// Decides when the hooks (scripts and HTTP requests) of one virtual router run in one helper process. It is a value
-// without a clock or I/O: the helpers and the simulator both pass it events, and perform its actions.
-//
-// - The uninterruptible queue has the scripts without `retry` and the requests with `retry: false`. They run once per
-//   role, and again if the addresses were reinstalled. A role change never kills them, because a script may be halfway
-//   through restarting a service.
-// - The interruptible queue has all other hooks. They are retried until they succeed, and killed if the node gains or
-//   loses the addresses. The queue is separate so that a hung script cannot delay the move of a cloud address.
-//
-// Each queue runs one hook at a time. If the role changes several times while a hook runs, only the hooks of the latest
-// role run afterward.
-
 import Configuration
 import NetworkTypes
 import RouterTypes
 
+/// Decides when the hooks (scripts and HTTP requests) of one virtual router run in one helper process. It is a value
+/// without a clock or I/O: the helpers and the simulator both pass it events, and perform its actions.
+///
+/// - The uninterruptible queue has the scripts without `retry` and the requests with `retry: false`. They run once per
+///   role, and again if the addresses were reinstalled. A role change never kills them, because a script may be halfway
+///   through restarting a service.
+/// - The interruptible queue has all other hooks. They are retried until they succeed, and killed if the node gains or
+///   loses the addresses. The queue is separate so that a hung script cannot delay the move of a cloud address.
+///
+/// Each queue runs one hook at a time. If the role changes several times while a hook runs, only the hooks of the
+/// latest role run afterward.
 public struct HookSchedule: Sendable {
   public enum QueueKind: Sendable, CaseIterable {
     case uninterruptible

@@ -1,5 +1,4 @@
-// The durations of the channel between nodes, each with the reason for its value.
-
+/// The durations of the channel between nodes, each with the reason for its value.
 public enum PeerTiming {
   /// The time between two hellos to a member while nothing changes.
   public static let helloInterval = Duration.seconds(1)

@@ -1,6 +1,5 @@
-// The progress of one virtual router's hooks for the node's current role. Each helper process reports its own value,
-// and the node and the status read the combination of them.
-
+/// The progress of one virtual router's hooks for the node's current role. Each helper process reports its own value,
+/// and the node and the status read the combination of them.
 public struct HookProgress: Codable, Sendable, Hashable {
   /// Whether a hook has not finished its first attempt.
   public var isRunning: Bool

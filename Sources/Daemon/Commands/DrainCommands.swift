@@ -1,6 +1,3 @@
-// `vipctl drain` and `vipctl resume`. A drained node hands its addresses over, and holds them only if no other node
-// can. With --force, it holds none.
-
 import Configuration
 import Connections
 import ControlAPI
@@ -13,6 +10,8 @@ import RouterTypes
 import Status
 import TextOutput
 
+/// `vipctl drain` and `vipctl resume`. A drained node hands its addresses over, and holds them only if no other node
+/// can. With --force, it holds none.
 struct DrainCommands {
   let context: NodeContext
   let drains: DrainKeeper

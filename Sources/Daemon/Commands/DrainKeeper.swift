@@ -1,8 +1,3 @@
-// Keeps a drain across restarts of vipd, and across steps of the host's clock.
-//
-// A drain with a time limit ends after that time, whatever happens to the host and its clock. A drain without one ends
-// with the host's next boot. `vipctl resume` ends both.
-
 import ControlAPI
 import Failover
 import HostTools
@@ -39,6 +34,10 @@ struct DrainOrder: Codable, Sendable, Hashable {
   }
 }
 
+/// Keeps a drain across restarts of vipd, and across steps of the host's clock.
+///
+/// A drain with a time limit ends after that time, whatever happens to the host and its clock. A drain without one ends
+/// with the host's next boot. `vipctl resume` ends both.
 final class DrainKeeper {
   private let context: NodeContext
 

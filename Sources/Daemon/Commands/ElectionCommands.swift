@@ -1,5 +1,3 @@
-// `vipctl move`, which pins addresses to a node.
-
 import Configuration
 import ControlAPI
 import Failover
@@ -8,6 +6,7 @@ import NetworkTypes
 import RouterTypes
 import Status
 
+/// `vipctl move`, which pins addresses to a node.
 struct ElectionCommands {
   let context: NodeContext
 

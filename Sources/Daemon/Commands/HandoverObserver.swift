@@ -1,11 +1,10 @@
-// Follows the handovers that one command has started, until they have succeeded or failed. It changes nothing.
-
 import Failover
 import HostTools
 import NetworkTypes
 import RouterTypes
 import TextOutput
 
+/// Follows the handovers that one command has started, until they have succeeded or failed. It changes nothing.
 struct HandoverObserver {
   let driver: NodeDriver
   /// When the command began. Earlier failures do not count.

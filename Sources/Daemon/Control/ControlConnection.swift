@@ -1,5 +1,3 @@
-// One client's connection: one request, and its response or event stream. Then the server closes it.
-
 import ControlAPI
 import HostTools
 import Logging
@@ -8,6 +6,7 @@ import NIOHTTP1
 import Status
 import TextOutput
 
+/// One client's connection: one request, and its response or event stream. Then the server closes it.
 final class ControlConnection: ChannelInboundHandler {
   typealias InboundIn = HTTPServerRequestPart
   typealias OutboundOut = HTTPServerResponsePart

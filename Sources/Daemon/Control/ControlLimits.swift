@@ -1,7 +1,6 @@
-// Limits for clients, so that they can neither starve the daemon nor lock its admin out.
-
 import NIOCore
 
+/// Limits for clients, so that they can neither starve the daemon nor lock its admin out.
 struct ControlLimits: Sendable {
   /// Maximum number of connections for each listener; a further one replaces an idle one, or gets status 503.
   /// TCP clients cannot use up the connections of vipctl.

@@ -1,7 +1,6 @@
-// Serves LivePage.html, which is embedded in the program.
-
 import TextOutput
 
+/// Serves LivePage.html, which is embedded in the program.
 enum LivePage {
   /// The page's text, split at the placeholders for the nonce.
   private static let pieces = String(decoding: PackageResources.LivePage_html, as: UTF8.self).split(separator: "NONCE")

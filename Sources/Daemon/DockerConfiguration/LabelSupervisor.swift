@@ -1,6 +1,3 @@
-// Follows the labels, such as vipd.address, with which Docker's services ask for an address. A change of the labels
-// changes the virtual routers as a reload would. Each service's health reaches the node as trackers' results.
-
 import Configuration
 import Docker
 import Failover
@@ -39,6 +36,8 @@ struct ServiceFindings: Sendable {
   var containers: [String: ContainerHealth] { health.compactMapValues { $0.check.map(ContainerHealth.init) } }
 }
 
+/// Follows the labels, such as vipd.address, with which Docker's services ask for an address. A change of the labels
+/// changes the virtual routers as a reload would. Each service's health reaches the node as trackers' results.
 final class LabelSupervisor {
   private static let jobID = "labels"
 

@@ -1,5 +1,3 @@
-// With `nodes: swarm`, vipd needs the list of managers before it can start. A helper asks Docker for it.
-
 import Configuration
 import ControlAPI
 import Docker
@@ -8,6 +6,7 @@ import HostTools
 import NetworkTypes
 import TextOutput
 
+/// With `nodes: swarm`, vipd needs the list of managers before it can start. A helper asks Docker for it.
 struct SwarmMembers: Sendable {
   var managers: [SwarmManager]
   /// This host's ID in the Swarm.

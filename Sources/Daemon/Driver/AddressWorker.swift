@@ -1,9 +1,3 @@
-// Runs the `Reconciler` on a separate thread, and reads the kernel's links and addresses there.
-//
-// The kernel has one lock for all network changes. On a busy host, a program that holds it, such as one that starts a
-// container, may itself wait for CPU time: renewing an address then took up to half a second. VRRP must not wait for
-// that.
-
 import CLinux
 import Connections
 import Failover
@@ -14,6 +8,11 @@ import NetworkTypes
 import Synchronization
 import VRRP
 
+/// Runs the `Reconciler` on a separate thread, and reads the kernel's links and addresses there.
+///
+/// The kernel has one lock for all network changes. On a busy host, a program that holds it, such as one that starts a
+/// container, may itself wait for CPU time: renewing an address then took up to half a second. VRRP must not wait for
+/// that.
 actor AddressWorker {
   typealias Report = @Sendable (NodeEvent) -> Void
 

@@ -1,10 +1,3 @@
-// Connects `Connections`, which makes the decisions, with the kernel, on a thread of its own. If that thread fails or
-// hangs, addresses move without their connections.
-//
-// Nodes send each other lists of their open connections, in encrypted messages called envelopes. A key ID is the number
-// at the start of an envelope, by which the kernel's filter recognizes a member's key. The scope says which connections
-// are tracked. A tickle is an empty TCP segment that makes a client respond.
-
 import Connections
 import Dispatch
 import HostTools
@@ -15,6 +8,12 @@ import Status
 import Synchronization
 import VRRP
 
+/// Connects `Connections`, which makes the decisions, with the kernel, on a thread of its own. If that thread fails or
+/// hangs, addresses move without their connections.
+///
+/// Nodes send each other lists of their open connections, in encrypted messages called envelopes. A key ID is the
+/// number at the start of an envelope, by which the kernel's filter recognizes a member's key. The scope says which
+/// connections are tracked. A tickle is an empty TCP segment that makes a client respond.
 actor ConnectionWorker {
   /// The kernel's interfaces for connections, or why their sockets could not be opened.
   private let openedHost: Result<ConnectionHost, HostNetworkFailure>

@@ -1,11 +1,10 @@
-// Sends envelopes, the encrypted messages between nodes. Keeps their UDP port open, and notices a firewall that refuses
-// them.
-
 import Failover
 import Logging
 import NetworkTypes
 import Peers
 
+/// Sends envelopes, the encrypted messages between nodes. Keeps their UDP port open, and notices a firewall that
+/// refuses them.
 final class EnvelopeSender {
   /// Why this node does not have the UDP port. Ethernet frames still work then.
   private(set) var portFailure: HostNetworkFailure?

@@ -1,11 +1,10 @@
-// The hooks that a helper runs, and what becomes of them when vipd has exited.
-
 import Glibc
 import HookScheduling
 import Hooks
 import HostTools
 import NetworkTypes
 
+/// The hooks that a helper runs, and what becomes of them when vipd has exited.
 struct HookRunners {
   private static let pollMicroseconds: UInt32 = 50_000
 

@@ -1,7 +1,3 @@
-// Starts a helper for each connection. With the package, systemd does that (`Accept=yes`). Otherwise vipd forks a
-// launcher before it drops its privileges. The launcher reads nothing but a byte for the kind of helper, with the
-// socket for it.
-
 import CLinux
 import ControlAPI
 import Glibc
@@ -10,6 +6,9 @@ import Synchronization
 import SystemPackage
 import TextOutput
 
+/// Starts a helper for each connection. With the package, systemd does that (`Accept=yes`). Otherwise vipd forks a
+/// launcher before it drops its privileges. The launcher reads nothing but a byte for the kind of helper, with the
+/// socket for it.
 struct Launcher {
   private static let socketType = CInt(SOCK_SEQPACKET.rawValue | SOCK_CLOEXEC.rawValue)
   /// How long the launcher waits for a killed helper to end.

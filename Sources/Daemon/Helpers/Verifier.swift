@@ -1,15 +1,14 @@
-// The helper's part of `verify`: connects to the virtual addresses once a second, unless this host has them.
-//
-// It knows nothing about roles. The kernel's routes show whether a connection would leave this host. With
-// `failover: true`, it also connects to the other nodes' own addresses, but only while its attempts fail. A holder
-// makes no attempts, so vipd gives it a separate job for that while a standby's attempts fail.
-
 import Configuration
 import HealthChecks
 import LinuxNetwork
 import NetworkTypes
 import Status
 
+/// The helper's part of `verify`: connects to the virtual addresses once a second, unless this host has them.
+///
+/// It knows nothing about roles. The kernel's routes show whether a connection would leave this host. With
+/// `failover: true`, it also connects to the other nodes' own addresses, but only while its attempts fail. A holder
+/// makes no attempts, so vipd gives it a separate job for that while a standby's attempts fail.
 struct Verifier {
   private static let interval = ClusterConfiguration.Verification.interval
 

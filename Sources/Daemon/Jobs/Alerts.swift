@@ -1,8 +1,3 @@
-// The daemon's part of `alerts`: runs an `AlertRule` for each entry, and gives the deliveries to the helpers.
-//
-// The VRRP thread only sets the entries. `ClusterWatch` evaluates the rules, and the results arrive on the helper links'
-// threads. So an alert can neither delay nor cause a move.
-
 import Configuration
 import HostTools
 import Logging
@@ -12,6 +7,10 @@ import Status
 import Synchronization
 import TextOutput
 
+/// The daemon's part of `alerts`: runs an `AlertRule` for each entry, and gives the deliveries to the helpers.
+///
+/// The VRRP thread only sets the entries. `ClusterWatch` evaluates the rules, and the results arrive on the helper
+/// links' threads. So an alert can neither delay nor cause a move.
 final class Alerts: Sendable {
   private let events: EventBroadcaster
   private let logger: Logger

@@ -1,9 +1,3 @@
-// Keeps one helper at its jobs. Each connection starts a new process, so a helper that has ended or hangs is replaced
-// by connecting again.
-//
-// The link has a thread of its own while there are jobs, so that the VRRP thread never parses what a helper sends.
-// `HelperWatch` has the timing.
-
 import HostTools
 import Logging
 import NetworkTypes
@@ -11,6 +5,11 @@ import RouterTypes
 import Synchronization
 import TextOutput
 
+/// Keeps one helper at its jobs. Each connection starts a new process, so a helper that has ended or hangs is replaced
+/// by connecting again.
+///
+/// The link has a thread of its own while there are jobs, so that the VRRP thread never parses what a helper sends.
+/// `HelperWatch` has the timing.
 final class HelperLink: Sendable {
   /// Starts a helper, and returns the socket to it; nil if that failed.
   typealias Connect = @Sendable (HelperKind) -> CInt?

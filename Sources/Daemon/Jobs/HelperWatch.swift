@@ -1,11 +1,10 @@
-// Decides when a helper is started, when it is replaced, and when its jobs have failed. It is a value without a clock or
-// I/O, which `HelperLink` runs.
-//
-// It adds up the intervals that it has waited, instead of comparing times: if the whole host is paused, the helper is
-// not to blame.
-
 import NetworkTypes
 
+/// Decides when a helper is started, when it is replaced, and when its jobs have failed. It is a value without a clock
+/// or I/O, which `HelperLink` runs.
+///
+/// It adds up the intervals that it has waited, instead of comparing times: if the whole host is paused, the helper is
+/// not to blame.
 struct HelperWatch {
   /// A helper sends a heartbeat this often. A helper that keeps exiting is started this often too.
   static let heartbeatInterval = Duration.seconds(1)

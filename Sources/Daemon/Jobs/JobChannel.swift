@@ -1,6 +1,3 @@
-// The connection between vipd and a helper: JSON in the packets of a Unix socket. Neither side waits for the other, and
-// at most one message for each job is queued.
-
 import CLinux
 import Glibc
 import HostTools
@@ -8,6 +5,8 @@ import NetworkTypes
 import Synchronization
 import TextOutput
 
+/// The connection between vipd and a helper: JSON in the packets of a Unix socket. Neither side waits for the other,
+/// and at most one message for each job is queued.
 final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: Sendable {
   enum Reception {
     case message(JobMessage<Received>)

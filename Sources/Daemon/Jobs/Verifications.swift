@@ -1,7 +1,3 @@
-// The daemon's part of `verify`: gives the jobs to the helper, and keeps the results for the status and the history.
-//
-// The results arrive on the helper link's thread, and never pass the VRRP thread. Only `DemotionRule` acts on them.
-
 import Configuration
 import HostTools
 import Logging
@@ -9,6 +5,9 @@ import NetworkTypes
 import Status
 import Synchronization
 
+/// The daemon's part of `verify`: gives the jobs to the helper, and keeps the results for the status and the history.
+///
+/// The results arrive on the helper link's thread, and never pass the VRRP thread. Only `DemotionRule` acts on them.
 final class Verifications: Sendable {
   private let node: String
   private let history: History

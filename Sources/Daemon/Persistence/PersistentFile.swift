@@ -1,13 +1,12 @@
-// A file that outlives vipd, and with systemd also the host's next boot: the state, or the history.
-//
-// vipd opens it before it drops its privileges, because its user may not create files in that directory.
-
 import ControlAPI
 import Glibc
 import HostTools
 import Synchronization
 import SystemPackage
 
+/// A file that outlives vipd, and with systemd also the host's next boot: the state, or the history.
+///
+/// vipd opens it before it drops its privileges, because its user may not create files in that directory.
 final class PersistentFile: Sendable {
   let path: String
   private let file: FileDescriptor

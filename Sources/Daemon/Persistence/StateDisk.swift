@@ -1,10 +1,9 @@
-// The two files that outlive vipd, and whether their disk still takes writes. Failover works without them.
-
 import ControlAPI
 import Glibc
 import ProblemTypes
 import Synchronization
 
+/// The two files that outlive vipd, and whether their disk still takes writes. Failover works without them.
 final class StateDisk: Sendable {
   private let files: Result<(state: PersistentFile, history: PersistentFile), ControlFailure>
   private let lastCheck = Mutex(Check())

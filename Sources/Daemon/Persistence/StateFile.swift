@@ -1,8 +1,3 @@
-// What survives a restart of vipd, as JSON in one file. It is written on a separate thread, because disks may be slow.
-//
-// Another version may have written the file. A version may add optional properties, and never changes one. Each part is
-// read on its own, and a part that cannot be read is reported.
-
 import Configuration
 import ControlAPI
 import Failover
@@ -86,6 +81,10 @@ protocol StateStorage: Sendable {
   func save(_ state: SavedState, completion: @escaping @Sendable (ControlFailure?) -> Void)
 }
 
+/// What survives a restart of vipd, as JSON in one file. It is written on a separate thread, because disks may be slow.
+///
+/// Another version may have written the file. A version may add optional properties, and never changes one. Each part
+/// is read on its own, and a part that cannot be read is reported.
 final class StateFile: StateStorage {
   private let file: PersistentFile
 

@@ -1,9 +1,8 @@
-// Has the state that survives a restart, and writes it after each change.
-
 import ControlAPI
 import Logging
 import Synchronization
 
+/// Has the state that survives a restart, and writes it after each change.
 final class StateStore {
   private(set) var state: SavedState
   /// Where the state is written; nil if the state file could not be opened.

@@ -1,6 +1,3 @@
-// Where the cluster file comes from: from disk, or made from vipd's arguments. With `nodes: swarm`, the cluster's nodes
-// are the current managers of the Docker Swarm.
-
 import Configuration
 import ConfigurationFiles
 import ControlAPI
@@ -10,6 +7,8 @@ import HostTools
 import NetworkTypes
 import Synchronization
 
+/// Where the cluster file comes from: from disk, or made from vipd's arguments. With `nodes: swarm`, the cluster's
+/// nodes are the current managers of the Docker Swarm.
 public final class ClusterSource: Sendable {
   /// The file's path, or for messages a description of the arguments.
   let name: String

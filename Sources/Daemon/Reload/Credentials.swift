@@ -1,6 +1,3 @@
-// Reads passwords and keys that are not in the cluster file, which other users may read. systemd provides credentials
-// as files in a directory that only this service can access (systemd.exec(5), "Credentials").
-
 import Configuration
 import ControlAPI
 import Glibc
@@ -9,6 +6,8 @@ import ProblemTypes
 import TextOutput
 import VRRP
 
+/// Reads passwords and keys that are not in the cluster file, which other users may read. systemd provides credentials
+/// as files in a directory that only this service can access (systemd.exec(5), "Credentials").
 enum Credentials {
   /// The directory with vipd's credentials; nil if vipd has none.
   static var directory: String? { Terminal.variable("CREDENTIALS_DIRECTORY") }

@@ -1,5 +1,3 @@
-// Reads the cluster key, at the start and at each reload.
-
 import ControlAPI
 import Glibc
 import HostTools
@@ -9,6 +7,7 @@ import Synchronization
 import SystemPackage
 import TextOutput
 
+/// Reads the cluster key, at the start and at each reload.
 final class KeyFile: Sendable {
   /// The places where the key may be. The first file that exists is used.
   private let paths: [String]

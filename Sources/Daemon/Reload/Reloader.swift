@@ -1,5 +1,3 @@
-// Reads the cluster file again. An invalid file is rejected, and the current one stays in effect.
-
 import Configuration
 import ControlAPI
 import Failover
@@ -12,6 +10,7 @@ import RouterTypes
 import Status
 import TextOutput
 
+/// Reads the cluster file again. An invalid file is rejected, and the current one stays in effect.
 final class Reloader {
   enum Cause {
     /// An admin wants the file and the key on disk to take effect.

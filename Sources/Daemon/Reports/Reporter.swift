@@ -1,5 +1,3 @@
-// Tells people what happens on this node: in the log, in the events of `vipctl watch`, and in the history.
-
 import Failover
 import HostTools
 import Logging
@@ -10,6 +8,7 @@ import Status
 import TextOutput
 import VRRP
 
+/// Tells people what happens on this node: in the log, in the events of `vipctl watch`, and in the history.
 final class Reporter {
   let logger: Logger
   let events: EventBroadcaster

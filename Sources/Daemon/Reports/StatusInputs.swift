@@ -1,6 +1,3 @@
-// A copy of the daemon's parts, for a `StatusSnapshot`. The VRRP thread only makes the copy, because with hundreds of
-// virtual routers, the texts take several milliseconds.
-
 import Configuration
 import Docker
 import Failover
@@ -13,6 +10,8 @@ import ProblemTypes
 import Status
 import TextOutput
 
+/// A copy of the daemon's parts, for a `StatusSnapshot`. The VRRP thread only makes the copy, because with hundreds of
+/// virtual routers, the texts take several milliseconds.
 struct StatusInputs: Sendable {
   private let now = Instant.now()
   private let isStopped: Bool

@@ -1,14 +1,13 @@
-// Limits the files that the process that reads packets can open, with Landlock. It can execute none. It works the same
-// with systemd, without it, and in a container.
-//
-// The rules name directories: a rule for a file would not apply to the one that replaces it.
-
 import CLinux
 import Glibc
 import HostTools
 import Logging
 import TextOutput
 
+/// Limits the files that the process that reads packets can open, with Landlock. It can execute none. It works the same
+/// with systemd, without it, and in a container.
+///
+/// The rules name directories: a rule for a file would not apply to the one that replaces it.
 enum Confinement {
   /// The paths for users and groups, kernel settings, and the number of processors.
   private static let systemPaths = ["/etc", "/proc", "/sys", "/var/lib/sss/mc", "/dev/urandom"]

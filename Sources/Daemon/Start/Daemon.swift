@@ -1,11 +1,3 @@
-// Starts vipd: reads the file, opens sockets, drops privileges, and runs the VRRP loop on the main thread.
-//
-// The order matters:
-// 1. The launcher of the helpers comes first, so that it has none of the sockets.
-// 2. Sockets and real-time scheduling need root.
-// 3. Privileges are dropped before any other thread exists, because the kernel keeps them per thread.
-// 4. The control server, which has its own thread, comes last.
-
 import CLinux
 import Configuration
 import ConfigurationFiles
@@ -25,6 +17,13 @@ private struct ConfigurationFailure: Error {
   init(_ message: String) { self.message = message }
 }
 
+/// Starts vipd: reads the file, opens sockets, drops privileges, and runs the VRRP loop on the main thread.
+///
+/// The order matters:
+/// 1. The launcher of the helpers comes first, so that it has none of the sockets.
+/// 2. Sockets and real-time scheduling need root.
+/// 3. Privileges are dropped before any other thread exists, because the kernel keeps them per thread.
+/// 4. The control server, which has its own thread, comes last.
 public final class Daemon: Sendable {
   /// The exit statuses EX_CONFIG and EX_OSERR. sysexits(3)
   private static let configurationError: Int32 = 78

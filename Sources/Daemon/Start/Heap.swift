@@ -1,7 +1,6 @@
-// Keeps memory that was needed for a moment from staying in the process for good.
-
 import CLinux
 
+/// Keeps memory that was needed for a moment from staying in the process for good.
 enum Heap {
   /// glibc's initial M_MMAP_THRESHOLD, in bytes.
   private static let largeBufferSize: CInt = 128 * 1024

@@ -1,6 +1,3 @@
-// Gives each process its user and its capabilities. This happens before any other thread exists, because the kernel
-// keeps capabilities per thread, and libcap changes only the calling one.
-
 import CLibcap
 import CLinux
 import ControlAPI
@@ -8,6 +5,8 @@ import Glibc
 import HostTools
 import Logging
 
+/// Gives each process its user and its capabilities. This happens before any other thread exists, because the kernel
+/// keeps capabilities per thread, and libcap changes only the calling one.
 enum Privileges {
   /// The user that vipd runs as.
   struct Identity {

@@ -1,10 +1,9 @@
-// Sends notifications to systemd (`Type=notify`). Each is a single datagram, so vipd does not need the library for
-// sd_notify(3).
-
 import CLinux
 import Glibc
 import HostTools
 
+/// Sends notifications to systemd (`Type=notify`). Each is a single datagram, so vipd does not need the library for
+/// sd_notify(3).
 enum ServiceManager {
   /// The service manager's watchdog; nil if it has none for vipd.
   static var watchdog: Watchdog? {

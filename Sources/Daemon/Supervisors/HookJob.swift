@@ -1,5 +1,3 @@
-// What vipd has told the helpers about the hooks of one virtual router, and how far each helper has come.
-
 import Configuration
 import HookScheduling
 import HostTools
@@ -8,6 +6,7 @@ import RouterTypes
 import Status
 import VRRP
 
+/// What vipd has told the helpers about the hooks of one virtual router, and how far each helper has come.
 struct HookJob: Sendable {
   let vrid: VRID
   let target: TargetRole

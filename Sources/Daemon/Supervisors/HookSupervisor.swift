@@ -1,7 +1,3 @@
-// Tells the helpers each virtual router's present role, and collects the progress of its hooks for the node.
-//
-// A target tells a helper the role to which it must bring the hooks. A job is a target with each helper's progress.
-
 import Configuration
 import Failover
 import HookScheduling
@@ -13,6 +9,9 @@ import Status
 import TextOutput
 import VRRP
 
+/// Tells the helpers each virtual router's present role, and collects the progress of its hooks for the node.
+///
+/// A target tells a helper the role to which it must bring the hooks. A job is a target with each helper's progress.
 final class HookSupervisor {
   private static let heartbeatInterval = Duration.milliseconds(500)
   /// After this time without a transition, a virtual router's hooks are told that it does not participate.

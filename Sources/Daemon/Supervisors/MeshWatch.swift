@@ -1,9 +1,8 @@
-// Knows which services are in Swarm's routing mesh, because that changes what their trackers check. The mesh makes a
-// service's port answer on every host of the Swarm, wherever its containers run.
-
 import Configuration
 import NetworkTypes
 
+/// Knows which services are in Swarm's routing mesh, because that changes what their trackers check. The mesh makes a
+/// service's port answer on every host of the Swarm, wherever its containers run.
 final class MeshWatch {
   /// Docker makes this bridge when it joins a Swarm. On other hosts, vipd talks to Docker only if the file asks for it.
   private static let swarmBridge = "docker_gwbridge"

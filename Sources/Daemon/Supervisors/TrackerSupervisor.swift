@@ -1,5 +1,3 @@
-// Gives the file's trackers to the helpers, and passes each change of a result to the node.
-
 import Configuration
 import Failover
 import HealthChecks
@@ -40,6 +38,7 @@ struct RunningTracker {
   }
 }
 
+/// Gives the file's trackers to the helpers, and passes each change of a result to the node.
 final class TrackerSupervisor {
   /// The trackers whose results go to the election, by name.
   private(set) var running: [String: RunningTracker] = [:]

@@ -1,10 +1,9 @@
-// One delivery of an alert: a script with its environment, or a request with its placeholders.
-
 import Configuration
 import HealthChecks
 import Status
 import TextOutput
 
+/// One delivery of an alert: a script with its environment, or a request with its placeholders.
 public struct AlertCall: Sendable {
   private let alert: ClusterConfiguration.Program
   private let node: NodeName?

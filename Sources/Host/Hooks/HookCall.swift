@@ -1,5 +1,3 @@
-// One run of a hook: a script with its arguments, environment, and input, or a request with its placeholders.
-
 import Configuration
 import HealthChecks
 import HookScheduling
@@ -10,6 +8,7 @@ import Status
 import TextOutput
 import VRRP
 
+/// One run of a hook: a script with its arguments, environment, and input, or a request with its placeholders.
 struct HookCall: Sendable {
   let hook: Hook
   let target: TargetRole

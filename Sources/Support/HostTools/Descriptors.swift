@@ -1,8 +1,7 @@
-// How many file descriptors this process may still open, and who gets the last ones.
-
 import Glibc
 import Synchronization
 
+/// How many file descriptors this process may still open, and who gets the last ones.
 public enum Descriptors {
   /// The number of descriptors that are reserved for programs that are being started.
   fileprivate static let claimed = Mutex(0)

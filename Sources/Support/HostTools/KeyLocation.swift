@@ -1,5 +1,4 @@
-// Where the cluster key is on a host, and how an admin gets one there. vipd and vipctl must agree on that.
-
+/// Where the cluster key is on a host, and how an admin gets one there. vipd and vipctl must agree on that.
 public enum KeyLocation {
   public static let standardPath = "/etc/vipd/key"
 

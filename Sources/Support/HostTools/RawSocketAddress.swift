@@ -1,9 +1,8 @@
-// A socket address in the kernel's format: an IP address and a port, or a path. An abstract address begins with a zero
-// byte.
-
 import CLinux
 import Glibc
 
+/// A socket address in the kernel's format: an IP address and a port, or a path. An abstract address begins with a zero
+/// byte.
 public struct RawSocketAddress: Sendable {
   /// AF_INET, AF_INET6, or AF_UNIX.
   public let family: Int32

@@ -1,7 +1,6 @@
-// The program that this process runs.
-
 import Glibc
 
+/// The program that this process runs.
 public enum RunningProgram {
   /// The path from which this program was started; nil if /proc cannot be read. After a package upgrade, the new
   /// version is there.

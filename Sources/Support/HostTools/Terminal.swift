@@ -1,9 +1,8 @@
-// Standard output and standard error of a command, and what its terminal supports.
-
 import Glibc
 import SystemPackage
 import TextOutput
 
+/// Standard output and standard error of a command, and what its terminal supports.
 public enum Terminal {
   private static let defaultColumns = 80
   private static let minColumns = 60

@@ -1,5 +1,4 @@
-// An interface's address with its prefix length: `10.0.10.39/24`.
-
+/// An interface's address with its prefix length: `10.0.10.39/24`.
 public struct InterfaceAddress: Sendable, Hashable, Comparable {
   public let ip: IPAddress
   public let prefixLength: Int

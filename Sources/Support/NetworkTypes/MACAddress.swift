@@ -1,5 +1,4 @@
-// A 48-bit link-layer address.
-
+/// A 48-bit link-layer address.
 public struct MACAddress: Sendable, Hashable {
   /// The six bytes, in the order in which a frame has them.
   public let bytes: [UInt8]

@@ -1,7 +1,6 @@
-// How vipd and vipctl write and read JSON.
-
 import FoundationEssentials
 
+/// How vipd and vipctl write and read JSON.
 public enum JSON {
   /// The value as a document for people and scripts: indented, sorted keys in snake case, and a newline at the end.
   public static func document(_ value: some Encodable) throws -> String {

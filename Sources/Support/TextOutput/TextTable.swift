@@ -1,5 +1,4 @@
-// A table for a terminal, with notes between its rows.
-
+/// A table for a terminal, with notes between its rows.
 public struct TextTable {
   public struct Cell: Sendable {
     fileprivate let text: String

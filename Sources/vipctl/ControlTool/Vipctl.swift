@@ -1,5 +1,3 @@
-// vipctl inspects and controls vipd. Each command has its own file in Commands.
-
 import ArgumentParser
 import Configuration
 import ControlAPI
@@ -20,6 +18,7 @@ public func runVipctl() -> Never {
   while true { pause() }
 }
 
+/// vipctl inspects and controls vipd. Each command has its own file in Commands.
 struct Vipctl: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "vipctl",

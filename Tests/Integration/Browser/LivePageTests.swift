@@ -1,5 +1,3 @@
-// The live page in a real browser: what a person sees during a failover.
-
 import FoundationEssentials
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// The live page in a real browser: what a person sees during a failover.
 @Suite(
   "The live page", .secondTier, .runsClusters, .printsDaemonLogs,
   .disabled(if: Browser.isUnavailable, "Ubuntu has browsers only as snaps"))

@@ -1,5 +1,3 @@
-// The live page says the same as the commands, in each kind of outage.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// The live page says the same as the commands, in each kind of outage.
 @Suite("The verdict on the live page", .secondTier, .runsClusters, .printsDaemonLogs)
 struct LiveVerdictTests {
   @Test("The status, the probe, and the live page agree on each outage and its cause")

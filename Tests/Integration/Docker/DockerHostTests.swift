@@ -1,5 +1,3 @@
-// Labels with a list of nodes, on real Docker engines: two hosts with Compose, and a Swarm with a worker.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// Labels with a list of nodes, on real Docker engines: two hosts with Compose, and a Swarm with a worker.
 @Suite("Labels on Compose hosts and workers", .secondTier, .runsClusters)
 struct DockerHostTests {
   private static let nodes = ["n1", "n2"]

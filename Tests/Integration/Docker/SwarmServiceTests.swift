@@ -1,5 +1,3 @@
-// vipd as a service of a real Docker Swarm: the command of the tutorial, and managers that come and go.
-
 import Status
 import TestTraits
 import Testbed
@@ -8,6 +6,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// vipd as a service of a real Docker Swarm: the command of the tutorial, and managers that come and go.
 @Suite("vipd as a Swarm service", .secondTier, .runsClusters)
 struct SwarmServiceTests {
   private static let managers = ["n1", "n2", "n3"]

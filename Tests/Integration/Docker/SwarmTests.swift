@@ -1,6 +1,3 @@
-// A real Docker Swarm with three managers. Each one runs vipd and HAProxy, which is published as a global service. A tracker that
-// runs `pgrep dockerd` would miss these faults or notice them too late.
-
 import Glibc
 import NetworkTypes
 import Status
@@ -10,6 +7,8 @@ import Testing
 
 @testable import ClusterSupport
 
+/// A real Docker Swarm with three managers. Each one runs vipd and HAProxy, which is published as a global service. A
+/// tracker that runs `pgrep dockerd` would miss these faults or notice them too late.
 @Suite("A Docker Swarm of three managers", .secondTier, .runsClusters, .printsDaemonLogs)
 struct SwarmTests {
   @Test("The address leaves a holder whose proxy or dockerd fails")

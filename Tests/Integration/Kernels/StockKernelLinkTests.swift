@@ -1,5 +1,3 @@
-// VLANs, bonds, VRFs, and other links that only a distribution's kernel has for certain.
-
 import TestTraits
 import Testbed
 import Testing
@@ -7,6 +5,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// VLANs, bonds, VRFs, and other links that only a distribution's kernel has for certain.
 @Suite("Links on a stock kernel", .secondTier, .runsClusters, .printsDaemonLogs)
 struct StockKernelLinkTests {
   /// Links on top of eth0 and eth1. The last one is called `lan`, and gets the node's addresses.

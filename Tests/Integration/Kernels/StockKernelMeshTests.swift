@@ -1,11 +1,11 @@
-// The routing mesh of a real Docker Swarm, which needs IPVS. `RoutingMeshTests` has the cases that a stub of Docker can show.
-
 import TestTraits
 import Testbed
 import Testing
 
 @testable import ClusterSupport
 
+/// The routing mesh of a real Docker Swarm, which needs IPVS. `RoutingMeshTests` has the cases that a stub of Docker
+/// can show.
 @Suite("Swarm's routing mesh on a stock kernel", .secondTier, .runsClusters, .printsDaemonLogs)
 struct StockKernelMeshTests {
   /// One emulated processor runs two Dockers here, which stops the daemons for longer than the default interval tolerates.

@@ -1,12 +1,11 @@
-// One cluster on a distribution's own kernel, which has other features than that of a build machine. The suites in this
-// folder run in an emulated machine: `Tests/run integration kernels`.
-
 import TestTraits
 import Testbed
 import Testing
 
 @testable import ClusterSupport
 
+/// One cluster on a distribution's own kernel, which has other features than that of a build machine. The suites in
+/// this folder run in an emulated machine: `Tests/run integration kernels`.
 @Suite("A stock kernel", .secondTier, .runsClusters, .printsDaemonLogs)
 struct StockKernelTests {
   @Test("A connection lasts as long as the host that serves it, wherever the address moves")

@@ -1,5 +1,3 @@
-// Each fault, as a client of the node's own address sees it.
-
 import HostTools
 import NetworkTypes
 import TestTraits
@@ -8,6 +6,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Testbed
 
+/// Each fault, as a client of the node's own address sees it.
 @Suite("Faults", .secondTier, .runsClusters)
 struct FaultTests {
   /// Runs `body` with a node that runs a service, and a client that gets its answers.

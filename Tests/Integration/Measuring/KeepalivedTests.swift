@@ -1,5 +1,3 @@
-// Checks the test bed and its client with keepalived, whose behavior is known. `Tests/Tools/compare/run` compares the times.
-
 import Glibc
 import TestTraits
 import Testing
@@ -7,6 +5,8 @@ import Testing
 @testable import ClusterSupport
 @testable import Testbed
 
+/// Checks the test bed and its client with keepalived, whose behavior is known. `Tests/Tools/compare/run` compares the
+/// times.
 @Suite("The test bed and its client, checked with keepalived", .secondTier, .runsClusters)
 struct KeepalivedTests {
   /// Three nodes with the priorities 200, 150, and 100. n1 is the holder.

@@ -1,5 +1,3 @@
-// The measuring client and the service that answers it, on real hosts.
-
 import Configuration
 import NetworkTypes
 import TestTraits
@@ -26,6 +24,7 @@ struct AnsweringServiceTests {
   }
 }
 
+/// The measuring client and the service that answers it, on real hosts.
 @Suite("Traffic client", .secondTier, .runsClusters)
 struct TrafficClientTests {
   @Test("Each of thousands of requests gets an answer", arguments: ["10.0.10.31", "fd10::31"])

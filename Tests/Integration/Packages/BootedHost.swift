@@ -1,6 +1,3 @@
-// A host that runs systemd. It boots a complete system in a node of a test bed, so units, packages, and the journal are real. The
-// network is the test bed's.
-
 import Glibc
 import RouterTypes
 import Status
@@ -9,6 +6,8 @@ import Testing
 import TextOutput
 import VRRP
 
+/// A host that runs systemd. It boots a complete system in a node of a test bed, so units, packages, and the journal
+/// are real. The network is the test bed's.
 struct BootedHost: Sendable {
   let node: TestbedNode
   /// The process ID of the host's init, in the node's numbering.

@@ -1,5 +1,3 @@
-// The firewall steps of the tutorials, with the real ufw, firewalld, and nftables on a booted standby.
-
 import FoundationEssentials
 import Repository
 import Status
@@ -7,6 +5,7 @@ import TestTraits
 import Testbed
 import Testing
 
+/// The firewall steps of the tutorials, with the real ufw, firewalld, and nftables on a booted standby.
 @Suite("The tutorials' firewall steps", .secondTier)
 struct FirewallStepsTests {
   private struct Firewall {

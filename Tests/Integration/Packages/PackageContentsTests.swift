@@ -1,11 +1,10 @@
-// The contents of the packages, and the results of lintian and similar tools.
-
 import Glibc
 import Repository
 import TestTraits
 import Testbed
 import Testing
 
+/// The contents of the packages, and the results of lintian and similar tools.
 @Suite("Packages", .secondTier)
 struct PackageContentsTests {
   /// The files that every host gets.

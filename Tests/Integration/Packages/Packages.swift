@@ -1,10 +1,9 @@
-// The packages of `Packaging/scripts/deb` and `Packaging/scripts/rpm`, and the system that hosts boot.
-// `Tests/run integration` builds them before it runs these tests.
-
 import Glibc
 import Repository
 import Testing
 
+/// The packages of `Packaging/scripts/deb` and `Packaging/scripts/rpm`, and the system that hosts boot.
+/// `Tests/run integration` builds them before it runs these tests.
 enum Packages {
   static let directory = "\(Repository.root)/.build/packages"
 

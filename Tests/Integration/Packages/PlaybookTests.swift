@@ -1,10 +1,9 @@
-// The Ansible playbook of the examples, on two booted hosts.
-
 import Repository
 import TestTraits
 import Testbed
 import Testing
 
+/// The Ansible playbook of the examples, on two booted hosts.
 @Suite("The Ansible playbook", .secondTier)
 struct PlaybookTests {
   private static func file(addresses: String) -> String {

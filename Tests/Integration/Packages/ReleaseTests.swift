@@ -1,14 +1,14 @@
-// The way from a tag to the files of a release: the workflow, `Packaging/scripts/artifacts`, and the Dockerfile, with a real Docker.
-//
-// Swift's images cannot be downloaded here, and a build in them takes ten minutes. So the base image is busybox, and the scripts that
-// the Dockerfile runs copy what `Tests/run integration` has made with the real ones.
-
 import FoundationEssentials
 import Repository
 import TestTraits
 import Testbed
 import Testing
 
+/// The way from a tag to the files of a release: the workflow, `Packaging/scripts/artifacts`, and the Dockerfile, with
+/// a real Docker.
+///
+/// Swift's images cannot be downloaded here, and a build in them takes ten minutes. So the base image is busybox, and
+/// the scripts that the Dockerfile runs copy what `Tests/run integration` has made with the real ones.
 @Suite("Releases", .secondTier)
 struct ReleaseTests {
   /// A copy of the repository's build files, and base images with and without apt.

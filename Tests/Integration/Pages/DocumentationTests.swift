@@ -1,12 +1,11 @@
-// Runs each command of the documentation's pages on the hosts that the page names, in the order of the page, and compares the
-// output.
-
 import TestTraits
 import Testbed
 import Testing
 
 @testable import ClusterSupport
 
+/// Runs each command of the documentation's pages on the hosts that the page names, in the order of the page, and
+/// compares the output.
 @Suite("The documentation", .secondTier)
 struct DocumentationTests {
   @Test(

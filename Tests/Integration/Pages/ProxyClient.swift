@@ -1,8 +1,7 @@
-// A client of the application behind Traefik: each second, it starts ten requests, two streams that last four seconds,
-// and two connections that are idle for three seconds and then need a response from Traefik itself.
-
 import Testbed
 
+/// A client of the application behind Traefik: each second, it starts ten requests, two streams that last four seconds,
+/// and two connections that are idle for three seconds and then need a response from Traefik itself.
 struct ProxyClient {
   struct Losses: Equatable {
     var requests = 0

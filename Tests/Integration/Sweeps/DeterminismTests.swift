@@ -1,11 +1,10 @@
-// The same seed gives the same run, down to the last advertisement.
-
 import NetworkTypes
 import SimulatedScenarios
 import Simulator
 import TestTraits
 import Testing
 
+/// The same seed gives the same run, down to the last advertisement.
 @Suite(.secondTier)
 struct DeterminismTests {
   @Test(arguments: [1, 7, 42, 4046] as [UInt64])

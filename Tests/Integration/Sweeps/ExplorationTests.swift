@@ -1,9 +1,8 @@
-// Random scenarios, each with all checkers. The seeds are the same every time. `Tests/Tools/explore/run 1-100000` runs
-// more seeds, and `Tests/Tools/explore/run 4711` repeats one.
-
 import TestTraits
 import Testing
 
+/// Random scenarios, each with all checkers. The seeds are the same every time. `Tests/Tools/explore/run 1-100000` runs
+/// more seeds, and `Tests/Tools/explore/run 4711` repeats one.
 @Suite(.secondTier, .runsClusters)
 struct ExplorationTests {
   @Test("A random scenario violates no invariant", arguments: 1...120 as ClosedRange<UInt64>)

@@ -1,12 +1,11 @@
-// Something stands still for less than two intervals, and nothing has failed. That must cost nothing, whatever the
-// priorities are.
-
 import NetworkTypes
 import SimulatedScenarios
 import Simulator
 import TestTraits
 import Testing
 
+/// Something stands still for less than two intervals, and nothing has failed. That must cost nothing, whatever the
+/// priorities are.
 @Suite(.secondTier)
 struct FalseAlarmTests {
   /// n2 is the holder. n1 is the better standby, and n3 the worse one.

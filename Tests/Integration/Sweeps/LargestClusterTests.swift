@@ -1,8 +1,7 @@
-// The checks of a cluster file try each failure on each node, which must stay feasible at the limits.
-
 import TestTraits
 import Testing
 
+/// The checks of a cluster file try each failure on each node, which must stay feasible at the limits.
 @Suite(.secondTier, .usesRealTime)
 struct LargestClusterTests {
   @Test func theLargestClusterIsAccepted() async throws {

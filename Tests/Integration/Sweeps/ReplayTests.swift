@@ -1,11 +1,11 @@
-// Runs each fuzz target with its seeds and kept inputs. `Tests/Tools/fuzz/run` generates new inputs.
-
 import FuzzTargets
 import Simulator
 import TestTraits
 import Testing
 
-// Serialized: a target blocks its thread, and the control server needs one too.
+/// Runs each fuzz target with its seeds and kept inputs. `Tests/Tools/fuzz/run` generates new inputs.
+///
+/// The suite is serialized, because a target blocks its thread, and the control server needs one too.
 @Suite("Fuzz targets", .secondTier, .serialized)
 struct ReplayTests {
   @Test("The corpus meets the requirements of each target", arguments: allFuzzTargets.indices)

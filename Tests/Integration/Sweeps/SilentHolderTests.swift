@@ -1,8 +1,7 @@
-// A holder whose vipd does not run, while its kernel does.
-
 import TestTraits
 import Testing
 
+/// A holder whose vipd does not run, while its kernel does.
 @Suite(.secondTier, .runsClusters)
 struct SilentHolderTests {
   @Test(

@@ -1,10 +1,9 @@
-// Each way in which one node can lose packets, on each node and with each holder. The promise for one fault is exact:
-// clients are served again soon, and then the address stays where it is.
-
 import SimulatedScenarios
 import TestTraits
 import Testing
 
+/// Each way in which one node can lose packets, on each node and with each holder. The promise for one fault is exact:
+/// clients are served again soon, and then the address stays where it is.
 @Suite(.secondTier)
 struct SingleFaultTests {
   struct Fault: Sendable, CustomTestStringConvertible {

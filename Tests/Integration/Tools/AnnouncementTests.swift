@@ -1,5 +1,3 @@
-// After a move, neighbors learn the new hardware address at once.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// After a move, neighbors learn the new hardware address at once.
 @Suite("Announcements", .secondTier, .runsClusters, .printsDaemonLogs)
 struct AnnouncementTests {
   private static let second = "02:00:00:00:01:00"

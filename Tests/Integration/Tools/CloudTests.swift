@@ -1,6 +1,3 @@
-// The recipes of Clouds.md and Notifications.md against stubs of the APIs, which are slow and limit the rate, on a
-// routed network that drops forged sources.
-
 import Status
 import TestTraits
 import Testbed
@@ -9,6 +6,8 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// The recipes of Clouds.md and Notifications.md against stubs of the APIs, which are slow and limit the rate, on a
+/// routed network that drops forged sources.
 @Suite("Clouds and chat messages", .secondTier, .runsClusters, .printsDaemonLogs)
 struct CloudTests {
   private static let address = "203.0.113.9"

@@ -1,5 +1,3 @@
-// Runs the cluster file of Faults.md with a real etcd member on each node.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// Runs the cluster file of Faults.md with a real etcd member on each node.
 @Suite("etcd", .secondTier, .runsClusters, .printsDaemonLogs)
 struct EtcdTests {
   private static let virtualAddress = "192.168.20.41"

@@ -1,5 +1,3 @@
-// FRR's vrrpd as a peer, as holder and as Backup: VRRPv3 with multicast, both families.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// FRR's vrrpd as a peer, as holder and as Backup: VRRPv3 with multicast, both families.
 @Suite("FRR as a peer", .secondTier, .runsClusters, .printsDaemonLogs)
 struct FRRTests {
   private static let addresses = ["10.0.10.39/24", "fe80::39/64", "fd10::39/64"]

@@ -1,5 +1,3 @@
-// The Prometheus rules and the dashboard, checked with promtool and with the metrics of real daemons.
-
 import FoundationEssentials
 import Repository
 import TestTraits
@@ -8,6 +6,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// The Prometheus rules and the dashboard, checked with promtool and with the metrics of real daemons.
 @Suite("Monitoring", .secondTier, .runsClusters, .printsDaemonLogs)
 struct MonitoringTests {
   private static let directory = Repository.root + "/Packaging/monitoring"

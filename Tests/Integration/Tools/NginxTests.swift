@@ -1,5 +1,3 @@
-// HTTP requests to nginx on the nodes, through the virtual address.
-
 import Glibc
 import Repository
 import Status
@@ -9,6 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// HTTP requests to nginx on the nodes, through the virtual address.
 @Suite("nginx through the virtual address", .secondTier, .runsClusters, .printsDaemonLogs)
 struct NginxTests {
   private func startNginx(on node: TestbedNode) throws -> NodeProcess {

@@ -1,5 +1,3 @@
-// The recipe of Databases.md on real Patroni, etcd, and PostgreSQL.
-
 import HostTools
 import NetworkTypes
 import Status
@@ -10,6 +8,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// The recipe of Databases.md on real Patroni, etcd, and PostgreSQL.
 @Suite("Patroni", .secondTier, .runsClusters, .printsDaemonLogs)
 struct PatroniTests {
   @Test("With Patroni, a switchover, a partition, and a death lose no acknowledged write")

@@ -1,5 +1,3 @@
-// The recipe of Routed.md: two nodes in different subnets, each with FRR, and an FRR router between them and the client.
-
 import TestTraits
 import Testbed
 import Testing
@@ -7,6 +5,8 @@ import Testing
 @testable import ClusterSupport
 @testable import Status
 
+/// The recipe of Routed.md: two nodes in different subnets, each with FRR, and an FRR router between them and the
+/// client.
 @Suite("Routed networks", .secondTier, .runsClusters, .printsDaemonLogs)
 struct RoutedTests {
   private static let address = "192.0.2.39"

@@ -1,5 +1,3 @@
-// What a vipd that stops sends last, as a packet capture shows it.
-
 import Glibc
 import Status
 import TestTraits
@@ -8,6 +6,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// What a vipd that stops sends last, as a packet capture shows it.
 @Suite("The last packets of a stop", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ShutdownPacketTests {
   @Test(

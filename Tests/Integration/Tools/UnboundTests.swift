@@ -1,5 +1,3 @@
-// The section "DNS servers" of HealthChecks.md, with its check and its settings, against the real Unbound.
-
 import Glibc
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// The section "DNS servers" of HealthChecks.md, with its check and its settings, against the real Unbound.
 @Suite("Unbound through the virtual address", .secondTier, .runsClusters, .printsDaemonLogs)
 struct UnboundTests {
   private static let guide = "HealthChecks.md"

@@ -1,5 +1,3 @@
-// The packets that vipd sends, as Wireshark decodes them.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// The packets that vipd sends, as Wireshark decodes them.
 @Suite("On the wire", .secondTier, .runsClusters, .printsDaemonLogs)
 struct WireTests {
   /// Excludes advertisements that are quoted in ICMP errors. Hosts whose daemon has stopped send those.

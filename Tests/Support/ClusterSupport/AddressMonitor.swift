@@ -1,8 +1,7 @@
-// Records when a kernel added and removed an address, from its notifications.
-
 import Testbed
 import Testing
 
+/// Records when a kernel added and removed an address, from its notifications.
 struct AddressMonitor {
   private let process: NodeProcess
   private let address: String

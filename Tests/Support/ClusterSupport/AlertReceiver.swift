@@ -1,7 +1,6 @@
-// An HTTP server on port 81 in place of ntfy or Slack. It fails while its host has the file /run/down or /run/hung.
-
 import Testbed
 
+/// An HTTP server on port 81 in place of ntfy or Slack. It fails while its host has the file /run/down or /run/hung.
 struct AlertReceiver {
   private static let server = #"""
     import http.server, os, socketserver, time

@@ -1,8 +1,7 @@
-// Chromium on a host of the test bed, controlled with WebDriver (https://www.w3.org/TR/webdriver2/).
-
 import FoundationEssentials
 import Testbed
 
+/// Chromium on a host of the test bed, controlled with WebDriver (https://www.w3.org/TR/webdriver2/).
 struct Browser: Sendable {
   private static let port = 9515
   /// Ubuntu has browsers only as snaps, which do not run in network namespaces.

@@ -1,9 +1,8 @@
-// What `vipctl check --json` says about the first virtual router while its best node holds it.
-
 import FoundationEssentials
 import Testbed
 import Testing
 
+/// What `vipctl check --json` says about the first virtual router while its best node holds it.
 struct CheckedFailover: Decodable {
   var holder: String
   private var next: String?

@@ -1,7 +1,6 @@
-// The cluster file of a test, with a parameter for each setting that tests change and defaults for the rest.
-
 import Testbed
 
+/// The cluster file of a test, with a parameter for each setting that tests change and defaults for the rest.
 struct ClusterFile: Sendable {
   /// In the order of the nodes. With nil, the file has no priorities.
   var priorities: [Int]? = [200, 150, 100]

@@ -1,9 +1,8 @@
-// A page of the documentation: the commands in its console blocks, with their expected output.
-
 import FoundationEssentials
 import Repository
 import Testing
 
+/// A page of the documentation: the commands in its console blocks, with their expected output.
 struct DocumentationPage: Sendable, CustomTestStringConvertible {
   struct Command: Sendable {
     var line: Int

@@ -1,10 +1,9 @@
-// One fault on n1 of three nodes, and how often the address must move.
-
 import HostTools
 import NetworkTypes
 import Testbed
 import Testing
 
+/// One fault on n1 of three nodes, and how often the address must move.
 struct FaultTableRow: Sendable, CustomTestStringConvertible {
   /// The daemon's limit of open files: the lowest with which it starts.
   private static let maxDescriptors = 128

@@ -1,7 +1,6 @@
-// A forged advertisement from a host on the same network, with any values in its fields.
-
 import Glibc
 
+/// A forged advertisement from a host on the same network, with any values in its fields.
 struct ForgedFrame: Sendable {
   var source: String
   var destination: String

@@ -1,9 +1,8 @@
-// A cluster with `connections: keep`, in both address families.
-
 import Status
 import Testbed
 import Testing
 
+/// A cluster with `connections: keep`, in both address families.
 enum KeptConnections {
   static let addresses = [Cluster.address, "fd10::39"]
   static let file = ClusterFile(interval: "300ms", addresses: ["10.0.10.39/24", "fd10::39/64"]).keepingConnections

@@ -1,13 +1,12 @@
-// A reader of the documentation: has the hosts that a page expects, and types its commands.
-//
-// The hosts belong to a test bed, so some commands are stubs: `systemctl` starts the real daemons, `apt-get` installs nothing, and `scp`
-// copies through a shared directory. The tests in Tests/Integration/Packages use the real ones.
-
 import FoundationEssentials
 import Repository
 import Testbed
 import Testing
 
+/// A reader of the documentation: has the hosts that a page expects, and types its commands.
+///
+/// The hosts belong to a test bed, so some commands are stubs: `systemctl` starts the real daemons, `apt-get` installs
+/// nothing, and `scp` copies through a shared directory. The tests in Tests/Integration/Packages use the real ones.
 struct PageReader {
   /// What runs on the hosts before the reader begins.
   enum Environment: String {

@@ -1,9 +1,8 @@
-// A cluster of three web servers with two addresses, and what its admin reads.
-
 import FoundationEssentials
 import Testbed
 import Testing
 
+/// A cluster of three web servers with two addresses, and what its admin reads.
 enum ShopFixture {
   static let file = """
     cluster: shop

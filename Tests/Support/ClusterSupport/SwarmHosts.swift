@@ -1,10 +1,9 @@
-// Hosts with a proxy, Docker, and vipd's image, which may form a Swarm.
-
 import Repository
 import Status
 import Testbed
 import TextOutput
 
+/// Hosts with a proxy, Docker, and vipd's image, which may form a Swarm.
 final class SwarmHosts {
   let testbed: Testbed
   private(set) var engines: [String: DockerEngine] = [:]

@@ -1,12 +1,11 @@
-// The advertisement parser.
-//
-// The first byte of an input controls the harness, and the rest is the message. Bit 0: IPv6. Bits 1 and 2: the checksum
-// is left as it is, or corrected with or without the pseudo-header; random bytes almost never have a valid one. Bit 3:
-// sent to the multicast group.
-
 import NetworkTypes
 import VRRP
 
+/// The advertisement parser.
+///
+/// The first byte of an input controls the harness, and the rest is the message. Bit 0: IPv6. Bits 1 and 2: the
+/// checksum is left as it is, or corrected with or without the pseudo-header; random bytes almost never have a valid
+/// one. Bit 3: sent to the multicast group.
 enum AdvertisementTarget: FuzzTarget {
   static let name = "advertisement"
   static let words: [String] = []

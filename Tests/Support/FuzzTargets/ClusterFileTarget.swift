@@ -1,7 +1,6 @@
-// The parser of the cluster file, with arbitrary bytes.
-
 import Configuration
 
+/// The parser of the cluster file, with arbitrary bytes.
 enum ClusterFileTarget: FuzzTarget {
   static let name = "cluster-file"
 

@@ -1,12 +1,11 @@
-// The control server on a Unix socket. Each input is what one client sends. The server must respond with HTTP or not at all, and
-// must keep answering other clients.
-
 import Daemon
 import Glibc
 import Logging
 import Status
 import TextOutput
 
+/// The control server on a Unix socket. Each input is what one client sends. The server must respond with HTTP or not
+/// at all, and must keep answering other clients.
 enum ControlTarget: FuzzTarget {
   static let name = "control"
 

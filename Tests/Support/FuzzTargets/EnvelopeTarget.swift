@@ -1,8 +1,3 @@
-// The messages between nodes. None may crash a node, even if its sender has the key.
-//
-// An input reaches a real node four times: as an envelope from any host, and sealed by a member as a message, as a
-// status, and as a list of connections. The node then runs on, and its summary, history, and metrics are made.
-
 import Configuration
 import Connections
 import Daemon
@@ -18,6 +13,10 @@ import Status
 import TextOutput
 import VRRP
 
+/// The messages between nodes. None may crash a node, even if its sender has the key.
+///
+/// An input reaches a real node four times: as an envelope from any host, and sealed by a member as a message, as a
+/// status, and as a list of connections. The node then runs on, and its summary, history, and metrics are made.
 public enum EnvelopeTarget: FuzzTarget {
   public static let name = "envelope"
   public static let words = kinds + ["active", "backup", "initialize", "10.0.0.39", time]

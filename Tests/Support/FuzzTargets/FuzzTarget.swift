@@ -1,6 +1,5 @@
-// A parser of untrusted input, and what must hold for any input. libFuzzer generates inputs (Tests/Tools/fuzz). The tests replay the
-// seeds and the kept inputs (`ReplayTests`).
-
+/// A parser of untrusted input, and what must hold for any input. libFuzzer generates inputs (Tests/Tools/fuzz). The
+/// tests replay the seeds and the kept inputs (`ReplayTests`).
 public protocol FuzzTarget: SendableMetatype {
   /// The name on the command line.
   static var name: String { get }

@@ -1,11 +1,10 @@
-// ARP and Neighbor Discovery frames.
-//
-// The first byte of an input controls the harness, and the rest is the frame. If bit 0 is set, the ICMPv6 checksum is corrected;
-// random bytes almost never have a valid one.
-
 import NetworkTypes
 import VRRP
 
+/// ARP and Neighbor Discovery frames.
+///
+/// The first byte of an input controls the harness, and the rest is the frame. If bit 0 is set, the ICMPv6 checksum is
+/// corrected; random bytes almost never have a valid one.
 enum NeighborTarget: FuzzTarget {
   static let name = "neighbors"
   static let words: [String] = []

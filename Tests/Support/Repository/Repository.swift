@@ -1,7 +1,6 @@
-// Where tests find the examples, pages, and scripts of this repository.
-
 import Glibc
 
+/// Where tests find the examples, pages, and scripts of this repository.
 public enum Repository {
   /// The absolute path of the directory with Package.swift, without a slash at its end.
   public static let root = #filePath.split(separator: "/").dropLast(4).map { part in "/\(part)" }.joined()

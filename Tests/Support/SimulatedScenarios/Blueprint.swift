@@ -1,10 +1,9 @@
-// A short description of a cluster for tests, and the configuration of each node that follows from it.
-
 import NetworkTypes
 import RouterTypes
 import Simulator
 import VRRP
 
+/// A short description of a cluster for tests, and the configuration of each node that follows from it.
 public struct Blueprint: Equatable, Sendable {
   public var nodes: [NodePlan] = []
   public var routers: [RouterPlan] = []

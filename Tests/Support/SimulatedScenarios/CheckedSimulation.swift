@@ -1,5 +1,3 @@
-// A simulation that checkers observe at every step.
-
 import NetworkTypes
 import Simulator
 import VRRP
@@ -29,6 +27,7 @@ public struct Violation: Sendable, Hashable, CustomStringConvertible {
   public var description: String { "\(time.transcriptText) \(rule): \(words)" }
 }
 
+/// A simulation that checkers observe at every step.
 public struct CheckedSimulation: Sendable {
   public private(set) var model: ClusterModel
   public private(set) var violations: [Violation] = []

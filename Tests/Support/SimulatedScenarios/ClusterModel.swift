@@ -1,19 +1,18 @@
-// The checkers' model of the simulated cluster. It is built only from trace events, and has its own priority and
-// preemption rules, so that the checkers do not rely on the code that they check.
-//
-// The model is updated with each simulation step. Most guarantees hold only some time after a fault, so the model also
-// tells the checkers when they apply:
-// - A *disturbance* is anything that may cause an election, such as an injected fault, or a node noticing one.
-// - The cluster is *quiet* once the network works and no fault is still in progress; see `quietSince`.
-// - It is *settled* once it has been quiet for long enough to finish any election; see `settlingTime`.
-//
-// The *VRRP network* carries the advertisements. The virtual addresses may be on other networks.
-
 import NetworkTypes
 import RouterTypes
 import Simulator
 import VRRP
 
+/// The checkers' model of the simulated cluster. It is built only from trace events, and has its own priority and
+/// preemption rules, so that the checkers do not rely on the code that they check.
+///
+/// The model is updated with each simulation step. Most guarantees hold only some time after a fault, so the model also
+/// tells the checkers when they apply:
+/// - A *disturbance* is anything that may cause an election, such as an injected fault, or a node noticing one.
+/// - The cluster is *quiet* once the network works and no fault is still in progress; see `quietSince`.
+/// - It is *settled* once it has been quiet for long enough to finish any election; see `settlingTime`.
+///
+/// The *VRRP network* carries the advertisements. The virtual addresses may be on other networks.
 public struct ClusterModel: Sendable {
   public private(set) var nodes: [NodeModel]
   /// All VRIDs that any node has in its configuration.

@@ -1,14 +1,13 @@
-// The mandatory check at the end of each run: 5 s after the last fault, every address that some node can hold must be
-// in exactly one kernel.
-//
-// The other checkers suspend their checks while the cluster is disturbed, so a cluster that never settles could pass
-// them all. This check makes no such exceptions. It works on a copy of the simulation, in which it first repairs the
-// remaining faults. Dead hosts, stopped daemons, drains, and failed health checks stay as they are.
-
 import NetworkTypes
 import Simulator
 import VRRP
 
+/// The mandatory check at the end of each run: 5 s after the last fault, every address that some node can hold must be
+/// in exactly one kernel.
+///
+/// The other checkers suspend their checks while the cluster is disturbed, so a cluster that never settles could pass
+/// them all. This check makes no such exceptions. It works on a copy of the simulation, in which it first repairs the
+/// remaining faults. Dead hosts, stopped daemons, drains, and failed health checks stay as they are.
 struct FinalCheck {
   /// A violation is reported only if it shows in two samples this far apart. A failback may be in progress at any
   /// moment, and two kernels then have the address for one round trip.

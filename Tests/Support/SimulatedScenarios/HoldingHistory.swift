@@ -1,10 +1,9 @@
-// Which nodes held a virtual router's addresses, and when, as far as clients could reach them.
-
 import Failover
 import NetworkTypes
 import Simulator
 import VRRP
 
+/// Which nodes held a virtual router's addresses, and when, as far as clients could reach them.
 public struct HoldingHistory: Sendable {
   private var spells: [VRID: [Spell]]
   /// What the nodes themselves have recorded.

@@ -1,10 +1,9 @@
-// Random faults of single networks, unknown hosts, and attackers, for some of the scenarios that ScenarioGenerator
-// draws. The numbers are of their own, so that all other scenarios stay as they are.
-
 import NetworkTypes
 import Simulator
 import VRRP
 
+/// Random faults of single networks, unknown hosts, and attackers, for some of the scenarios that ScenarioGenerator
+/// draws. The numbers are of their own, so that all other scenarios stay as they are.
 struct NetworkFaults {
   private var random: SplitMix64
   private var scenario: Scenario

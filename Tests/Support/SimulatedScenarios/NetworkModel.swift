@@ -1,10 +1,9 @@
-// The simulated networks as checkers see them: which frames can arrive, and how late.
-
 import NetworkTypes
 import RouterTypes
 import Simulator
 import VRRP
 
+/// The simulated networks as checkers see them: which frames can arrive, and how late.
 struct NetworkModel: Sendable {
   private var networks: Networks
   /// Whether every frame reaches every endpoint of every network, once and in order.

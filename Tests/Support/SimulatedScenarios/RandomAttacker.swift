@@ -1,6 +1,3 @@
-// An attacker on a simulated network. It sees broadcast frames there, and sends packets of all kinds to the hosts:
-// repeated and forged envelopes, claims to addresses, and advertisements.
-
 import Failover
 import NetworkTypes
 import Peers
@@ -8,6 +5,8 @@ import RouterTypes
 import Simulator
 import VRRP
 
+/// An attacker on a simulated network. It sees broadcast frames there, and sends packets of all kinds to the hosts:
+/// repeated and forged envelopes, claims to addresses, and advertisements.
 struct RandomAttacker: Attacker {
   /// What it knows on each network that it has attacked, by interface.
   private var states: [Int: State] = [:]

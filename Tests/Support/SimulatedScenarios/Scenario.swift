@@ -1,10 +1,9 @@
-// A cluster, the events that happen to it, and the expected results.
-
 import NetworkTypes
 import RouterTypes
 import Simulator
 import VRRP
 
+/// A cluster, the events that happen to it, and the expected results.
 public struct Scenario: Equatable, Sendable {
   public var seed: UInt64 = 1
   public var blueprint = Blueprint()

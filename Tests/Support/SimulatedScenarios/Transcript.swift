@@ -1,10 +1,9 @@
-// A run as text, with one line for each notable event.
-
 import NetworkTypes
 import RouterTypes
 import Simulator
 import VRRP
 
+/// A run as text, with one line for each notable event.
 public struct Transcript: Sendable {
   public enum Detail: Sendable {
     case nothing

@@ -1,9 +1,8 @@
-// Future events, ordered by time. Events at the same time are in the order in which they were added.
-
 import HeapModule
 import NetworkTypes
 import VRRP
 
+/// Future events, ordered by time. Events at the same time are in the order in which they were added.
 struct EventQueue: Sendable {
   /// Indirect, because the heap copies its entries for each comparison.
   indirect enum Event: Sendable {

@@ -1,11 +1,10 @@
-// One simulated host: its kernel's state, its files, and vipd.
-
 import Failover
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
+/// One simulated host: its kernel's state, its files, and vipd.
 public struct Host: Sendable {
   let name: String
   /// The content of the cluster file on its disk.

@@ -1,9 +1,9 @@
-// The networks of a simulated cluster. Each host has an interface in each of them, with the same name and index everywhere.
-
 import NetworkTypes
 import RouterTypes
 import VRRP
 
+/// The networks of a simulated cluster. Each host has an interface in each of them, with the same name and index
+/// everywhere.
 public struct Networks: Sendable {
   /// The names of the interfaces. VRRP uses the first one.
   public private(set) var names: [String]

@@ -1,10 +1,9 @@
-// The input of a simulation: the hosts of a cluster, each with its part of the cluster file, and clients, whose
-// neighbor tables show whether traffic would reach the holder.
-
 import NetworkTypes
 import RouterTypes
 import VRRP
 
+/// The input of a simulation: the hosts of a cluster, each with its part of the cluster file, and clients, whose
+/// neighbor tables show whether traffic would reach the holder.
 public struct SimulatedCluster: Sendable, Hashable {
   public var nodes: [NodeSetup]
   /// Hosts that use the virtual addresses, but not VRRP.

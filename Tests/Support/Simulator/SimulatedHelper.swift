@@ -1,6 +1,3 @@
-// The helper that runs one virtual router's notify script on one host. `HookSchedule` decides, as in the daemon, and
-// the script only takes time.
-
 import Configuration
 import HookScheduling
 import NetworkTypes
@@ -19,6 +16,8 @@ public struct ScriptTimes: Sendable, Hashable {
   }
 }
 
+/// The helper that runs one virtual router's notify script on one host. `HookSchedule` decides, as in the daemon, and
+/// the script only takes time.
 struct SimulatedHelper: Sendable {
   static let heartbeatInterval = Duration.milliseconds(500)
   private static let script = Hook(["/usr/local/bin/notify"])

@@ -1,5 +1,3 @@
-// The events of a run, in order. Checkers and transcripts use only these, never the simulator's state.
-
 import Failover
 import NetworkTypes
 import RouterTypes
@@ -16,6 +14,7 @@ public struct Step: Sendable, Hashable {
   }
 }
 
+/// The events of a run, in order. Checkers and transcripts use only these, never the simulator's state.
 public enum TraceEvent: Sendable, Hashable {
   case incident(ExternalEvent)
   /// vipd on this node received an input other than an advertisement.

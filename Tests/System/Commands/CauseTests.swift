@@ -1,5 +1,3 @@
-// Each move has one cause, which the history, the log, and the hooks share, and which vipd has seen.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// Each move has one cause, which the history, the log, and the hooks share, and which vipd has seen.
 @Suite("The cause of a move", .runsClusters, .printsDaemonLogs)
 struct CauseTests {
   /// The check takes a moment, so a failed holder waits for the other node's result before it hands over.

@@ -1,5 +1,3 @@
-// vipctl on a node of a real cluster, with the commands that an admin uses during an outage.
-
 import Status
 import TestTraits
 import Testbed
@@ -8,6 +6,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// vipctl on a node of a real cluster, with the commands that an admin uses during an outage.
 @Suite("vipctl on a running node", .runsClusters, .printsDaemonLogs)
 struct CommandTests {
   private func withDocker(_ body: (Cluster, NodeProcess) async throws -> Void) async throws {

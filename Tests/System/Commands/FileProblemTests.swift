@@ -1,5 +1,3 @@
-// What is wrong with one node's cluster file shows on every node.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// What is wrong with one node's cluster file shows on every node.
 @Suite("Problems with the cluster file", .runsClusters, .printsDaemonLogs)
 struct FileProblemTests {
   @Test("A rejected reload is a warning on all nodes, and only its own node quotes the file")

@@ -1,5 +1,3 @@
-// `vipctl init` on one host. The nginx tutorial's test starts a cluster with its files.
-
 import Configuration
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// `vipctl init` on one host. The nginx tutorial's test starts a cluster with its files.
 @Suite("vipctl init", .runsClusters)
 struct InitTests {
   private static let usual = ["10.0.10.39/24", "--nodes", "n1=10.0.10.31,10.0.10.32"]

@@ -1,6 +1,3 @@
-// What an admin reads first when woken at night: the same words in `vipctl status`, `vipctl probe`, and `vipctl
-// doctor`.
-
 import ProblemTypes
 import Status
 import TestTraits
@@ -10,6 +7,8 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// What an admin reads first when woken at night: the same words in `vipctl status`, `vipctl probe`, and `vipctl
+/// doctor`.
 @Suite("The verdict", .runsClusters, .printsDaemonLogs)
 struct VerdictTests {
   @Test("The first status after the start is no alarm, although the first check is not over")

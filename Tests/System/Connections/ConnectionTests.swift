@@ -1,6 +1,3 @@
-// Open connections while addresses move: they continue after a planned move, and their clients are told after a
-// failure.
-
 import ProblemTypes
 import Status
 import TestTraits
@@ -9,6 +6,8 @@ import Testing
 
 @testable import ClusterSupport
 
+/// Open connections while addresses move: they continue after a planned move, and their clients are told after a
+/// failure.
 @Suite("Open connections", .runsClusters, .printsDaemonLogs)
 struct ConnectionTests {
   @Test("No connection breaks while the address moves through three nodes", arguments: [false, true])

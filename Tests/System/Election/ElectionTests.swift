@@ -1,5 +1,3 @@
-// Which node holds the address in a healthy cluster, and the daemons' status.
-
 import TestTraits
 import Testbed
 import Testing
@@ -8,6 +6,7 @@ import TextOutput
 @testable import ClusterSupport
 @testable import Status
 
+/// Which node holds the address in a healthy cluster, and the daemons' status.
 @Suite("Election", .runsClusters, .printsDaemonLogs)
 struct ElectionTests {
   @Test(

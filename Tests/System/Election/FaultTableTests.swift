@@ -1,12 +1,11 @@
-// The fault table: each fault happens to n1 of three nodes, and is then undone. The address must move the expected number
-// of times, and be on n1 before and after.
-
 import TestTraits
 import Testbed
 import Testing
 
 @testable import ClusterSupport
 
+/// The fault table: each fault happens to n1 of three nodes, and is then undone. The address must move the expected
+/// number of times, and be on n1 before and after.
 @Suite("The fault table", .runsClusters, .printsDaemonLogs)
 struct FaultTableTests {
   private static let rows: [FaultTableRow] = [

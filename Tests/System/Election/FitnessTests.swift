@@ -1,6 +1,3 @@
-// The address follows the health of the managers: the proxy, Docker, and the Swarm's quorum. Docker is a stub here, so that its
-// faults take only seconds.
-
 import Glibc
 import TestTraits
 import Testbed
@@ -10,6 +7,8 @@ import TextOutput
 @testable import ClusterSupport
 @testable import Status
 
+/// The address follows the health of the managers: the proxy, Docker, and the Swarm's quorum. Docker is a stub here, so
+/// that its faults take only seconds.
 @Suite("Health of a manager", .runsClusters, .printsDaemonLogs)
 struct FitnessTests {
   private func withEngines(

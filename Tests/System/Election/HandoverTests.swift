@@ -1,11 +1,10 @@
-// Handovers with real daemons and helpers, and a service that follows the address.
-
 import TestTraits
 import Testbed
 import Testing
 
 @testable import ClusterSupport
 
+/// Handovers with real daemons and helpers, and a service that follows the address.
 @Suite("The handover", .runsClusters, .printsDaemonLogs)
 struct HandoverTests {
   /// The service runs while /run/service exists.

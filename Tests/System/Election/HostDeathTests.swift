@@ -1,11 +1,10 @@
-// The holder's host dies. The next node takes over after Active_Down_Interval. RFC 9568 §6.1
-
 import TestTraits
 import Testbed
 import Testing
 
 @testable import ClusterSupport
 
+/// The holder's host dies. The next node takes over after Active_Down_Interval. RFC 9568 §6.1
 @Suite("The holder's death", .runsClusters, .printsDaemonLogs)
 struct HostDeathTests {
   struct Case: CustomTestStringConvertible {

@@ -1,5 +1,3 @@
-// Planned moves, while a client opens a thousand connections per second.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// Planned moves, while a client opens a thousand connections per second.
 @Suite("Planned moves", .runsClusters, .printsDaemonLogs)
 struct PlannedMoveTests {
   @Test("Planned moves there and back while clients connect: no connection is refused or lost")

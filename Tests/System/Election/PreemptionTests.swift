@@ -1,6 +1,3 @@
-// A node with a higher priority returns. Preempt_Mode of RFC 9568 §6.1, fast preemption, and an unhealthy holder, which neither
-// setting protects.
-
 import HostTools
 import NetworkTypes
 import Status
@@ -10,6 +7,8 @@ import Testing
 
 @testable import ClusterSupport
 
+/// A node with a higher priority returns. Preempt_Mode of RFC 9568 §6.1, fast preemption, and an unhealthy holder,
+/// which neither setting protects.
 @Suite("Preemption", .runsClusters, .printsDaemonLogs)
 struct PreemptionTests {
   /// Runs `body` with a cluster in which n1 is stopped and n2 holds the address.

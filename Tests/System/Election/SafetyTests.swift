@@ -1,5 +1,3 @@
-// There must be exactly one holder, even if the holder's vipd fails or another program removes its address.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// There must be exactly one holder, even if the holder's vipd fails or another program removes its address.
 @Suite("A holder whose vipd fails", .runsClusters, .printsDaemonLogs)
 struct SafetyTests {
   enum Failure: String, CaseIterable, CustomTestStringConvertible {

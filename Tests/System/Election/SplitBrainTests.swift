@@ -1,5 +1,3 @@
-// Two holders that could not receive each other's advertisements, and what happens when they can.
-
 import TestTraits
 import Testbed
 import Testing
@@ -8,6 +6,7 @@ import TextOutput
 @testable import ClusterSupport
 @testable import Status
 
+/// Two holders that could not receive each other's advertisements, and what happens when they can.
 @Suite("Split brain", .runsClusters, .printsDaemonLogs)
 struct SplitBrainTests {
   @Test("When a partition heals, the winner immediately announces the address, and logs the split brain")

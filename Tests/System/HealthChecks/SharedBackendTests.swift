@@ -1,5 +1,3 @@
-// The health checks of all nodes depend on one server.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// The health checks of all nodes depend on one server.
 @Suite("A shared backend", .runsClusters, .printsDaemonLogs)
 struct SharedBackendTests {
   @Test("Its outages move nothing, but a holder that alone cannot reach it hands over")

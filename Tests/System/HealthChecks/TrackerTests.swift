@@ -1,5 +1,3 @@
-// Trackers for processes, scripts, and files, and the priorities that follow from their weights.
-
 import Glibc
 import TestTraits
 import Testbed
@@ -8,6 +6,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Status
 
+/// Trackers for processes, scripts, and files, and the priorities that follow from their weights.
 @Suite("Trackers", .runsClusters, .printsDaemonLogs)
 struct TrackerTests {
   /// Runs `body` with a cluster that tracks a `dockerd` on each node. n1 holds the address.

@@ -1,6 +1,3 @@
-// `vipctl check` must predict for a converted file what keepalived does with the original files: which node holds the address, and
-// which one does after a check has failed on that node. Only a weight that is too small has another effect: in vipd, the address moves.
-
 import FoundationEssentials
 import HostTools
 import NetworkTypes
@@ -10,6 +7,9 @@ import Testing
 
 @testable import ClusterSupport
 
+/// `vipctl check` must predict for a converted file what keepalived does with the original files: which node holds the
+/// address, and which one does after a check has failed on that node. Only a weight that is too small has another
+/// effect: in vipd, the address moves.
 @Suite("Converted keepalived files", .runsClusters, .printsDaemonLogs)
 struct ConvertTests {
   struct Example: Sendable, CustomTestStringConvertible {

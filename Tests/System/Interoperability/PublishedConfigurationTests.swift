@@ -1,6 +1,3 @@
-// The best-known published configuration, with real daemons: as written, no failure of a check can move the address. `vipctl
-// check` warns about it, and the weights that it suggests do move the address.
-
 import Glibc
 import Repository
 import Status
@@ -10,6 +7,8 @@ import Testing
 
 @testable import ClusterSupport
 
+/// The best-known published configuration, with real daemons: as written, no failure of a check can move the address.
+/// `vipctl check` warns about it, and the weights that it suggests do move the address.
 @Suite("The published configuration", .runsClusters, .printsDaemonLogs)
 struct PublishedConfigurationTests {
   /// The fixture with shorter intervals, so that a failover does not take half a minute. The priorities are the same.

@@ -1,5 +1,3 @@
-// A node that is drained for maintenance and then resumed.
-
 import TestTraits
 import Testbed
 import Testing
@@ -7,6 +5,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Status
 
+/// A node that is drained for maintenance and then resumed.
 @Suite("Draining", .runsClusters, .printsDaemonLogs)
 struct DrainTests {
   private func command(_ words: String, on node: String, _ cluster: Cluster) throws -> (status: Int, text: String) {

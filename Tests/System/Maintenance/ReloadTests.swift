@@ -1,5 +1,3 @@
-// Reloads: vipd applies what has changed in the file and leaves the rest alone. An invalid file changes nothing.
-
 import Glibc
 import NetworkTypes
 import Status
@@ -10,6 +8,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// Reloads: vipd applies what has changed in the file and leaves the rest alone. An invalid file changes nothing.
 @Suite("Reload", .runsClusters, .printsDaemonLogs)
 struct ReloadTests {
   enum Way: CaseIterable {

@@ -1,11 +1,10 @@
-// A planned restart, as for an upgrade: vipd ends without a release, and the next one continues within the lease.
-
 import TestTraits
 import Testbed
 import Testing
 
 @testable import ClusterSupport
 
+/// A planned restart, as for an upgrade: vipd ends without a release, and the next one continues within the lease.
 @Suite("Planned restarts", .runsClusters, .printsDaemonLogs)
 struct RestartTests {
   /// The lease lasts five seconds. On a busy machine, the next vipd may need two to start.

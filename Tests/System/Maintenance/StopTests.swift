@@ -1,5 +1,3 @@
-// A planned stop: the holder serves until the successor takes over.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// A planned stop: the holder serves until the successor takes over.
 @Suite("Stopping", .runsClusters, .printsDaemonLogs)
 struct StopTests {
   @Test("SIGTERM: the holder serves until the successor has the address, and no request is lost")

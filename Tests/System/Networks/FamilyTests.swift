@@ -1,5 +1,3 @@
-// IPv4 and IPv6: all addresses of a virtual router move together.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// IPv4 and IPv6: all addresses of a virtual router move together.
 @Suite("Families", .runsClusters, .printsDaemonLogs)
 struct FamilyTests {
   private static let both = ["10.0.10.39/24", "fd10::39/64"]

@@ -1,5 +1,3 @@
-// Links and addresses disappear and return. The node stops participating when it must, reports why, and resumes by itself.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,8 @@ import Testing
 
 @testable import ClusterSupport
 
+/// Links and addresses disappear and return. The node stops participating when it must, reports why, and resumes by
+/// itself.
 @Suite("Links and interfaces", .runsClusters, .printsDaemonLogs)
 struct InterfaceTests {
   /// Waits until the node does not participate, and checks that the reason contains these words.

@@ -1,11 +1,10 @@
-// A virtual router has an IPv4 and an IPv6 address, and hosts lose their own IPv6 addresses.
-
 import TestTraits
 import Testbed
 import Testing
 
 @testable import ClusterSupport
 
+/// A virtual router has an IPv4 and an IPv6 address, and hosts lose their own IPv6 addresses.
 @Suite("A lost address family", .runsClusters, .printsDaemonLogs)
 struct LostFamilyTests {
   private func withoutIPv6(on nodes: [String], _ body: (Cluster) async throws -> Void) async throws {

@@ -1,5 +1,3 @@
-// What the README's two commands say before they build, to users and in containers that cannot run a cluster.
-
 import Repository
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// What the README's two commands say before they build, to users and in containers that cannot run a cluster.
 @Suite("The two commands for a clone", .runsClusters)
 struct FirstCommandsTests {
   private static let asUser = "setpriv --reuid 2001 --regid 2001 --clear-groups"

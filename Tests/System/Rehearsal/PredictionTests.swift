@@ -1,5 +1,3 @@
-// From a cluster file to networks, faults, and predictions, without a kernel.
-
 import Configuration
 import Testing
 
@@ -47,6 +45,7 @@ struct RehearsalNetworkTests {
   }
 }
 
+/// From a cluster file to networks, faults, and predictions, without a kernel.
 @Suite("Predictions of a rehearsal")
 struct PredictionTests {
   private func predict(_ fault: RehearsalFault, _ cluster: ClusterConfiguration) -> (

@@ -1,5 +1,3 @@
-// The privileges of the daemon after its start as root, and those of its scripts, as the kernel reports them.
-
 import Glibc
 import Status
 import TestTraits
@@ -8,6 +6,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// The privileges of the daemon after its start as root, and those of its scripts, as the kernel reports them.
 @Suite("Privileges", .runsClusters, .printsDaemonLogs)
 struct PrivilegeTests {
   /// The fields of a `/proc/…/status`.

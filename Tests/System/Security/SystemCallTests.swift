@@ -1,11 +1,10 @@
-// Nothing may block the VRRP thread. A call that looks harmless can: SIOCGIFINDEX waits for modprobe.
-
 import TestTraits
 import Testbed
 import Testing
 
 @testable import ClusterSupport
 
+/// Nothing may block the VRRP thread. A call that looks harmless can: SIOCGIFINDEX waits for modprobe.
 @Suite("The VRRP thread's system calls", .runsClusters, .printsDaemonLogs)
 struct SystemCallTests {
   /// No ioctl is allowed, and nothing that takes a path.

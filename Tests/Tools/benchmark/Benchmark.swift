@@ -1,12 +1,11 @@
-// `benchmark`: measures the CPU time and the memory of vipd and keepalived, each in a temporary cluster of three nodes.
-// What clients see is the subject of `compare`.
-
 import ArgumentParser
 import Glibc
 import HostTools
 import Testbed
 import TextOutput
 
+/// `benchmark`: measures the CPU time and the memory of vipd and keepalived, each in a temporary cluster of three
+/// nodes. What clients see is the subject of `compare`.
 @main struct Benchmark: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "benchmark", abstract: "Measures the CPU time and the memory of vipd and keepalived.",

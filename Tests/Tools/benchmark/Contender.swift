@@ -1,7 +1,6 @@
-// The daemons that are compared, and the same setup in the configuration format of each.
-
 import Testbed
 
+/// The daemons that are compared, and the same setup in the configuration format of each.
 enum Contender: String, Sendable, CaseIterable, Codable {
   case vipd
   case keepalived

@@ -1,9 +1,8 @@
-// The memory, threads, and CPU time that a daemon uses while nothing fails.
-
 import HostTools
 import NetworkTypes
 import Testbed
 
+/// The memory, threads, and CPU time that a daemon uses while nothing fails.
 struct Footprint: Sendable, Encodable {
   var contender: Contender
   var setup: Contender.Setup

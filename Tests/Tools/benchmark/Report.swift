@@ -1,7 +1,6 @@
-// The results, as a table and as JSON.
-
 import TextOutput
 
+/// The results, as a table and as JSON.
 struct Report: Sendable, Encodable {
   var versions: [String: String] = [:]
   var footprints: [Footprint] = []

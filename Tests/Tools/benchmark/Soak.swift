@@ -1,12 +1,11 @@
-// The soak test: packs years of moves, reloads, failed checks, scripts, and status requests into a few minutes, and
-// records what each process of vipd uses meanwhile.
-
 import Glibc
 import HostTools
 import NetworkTypes
 import Testbed
 import TextOutput
 
+/// The soak test: packs years of moves, reloads, failed checks, scripts, and status requests into a few minutes, and
+/// records what each process of vipd uses meanwhile.
 struct Soak {
   private static let address = "10.0.10.39"
   /// The script check fails while this file is not empty. The path is relative to a node's /run.

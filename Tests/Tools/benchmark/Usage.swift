@@ -1,8 +1,7 @@
-// One process's use of one resource during a soak test, and the rule that tells a leak from noise.
-
 import Glibc
 import HostTools
 
+/// One process's use of one resource during a soak test, and the rule that tells a leak from noise.
 struct Usage: Sendable, Encodable {
   enum Resource: String, Sendable, Encodable, CaseIterable {
     /// Anonymous memory, in KiB.

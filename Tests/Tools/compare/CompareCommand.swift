@@ -1,7 +1,3 @@
-// `compare`: judges vipd by what clients see, beside keepalived.
-//
-// Cases/ has what can be played, Stage/ plays it, and Report/ judges it.
-
 import ArgumentParser
 import FoundationEssentials
 import Glibc
@@ -10,6 +6,9 @@ import Repository
 import Testbed
 import TextOutput
 
+/// `compare`: judges vipd by what clients see, beside keepalived.
+///
+/// Cases/ has what can be played, Stage/ plays it, and Report/ judges it.
 @main struct CompareCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "Tests/Tools/compare/run",

@@ -1,11 +1,10 @@
-// Plays each case three times with each contender. The contenders always run at the same time, so they meet the same
-// load.
-
 import HostTools
 import Simulator
 import Testbed
 import TextOutput
 
+/// Plays each case three times with each contender. The contenders always run at the same time, so they meet the same
+/// load.
 struct Comparison: Sendable {
   private static let runsPerCase = 3
 

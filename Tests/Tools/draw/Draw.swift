@@ -1,8 +1,8 @@
-// `draw SCENARIO FROM TO`: draws a part of a scenario's transcript and writes it to standard output. Times are in seconds.
-
 import FoundationEssentials
 import Glibc
 
+/// `draw SCENARIO FROM TO`: draws a part of a scenario's transcript and writes it to standard output. Times are in
+/// seconds.
 @main struct Draw {
   static func main() {
     let words = CommandLine.arguments.dropFirst().map { $0 }

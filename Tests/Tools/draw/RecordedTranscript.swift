@@ -1,5 +1,4 @@
-// Reads a transcript: which node held an address when, which node each client found, and what happened.
-
+/// Reads a transcript: which node held an address when, which node each client found, and what happened.
 struct RecordedTranscript {
   struct Span {
     var subject: String

@@ -1,8 +1,7 @@
-// Draws a transcript as SVG. Each node has a lane with a bar while its kernel has the address. Each client has a lane in the
-// color of the node that it finds. Numbered marks show events, with a sentence for each below.
-
 import Testbed
 
+/// Draws a transcript as SVG. Each node has a lane with a bar while its kernel has the address. Each client has a lane
+/// in the color of the node that it finds. Numbered marks show events, with a sentence for each below.
 struct TranscriptPicture {
   private let transcript: RecordedTranscript
   private let title: String

@@ -1,9 +1,3 @@
-// `explore digest FIRST-LAST`: the proof that a refactoring has not changed what a node does.
-//
-// It hashes every directive of every node, with its time, the node's next deadline, and the resulting events for kept
-// connections. That includes each packet and each line of the log. Swift's synthesized hashes use values and the order
-// of declarations, but no names. Digests are comparable only between builds with the same compiler.
-
 import Connections
 import Failover
 import Glibc
@@ -37,6 +31,11 @@ private func printDigest<Input>(of title: String, _ inputs: some Collection<Inpu
   print("\(digest.hexadecimal)  \(inputs.count) \(title), \(digest.directiveCount) directives")
 }
 
+/// `explore digest FIRST-LAST`: the proof that a refactoring has not changed what a node does.
+///
+/// It hashes every directive of every node, with its time, the node's next deadline, and the resulting events for kept
+/// connections. That includes each packet and each line of the log. Swift's synthesized hashes use values and the order
+/// of declarations, but no names. Digests are comparable only between builds with the same compiler.
 private final class Digest: Simulation.Observer {
   private struct State {
     var hasher = Hasher()

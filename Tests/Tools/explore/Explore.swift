@@ -1,12 +1,11 @@
-// `explore FIRST-LAST`: simulates every seed of a range with all checkers, and prints the progress and the failures.
-// ExplorationTests does the same for a fixed set of seeds. `explore FILE` runs one scenario, and prints the transcript.
-// `explore base SEED` does that for the base scenario of a seed, as the regression seeds need.
-
 import CLinux
 import Glibc
 import SimulatedScenarios
 import Simulator
 
+/// `explore FIRST-LAST`: simulates every seed of a range with all checkers, and prints the progress and the failures.
+/// ExplorationTests does the same for a fixed set of seeds. `explore FILE` runs one scenario, and prints the
+/// transcript. `explore base SEED` does that for the base scenario of a seed, as the regression seeds need.
 @main struct Explore {
   static func main() {
     let words = CommandLine.arguments.dropFirst()

@@ -1,12 +1,3 @@
-// Runs a fuzz target with generated inputs. libFuzzer keeps the inputs that reach new code and continues from them.
-// `Tests/Tools/fuzz/run` builds and starts this program.
-//
-//     fuzz TARGET [libFuzzer's options and corpus folders]
-//     fuzz TARGET --seeds FOLDER
-//
-// The process aborts if an input violates what the target requires, if the parser traps, or if the address sanitizer finds an
-// error. Add a regular test for each finding.
-
 import FuzzTargets
 import Glibc
 
@@ -23,6 +14,14 @@ import Glibc
 /// Global, because libFuzzer's callback takes no context.
 private nonisolated(unsafe) var chosen: any FuzzTarget.Type = allFuzzTargets[0]
 
+/// Runs a fuzz target with generated inputs. libFuzzer keeps the inputs that reach new code and continues from them.
+/// `Tests/Tools/fuzz/run` builds and starts this program.
+///
+///     fuzz TARGET [libFuzzer's options and corpus folders]
+///     fuzz TARGET --seeds FOLDER
+///
+/// The process aborts if an input violates what the target requires, if the parser traps, or if the address sanitizer
+/// finds an error. Add a regular test for each finding.
 @main
 struct Fuzz {
   static func main() {

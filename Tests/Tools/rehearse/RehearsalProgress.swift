@@ -1,5 +1,3 @@
-// Prints the steps of a rehearsal as they finish. On a terminal, one more line shows the step that is under way.
-
 import Glibc
 import HostTools
 import NetworkTypes
@@ -7,6 +5,7 @@ import Synchronization
 import Testbed
 import TextOutput
 
+/// Prints the steps of a rehearsal as they finish. On a terminal, one more line shows the step that is under way.
 final class RehearsalProgress: Sendable {
   private let text: RehearsalText
   private let leavesStandardOutput: Bool

@@ -1,5 +1,3 @@
-// `Packaging/rehearse`: runs a temporary copy of the cluster on this machine and measures each failover.
-
 import ArgumentParser
 import Configuration
 import ConfigurationFiles
@@ -9,6 +7,7 @@ import Repository
 import Testbed
 import TextOutput
 
+/// `Packaging/rehearse`: runs a temporary copy of the cluster on this machine and measures each failover.
 @main
 struct RehearseCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

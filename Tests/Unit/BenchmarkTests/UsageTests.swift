@@ -1,9 +1,8 @@
-// The soak test must fail on a leak, and on nothing else.
-
 import Testing
 
 @testable import benchmark
 
+/// The soak test must fail on a leak, and on nothing else.
 struct UsageTests {
   private func keepsGrowing(_ resource: Usage.Resource, _ amount: (_ move: Int) -> Int) -> Bool {
     Usage(node: "n1", process: "vipd", resource: resource, samples: (0..<4000).map(amount)).keepsGrowing

@@ -1,10 +1,9 @@
-// The names of the comparison's cases, and which cases are played.
-
 import Testbed
 import Testing
 
 @testable import compare
 
+/// The names of the comparison's cases, and which cases are played.
 struct CaseTests {
   @Test("A seed always draws the same cases, and each can be played again by its name")
   func names() throws {

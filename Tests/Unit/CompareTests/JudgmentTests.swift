@@ -1,5 +1,3 @@
-// How the comparison gets from what clients have seen to its verdict, its exit status, and its page.
-
 import FoundationEssentials
 import NetworkTypes
 import Repository
@@ -8,6 +6,7 @@ import Testing
 @testable import Testbed
 @testable import compare
 
+/// How the comparison gets from what clients have seen to its verdict, its exit status, and its page.
 struct JudgmentTests {
   private static let baseline = Outcome(failedNew: 40, secondsWithoutService: 2.3)
 

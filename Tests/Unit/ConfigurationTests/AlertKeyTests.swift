@@ -1,8 +1,7 @@
-// The key `alerts` takes the entries of `notify`, with its own placeholders, and without roles.
-
 import Configuration
 import Testing
 
+/// The key `alerts` takes the entries of `notify`, with its own placeholders, and without roles.
 struct AlertKeyTests {
   @Test(arguments: [
     ("{http: {url: 'https://ntfy.sh/topic', body: '${status}'}}", "changes of the status go to ntfy.sh\n"),

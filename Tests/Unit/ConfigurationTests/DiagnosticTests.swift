@@ -1,5 +1,3 @@
-// Every error and warning about values and their relations, with its position.
-
 import Configuration
 import Testing
 
@@ -30,6 +28,7 @@ func withTracker(_ lines: [String]) -> String {
   clusterFile(trackers: "trackers:\n  docker:\n" + lines.map { "    \($0)" }.joined(separator: "\n"))
 }
 
+/// Every error and warning about values and their relations, with its position.
 @Suite struct DiagnosticTests {
   @Test func theFileThatTheCasesVaryIsGood() {
     #expect(diagnostics(of: clusterFile()) == [])

@@ -1,5 +1,3 @@
-// The example files of the package, and errors when a file is read from disk.
-
 import Configuration
 import ConfigurationFiles
 import FoundationEssentials
@@ -8,6 +6,7 @@ import Repository
 import Testing
 import VRRP
 
+/// The example files of the package, and errors when a file is read from disk.
 @Suite struct ExampleTests {
   @Test(arguments: exampleNames) func passesTheCheckWithoutAWarning(name: String) throws {
     let report = CheckReport(try load(example: name))

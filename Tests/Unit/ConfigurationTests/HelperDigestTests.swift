@@ -1,9 +1,8 @@
-// The digest by which a helper finds a definition. During an upgrade, vipd and its helpers may differ in version.
-
 import Testing
 
 @testable import Configuration
 
+/// The digest by which a helper finds a definition. During an upgrade, vipd and its helpers may differ in version.
 @Suite("Digests for helpers")
 struct HelperDigestTests {
   @Test("A script with a numeric argument has the same digest as in vipd 0.6")

@@ -1,5 +1,3 @@
-// From the labels of services to virtual routers, and addresses that spread over the nodes.
-
 import NetworkTypes
 import Testing
 import TextOutput
@@ -7,6 +5,7 @@ import VRRP
 
 @testable import Configuration
 
+/// From the labels of services to virtual routers, and addresses that spread over the nodes.
 struct LabelTests {
   private static let nodes = """
     cluster: c

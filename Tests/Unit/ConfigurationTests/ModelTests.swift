@@ -1,5 +1,3 @@
-// The values that valid files are parsed into.
-
 import NetworkTypes
 import RouterTypes
 import Testing
@@ -7,6 +5,7 @@ import VRRP
 
 @testable import Configuration
 
+/// The values that valid files are parsed into.
 @Suite struct ModelTests {
   @Test("Keys that are left out get their defaults")
   func defaults() throws {

@@ -1,8 +1,7 @@
-// Randomly damaged files. The parser accepts each one, or rejects it with a reason and a position. It never traps.
-
 import Configuration
 import Testing
 
+/// Randomly damaged files. The parser accepts each one, or rejects it with a reason and a position. It never traps.
 @Suite struct MutationTests {
   @Test("An example with random bytes changed is accepted or rejected, and crashes nothing", arguments: exampleNames)
   func mutatedBytes(name: String) throws {

@@ -1,9 +1,8 @@
-// The reference of the cluster file is generated from the parser's keys. Every example line in it must parse.
-
 import Testing
 
 @testable import Configuration
 
+/// The reference of the cluster file is generated from the parser's keys. Every example line in it must parse.
 @Suite("Cluster file reference")
 struct ReferenceTests {
   private let reference = ClusterFileReference()

@@ -1,11 +1,10 @@
-// Diagnostics exactly as a terminal shows them.
-
 import Repository
 import Testing
 import TextOutput
 
 @testable import Configuration
 
+/// Diagnostics exactly as a terminal shows them.
 @Suite struct RenderingTests {
   private func report(_ text: String) -> CheckReport {
     CheckReport(ClusterFile.parse(text: text, fileName: "vipd.yaml"))

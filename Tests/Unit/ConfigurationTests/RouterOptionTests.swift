@@ -1,8 +1,7 @@
-// Keys of a virtual router that are wrong, or do not go together.
-
 import Configuration
 import Testing
 
+/// Keys of a virtual router that are wrong, or do not go together.
 @Suite struct RouterOptionTests {
   @Test(
     "An invalid `verify` is reported, and the removed key `units` points to its replacement",

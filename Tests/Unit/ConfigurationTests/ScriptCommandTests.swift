@@ -1,9 +1,8 @@
-// The paths in a command, and what the text of a script shows.
-
 import Configuration
 import Testing
 import VRRP
 
+/// The paths in a command, and what the text of a script shows.
 struct ScriptCommandTests {
   @Test(
     "The paths of a command do not depend on what its program is",

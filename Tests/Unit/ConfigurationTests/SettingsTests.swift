@@ -1,10 +1,9 @@
-// A virtual router's settings on their way from the cluster file to a node.
-
 import Configuration
 import RouterTypes
 import Testing
 import VRRP
 
+/// A virtual router's settings on their way from the cluster file to a node.
 @Suite struct SettingsTests {
   /// One for each property, with another value than the default.
   private static let lines = [

@@ -1,9 +1,8 @@
-// `nodes: swarm`: the managers of a Docker Swarm become the nodes of the file.
-
 import Testing
 
 @testable import Configuration
 
+/// `nodes: swarm`: the managers of a Docker Swarm become the nodes of the file.
 @Suite("Nodes from a Docker Swarm")
 struct SwarmNodesTests {
   private static func manager(_ id: String, _ name: String, _ address: String, order: Int? = nil, day: Int)

@@ -1,9 +1,9 @@
-// Each kind of tracker in every form that the file allows: parsed, described, and written back. Invalid forms are rejected.
-
 import Testing
 
 @testable import Configuration
 
+/// Each kind of tracker in every form that the file allows: parsed, described, and written back. Invalid forms are
+/// rejected.
 @Suite("Tracker kinds in the file")
 struct TrackerKindTests {
   private typealias Kind = ClusterConfiguration.TrackerKind

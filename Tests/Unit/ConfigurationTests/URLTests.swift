@@ -1,9 +1,8 @@
-// URLs in trackers: what the server is told, and what people are shown.
-
 import Configuration
 import Testing
 import TextOutput
 
+/// URLs in trackers: what the server is told, and what people are shown.
 @Suite("URLs of trackers")
 struct URLTests {
   private func outcome(_ tracker: String) -> ClusterFile.Outcome {

@@ -1,8 +1,7 @@
-// What `vipctl check` says about `verify: {failover: true}`.
-
 import Configuration
 import Testing
 
+/// What `vipctl check` says about `verify: {failover: true}`.
 struct VerifyKeyTests {
   @Test(
     "The report describes the rule, or warns that it can never act",

@@ -1,5 +1,3 @@
-// Errors and warnings about virtual routers and `control`, with their positions.
-
 import Configuration
 import Testing
 
@@ -17,6 +15,7 @@ private func many(_ count: Int) -> String {
   "[" + (0..<count).map { "10.0.\($0 / 100 + 1).\($0 % 100 + 100)/16" }.joined(separator: ", ") + "]"
 }
 
+/// Errors and warnings about virtual routers and `control`, with their positions.
 @Suite struct VirtualRouterDiagnosticTests {
   @Test(
     "Mistakes in `addresses` are reported with their position",

@@ -1,8 +1,7 @@
-// Invalid YAML gives an error with a position. It never crashes the parser.
-
 import Configuration
 import Testing
 
+/// Invalid YAML gives an error with a position. It never crashes the parser.
 @Suite struct YAMLTests {
   @Test(
     "Invalid or unsupported YAML is reported with its position",

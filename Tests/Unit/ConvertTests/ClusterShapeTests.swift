@@ -1,11 +1,10 @@
-// Pairs of hosts whose files differ, or that have several instances and networks.
-
 import Configuration
 import Convert
 import NetworkTypes
 import Testing
 import VRRP
 
+/// Pairs of hosts whose files differ, or that have several instances and networks.
 @Suite("Shapes of keepalived clusters")
 struct ClusterShapeTests {
   /// - Parameter text: the file of the hosts `a` and `b`, with `;` for line breaks. `N` is 1 for the first and 2 for the second.

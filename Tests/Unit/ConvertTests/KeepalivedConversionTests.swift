@@ -1,5 +1,3 @@
-// Converts keepalived configurations: a whole cluster, and each pitfall separately.
-
 import Configuration
 import NetworkTypes
 import Testing
@@ -7,6 +5,7 @@ import VRRP
 
 @testable import Convert
 
+/// Converts keepalived configurations: a whole cluster, and each pitfall separately.
 @Suite("Conversion of keepalived.conf")
 struct KeepalivedConversionTests {
   private func convert(

@@ -1,9 +1,8 @@
-// The syntax of keepalived.conf: the examples of keepalived.conf(5), and common variations.
-
 import Testing
 
 @testable import Convert
 
+/// The syntax of keepalived.conf: the examples of keepalived.conf(5), and common variations.
 @Suite("The syntax of keepalived.conf")
 struct KeepalivedStatementTests {
   private func read(

@@ -1,6 +1,3 @@
-// Other hosts that claim an address of this node: reported in the log, the status, and the metrics, and later
-// forgotten.
-
 import Glibc
 import NetworkTypes
 import Status
@@ -12,6 +9,8 @@ import VRRP
 @testable import Daemon
 @testable import Failover
 
+/// Other hosts that claim an address of this node: reported in the log, the status, and the metrics, and later
+/// forgotten.
 @Suite(.usesRealTime) struct AddressClaimTests {
   private static let otherHost = MACAddress(bytes: [2, 0, 0, 0, 0, 9])!
   private static let words =

@@ -1,5 +1,3 @@
-// Reports from other nodes: each transition is published once, and what a report says is checked.
-
 import HostTools
 import Logging
 import NIOCore
@@ -15,6 +13,7 @@ import VRRP
 @testable import Daemon
 @testable import Status
 
+/// Reports from other nodes: each transition is published once, and what a report says is checked.
 @Suite("Reports of other nodes", .usesRealTime)
 final class ClusterWatchTests {
   private let daemon = FakeDaemon()

@@ -1,6 +1,3 @@
-// The problems that a node reports about peers with another configuration, and about advertisements that it must
-// discard.
-
 import NetworkTypes
 import Status
 import TestTraits
@@ -10,6 +7,8 @@ import VRRP
 
 @testable import Daemon
 
+/// The problems that a node reports about peers with another configuration, and about advertisements that it must
+/// discard.
 @Suite(.usesRealTime) struct ConfigMismatchTests {
   private func problems(_ harness: Harness) async -> [String] {
     await harness.runningNode.status().health.problems.map(\.sentence)

@@ -1,5 +1,3 @@
-// Clients must not exhaust, block, or crash the control server.
-
 import NIOCore
 import ProblemTypes
 import Status
@@ -9,6 +7,7 @@ import TextOutput
 
 @testable import Daemon
 
+/// Clients must not exhaust, block, or crash the control server.
 @Suite(.timeLimit(.minutes(3)), .usesRealTime) struct ControlBoundsTests {
   @Test func closesTheOldestIdleConnectionForANewOne() async throws {
     var limits = ControlLimits.patient

@@ -1,5 +1,3 @@
-// The event stream: each client gets all events in order, and a slow client does not delay the others.
-
 import NIOCore
 import Status
 import Synchronization
@@ -8,6 +6,7 @@ import Testing
 
 @testable import Daemon
 
+/// The event stream: each client gets all events in order, and a slow client does not delay the others.
 @Suite(.timeLimit(.minutes(2)), .usesRealTime) struct ControlEventsTests {
   private static func event(_ message: String) -> ControlEvent {
     ControlEvent(time: "2026-03-01T12:00:00.000Z", kind: .tracker, message: message, tracker: "docker", up: false)

@@ -1,10 +1,9 @@
-// The exact metrics, in Prometheus's text format.
-
 import Testing
 
 @testable import Daemon
 @testable import Status
 
+/// The exact metrics, in Prometheus's text format.
 @Suite struct ControlMetricsTests {
   @Test("The sample status gives exactly these metrics")
   func areThese() {

@@ -1,5 +1,3 @@
-// Every route and method of the control server, over TCP and the Unix socket.
-
 import Configuration
 import Glibc
 import Logging
@@ -14,6 +12,7 @@ import TextOutput
 @testable import Daemon
 @testable import Status
 
+/// Every route and method of the control server, over TCP and the Unix socket.
 @Suite(.timeLimit(.minutes(2)), .usesRealTime) struct ControlServerTests {
   @Test(arguments: [ControlTransport.unix, .tcp])
   func answersStatus(transport: ControlTransport) async throws {

@@ -1,5 +1,3 @@
-// The Unix socket: who may connect, and when another vipd may replace it.
-
 import ControlAPI
 import Glibc
 import Logging
@@ -8,6 +6,7 @@ import Testing
 
 @testable import Daemon
 
+/// The Unix socket: who may connect, and when another vipd may replace it.
 @Suite(.timeLimit(.minutes(1)), .usesRealTime) struct ControlSocketTests {
   private let directory = TemporaryDirectory()
   private var path: String { directory.path + "/vipd.sock" }

@@ -1,5 +1,3 @@
-// The event loop alone: order, deadlines, and tasks that wait for a descriptor.
-
 import CLinux
 import Dispatch
 import Glibc
@@ -11,6 +9,7 @@ import Testing
 
 @testable import Daemon
 
+/// The event loop alone: order, deadlines, and tasks that wait for a descriptor.
 @Suite(.usesRealTime) struct EpollLoopTests {
   /// Runs a loop on its own thread while `body` runs.
   private func withLoop(_ body: (EpollLoop) async throws -> Void) async throws {

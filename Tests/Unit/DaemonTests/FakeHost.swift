@@ -1,5 +1,3 @@
-// A simulated host network, and a bench that runs a driver with it.
-
 import CLinux
 import Configuration
 import ControlAPI
@@ -24,6 +22,7 @@ enum HostCall: Equatable, Sendable {
   case frame(on: Int)
 }
 
+/// A simulated host network, and a bench that runs a driver with it.
 final class FakeHost: HostNetwork, @unchecked Sendable {
   // The lock protects all state, because the bench's thread and the loop's thread both use it.
   private let state: Mutex<State>

@@ -1,5 +1,3 @@
-// A node with multicast: where it listens, the source of its advertisements, and which other routers may participate.
-
 import NetworkTypes
 import TestTraits
 import Testing
@@ -8,6 +6,7 @@ import VRRP
 
 @testable import Daemon
 
+/// A node with multicast: where it listens, the source of its advertisements, and which other routers may participate.
 @Suite(.usesRealTime) struct GroupTests {
   private static let eth0 = NetworkInterface(
     index: 2, name: "eth0", hardwareAddress: MACAddress(bytes: [2, 0, 0, 0, 0, 1]), isUp: true,

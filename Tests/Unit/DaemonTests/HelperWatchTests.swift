@@ -1,10 +1,9 @@
-// When a helper is started and replaced.
-
 import NetworkTypes
 import Testing
 
 @testable import Daemon
 
+/// When a helper is started and replaced.
 struct HelperWatchTests {
   private let begin = Instant(sinceBoot: .seconds(100))
 

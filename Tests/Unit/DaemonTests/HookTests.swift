@@ -1,5 +1,3 @@
-// Hooks that run for each role, and the history of transitions.
-
 import Glibc
 import HostTools
 import NetworkTypes
@@ -14,6 +12,7 @@ import VRRP
 @testable import Daemon
 @testable import Failover
 
+/// Hooks that run for each role, and the history of transitions.
 @Suite("Hooks and history", .usesRealTime)
 struct HookTests {
   /// A hook that records its arguments and input in a temporary directory.

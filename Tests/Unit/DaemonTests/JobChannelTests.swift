@@ -1,5 +1,3 @@
-// The order of the messages to a helper.
-
 import CLinux
 import Glibc
 import HostTools
@@ -9,6 +7,7 @@ import Testing
 
 @testable import Daemon
 
+/// The order of the messages to a helper.
 @Suite(.usesRealTime) struct JobChannelTests {
   @Test("A message replaces the waiting one of the same job")
   func replacement() {

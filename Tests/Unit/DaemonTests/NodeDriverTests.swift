@@ -1,6 +1,3 @@
-// The driver with a simulated network: it performs directives in order, counts, undoes only its own changes, and
-// recovers from faults.
-
 import ControlAPI
 import Glibc
 import NetworkTypes
@@ -14,6 +11,8 @@ import VRRP
 @testable import Daemon
 @testable import Failover
 
+/// The driver with a simulated network: it performs directives in order, counts, undoes only its own changes, and
+/// recovers from faults.
 @Suite(.usesRealTime) struct NodeDriverTests {
   private func state(_ harness: Harness) async -> StateName? {
     await harness.runningNode.status().virtualRouters.first?.state

@@ -1,5 +1,3 @@
-// On which interfaces virtual routers run on unusual hosts, and tests of messages and the log's rate limit.
-
 import NetworkTypes
 import RouterTypes
 import Testing
@@ -9,6 +7,7 @@ import VRRP
 @testable import Daemon
 @testable import Failover
 
+/// On which interfaces virtual routers run on unusual hosts, and tests of messages and the log's rate limit.
 @Suite struct PlacementTests {
   private static func interface(
     _ index: Int, _ name: String, up: Bool = true, _ addresses: String...

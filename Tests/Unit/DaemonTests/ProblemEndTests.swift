@@ -1,5 +1,3 @@
-// A problem ends when its cause ends. These are the ones that only a holder can have.
-
 import Glibc
 import NetworkTypes
 import ProblemTypes
@@ -11,6 +9,7 @@ import VRRP
 @testable import Daemon
 @testable import Status
 
+/// A problem ends when its cause ends. These are the ones that only a holder can have.
 @Suite(.usesRealTime) struct ProblemEndTests {
   private func kinds(_ harness: Harness) async -> [Problem.Kind] {
     await harness.runningNode.status().health.problems.map(\.kind)

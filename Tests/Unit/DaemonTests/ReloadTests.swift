@@ -1,5 +1,3 @@
-// Reloads of the cluster file in a running driver.
-
 import ControlAPI
 import Failover
 import Glibc
@@ -11,6 +9,7 @@ import VRRP
 
 @testable import Daemon
 
+/// Reloads of the cluster file in a running driver.
 @Suite(.usesRealTime) struct ReloadTests {
   private func activeHarness() async throws -> Harness {
     let harness = try Harness()

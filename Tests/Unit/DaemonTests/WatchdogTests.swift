@@ -1,5 +1,3 @@
-// Only the VRRP thread may send keep-alives to the service manager's watchdog.
-
 import Glibc
 import Synchronization
 import TestTraits
@@ -7,6 +5,7 @@ import Testing
 
 @testable import Daemon
 
+/// Only the VRRP thread may send keep-alives to the service manager's watchdog.
 @Suite("Watchdog", .usesRealTime)
 struct WatchdogTests {
   @Test("It gets keep-alives while the VRRP thread runs, and none while the thread is blocked")

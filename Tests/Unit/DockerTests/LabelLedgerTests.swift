@@ -1,5 +1,3 @@
-// What is known about labels while containers come and go, and while Docker does not answer.
-
 import Configuration
 import HTTPClient
 import NetworkTypes
@@ -7,6 +5,7 @@ import Testing
 
 @testable import Docker
 
+/// What is known about labels while containers come and go, and while Docker does not answer.
 struct LabelLedgerTests {
   private let start = Instant(sinceBoot: .zero)
 

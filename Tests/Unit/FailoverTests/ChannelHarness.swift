@@ -1,6 +1,3 @@
-// Real nodes that exchange only envelopes, on two networks where every host sees every frame. The attackers are real
-// nodes too: they have a member's cluster file, and another key.
-
 import NetworkTypes
 import ProtocolFixtures
 import RouterTypes
@@ -9,6 +6,8 @@ import VRRP
 @testable import Failover
 @testable import Peers
 
+/// Real nodes that exchange only envelopes, on two networks where every host sees every frame. The attackers are real
+/// nodes too: they have a member's cluster file, and another key.
 struct ChannelHarness {
   /// The network of the first addresses, and the one of the virtual address. They are also the indices of the
   /// interfaces.

@@ -1,5 +1,3 @@
-// Whom a node believes on the channel between nodes, and what attackers and other versions can do there.
-
 import NetworkTypes
 import Peers
 import ProtocolFixtures
@@ -9,6 +7,7 @@ import VRRP
 
 @testable import Failover
 
+/// Whom a node believes on the channel between nodes, and what attackers and other versions can do there.
 @Suite("The channel between nodes")
 struct ChannelTests {
   private typealias Harness = ChannelHarness

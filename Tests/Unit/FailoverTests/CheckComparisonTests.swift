@@ -1,5 +1,3 @@
-// Three nodes whose checks run only when a test says so, which gives each order of results.
-
 import NetworkTypes
 import ProtocolFixtures
 import RouterTypes
@@ -7,6 +5,7 @@ import Testing
 
 @testable import Failover
 
+/// Three nodes whose checks run only when a test says so, which gives each order of results.
 @Suite("A failure that all nodes share")
 struct CheckComparisonTests {
   @Test("Nothing moves at the failure or at the recovery, with or without `rise` and `fall`", arguments: [false, true])

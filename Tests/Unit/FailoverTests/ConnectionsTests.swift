@@ -1,5 +1,3 @@
-// Three nodes exchange their lists in virtual time: what each keeps, forwards, and resets.
-
 import NetworkTypes
 import Peers
 import Simulator
@@ -8,6 +6,7 @@ import VRRP
 
 @testable import Connections
 
+/// Three nodes exchange their lists in virtual time: what each keeps, forwards, and resets.
 struct ConnectionsTests {
   @Test func aKeeperServesUntilItsLastConnectionHasEnded() {
     var cluster = ListCluster(open: 1...2)

@@ -1,5 +1,3 @@
-// The rules at the head of `Election.swift`, one at a time. Whole clusters are in the simulator's scenarios.
-
 import Failover
 import NetworkTypes
 import Peers
@@ -8,6 +6,7 @@ import RouterTypes
 import Testing
 import VRRP
 
+/// The rules at the head of `Election.swift`, one at a time. Whole clusters are in the simulator's scenarios.
 @Suite("The election's rules")
 struct ElectionTests {
   /// A node with priority 100 and an interval of 1 s. Times are in milliseconds.

@@ -1,5 +1,3 @@
-// How a node takes in a changed cluster file.
-
 import Failover
 import NetworkTypes
 import ProtocolFixtures
@@ -7,6 +5,7 @@ import RouterTypes
 import Testing
 import VRRP
 
+/// How a node takes in a changed cluster file.
 @Suite("Changed cluster file")
 struct FileTests {
   private let first = vrid(12)

@@ -1,11 +1,10 @@
-// What a node checks before it believes an advertisement, or its absence.
-
 import Failover
 import NetworkTypes
 import ProtocolFixtures
 import Testing
 import VRRP
 
+/// What a node checks before it believes an advertisement, or its absence.
 @Suite("Advertisements that are forged or missing")
 struct ForgedOrMissingAdvertisementTests {
   private static let key = Signing.Key(id: 1, text: 0..<32)!

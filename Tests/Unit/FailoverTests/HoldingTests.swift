@@ -1,5 +1,3 @@
-// What a holder does beside advertising: it renews its lease, and announces the addresses.
-
 import Failover
 import NetworkTypes
 import ProtocolFixtures
@@ -7,6 +5,7 @@ import Status
 import Testing
 import VRRP
 
+/// What a holder does beside advertising: it renews its lease, and announces the addresses.
 @Suite("Leases and announcements")
 struct HoldingTests {
   /// The milliseconds at which the node gives such a directive.

@@ -1,5 +1,3 @@
-// Messages that packets cause are limited for each sender, so that no host can suppress other messages.
-
 import NetworkTypes
 import ProtocolFixtures
 import Testing
@@ -7,6 +5,7 @@ import VRRP
 
 @testable import Failover
 
+/// Messages that packets cause are limited for each sender, so that no host can suppress other messages.
 @Suite("Limits for messages")
 struct MessageLimitTests {
   private func warnings(_ directives: [Directive]) -> [String] {

@@ -1,5 +1,3 @@
-// Several virtual routers on one node: which ones an event concerns, and what trackers, links, and drains do to each.
-
 import Failover
 import NetworkTypes
 import ProtocolFixtures
@@ -8,6 +6,7 @@ import Status
 import Testing
 import VRRP
 
+/// Several virtual routers on one node: which ones an event concerns, and what trackers, links, and drains do to each.
 @Suite("Participation")
 struct ParticipationTests {
   private let first = vrid(12)

@@ -1,11 +1,10 @@
-// The reconciler against a kernel in memory: wanted minus present.
-
 import Failover
 import NetworkTypes
 import ProtocolFixtures
 import Testing
 import VRRP
 
+/// The reconciler against a kernel in memory: wanted minus present.
 @Suite("The reconciler")
 struct ReconcilerTests {
   private struct Harness {

@@ -1,10 +1,9 @@
-// Real timers fire a little late, and each by a different amount. The simulator's do not.
-
 import NetworkTypes
 import Testing
 
 @testable import Failover
 
+/// Real timers fire a little late, and each by a different amount. The simulator's do not.
 struct RefusedSendsTests {
   @Test(
     "The third refused advertisement counts even if the first was late, but three in a brief time do not",

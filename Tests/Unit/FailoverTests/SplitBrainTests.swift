@@ -1,11 +1,10 @@
-// How a node counts and reports another Active Router.
-
 import Failover
 import NetworkTypes
 import ProtocolFixtures
 import Testing
 import VRRP
 
+/// How a node counts and reports another Active Router.
 @Suite("Split brain")
 struct SplitBrainTests {
   private func reports(_ directives: [Directive]) -> [String] {

@@ -1,11 +1,10 @@
-// Whom a holder names: all cases of the one function.
-
 import Failover
 import ProtocolFixtures
 import RouterTypes
 import Testing
 import VRRP
 
+/// Whom a holder names: all cases of the one function.
 @Suite("The successor")
 struct SuccessionTests {
   struct Row: Sendable, CustomTestStringConvertible {

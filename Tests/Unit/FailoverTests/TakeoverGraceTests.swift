@@ -1,10 +1,9 @@
-// The time in which a new holder's own script may make its checks fail.
-
 import NetworkTypes
 import Testing
 
 @testable import Failover
 
+/// The time in which a new holder's own script may make its checks fail.
 @Suite struct TakeoverGraceTests {
   /// The end of the grace, in seconds, after a holder has seen at these times whether its script runs.
   private func end(after observations: KeyValuePairs<Int, Bool>) -> Int? {

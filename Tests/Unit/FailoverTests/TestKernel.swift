@@ -1,8 +1,7 @@
-// A kernel for the reconciler, which writes down each call.
-
 import Failover
 import NetworkTypes
 
+/// A kernel for the reconciler, which writes down each call.
 struct TestKernel: AddressKernel {
   private(set) var interfaces: [NetworkInterface]
   var now: Instant

@@ -1,5 +1,3 @@
-// A virtual router with IPv4 and IPv6 addresses has one election. Over IPv6 multicast, the file does not have the senders' addresses.
-
 import Failover
 import NetworkTypes
 import ProtocolFixtures
@@ -7,6 +5,8 @@ import RouterTypes
 import Testing
 import VRRP
 
+/// A virtual router with IPv4 and IPv6 addresses has one election. Over IPv6 multicast, the file does not have the
+/// senders' addresses.
 @Suite("Two address families")
 struct TwoFamilyTests {
   private func active(_ own: VirtualRouterConfiguration) -> TestNode {

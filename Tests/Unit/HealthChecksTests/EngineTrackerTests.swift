@@ -1,5 +1,3 @@
-// The tracker kinds `docker` and `swarm`, with a stub that responds as a real Docker was observed to.
-
 import Glibc
 import HTTPClient
 import NetworkTypes
@@ -12,6 +10,7 @@ import Watches
 @testable import Docker
 @testable import HealthChecks
 
+/// The tracker kinds `docker` and `swarm`, with a stub that responds as a real Docker was observed to.
 @Suite("Docker and Swarm trackers", .usesRealTime)
 struct EngineTrackerTests {
   private static let socket = "docker.sock"

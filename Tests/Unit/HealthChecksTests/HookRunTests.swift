@@ -1,5 +1,3 @@
-// One run of a hook: its arguments, environment, and input, its exit status, and its timeout.
-
 import Glibc
 import HostTools
 import TestTraits
@@ -7,6 +5,7 @@ import Testing
 
 @testable import HealthChecks
 
+/// One run of a hook: its arguments, environment, and input, its exit status, and its timeout.
 @Suite("Hook runs", .usesRealTime)
 struct HookRunTests {
   private let host = TrackerHost(descriptors: PollWaiter.shared)

@@ -1,5 +1,3 @@
-// The tracker kinds `unit`, `file`, and `interface`, and processes that are found by their command lines.
-
 import Configuration
 import Glibc
 import NetworkTypes
@@ -10,6 +8,7 @@ import Watches
 
 @testable import HealthChecks
 
+/// The tracker kinds `unit`, `file`, and `interface`, and processes that are found by their command lines.
 @Suite("File, interface, unit, and command line trackers", .usesRealTime)
 struct HostTrackerTests {
   @Test("file: must exist, and changes are reported immediately")

@@ -1,5 +1,3 @@
-// The tracker kinds `http` and `tcp`, with a stub server.
-
 import Glibc
 import NIOCore
 import Synchronization
@@ -11,6 +9,7 @@ import TextOutput
 @testable import HTTPClient
 @testable import HealthChecks
 
+/// The tracker kinds `http` and `tcp`, with a stub server.
 @Suite("HTTP and TCP trackers", .usesRealTime)
 struct ServiceTrackerTests {
   @Test("The request has the method, path, and host name of the check")

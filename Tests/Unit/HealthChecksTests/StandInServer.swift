@@ -1,5 +1,3 @@
-// A stub web server over TCP, TLS, or a Unix socket. Tests decide how it responds, or that it does not.
-
 import CLibssl
 import Glibc
 import NIOCore
@@ -12,6 +10,7 @@ import Testing
 @testable import HTTPClient
 @testable import HealthChecks
 
+/// A stub web server over TCP, TLS, or a Unix socket. Tests decide how it responds, or that it does not.
 final class StandInServer: Sendable {
   struct Request: Sendable, Hashable {
     var method: String

@@ -1,6 +1,3 @@
-// HTTPS with a stub server that uses the same TLS handler, and with OpenSSL's own server: which certificates are accepted, and
-// the message for each that is not.
-
 import CLibssl
 import Glibc
 import TestTraits
@@ -10,6 +7,8 @@ import Testing
 @testable import HTTPClient
 @testable import HealthChecks
 
+/// HTTPS with a stub server that uses the same TLS handler, and with OpenSSL's own server: which certificates are
+/// accepted, and the message for each that is not.
 @Suite("TLS", .usesRealTime)
 struct TLSTests {
   private let directory: TemporaryDirectory

@@ -1,5 +1,3 @@
-// What an HTTP request that follows the addresses sends, and what it makes of the answer.
-
 import Configuration
 import HTTPClient
 import Testing
@@ -7,6 +5,7 @@ import Testing
 @testable import HealthChecks
 @testable import Hooks
 
+/// What an HTTP request that follows the addresses sends, and what it makes of the answer.
 struct WebhookTests {
   private func parse(_ keys: String) -> ClusterFile.Outcome {
     let text = """

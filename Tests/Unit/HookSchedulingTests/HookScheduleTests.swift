@@ -1,5 +1,3 @@
-// The rules at the head of `HookSchedule.swift`, one at a time.
-
 import Configuration
 import HookScheduling
 import NetworkTypes
@@ -7,6 +5,7 @@ import RouterTypes
 import Testing
 import VRRP
 
+/// The rules at the head of `HookSchedule.swift`, one at a time.
 struct HookScheduleTests {
   /// One helper with a lease of 3 s. Its actions are texts such as "script active" and "kill".
   private final class Helper {

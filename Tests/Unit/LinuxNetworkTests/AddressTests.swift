@@ -1,11 +1,10 @@
-// Installs virtual addresses on interfaces and removes them. The kernel's own tools check the result.
-
 import Glibc
 import LinuxNetwork
 import NetworkTypes
 import TestTraits
 import Testing
 
+/// Installs virtual addresses on interfaces and removes them. The kernel's own tools check the result.
 @Suite("Addresses", .needsNamespaces, .usesRealTime)
 struct AddressTests {
   /// A host whose interface `public0` leads to an otherwise empty network.

@@ -1,11 +1,10 @@
-// Which changes the change descriptor reports, and which it filters out.
-
 import Glibc
 import LinuxNetwork
 import NetworkTypes
 import TestTraits
 import Testing
 
+/// Which changes the change descriptor reports, and which it filters out.
 @Suite("Changes of links and addresses", .needsNamespaces, .usesRealTime)
 struct ChangeTests {
   /// A host that has read its interfaces and has no pending notification.

@@ -1,10 +1,9 @@
-// The kernel's tables of sockets and of IPVS, as a little-endian host prints them.
-
 import NetworkTypes
 import Testing
 
 @testable import LinuxNetwork
 
+/// The kernel's tables of sockets and of IPVS, as a little-endian host prints them.
 @Suite struct ConnectionTableTests {
   private static let expected = [
     ClientConnection(from: (ip("10.0.10.250"), 50_000), to: (ip("10.0.10.39"), 80)),

@@ -1,5 +1,3 @@
-// The messages when a system call fails.
-
 import CLibcap
 import Glibc
 import LinuxNetwork
@@ -7,6 +5,7 @@ import NetworkTypes
 import TestTraits
 import Testing
 
+/// The messages when a system call fails.
 @Suite("Failure messages", .needsNamespaces, .usesRealTime)
 struct FailureTests {
   @Test("A missing capability: the message names interface, address, cause, and capability")

@@ -1,9 +1,8 @@
-// A small interpreter for classic BPF, which tests filter programs without a kernel. It supports the instructions that vipd's
-// programs use and rejects all others. Like the kernel's verifier, it rejects jumps out of the program.
-
 import CLinux
 import NetworkTypes
 
+/// A small interpreter for classic BPF, which tests filter programs without a kernel. It supports the instructions that
+/// vipd's programs use and rejects all others. Like the kernel's verifier, it rejects jumps out of the program.
 struct FilterMachine {
   /// The data at offset 0: from the IPv4 header on, or from the IPv6 payload on.
   var data: [UInt8]

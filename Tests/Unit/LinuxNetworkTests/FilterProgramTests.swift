@@ -1,11 +1,10 @@
-// The instructions of the filter program, and its verdicts without a kernel.
-
 import CLinux
 import NetworkTypes
 import Testing
 
 @testable import LinuxNetwork
 
+/// The instructions of the filter program, and its verdicts without a kernel.
 @Suite("Filter program")
 struct FilterProgramTests {
   @Test("An IPv4 filter compiles to these instructions")

@@ -1,5 +1,3 @@
-// Ethernet frames as the other end of the link receives them.
-
 import CLinux
 import Glibc
 import LinuxNetwork
@@ -7,6 +5,7 @@ import NetworkTypes
 import TestTraits
 import Testing
 
+/// Ethernet frames as the other end of the link receives them.
 @Suite("Frames", .needsNamespaces, .usesRealTime)
 struct FrameTests {
   @Test("A frame arrives unchanged")

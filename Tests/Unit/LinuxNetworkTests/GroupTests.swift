@@ -1,11 +1,10 @@
-// VRRP's multicast groups on a link: join, leave, and send. RFC 9568 §5.1.1.2, §5.1.2.2
-
 import Glibc
 import LinuxNetwork
 import NetworkTypes
 import TestTraits
 import Testing
 
+/// VRRP's multicast groups on a link: join, leave, and send. RFC 9568 §5.1.1.2, §5.1.2.2
 @Suite("Multicast groups", .needsNamespaces, .usesRealTime)
 struct GroupTests {
   static let group4 = ip("224.0.0.18")

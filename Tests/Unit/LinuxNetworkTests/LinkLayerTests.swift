@@ -1,11 +1,10 @@
-// VRRP packets at the link layer: received even if a firewall drops them.
-
 import NetworkTypes
 import TestTraits
 import Testing
 
 @testable import LinuxNetwork
 
+/// VRRP packets at the link layer: received even if a firewall drops them.
 @Suite("VRRP at the link layer", .needsNamespaces, .usesRealTime)
 struct LinkLayerTests {
   @Test("Packets that the firewall drops reach a listener, but not vipd", arguments: [IPFamily.ipv4, .ipv6])

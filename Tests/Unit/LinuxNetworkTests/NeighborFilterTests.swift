@@ -1,11 +1,10 @@
-// The verdicts of the filter that watches for other hosts' claims, without a kernel.
-
 import CLinux
 import NetworkTypes
 import Testing
 
 @testable import LinuxNetwork
 
+/// The verdicts of the filter that watches for other hosts' claims, without a kernel.
 @Suite("Neighbor filter")
 struct NeighborFilterTests {
   private static let own = hardware(1)

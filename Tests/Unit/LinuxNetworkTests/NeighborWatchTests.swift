@@ -1,5 +1,3 @@
-// Two hosts with the same address, as their kernels show them to each other.
-
 import CLinux
 import Glibc
 import LinuxNetwork
@@ -7,6 +5,7 @@ import NetworkTypes
 import TestTraits
 import Testing
 
+/// Two hosts with the same address, as their kernels show them to each other.
 @Suite("Address conflicts", .needsNamespaces, .usesRealTime)
 struct NeighborWatchTests {
   private func watched(_ address: IPAddress, on link: NetworkInterface) throws -> WatchedAddress {

@@ -1,11 +1,10 @@
-// VRRP packets between two hosts on a link, and what the kernel filter does with packets from others.
-
 import Glibc
 import LinuxNetwork
 import NetworkTypes
 import TestTraits
 import Testing
 
+/// VRRP packets between two hosts on a link, and what the kernel filter does with packets from others.
 @Suite("VRRP packets", .needsNamespaces, .usesRealTime)
 struct PacketTests {
   @Test("TX-1, TX-3: a packet arrives with source, destination, interface, and TTL or hop limit 255")

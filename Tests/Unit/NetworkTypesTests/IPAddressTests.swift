@@ -1,8 +1,7 @@
-// Parses addresses (RFC 4291 §2.2) and formats them (RFC 5952).
-
 import NetworkTypes
 import Testing
 
+/// Parses addresses (RFC 4291 §2.2) and formats them (RFC 5952).
 @Suite("IP addresses")
 struct IPAddressTests {
   @Test(

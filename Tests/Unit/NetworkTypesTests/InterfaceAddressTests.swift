@@ -1,8 +1,7 @@
-// Addresses with prefix lengths, hardware addresses, and points in time.
-
 import NetworkTypes
 import Testing
 
+/// Addresses with prefix lengths, hardware addresses, and points in time.
 @Suite("Interface addresses")
 struct InterfaceAddressTests {
   @Test(

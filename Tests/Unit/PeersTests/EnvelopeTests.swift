@@ -1,6 +1,3 @@
-// Envelopes and their messages on the wire: what is read is what was written, only the right key opens it, and what a
-// newer version adds is skipped.
-
 import NetworkTypes
 import Peers
 import ProtocolFixtures
@@ -10,6 +7,8 @@ import VRRP
 
 @testable import Peers
 
+/// Envelopes and their messages on the wire: what is read is what was written, only the right key opens it, and what a
+/// newer version adds is skipped.
 @Suite("Envelopes")
 struct EnvelopeTests {
   private static let digits = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"

@@ -1,10 +1,9 @@
-// The JSON of an address's summary, which vipd writes and vipctl reads.
-
 import Testing
 import TextOutput
 
 @testable import Status
 
+/// The JSON of an address's summary, which vipd writes and vipctl reads.
 @Suite("The JSON of an address's summary")
 struct AddressSummaryTests {
   static let rows: [(SuccessorStatus, String)] = [

@@ -1,11 +1,10 @@
-// When alerts are sent, in virtual time, by which node, and what they say.
-
 import NetworkTypes
 import ProblemTypes
 import Testing
 
 @testable import Status
 
+/// When alerts are sent, in virtual time, by which node, and what they say.
 struct AlertTests {
   /// A healthy cluster, except that swarm2 reports these problems.
   private func view(_ problems: [Problem] = [], local: LocalState = swarm1()) -> ClusterView {

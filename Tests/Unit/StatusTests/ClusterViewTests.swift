@@ -1,5 +1,3 @@
-// Which node takes over next, and whether it is ready, from one node's status and the reports of the others.
-
 import ProblemTypes
 import RouterTypes
 import Testing
@@ -8,6 +6,7 @@ import VRRP
 
 @testable import Status
 
+/// Which node takes over next, and whether it is ready, from one node's status and the reports of the others.
 @Suite("The cluster in a node's status")
 struct ClusterViewTests {
   @Test(

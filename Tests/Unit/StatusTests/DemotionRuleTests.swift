@@ -1,5 +1,3 @@
-// When a holder demotes itself: each row takes one condition away from a situation in which it does.
-
 import Failover
 import NetworkTypes
 import ProblemTypes
@@ -7,6 +5,7 @@ import Testing
 
 @testable import Status
 
+/// When a holder demotes itself: each row takes one condition away from a situation in which it does.
 struct DemotionRuleTests {
   /// swarm1 holds the address, and swarm2 is next. Both standbys cannot connect to the address, but to each other.
   struct Situation: Sendable {

@@ -1,10 +1,9 @@
-// When a standby records a move that no other node has recorded.
-
 import NetworkTypes
 import Testing
 
 @testable import Status
 
+/// When a standby records a move that no other node has recorded.
 struct HistoryWriterTests {
   /// What swarm1 records while it follows swarm2.
   ///

@@ -1,11 +1,10 @@
-// The exact JSON that other programs rely on, and its compatibility with newer versions.
-
 import ProblemTypes
 import Testing
 import TextOutput
 
 @testable import Status
 
+/// The exact JSON that other programs rely on, and its compatibility with newer versions.
 @Suite struct NodeStatusTests {
   /// The keys that stay the same in all versions.
   static let promised = NodeStatus(

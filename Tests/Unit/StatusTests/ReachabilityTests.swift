@@ -1,10 +1,9 @@
-// How the attempts of `verify` add up: on one node, among the nodes, and in the history.
-
 import NetworkTypes
 import Testing
 
 @testable import Status
 
+/// How the attempts of `verify` add up: on one node, among the nodes, and in the history.
 @Suite struct ReachabilityTests {
   /// One attempt a second: `+` is answered, `-` fails, `?` is impossible, and a space is none.
   private func play(_ attempts: String) -> (result: Reachability.Result, outages: [Duration]) {

@@ -1,11 +1,10 @@
-// Server-sent events are read as they were written, in whatever pieces the bytes arrive.
-
 import Testing
 import TextOutput
 
 @testable import ControlAPI
 @testable import Status
 
+/// Server-sent events are read as they were written, in whatever pieces the bytes arrive.
 @Suite struct ServerSentEventTests {
   static let event = ControlEvent(
     time: "2026-03-01T12:00:00.250Z", kind: .transition, message: "ingress (IPv4): backup → active", family: .ipv4,

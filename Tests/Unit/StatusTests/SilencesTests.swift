@@ -1,10 +1,9 @@
-// The silences of the last week, as doctor and the metrics show them.
-
 import Testing
 import TextOutput
 
 @testable import Status
 
+/// The silences of the last week, as doctor and the metrics show them.
 struct SilencesTests {
   private static let today = Duration.seconds(1_800_000_000)
 

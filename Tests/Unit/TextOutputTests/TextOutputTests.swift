@@ -1,8 +1,7 @@
-// The format of durations, and text that fits the width of a terminal.
-
 import Testing
 import TextOutput
 
+/// The format of durations, and text that fits the width of a terminal.
 @Suite struct TextOutputTests {
   @Test(arguments: [
     (Duration.zero, "0 ms"), (.milliseconds(-3), "0 ms"), (.milliseconds(35), "35 ms"), (.microseconds(999_700), "1 s"),

@@ -1,11 +1,10 @@
-// From trackers to the priority in the election.
-
 import NetworkTypes
 import ProtocolFixtures
 import RouterTypes
 import Testing
 import VRRP
 
+/// From trackers to the priority in the election.
 @Suite("Effective priority")
 struct FitnessTests {
   /// `docker -120` is a tracker and its weight. Its state is `up`, `down`, or `?` if it was not checked yet.

@@ -1,12 +1,11 @@
-// The receive checks that depend on the configuration: RX-1, RX-2, RX-6, RX-10, RX-11. Discarded advertisements are never passed
-// to a virtual router.
-
 import NetworkTypes
 import ProtocolFixtures
 import RouterTypes
 import Testing
 import VRRP
 
+/// The receive checks that depend on the configuration: RX-1, RX-2, RX-6, RX-10, RX-11. Discarded advertisements are
+/// never passed to a virtual router.
 @Suite("Receive checks")
 struct ReceiveCheckTests {
   /// Changes one field of an advertisement that would otherwise have an effect in every state.

@@ -1,11 +1,10 @@
-// RFC 9568 §6.4 as a table: each state with each event. The ids are those of Protocol.md.
-
 import NetworkTypes
 import ProtocolFixtures
 import RouterTypes
 import Testing
 import VRRP
 
+/// RFC 9568 §6.4 as a table: each state with each event. The ids are those of Protocol.md.
 @Suite("The state machine")
 struct StateMachineTests {
   /// An event at 10 s, for a router with priority 100, an interval of 1 s, and the address 10.0.0.2.

@@ -1,11 +1,10 @@
-// The rules of version 2 that differ from version 3: RFC 3768, and keepalived's `auth_type PASS`.
-
 import NetworkTypes
 import ProtocolFixtures
 import RouterTypes
 import Testing
 import VRRP
 
+/// The rules of version 2 that differ from version 3: RFC 3768, and keepalived's `auth_type PASS`.
 @Suite("Version 2")
 struct Version2Tests {
   private func version2(password: String? = nil, every interval: Int = 100) -> VirtualRouterConfiguration {

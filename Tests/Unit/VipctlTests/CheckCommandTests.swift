@@ -1,5 +1,3 @@
-// `vipctl check` as an admin runs it. ClusterConfigurationTests checks the contents of its messages.
-
 import FoundationEssentials
 import Glibc
 import Repository
@@ -10,6 +8,7 @@ import TextOutput
 
 @testable import ControlTool
 
+/// `vipctl check` as an admin runs it. ClusterConfigurationTests checks the contents of its messages.
 @Suite(.timeLimit(.minutes(2)), .usesRealTime) struct CheckCommandTests {
   private static let good = """
     cluster: swarm-prod

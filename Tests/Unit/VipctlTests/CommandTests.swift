@@ -1,5 +1,3 @@
-// The vipctl binary as an admin runs it, with the daemon's own control server.
-
 import Configuration
 import ControlAPI
 import Docker
@@ -16,6 +14,7 @@ import TextOutput
 @testable import ControlTool
 @testable import Daemon
 
+/// The vipctl binary as an admin runs it, with the daemon's own control server.
 @Suite(.timeLimit(.minutes(3)), .usesRealTime) struct CommandTests {
   @Test func printsTheStatus() async throws {
     try await withDaemon { daemon in

@@ -1,5 +1,3 @@
-// The exact status page in common situations.
-
 import HTTPClient
 import ProblemTypes
 import Testing
@@ -8,6 +6,7 @@ import TextOutput
 @testable import ControlTool
 @testable import Status
 
+/// The exact status page in common situations.
 @Suite struct StatusPageTests {
   @Test("At 80 columns, a move takes two lines, and nothing is cut off")
   func history() {

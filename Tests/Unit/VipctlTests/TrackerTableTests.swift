@@ -1,11 +1,10 @@
-// The trackers in the output of `vipctl status --details`.
-
 import Testing
 import TextOutput
 
 @testable import ControlTool
 @testable import Status
 
+/// The trackers in the output of `vipctl status --details`.
 @Suite struct TrackerTableTests {
   @Test("The table shows each tracker's last result, output, and timeouts")
   func table() {

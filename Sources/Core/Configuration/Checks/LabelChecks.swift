@@ -1,7 +1,6 @@
-// Checks the key `labels`: each address in its ranges must be able to become a virtual router.
-
 import NetworkTypes
 
+/// Checks the key `labels`: each address in its ranges must be able to become a virtual router.
 enum LabelChecks {
   /// An error if the ranges overlap, or have more addresses than there are free VRIDs.
   static func diagnostics(in cluster: ClusterConfiguration, root: YAMLNode) -> Diagnostics {

@@ -1,5 +1,4 @@
-// Finds duplicate and unknown names in the lists of a cluster file. The other checks share these two functions.
-
+/// Finds duplicate and unknown names in the lists of a cluster file. The other checks share these two functions.
 enum NameChecks {
   /// The limit of errors about unknown names in one list, since finding the nearest names takes long.
   private static let maxUnknownNames = 50

@@ -1,10 +1,9 @@
-// Checks the list `nodes` of a cluster file: names, addresses, and priorities.
-//
-// An address owner is a node with priority 255, which has the virtual addresses as its own.
-
 import NetworkTypes
 import VRRP
 
+/// Checks the list `nodes` of a cluster file: names, addresses, and priorities.
+///
+/// An address owner is a node with priority 255, which has the virtual addresses as its own.
 struct NodeChecks {
   private let cluster: ClusterConfiguration
   private let root: YAMLNode

@@ -1,7 +1,6 @@
-// Priorities and weights that the cluster file leaves out, and the limits of those that it gives.
-
 import VRRP
 
+/// Priorities and weights that the cluster file leaves out, and the limits of those that it gives.
 enum PriorityRules {
   /// Limits the work of the checks; no cluster has more nodes.
   static let maxNodes = 32

@@ -1,10 +1,9 @@
-// Checks whether the keys of one virtual router agree with each other, and with the file's nodes and trackers.
-
 import NetworkTypes
 import RouterTypes
 import TextOutput
 import VRRP
 
+/// Checks whether the keys of one virtual router agree with each other, and with the file's nodes and trackers.
 struct VirtualRouterChecks {
   /// An advertisement counts its addresses in one byte. RFC 9568 §5.2.5
   private static let maxAdvertisedAddresses = 255

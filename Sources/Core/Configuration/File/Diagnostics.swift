@@ -1,6 +1,5 @@
-// The errors and warnings that are found while a file is read. They are collected, so that one run reports every error
-// in a file.
-
+/// The errors and warnings that are found while a file is read. They are collected, so that one run reports every error
+/// in a file.
 struct Diagnostics: Error {
   /// The findings so far. `ClusterFile` adds the file's name and the source line at the end.
   var all: [Diagnostic] = []

@@ -1,5 +1,4 @@
-// A file's text in lines, so that diagnostics can show them. Lines and columns are counted as libyaml does it.
-
+/// A file's text in lines, so that diagnostics can show them. Lines and columns are counted as libyaml does it.
 struct SourceText: Sendable {
   /// The text without a byte order mark.
   let bytes: [UInt8]

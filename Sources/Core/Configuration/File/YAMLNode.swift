@@ -1,6 +1,5 @@
-// A YAML document as a tree in which every value has its position. Scalars stay text: the format of a key decides
-// whether `12` is a number, so that YAML's own rules for `off`, `012`, and `1:30` do not apply.
-
+/// A YAML document as a tree in which every value has its position. Scalars stay text: the format of a key decides
+/// whether `12` is a number, so that YAML's own rules for `off`, `012`, and `1:30` do not apply.
 struct YAMLNode: Sendable {
   /// The key that has this value. An element of a list has the key of the list. Empty for the whole file.
   let key: String

@@ -1,12 +1,11 @@
-// The VRRP thread's side of address management. It sends the desired state to the reconciler periodically, and checks
-// that the reconciler confirms each one in time.
-//
-// Only a new desired state renews a lease. So if the VRRP thread hangs, the kernel removes the addresses. If the thread
-// for addresses hangs, no confirmation arrives, and the node stops claiming them.
-
 import NetworkTypes
 import VRRP
 
+/// The VRRP thread's side of address management. It sends the desired state to the reconciler periodically, and checks
+/// that the reconciler confirms each one in time.
+///
+/// Only a new desired state renews a lease. So if the VRRP thread hangs, the kernel removes the addresses. If the
+/// thread for addresses hangs, no confirmation arrives, and the node stops claiming them.
 struct Leases: Sendable {
   /// The sequence number of the last desired state.
   private var number = 0

@@ -1,34 +1,33 @@
-// Decides whether this node holds the addresses of one virtual router. It wraps the state machine of RFC 9568 in the
-// rules that vipd adds, and no other code starts or ends a role. It is a value without a clock or I/O.
-//
-// A member is a peer that runs vipd, and sends its state in hellos on the encrypted channel. A plain peer speaks only
-// VRRP. A node's `Fitness` says how well it would serve: a failed check lowers its priority, and a drain lowers that
-// priority to 1. A stop, a lost link, or a failed check with weight 0 lowers it to 0. A failed check moves the
-// addresses only to a node whose priority is then higher.
-//
-// Comments cite the rules by these names. Architecture.md names the test that fails without each rule.
-//
-// - Hello-as-advertisement rule: a hello in which a member says that it is the holder counts as its advertisement, so a
-//   firewall that drops VRRP does not cause two holders.
-// - Deaf-holder rule: the other nodes ignore a holder that receives no packets, because it cannot serve clients.
-// - Handover rule: the holder picks its successor, and keeps serving until that node has the addresses. It releases
-//   them first only if it cannot serve. A standby preempts only a holder that cannot hand over to it. A handover has
-//   three steps: in the prepare step, the successor confirms that it is ready; in the transfer step, it installs the
-//   addresses; in the release step, the old holder removes them.
-// - One-way-link rule: if a second holder does not receive this holder's packets, it will never yield. So this holder
-//   yields, provided that the other one can serve equally well.
-// - Lease-wait rule: a standby delays its takeover while a silent holder's kernel still replies for the addresses.
-// - Shared-silence rule: standbys that know no holder start their timers from the same moment, so that the best one
-//   wins, and not the one that started first.
-// - Stall rule: a holder that was stalled for longer than its lease becomes a standby, because another node may have
-//   taken over.
-// - Restart rule: if vipd starts and finds its addresses still in the kernel, it continues as the holder.
-
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
+/// Decides whether this node holds the addresses of one virtual router. It wraps the state machine of RFC 9568 in the
+/// rules that vipd adds, and no other code starts or ends a role. It is a value without a clock or I/O.
+///
+/// A member is a peer that runs vipd, and sends its state in hellos on the encrypted channel. A plain peer speaks only
+/// VRRP. A node's `Fitness` says how well it would serve: a failed check lowers its priority, and a drain lowers that
+/// priority to 1. A stop, a lost link, or a failed check with weight 0 lowers it to 0. A failed check moves the
+/// addresses only to a node whose priority is then higher.
+///
+/// Comments cite the rules by these names. Architecture.md names the test that fails without each rule.
+///
+/// - Hello-as-advertisement rule: a hello in which a member says that it is the holder counts as its advertisement, so
+///   a firewall that drops VRRP does not cause two holders.
+/// - Deaf-holder rule: the other nodes ignore a holder that receives no packets, because it cannot serve clients.
+/// - Handover rule: the holder picks its successor, and keeps serving until that node has the addresses. It releases
+///   them first only if it cannot serve. A standby preempts only a holder that cannot hand over to it. A handover has
+///   three steps: in the prepare step, the successor confirms that it is ready; in the transfer step, it installs the
+///   addresses; in the release step, the old holder removes them.
+/// - One-way-link rule: if a second holder does not receive this holder's packets, it will never yield. So this holder
+///   yields, provided that the other one can serve equally well.
+/// - Lease-wait rule: a standby delays its takeover while a silent holder's kernel still replies for the addresses.
+/// - Shared-silence rule: standbys that know no holder start their timers from the same moment, so that the best one
+///   wins, and not the one that started first.
+/// - Stall rule: a holder that was stalled for longer than its lease becomes a standby, because another node may have
+///   taken over.
+/// - Restart rule: if vipd starts and finds its addresses still in the kernel, it continues as the holder.
 public struct Election: Sendable {
   public enum Event: Sendable {
     /// Reevaluates the election under the ``ElectionConditions`` that are passed with the event.

@@ -1,10 +1,9 @@
-// The inputs that an election needs from the rest of the node. `RouterHealth` computes them for each event, so the
-// election does not have to know about trackers or links.
-
 import NetworkTypes
 import RouterTypes
 import VRRP
 
+/// The inputs that an election needs from the rest of the node. `RouterHealth` computes them for each event, so the
+/// election does not have to know about trackers or links.
 public struct ElectionConditions: Sendable {
   public var fitness = Fitness.absent
   /// Why the priority is 0, or why this node is the last resort.

@@ -1,9 +1,8 @@
-// The state of a handover in progress: the successor, and the current step. The logic is in `Election`.
-
 import NetworkTypes
 import RouterTypes
 import VRRP
 
+/// The state of a handover in progress: the successor, and the current step. The logic is in `Election`.
 public struct Handover: Sendable {
   public enum Step: Sendable, Equatable {
     /// The prepare step: the holder waits for the successor to respond that it is ready.

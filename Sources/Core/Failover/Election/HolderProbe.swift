@@ -1,31 +1,31 @@
-// Before a standby takes over from a silent holder, it checks whether that holder still serves clients. This is the
-// lease-wait rule of `Election`.
-//
-// If advertisements stop, VRRP assumes that the holder is dead (FSM-4). But they may only be lost, in which case its
-// vipd responds to a request for a hello. Or only its vipd was killed, in which case its kernel serves clients until
-// the lease ends. So the standby also sends probes (ARP or neighbor solicitations) for the virtual addresses, and for
-// the holder's own address. With the default interval of 1 s:
-//
-//   0 s          2 s          2.5 s        3 s + Skew_Time                5 s
-//   ├────────────┼────────────┼────────────┼──────────────────────────────┤
-//   last         first probe  the lease    Active_Down_Timer              the lease has
-//   advertisement             may end      expires                        certainly ended
-//                ├── regular probes and hello requests, four in each interval ──▶
-//                             ├── fast probes, for as long as the host replies ─┤
-//
-// - If the host is dead, nothing replies. That is established after half an interval, so the standby takes over when
-//   Active_Down_Timer expires, as the RFC says.
-// - If only vipd is dead, the standby waits while the virtual addresses reply. When only the host's own address still
-//   replies, the lease has ended, and the standby takes over without regard to its timer.
-//
-// Any host can reply for an address, so replies delay a takeover only until the lease has certainly ended. The
-// exception is an address that must be free: while no holder is known, it is not taken for as long as any host replies.
-
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
+/// Before a standby takes over from a silent holder, it checks whether that holder still serves clients. This is the
+/// lease-wait rule of `Election`.
+///
+/// If advertisements stop, VRRP assumes that the holder is dead (FSM-4). But they may only be lost, in which case its
+/// vipd responds to a request for a hello. Or only its vipd was killed, in which case its kernel serves clients until
+/// the lease ends. So the standby also sends probes (ARP or neighbor solicitations) for the virtual addresses, and for
+/// the holder's own address. With the default interval of 1 s:
+///
+///     0 s          2 s          2.5 s        3 s + Skew_Time                5 s
+///     ├────────────┼────────────┼────────────┼──────────────────────────────┤
+///     last         first probe  the lease    Active_Down_Timer              the lease has
+///     advertisement             may end      expires                        certainly ended
+///                  ├── regular probes and hello requests, four in each interval ──▶
+///                               ├── fast probes, for as long as the host replies ─┤
+///
+/// - If the host is dead, nothing replies. That is established after half an interval, so the standby takes over when
+///   Active_Down_Timer expires, as the RFC says.
+/// - If only vipd is dead, the standby waits while the virtual addresses reply. When only the host's own address still
+///   replies, the lease has ended, and the standby takes over without regard to its timer.
+///
+/// Any host can reply for an address, so replies delay a takeover only until the lease has certainly ended. The
+/// exception is an address that must be free: while no holder is known, it is not taken for as long as any host
+/// replies.
 public struct HolderProbe: Sendable {
   /// Whether a standby may take over from a silent holder.
   public enum Permission: Sendable {

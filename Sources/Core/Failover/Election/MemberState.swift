@@ -1,10 +1,9 @@
-// What a member has last said about one virtual router, and what its hellos show about the link to it.
-
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
+/// What a member has last said about one virtual router, and what its hellos show about the link to it.
 public struct MemberState: Sendable {
   public var node: String
   /// The member's primary address in this virtual router.

@@ -1,16 +1,15 @@
-// A switch port may forward only many seconds after its link is up. A node behind it hears no holder, and takes over.
-// When the port opens, that node must lose against the real holder, whatever its priority: otherwise it would defeat
-// the failback delay and `preempt: false`.
-//
-// So a node that takes over without having heard any other host is on probation, and advertises a very low priority: 1
-// for the worst node, 2 for the next, and so on. If all nodes are on probation after a reboot of the switch, the best
-// one still wins. The interface's packet counter cannot show that the port is open, because even a blocked port
-// delivers spanning tree frames (BPDUs).
-
 import NetworkTypes
 import RouterTypes
 import VRRP
 
+/// A switch port may forward only many seconds after its link is up. A node behind it hears no holder, and takes over.
+/// When the port opens, that node must lose against the real holder, whatever its priority: otherwise it would defeat
+/// the failback delay and `preempt: false`.
+///
+/// So a node that takes over without having heard any other host is on probation, and advertises a very low priority: 1
+/// for the worst node, 2 for the next, and so on. If all nodes are on probation after a reboot of the switch, the best
+/// one still wins. The interface's packet counter cannot show that the port is open, because even a blocked port
+/// delivers spanning tree frames (BPDUs).
 public struct PortProbation: Sendable {
   /// When the probation ends; nil if the node advertises its real priority.
   public private(set) var end: Instant?

@@ -1,11 +1,10 @@
-// A script that runs at a takeover often restarts the service. Its check then fails for a moment, the next node takes
-// over, and its script does the same, for ever. `FlapDamping` cannot end that loop, because it only delays failbacks.
-//
-// To break the loop, a new holder with such a script gets a grace period. It ignores new check failures while the
-// script runs, and afterwards for as long as the checks need to pass again.
-
 import NetworkTypes
 
+/// A script that runs at a takeover often restarts the service. Its check then fails for a moment, the next node takes
+/// over, and its script does the same, for ever. `FlapDamping` cannot end that loop, because it only delays failbacks.
+///
+/// To break the loop, a new holder with such a script gets a grace period. It ignores new check failures while the
+/// script runs, and afterwards for as long as the checks need to pass again.
 struct TakeoverGrace: Sendable {
   /// When the grace ends; nil while there is none.
   private(set) var end: Instant?

@@ -1,8 +1,7 @@
-// When this node sends hellos to all members: once a second, and immediately when something has changed.
-
 import NetworkTypes
 import Peers
 
+/// When this node sends hellos to all members: once a second, and immediately when something has changed.
 struct HelloSchedule: Sendable {
   enum Kind {
     /// Hellos that need no reply.

@@ -1,13 +1,13 @@
-// Tracks which networks of the virtual addresses this host is attached to, and whether it receives any traffic on them.
-// Hellos report both, so that members can recognize a network that they lack, and a holder that receives nothing.
-//
-// Interfaces are identified by the kernel's index, and networks by a digest (a short hash) of their address.
-
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
+/// Tracks which networks of the virtual addresses this host is attached to, and whether it receives any traffic on
+/// them. Hellos report both, so that members can recognize a network that they lack, and a holder that receives
+/// nothing.
+///
+/// Interfaces are identified by the kernel's index, and networks by a digest (a short hash) of their address.
 struct NetworkWatch: Sendable {
   /// The interfaces that carry virtual addresses.
   private(set) var served: [Int] = []

@@ -1,13 +1,12 @@
-// The election's lines for `--log-level debug`: what the members say, and the steps of a handover.
-//
-// `DebugLog` only reads the node, so it costs nothing unless debug logging is on. It never logs text received from a
-// member, because that text may contain a check's output.
-
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
+/// The election's lines for `--log-level debug`: what the members say, and the steps of a handover.
+///
+/// `DebugLog` only reads the node, so it costs nothing unless debug logging is on. It never logs text received from a
+/// member, because that text may contain a check's output.
 public struct DebugLog: Sendable {
   private var lastLines: Set<String> = []
 

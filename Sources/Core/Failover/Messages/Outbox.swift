@@ -1,11 +1,10 @@
-// Collects what one event causes: directives for the driver, and follow-ups that the node performs once at the end of
-// the event, however many virtual routers have asked for them. Limits messages that could otherwise be logged for every
-// packet.
-
 import NetworkTypes
 import Peers
 import VRRP
 
+/// Collects what one event causes: directives for the driver, and follow-ups that the node performs once at the end of
+/// the event, however many virtual routers have asked for them. Limits messages that could otherwise be logged for
+/// every packet.
 struct Outbox: Sendable {
   struct FollowUps: OptionSet, Sendable {
     let rawValue: UInt16

@@ -1,10 +1,9 @@
-// The input of ``Node``: everything that can happen to it.
-
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
+/// The input of ``Node``: everything that can happen to it.
 public enum NodeEvent: Sendable {
   /// vipd has started. Contains the host's links and addresses.
   /// If the previous vipd has left addresses with a lease, this node continues as the holder.

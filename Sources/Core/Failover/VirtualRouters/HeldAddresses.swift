@@ -1,11 +1,10 @@
-// One virtual router's addresses on this host: what the kernel has been asked for and has confirmed, what it has
-// refused, and when the addresses are announced next.
-
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
+/// One virtual router's addresses on this host: what the kernel has been asked for and has confirmed, what it has
+/// refused, and when the addresses are announced next.
 struct HeldAddresses: Sendable {
   /// The progress of installing the addresses. Hellos report it, because the steps of a handover depend on it.
   ///

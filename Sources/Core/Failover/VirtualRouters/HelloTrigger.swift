@@ -1,5 +1,3 @@
-// Hellos are sent once a second. This file finds the changes of one virtual router that the members must learn sooner.
-
 import NetworkTypes
 import Peers
 import RouterTypes
@@ -39,6 +37,7 @@ struct AnnouncedState: Equatable {
   }
 }
 
+/// Finds the changes of one virtual router that the members must learn before the next regular hello.
 struct HelloTrigger: Sendable {
   private var last: AnnouncedState?
 

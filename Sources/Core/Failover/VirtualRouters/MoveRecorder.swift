@@ -1,8 +1,3 @@
-// Writes each move of the addresses into the history, on only one of the nodes.
-//
-// Normally the node that takes over records the move, with the cause that its predecessor gave. If the new holder
-// cannot know of a move, because it has been Active all the time or does not run vipd, the node that yields records it.
-
 import NetworkTypes
 import RouterTypes
 import TextOutput
@@ -24,6 +19,11 @@ public struct Move: Sendable, Hashable {
   public var splitBrain: Duration?
 }
 
+/// Writes each move of the addresses into the history, on only one of the nodes.
+///
+/// Normally the node that takes over records the move, with the cause that its predecessor gave. If the new holder
+/// cannot know of a move, because it has been Active all the time or does not run vipd, the node that yields records
+/// it.
 struct MoveRecorder: Sendable {
   /// Why the addresses moved in this node's last transition, in the history's words; nil if they did not move, or if
   /// this node has not seen why. The log and the hooks show it too.

@@ -1,11 +1,10 @@
-// How this node came to its present role in one virtual router. Failbacks, hellos, and the detection of split brains
-// depend on it.
-
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
+/// How this node came to its present role in one virtual router. Failbacks, hellos, and the detection of split brains
+/// depend on it.
 public struct RoleHistory: Sendable {
   /// When this node entered its present role.
   public private(set) var since: Instant

@@ -1,13 +1,12 @@
-// Judges how well this node could hold one virtual router, and turns that into the conditions of the election.
-//
-// `Participation` computes the fitness from the trackers, a drain, a pin, and a demotion. This type adds what depends
-// on the other nodes: faults that count only if a peer is better off, and the comparison of failed checks.
-
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
+/// Judges how well this node could hold one virtual router, and turns that into the conditions of the election.
+///
+/// `Participation` computes the fitness from the trackers, a drain, a pin, and a demotion. This type adds what depends
+/// on the other nodes: faults that count only if a peer is better off, and the comparison of failed checks.
 struct RouterHealth: Sendable {
   private(set) var participation: Participation
   private(set) var comparison = CheckComparison()

@@ -1,11 +1,10 @@
-// What one virtual router has been told: its configuration, its interfaces, the members' hellos, and the node's state.
-// The other parts of `RouterController` only read it.
-
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
+/// What one virtual router has been told: its configuration, its interfaces, the members' hellos, and the node's state.
+/// The other parts of `RouterController` only read it.
 struct RouterInputs: Sendable {
   private(set) var configuration: VirtualRouterConfiguration
   /// Whether a reload has removed this virtual router, or this node from it. The node deletes it after its handover.

@@ -1,11 +1,10 @@
-// What people read about one virtual router: lines of the log, events for `vipctl watch`, and entries of the history.
-// No decision of the election depends on this type.
-
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
+/// What people read about one virtual router: lines of the log, events for `vipctl watch`, and entries of the history.
+/// No decision of the election depends on this type.
 struct RouterReporter: Sendable {
   private(set) var splitBrain = SplitBrain()
   /// The number of role changes since vipd started.

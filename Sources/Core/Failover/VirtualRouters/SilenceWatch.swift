@@ -1,11 +1,10 @@
-// Runs one `HolderProbe` for each period in which a standby hears no holder, and tells the election when it may take
-// over.
-
 import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP
 
+/// Runs one `HolderProbe` for each period in which a standby hears no holder, and tells the election when it may take
+/// over.
 struct SilenceWatch: Sendable {
   /// The probes of the present silence; nil until the first one is sent.
   private(set) var probe: HolderProbe?

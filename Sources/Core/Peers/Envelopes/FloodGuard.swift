@@ -1,15 +1,14 @@
-// Bounds the time that hosts without the key can make the VRRP thread spend on envelopes.
-//
-// The kernel's filter cannot verify an envelope. It only checks the *key ID*: four bytes that identify the envelope's
-// key. But an attacker that has seen one envelope can copy its key ID, and flood a *path*: UDP or Ethernet on one
-// interface. Closing that path would cut the members off too.
-//
-// So each envelope also has a *ticket*: a number that changes every second, and that only hosts with the key can
-// predict. On a flooded path, the filter requires a ticket of the current few seconds. If the attacker copies such a
-// ticket too, that ticket is banned, and the members get through again with the next second's ticket.
-
 import NetworkTypes
 
+/// Bounds the time that hosts without the key can make the VRRP thread spend on envelopes.
+///
+/// The kernel's filter cannot verify an envelope. It only checks the *key ID*: four bytes that identify the envelope's
+/// key. But an attacker that has seen one envelope can copy its key ID, and flood a *path*: UDP or Ethernet on one
+/// interface. Closing that path would cut the members off too.
+///
+/// So each envelope also has a *ticket*: a number that changes every second, and that only hosts with the key can
+/// predict. On a flooded path, the filter requires a ticket of the current few seconds. If the attacker copies such a
+/// ticket too, that ticket is banned, and the members get through again with the next second's ticket.
 struct FloodGuard: Sendable {
   /// A path counts as flooded above this rate of useless (invalid, replayed, or outdated) envelopes. Real members cause
   /// only a few: on first contact, and when packets are reordered.

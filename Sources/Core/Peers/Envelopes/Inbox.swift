@@ -1,9 +1,8 @@
-// Opens incoming envelopes that carry hellos, and builds the kernel filter that drops unwanted ones.
-//
-// `FloodGuard.swift` explains key IDs, tickets, and paths.
-
 import NetworkTypes
 
+/// Opens incoming envelopes that carry hellos, and builds the kernel filter that drops unwanted ones.
+///
+/// `FloodGuard.swift` explains key IDs, tickets, and paths.
 struct Inbox: Sendable {
   /// The number of envelopes that no key has opened.
   private(set) var rejected = 0

@@ -1,8 +1,7 @@
-// A piece of a node's encoded status, which may be longer than an envelope.
-
 import NetworkTypes
 import VRRP
 
+/// A piece of a node's encoded status, which may be longer than an envelope.
 public struct StatusPart: Sendable, Hashable {
   /// The digest of the whole status.
   let digest: UInt64

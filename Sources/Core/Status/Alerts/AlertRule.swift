@@ -1,13 +1,12 @@
-// Decides when a node sends its status to one entry of `alerts`. The goal is to send few messages, while the last
-// message always agrees with `vipctl status`.
-//
-// A counter runs up while a message is due, and down to zero otherwise. At 15 s, the node sends its present status.
-// Waiting for a stable status instead would be silent throughout a crash loop.
-//
-// Nothing is saved, and the nodes do not tell each other what they have sent: duplicates are better than silence.
-
 import NetworkTypes
 
+/// Decides when a node sends its status to one entry of `alerts`. The goal is to send few messages, while the last
+/// message always agrees with `vipctl status`.
+///
+/// A counter runs up while a message is due, and down to zero otherwise. At 15 s, the node sends its present status.
+/// Waiting for a stable status instead would be silent throughout a crash loop.
+///
+/// Nothing is saved, and the nodes do not tell each other what they have sent: duplicates are better than silence.
 public struct AlertRule: Sendable {
   /// The timeout for one delivery. It expires before the next attempt is due.
   public static let deliveryTimeout = Duration.seconds(10)

@@ -1,5 +1,3 @@
-// Diagnoses the addresses of one virtual router for the status: what is wrong with them, and which state they are in.
-
 import Failover
 import NetworkTypes
 import Peers
@@ -7,6 +5,7 @@ import ProblemTypes
 import TextOutput
 import VRRP
 
+/// Diagnoses the addresses of one virtual router for the status: what is wrong with them, and which state they are in.
 struct AddressDiagnosis {
   /// A missing holder is reported only after this many advertisement intervals plus `electionMargin`, and never before
   /// `minElectionTime`. Until then, the election may still be running.

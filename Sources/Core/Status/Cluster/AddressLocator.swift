@@ -1,6 +1,3 @@
-// Finds where a virtual router's addresses are. The election names the holder and the successor, and the nodes' reports
-// add the details.
-
 import NetworkTypes
 import Peers
 import ProblemTypes
@@ -30,6 +27,8 @@ struct AddressLocation {
   }
 }
 
+/// Finds where a virtual router's addresses are. The election names the holder and the successor, and the nodes'
+/// reports add the details.
 struct AddressLocator {
   private let cluster: ClusterReports
   private let election: ElectionState

@@ -1,8 +1,7 @@
-// The first line of the status while something is wrong: the likeliest cause, and what it means for the addresses.
-
 import ProblemTypes
 import TextOutput
 
+/// The first line of the status while something is wrong: the likeliest cause, and what it means for the addresses.
 struct Headline {
   /// The problems that keep a node from taking over, with causes before their effects.
   private static let nodeFaults: [Problem.Kind] = [

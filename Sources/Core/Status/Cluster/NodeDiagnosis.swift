@@ -1,11 +1,10 @@
-// Collects the problems of the cluster's nodes for the status: what each one reports, or why no report of it arrives.
-
 import NetworkTypes
 import Peers
 import ProblemTypes
 import TextOutput
 import VRRP
 
+/// Collects the problems of the cluster's nodes for the status: what each one reports, or why no report of it arrives.
 struct NodeDiagnosis {
   /// How long to wait for a peer's first message after a start or reload. The peer may start or reload a little later.
   private static let firstContactTimeout = Duration.seconds(5)

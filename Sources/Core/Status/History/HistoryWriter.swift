@@ -1,10 +1,9 @@
-// Creates the history entries that do not result from a state transition: a holder whose checks fail while it keeps the
-// addresses, and a move to a plain peer.
-
 import NetworkTypes
 import Peers
 import TextOutput
 
+/// Creates the history entries that do not result from a state transition: a holder whose checks fail while it keeps
+/// the addresses, and a move to a plain peer.
 public struct HistoryWriter: Sendable {
   /// The last holder that this node has seen, by the virtual router's name.
   private var observedHolders: [String: ObservedHolder] = [:]

@@ -1,10 +1,9 @@
-// What this node knows first-hand: its own report, and what its election has seen of the other nodes. Holders, roles,
-// and liveness come from here, because hellos are fresher than reports.
-
 import NetworkTypes
 import RouterTypes
 import VRRP
 
+/// What this node knows first-hand: its own report, and what its election has seen of the other nodes. Holders, roles,
+/// and liveness come from here, because hellos are fresher than reports.
 public struct LocalState: Sendable {
   /// This node's name in the cluster file.
   public var name: String

@@ -1,11 +1,10 @@
-// All facts about this node at one moment. Its report, its local state, and its JSON are each derived from this value.
-
 import Configuration
 import Failover
 import NetworkTypes
 import ProblemTypes
 import RouterTypes
 
+/// All facts about this node at one moment. Its report, its local state, and its JSON are each derived from this value.
 public struct StatusSnapshot: Sendable {
   let node: Node
   let configuration: ClusterConfiguration

@@ -1,9 +1,8 @@
-// The message that a node sends to its peers for their status: its report and its recent history. This file limits and
-// validates the contents, and `ReportMessage+Wire.swift` encodes them.
-
 import ProblemTypes
 import TextOutput
 
+/// The message that a node sends to its peers for their status: its report and its recent history. This type limits and
+/// validates the contents, and `ReportMessage+Wire.swift` encodes them.
 public struct ReportMessage: Sendable, Hashable {
   public var report: NodeReport
   /// The node's latest transitions, the oldest first.

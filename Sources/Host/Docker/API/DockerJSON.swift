@@ -1,8 +1,7 @@
-// Reads Docker's JSON into Swift's names, so that no type needs its own coding keys.
-
 import FoundationEssentials
 import HTTPClient
 
+/// Reads Docker's JSON into Swift's names, so that no type needs its own coding keys.
 public enum DockerJSON {
   /// `NodeID` becomes `nodeID`, and `ID` becomes `id`. The keys of dictionaries, such as labels, stay as they are.
   public static func decode<Value: Decodable>(_ type: Value.Type, from bytes: some Sequence<UInt8>)

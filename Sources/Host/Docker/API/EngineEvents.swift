@@ -1,9 +1,8 @@
-// Docker's stream of events, which wakes a check as soon as something has changed. Its content is never read.
-
 import HostTools
 import NetworkTypes
 import Watches
 
+/// Docker's stream of events, which wakes a check as soon as something has changed. Its content is never read.
 public struct EngineEvents: Sendable {
   /// What the stream reports. It also ends when dockerd does.
   public enum Topic: Sendable {

@@ -1,10 +1,9 @@
-// The containers of some services on this host, and which of them are about to end. This needs no Swarm quorum.
-//
-// Each request names the containers that it is about. So no other container can make a response too large to read.
-
 import Glibc
 import HTTPClient
 
+/// The containers of some services on this host, and which of them are about to end. This needs no Swarm quorum.
+///
+/// Each request names the containers that it is about. So no other container can make a response too large to read.
 public struct ContainerSurvey: Sendable {
   /// What Docker's last events say about a container that it lists as running.
   enum Lifecycle {

@@ -1,8 +1,3 @@
-// The labels of this host's own containers: those of Compose, of `docker run`, and of the tasks on a Swarm's worker.
-//
-// Docker shows an image's labels as those of its containers. They count for nothing, because an image must not be able
-// to ask for an address.
-
 import Configuration
 import Glibc
 import HTTPClient
@@ -11,6 +6,10 @@ import NetworkTypes
 import ProblemTypes
 import Synchronization
 
+/// The labels of this host's own containers: those of Compose, of `docker run`, and of the tasks on a Swarm's worker.
+///
+/// Docker shows an image's labels as those of its containers. They count for nothing, because an image must not be able
+/// to ask for an address.
 struct ContainerLabels: Sendable {
   /// The services whose containers ask for addresses, except the services that `SwarmLabels` has already.
   var services: [LabeledService] = []

@@ -1,7 +1,3 @@
-// Combines Docker's answers into one report: which services ask for addresses, and which of them work here.
-//
-// Without an answer, what was known last stays. Only "healthy" expires.
-
 import Configuration
 import HTTPClient
 import NetworkTypes
@@ -21,6 +17,9 @@ public struct LabelReport: Codable, Sendable, Hashable {
   public init() {}
 }
 
+/// Combines Docker's answers into one report: which services ask for addresses, and which of them work here.
+///
+/// Without an answer, what was known last stays. Only "healthy" expires.
 struct LabelLedger {
   /// For this time, a container that has gone is a failed check. So its end is an ordinary handover, and its
   /// replacement finds the virtual router as it was.

@@ -1,11 +1,3 @@
-// Decides when to ask Docker about labels: after each of its events, and now and then in case one was missed.
-//
-// A failover waits only for the list of this host's containers. The Swarm may hang for 20 s, so its requests have their
-// own connection, and the loop goes on without their answer.
-//
-// A round is one pass of the loop: ask for the containers, ask the Swarm, and report what has changed. The "slow
-// request" fetches what no failover needs: the Swarm's labels, and hints about misspelled labels.
-
 import Configuration
 import HTTPClient
 import HostTools
@@ -13,6 +5,13 @@ import NetworkTypes
 import ProblemTypes
 import Watches
 
+/// Decides when to ask Docker about labels: after each of its events, and now and then in case one was missed.
+///
+/// A failover waits only for the list of this host's containers. The Swarm may hang for 20 s, so its requests have
+/// their own connection, and the loop goes on without their answer.
+///
+/// A round is one pass of the loop: ask for the containers, ask the Swarm, and report what has changed. The "slow
+/// request" fetches what no failover needs: the Swarm's labels, and hints about misspelled labels.
 public struct LabelWatch {
   /// The time between two rounds while nothing happens.
   private static let idleInterval = Duration.seconds(10)

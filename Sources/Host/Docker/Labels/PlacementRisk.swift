@@ -1,9 +1,8 @@
-// Warns if the Swarm may run a labeled service only where its address cannot follow.
-
 import Configuration
 import ProblemTypes
 import TextOutput
 
+/// Warns if the Swarm may run a labeled service only where its address cannot follow.
 struct PlacementRisk {
   let service: SwarmService
   let swarmNodes: [SwarmNode]

@@ -1,9 +1,8 @@
-// The labels of a Swarm's services. Only a manager with a quorum can read them.
-
 import Configuration
 import HTTPClient
 import ProblemTypes
 
+/// The labels of a Swarm's services. Only a manager with a quorum can read them.
 struct SwarmLabels: Sendable {
   /// The services that ask for addresses.
   var services: [LabeledService] = []

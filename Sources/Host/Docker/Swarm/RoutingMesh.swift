@@ -1,12 +1,11 @@
-// Finds the services that use Docker Swarm's routing mesh.
-//
-// The routing mesh publishes a service's port on every node of the Swarm, and passes each connection to a task on any
-// node.
-
 import Configuration
 import HTTPClient
 import Watches
 
+/// Finds the services that use Docker Swarm's routing mesh.
+///
+/// The routing mesh publishes a service's port on every node of the Swarm, and passes each connection to a task on any
+/// node.
 public enum RoutingMesh {
   /// A list of all services is large, and rarely changes.
   private static let interval = Duration.seconds(10)

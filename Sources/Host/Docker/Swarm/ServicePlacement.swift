@@ -1,8 +1,7 @@
-// Whether the Swarm wants a service on this host. That tells a failure from a service that simply runs elsewhere.
-
 import Configuration
 import HTTPClient
 
+/// Whether the Swarm wants a service on this host. That tells a failure from a service that simply runs elsewhere.
 public enum ServicePlacement: Sendable, Hashable {
   /// A replica belongs here, or waits for any node. The error is Docker's reason why it does not run.
   case wanted(error: String?)

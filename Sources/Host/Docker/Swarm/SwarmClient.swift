@@ -1,5 +1,3 @@
-// Finds out whether this host is a working manager of a Swarm.
-
 import Glibc
 import HTTPClient
 import Synchronization
@@ -23,6 +21,7 @@ public struct SwarmSnapshot: Sendable, Hashable {
   public var words: String
 }
 
+/// Finds out whether this host is a working manager of a Swarm.
 public final class SwarmClient: Sendable {
   enum Role {
     case manager(ownID: String, nodes: [SwarmNode])

@@ -1,7 +1,3 @@
-// The tracker kind `docker`: does dockerd respond in time, and does a service have a healthy container on this host?
-//
-// This uses Docker's API, because a dockerd process can also be stopped, deadlocked, or starting, which takes seconds.
-
 import Configuration
 import Docker
 import HTTPClient
@@ -9,6 +5,9 @@ import HostTools
 import NetworkTypes
 import Watches
 
+/// The tracker kind `docker`: does dockerd respond in time, and does a service have a healthy container on this host?
+///
+/// This uses Docker's API, because a dockerd process can also be stopped, deadlocked, or starting, which takes seconds.
 struct DockerProbe: Probe {
   /// What Docker says about the service's containers. The survey is nil if Docker responds, and no container matters.
   private typealias Response = Result<ContainerSurvey?, ConnectionFailure>

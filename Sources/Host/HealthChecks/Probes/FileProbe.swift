@@ -1,6 +1,3 @@
-// The tracker kind `file`: does the file exist, or which number does it contain? Admins and other programs control a
-// node's priority this way.
-
 import CLinux
 import Configuration
 import Glibc
@@ -9,6 +6,8 @@ import NetworkTypes
 import TextOutput
 import Watches
 
+/// The tracker kind `file`: does the file exist, or which number does it contain? Admins and other programs control a
+/// node's priority this way.
 struct FileProbe: Probe {
   private let path: String
   private var request: OpenRequest<(result: CheckResult, changes: ChangeWatch?)>

@@ -1,9 +1,8 @@
-// The tracker kind `interface`: does another link of this host have carrier, for example the uplink to the Internet?
-
 import CLinux
 import NetworkTypes
 import Watches
 
+/// The tracker kind `interface`: does another link of this host have carrier, for example the uplink to the Internet?
 struct InterfaceProbe: Probe {
   let name: String
   let changes = ChangeWatch.links()

@@ -1,8 +1,3 @@
-// The tracker kind `process`: are enough processes of a name running?
-//
-// While enough run, this watches only them: a pidfd reports the end of a process immediately, and each interval checks
-// them again. When one is missing, it searches all of /proc, immediately and then at each interval.
-
 import CLinux
 import Configuration
 import Glibc
@@ -11,6 +6,10 @@ import NetworkTypes
 import TextOutput
 import Watches
 
+/// The tracker kind `process`: are enough processes of a name running?
+///
+/// While enough run, this watches only them: a pidfd reports the end of a process immediately, and each interval checks
+/// them again. When one is missing, it searches all of /proc, immediately and then at each interval.
 struct ProcessProbe: Probe {
   /// The time within which the start of a process is noticed, whatever the interval. Its end is noticed immediately.
   private static let maxSearchInterval = Duration.seconds(1)

@@ -1,10 +1,9 @@
-// The tracker kind `script`. There is at most one run at a time, and a result at the timeout at the latest, even if the
-// script, its children, or the file system hang.
-
 import Configuration
 import TextOutput
 import Watches
 
+/// The tracker kind `script`. There is at most one run at a time, and a result at the timeout at the latest, even if
+/// the script, its children, or the file system hang.
 struct ScriptProbe: Probe {
   /// How long `stop` waits for a killed run to end.
   private static let killTimeout = Duration.seconds(1)

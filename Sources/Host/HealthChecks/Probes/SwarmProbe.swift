@@ -1,12 +1,11 @@
-// The tracker kind `swarm`: is this node a manager of a Swarm with a quorum? While a healthy Swarm elects a leader, its
-// managers do not respond for up to 15 s. So signs of a lost quorum count only after the grace period.
-
 import Configuration
 import Docker
 import NetworkTypes
 import TextOutput
 import Watches
 
+/// The tracker kind `swarm`: is this node a manager of a Swarm with a quorum? While a healthy Swarm elects a leader,
+/// its managers do not respond for up to 15 s. So signs of a lost quorum count only after the grace period.
 struct SwarmProbe: Probe {
   private let swarm: SwarmClient
   private var request: OpenRequest<SwarmSnapshot>

@@ -1,12 +1,11 @@
-// The tracker kind `unit`: does a systemd unit have a process? The unit's control group has the unit's name, and
-// reports immediately when its last process ends. This works even if systemd does not respond.
-
 import Configuration
 import Glibc
 import HostTools
 import NetworkTypes
 import Watches
 
+/// The tracker kind `unit`: does a systemd unit have a process? The unit's control group has the unit's name, and
+/// reports immediately when its last process ends. This works even if systemd does not respond.
 struct UnitProbe: Probe {
   private let name: String
   private let groups: ControlGroups

@@ -1,11 +1,3 @@
-// One run of a script, in its own process group.
-//
-// A script runs as its configured `user`, or else as this process's user. Only as root does it have capabilities:
-// execve(2) leaves other users only ambient ones, and vipd has none. The program's file may still grant its own.
-// capabilities(7)
-//
-// The group is killed before its first process is reaped. Afterwards, another process could get the same number.
-
 import CLinux
 import Glibc
 import HostTools
@@ -14,6 +6,13 @@ import Synchronization
 import SystemPackage
 import Watches
 
+/// One run of a script, in its own process group.
+///
+/// A script runs as its configured `user`, or else as this process's user. Only as root does it have capabilities:
+/// execve(2) leaves other users only ambient ones, and vipd has none. The program's file may still grant its own.
+/// capabilities(7)
+///
+/// The group is killed before its first process is reaped. Afterwards, another process could get the same number.
 struct ScriptExecution: Sendable {
   let script: Invocation
   let descriptors: any DescriptorWaiting

@@ -1,10 +1,9 @@
-// One run of a script or a hook, which may not end when it is killed, and its output.
-
 import Glibc
 import Synchronization
 import TextOutput
 import Watches
 
+/// One run of a script or a hook, which may not end when it is killed, and its output.
 final class ScriptRun: Sendable {
   private struct State {
     var pid: pid_t?

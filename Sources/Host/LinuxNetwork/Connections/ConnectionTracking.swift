@@ -1,11 +1,10 @@
-// Reads the TCP connections to virtual addresses from the kernel's connection tracking. Unlike the list of sockets, it
-// also has those that NAT passes to a container, and it reports changes.
-
 import CLibnl
 import CLinux
 import Glibc
 import NetworkTypes
 
+/// Reads the TCP connections to virtual addresses from the kernel's connection tracking. Unlike the list of sockets, it
+/// also has those that NAT passes to a container, and it reports changes.
 final class ConnectionTracking {
   private let requests: NetlinkSocket
   private let reports: NetlinkSocket

@@ -1,14 +1,13 @@
-// The rtnetlink requests for an address whose old connections this host keeps. As commands, they are:
-//
-//     ip address add ADDRESS dev lo metric 112113 valid_lft 4
-//     ip route add local ADDRESS dev lo table 9112
-//     ip rule add pref 112 to ADDRESS fwmark 0x40000000/0x40000000 lookup 9112
-//     ip route del local ADDRESS dev lo table local
-
 import CLibnl
 import Glibc
 import NetworkTypes
 
+/// The rtnetlink requests for an address whose old connections this host keeps. As commands, they are:
+///
+///     ip address add ADDRESS dev lo metric 112113 valid_lft 4
+///     ip route add local ADDRESS dev lo table 9112
+///     ip rule add pref 112 to ADDRESS fwmark 0x40000000/0x40000000 lookup 9112
+///     ip route del local ADDRESS dev lo table local
 struct KeptAddress {
   /// The kept address, as a /32 or /128.
   private let address: InterfaceAddress

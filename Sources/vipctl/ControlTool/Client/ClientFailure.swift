@@ -1,5 +1,3 @@
-// Why a request to vipd failed, and what to do about it.
-
 import Glibc
 import HTTPClient
 import Status
@@ -11,6 +9,7 @@ enum HTTPStatusCode {
   static let serviceUnavailable = 503
 }
 
+/// Why a request to vipd failed, and what to do about it.
 enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
   /// No connection, with the value of `errno`.
   case unreachable(ServiceEndpoint, code: CInt)

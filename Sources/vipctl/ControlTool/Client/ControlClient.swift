@@ -1,11 +1,10 @@
-// The requests that vipctl sends to vipd.
-
 import ControlAPI
 import HTTPClient
 import HostTools
 import Status
 import TextOutput
 
+/// The requests that vipctl sends to vipd.
 struct ControlClient: Sendable {
   /// The `Host` header. It is not the name in the URL: vipd refuses names with a domain, which a web page could have
   /// chosen.

@@ -1,6 +1,3 @@
-// vipctl check: reports the errors in a cluster file, and summarizes what it does. Needs neither privileges nor a
-// running vipd.
-
 import ArgumentParser
 import Configuration
 import ConfigurationFiles
@@ -8,6 +5,8 @@ import Doctor
 import HostTools
 import NetworkTypes
 
+/// vipctl check: reports the errors in a cluster file, and summarizes what it does. Needs neither privileges nor a
+/// running vipd.
 struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "check",

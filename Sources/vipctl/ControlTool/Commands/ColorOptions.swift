@@ -1,9 +1,8 @@
-// The option `--color`.
-
 import ArgumentParser
 import HostTools
 import TextOutput
 
+/// The option `--color`.
 struct ColorOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(

@@ -1,12 +1,11 @@
-// Reads the scripts and included files that a keepalived.conf names, for `vipctl convert`. The module Convert is pure,
-// and cannot do that itself.
-
 import Configuration
 import Convert
 import Glibc
 import HealthChecks
 import HostTools
 
+/// Reads the scripts and included files that a keepalived.conf names, for `vipctl convert`. The module Convert is pure,
+/// and cannot do that itself.
 enum ConversionFiles {
   private static let keepalivedDirectory = "/etc/keepalived/"
 

@@ -1,6 +1,3 @@
-// vipctl convert: converts the keepalived.conf of several hosts to one cluster file, and reports everything that
-// differs.
-
 import ArgumentParser
 import Configuration
 import Convert
@@ -10,6 +7,8 @@ import HostTools
 import NetworkTypes
 import TextOutput
 
+/// vipctl convert: converts the keepalived.conf of several hosts to one cluster file, and reports everything that
+/// differs.
 struct ConvertCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "convert",

@@ -1,11 +1,10 @@
-// The options for connecting to vipd.
-
 import ArgumentParser
 import Configuration
 import ConfigurationFiles
 import HTTPClient
 import HostTools
 
+/// The options for connecting to vipd.
 struct DaemonOptions: ParsableArguments {
   static let standardSocket = "/run/vipd/vipd.sock"
 

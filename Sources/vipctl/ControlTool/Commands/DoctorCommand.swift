@@ -1,5 +1,3 @@
-// vipctl doctor: finds problems on this host and its network, and says what to do.
-
 import ArgumentParser
 import Configuration
 import ConfigurationFiles
@@ -13,6 +11,7 @@ import ProblemTypes
 import Status
 import TextOutput
 
+/// vipctl doctor: finds problems on this host and its network, and says what to do.
 struct DoctorCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "doctor",

@@ -1,13 +1,12 @@
-// vipctl drain and vipctl resume: for the maintenance of a node. `resume` also ends a move.
-//
-// Old connections are those that were open on this node when its addresses moved. The new holder forwards their packets
-// to this node. In all functions, `before` is the status from before the drain.
-
 import ArgumentParser
 import HostTools
 import Status
 import TextOutput
 
+/// vipctl drain: takes a node out for maintenance.
+///
+/// Old connections are those that were open on this node when its addresses moved. The new holder forwards their
+/// packets to this node. In all functions, `before` is the status from before the drain.
 struct DrainCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "drain",
@@ -142,6 +141,7 @@ private struct DrainProgress {
   }
 }
 
+/// vipctl resume: ends a drain, a demotion, or a move.
 struct ResumeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "resume", abstract: "End a drain, a demotion, or a move, and return this node to normal operation.")

@@ -1,11 +1,10 @@
-// vipctl explain: describes the keys of the cluster file.
-
 import ArgumentParser
 import Configuration
 import ControlAPI
 import HostTools
 import TextOutput
 
+/// vipctl explain: describes the keys of the cluster file.
 struct ExplainCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "explain",

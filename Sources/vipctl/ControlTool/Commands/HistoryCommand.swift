@@ -1,11 +1,10 @@
-// vipctl history: when the addresses moved, and why.
-
 import ArgumentParser
 import HostTools
 import ProblemTypes
 import Status
 import TextOutput
 
+/// vipctl history: when the addresses moved, and why.
 struct HistoryCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "history",

@@ -1,5 +1,3 @@
-// vipctl init: writes a first cluster file and the cluster key, and prints the remaining steps.
-
 import ArgumentParser
 import Configuration
 import Doctor
@@ -9,6 +7,7 @@ import NetworkTypes
 import SystemPackage
 import TextOutput
 
+/// vipctl init: writes a first cluster file and the cluster key, and prints the remaining steps.
 struct InitCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "init",

@@ -1,11 +1,10 @@
-// vipctl keygen: makes the cluster key.
-
 import ArgumentParser
 import Glibc
 import HostTools
 import SystemPackage
 import TextOutput
 
+/// vipctl keygen: makes the cluster key.
 struct KeygenCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "keygen",

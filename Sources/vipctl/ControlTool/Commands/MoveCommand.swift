@@ -1,9 +1,8 @@
-// vipctl move: puts addresses on a certain node.
-
 import ArgumentParser
 import HostTools
 import TextOutput
 
+/// vipctl move: puts addresses on a certain node.
 struct MoveCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "move",

@@ -1,10 +1,9 @@
-// Writes a file that must not exist yet, whole or not at all.
-
 import Glibc
 import HostTools
 import Peers
 import SystemPackage
 
+/// Writes a file that must not exist yet, whole or not at all.
 struct NewFile {
   var text: String
   var permissions: FilePermissions = [.ownerReadWrite, .groupRead, .otherRead]

@@ -1,10 +1,9 @@
-// After `vipctl drain` and `vipctl move`: whether the new holder answers, for virtual routers with `verify`.
-
 import HostTools
 import ProblemTypes
 import Status
 import TextOutput
 
+/// After `vipctl drain` and `vipctl move`: whether the new holder answers, for virtual routers with `verify`.
 struct NewHolderCheck {
   /// How long to wait for an answer. A service may need a moment after its address has arrived.
   private static let timeout = Duration.seconds(8)

@@ -1,9 +1,8 @@
-// vipctl probe: one line and an exit code for Nagios, Icinga, and other systems that run monitoring plugins.
-
 import ArgumentParser
 import HostTools
 import Status
 
+/// vipctl probe: one line and an exit code for Nagios, Icinga, and other systems that run monitoring plugins.
 struct ProbeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "probe",

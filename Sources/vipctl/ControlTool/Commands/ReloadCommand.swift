@@ -1,10 +1,9 @@
-// vipctl reload: makes vipd read its cluster file again.
-
 import ArgumentParser
 import HostTools
 import Status
 import TextOutput
 
+/// vipctl reload: makes vipd read its cluster file again.
 struct ReloadCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "reload",

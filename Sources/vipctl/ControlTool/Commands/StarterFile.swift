@@ -1,9 +1,8 @@
-// The commented cluster file that `vipctl init` writes. The parser checks its values afterwards, as in any other file.
-
 import ArgumentParser
 import Configuration
 import NetworkTypes
 
+/// The commented cluster file that `vipctl init` writes. The parser checks its values afterwards, as in any other file.
 struct StarterFile {
   let cluster: String
   let address: InterfaceAddress

@@ -1,9 +1,8 @@
-// vipctl status: whether something is wrong, and where each address is.
-
 import ArgumentParser
 import HostTools
 import Status
 
+/// vipctl status: whether something is wrong, and where each address is.
 struct StatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status",

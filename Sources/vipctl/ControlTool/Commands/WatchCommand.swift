@@ -1,10 +1,9 @@
-// vipctl watch: the live status on a terminal, otherwise a line for each event. It continues when vipd restarts.
-
 import ArgumentParser
 import HostTools
 import Status
 import TextOutput
 
+/// vipctl watch: the live status on a terminal, otherwise a line for each event. It continues when vipd restarts.
 struct WatchCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "watch",

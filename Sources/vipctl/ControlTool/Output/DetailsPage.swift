@@ -1,9 +1,8 @@
-// The output of `vipctl status --details`, below the overview: all nodes, the virtual routers with the details of their
-// elections, the trackers, and the peers. Pure.
-
 import Status
 import TextOutput
 
+/// The output of `vipctl status --details`, below the overview: all nodes, the virtual routers with the details of
+/// their elections, the trackers, and the peers. Pure.
 struct DetailsPage {
   private static let maxListedNames = 4
   /// The most characters that are shown of a check's output.

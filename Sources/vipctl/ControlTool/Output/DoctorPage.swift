@@ -1,9 +1,8 @@
-// Renders the findings of `vipctl doctor`, each with what was seen, why it matters, and what to do. Pure.
-
 import Doctor
 import ProblemTypes
 import TextOutput
 
+/// Renders the findings of `vipctl doctor`, each with what was seen, why it matters, and what to do. Pure.
 struct DoctorPage {
   private static let labelWidth = 5
   /// The columns to the left of a finding's text: two spaces, the label, and one space.

@@ -1,8 +1,7 @@
-// Renders an event as one line, for people or as JSON. Pure.
-
 import Status
 import TextOutput
 
+/// Renders an event as one line, for people or as JSON. Pure.
 struct EventLine {
   private let event: ControlEvent
 

@@ -1,8 +1,7 @@
-// The output of `vipctl history`: an entry for each time that an address moved, or failed without a move. Pure.
-
 import Status
 import TextOutput
 
+/// The output of `vipctl history`: an entry for each time that an address moved, or failed without a move. Pure.
 struct MovesPage {
   let moves: [HistoryEntry]
   let status: NodeStatus

@@ -1,10 +1,9 @@
-// The output of `vipctl status`: a verdict, what is wrong, and where each address is.
-
 import HostTools
 import ProblemTypes
 import Status
 import TextOutput
 
+/// The output of `vipctl status`: a verdict, what is wrong, and where each address is.
 struct OverviewPage {
   let status: NodeStatus
   /// The latest move of an address; nil if there was none lately.

@@ -1,8 +1,7 @@
-// The output of `vipctl probe`: one line with performance data, and an exit code. Pure.
-
 import Status
 import TextOutput
 
+/// The output of `vipctl probe`: one line with performance data, and an exit code. Pure.
 struct ProbeResult: Sendable, Hashable {
   /// The exit codes of monitoring plugins.
   enum Level: Int32, Sendable {

@@ -1,11 +1,10 @@
-// A virtual router with both address families. The daemon reports each family separately, as in VRRP; they are shown as
-// one if their state is the same. Pure.
-
 import RouterTypes
 import Status
 import TextOutput
 import VRRP
 
+/// A virtual router with both address families. The daemon reports each family separately, as in VRRP; they are shown
+/// as one if their state is the same. Pure.
 struct RouterGroup: Sendable {
   /// The status of each family. There is at least one, and all have the same name.
   let members: [VirtualRouterStatus]

@@ -1,10 +1,9 @@
-// The new cluster, with the origin of its parts in keepalived.conf. An invalid cluster file is not written, so its
-// errors are reported at the instance or script that they come from.
-
 import Configuration
 import NetworkTypes
 import VRRP
 
+/// The new cluster, with the origin of its parts in keepalived.conf. An invalid cluster file is not written, so its
+/// errors are reported at the instance or script that they come from.
 struct ClusterDraft {
   var cluster: ClusterConfiguration
   /// The origin of each of the cluster's virtual routers, in the same order.

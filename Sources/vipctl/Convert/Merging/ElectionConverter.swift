@@ -1,13 +1,12 @@
-// Converts the settings of a virtual router's election: version, interval, password, checksum, and preemption.
-//
-// The "best" host is the one whose instance has the highest priority. If the hosts differ, its settings are used.
-
 import Configuration
 import NetworkTypes
 import RouterTypes
 import TextOutput
 import VRRP
 
+/// Converts the settings of a virtual router's election: version, interval, password, checksum, and preemption.
+///
+/// The "best" host is the one whose instance has the highest priority. If the hosts differ, its settings are used.
 struct ElectionConverter {
   let router: MatchedRouter
   let log: FindingLog

@@ -1,10 +1,9 @@
-// Makes one cluster of the settings of all hosts: first the nodes, then each virtual router with its trackers and
-// programs, and last the weights, which depend on the whole cluster. Each step is a type in this folder.
-
 import Configuration
 import NetworkTypes
 import VRRP
 
+/// Makes one cluster of the settings of all hosts: first the nodes, then each virtual router with its trackers and
+/// programs, and last the weights, which depend on the whole cluster. Each step is a type in this folder.
 struct Merger {
   enum Outcome {
     case cluster(ClusterConfiguration)

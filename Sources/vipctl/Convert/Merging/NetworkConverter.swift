@@ -1,12 +1,11 @@
-// Converts how a virtual router uses the network: its transport, its minimum TTL, and the interfaces of its addresses.
-// vipd advertises on the interface that has the node's address. Other interfaces are named with the virtual address.
-
 import Configuration
 import NetworkTypes
 import RouterTypes
 import TextOutput
 import VRRP
 
+/// Converts how a virtual router uses the network: its transport, its minimum TTL, and the interfaces of its addresses.
+/// vipd advertises on the interface that has the node's address. Other interfaces are named with the virtual address.
 struct NetworkConverter {
   typealias Entry = ClusterConfiguration.VirtualRouterEntry
 

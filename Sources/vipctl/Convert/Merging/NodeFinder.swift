@@ -1,11 +1,10 @@
-// Finds the nodes and their addresses. keepalived does not need to know the other hosts. vipd ignores a host that its
-// file does not name, so a missing one would be a second holder.
-
 import Configuration
 import NetworkTypes
 import TextOutput
 import VRRP
 
+/// Finds the nodes and their addresses. keepalived does not need to know the other hosts. vipd ignores a host that its
+/// file does not name, so a missing one would be a second holder.
 struct NodeFinder {
   /// The hosts with a file, followed by the hosts that only `--address` or `unicast_peer` names.
   private(set) var hosts: [SourceHost]

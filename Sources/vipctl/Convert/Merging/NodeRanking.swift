@@ -1,9 +1,8 @@
-// Gives the nodes their priorities. A node gets the priority that it has in its first virtual router. The other virtual
-// routers use the same numbers, each in its own order of nodes.
-
 import Configuration
 import VRRP
 
+/// Gives the nodes their priorities. A node gets the priority that it has in its first virtual router. The other
+/// virtual routers use the same numbers, each in its own order of nodes.
 struct NodeRanking {
   typealias NodeEntry = ClusterConfiguration.NodeEntry
 

@@ -1,10 +1,9 @@
-// Guesses the prefix lengths that virtual addresses lack. On hosts with several networks, only a virtual address's
-// prefix length tells vipd where to advertise. keepalived needs none.
-
 import Configuration
 import NetworkTypes
 import RouterTypes
 
+/// Guesses the prefix lengths that virtual addresses lack. On hosts with several networks, only a virtual address's
+/// prefix length tells vipd where to advertise. keepalived needs none.
 struct PrefixGuesser {
   let nodes: [ClusterConfiguration.NodeEntry]
   let log: FindingLog

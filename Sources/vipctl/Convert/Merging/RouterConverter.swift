@@ -1,12 +1,11 @@
-// Converts a virtual router so that it can share its election with keepalived during a migration, or says that it
-// cannot.
-
 import Configuration
 import NetworkTypes
 import RouterTypes
 import TextOutput
 import VRRP
 
+/// Converts a virtual router so that it can share its election with keepalived during a migration, or says that it
+/// cannot.
 struct RouterConverter {
   typealias Entry = ClusterConfiguration.VirtualRouterEntry
 

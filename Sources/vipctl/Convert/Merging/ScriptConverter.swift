@@ -1,8 +1,7 @@
-// Converts the commands of checks and notify scripts. keepalived starts them without a shell, and as root unless the
-// file names a user.
-
 import Configuration
 
+/// Converts the commands of checks and notify scripts. keepalived starts them without a shell, and as root unless the
+/// file names a user.
 struct ScriptConverter {
   let inspector: ScriptInspector
   let log: FindingLog

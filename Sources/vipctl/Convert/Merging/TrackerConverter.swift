@@ -1,10 +1,9 @@
-// Converts keepalived's checks to the cluster's trackers. Each host keeps its own checks.
-
 import Configuration
 import NetworkTypes
 import TextOutput
 import VRRP
 
+/// Converts keepalived's checks to the cluster's trackers. Each host keeps its own checks.
 struct TrackerConverter {
   typealias Tracker = ClusterConfiguration.Tracker
 

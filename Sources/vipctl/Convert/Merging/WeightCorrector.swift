@@ -1,9 +1,8 @@
-// Removes the weights that cannot move the addresses, so that vipd computes weights that can.
-
 import Configuration
 import NetworkTypes
 import VRRP
 
+/// Removes the weights that cannot move the addresses, so that vipd computes weights that can.
 struct WeightCorrector {
   let log: FindingLog
 

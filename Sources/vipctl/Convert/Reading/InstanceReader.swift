@@ -1,10 +1,9 @@
-// Reads a `vrrp_instance`: its election, addresses, routes, and keys.
-
 import Configuration
 import NetworkTypes
 import RouterTypes
 import VRRP
 
+/// Reads a `vrrp_instance`: its election, addresses, routes, and keys.
 struct InstanceReader {
   /// The names of the trackers that the file defines above the instance.
   let definedTrackers: [String]

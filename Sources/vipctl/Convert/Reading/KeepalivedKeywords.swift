@@ -1,6 +1,5 @@
-// The keywords of keepalived: those that `KeepalivedReader` converts, and those that have no equivalent in the cluster
-// file, with advice for each. All others are reported too, so that no setting is lost unnoticed.
-
+/// The keywords of keepalived: those that `KeepalivedReader` converts, and those that have no equivalent in the cluster
+/// file, with advice for each. All others are reported too, so that no setting is lost unnoticed.
 enum KeepalivedKeywords {
   static let converted = words(
     """

@@ -1,8 +1,7 @@
-// Reads the settings from the statements of keepalived.conf, and reports everything that it cannot read.
-
 import Configuration
 import NetworkTypes
 
+/// Reads the settings from the statements of keepalived.conf, and reports everything that it cannot read.
 struct KeepalivedReader {
   private(set) var settings = KeepalivedSettings()
   private let log: FindingLog

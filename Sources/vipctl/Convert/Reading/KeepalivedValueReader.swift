@@ -1,9 +1,8 @@
-// Reads the values that occur in several blocks of keepalived.conf. For an invalid value, a method logs an error and
-// returns nil.
-
 import Configuration
 import NetworkTypes
 
+/// Reads the values that occur in several blocks of keepalived.conf. For an invalid value, a method logs an error and
+/// returns nil.
 struct KeepalivedValueReader {
   let log: FindingLog
 

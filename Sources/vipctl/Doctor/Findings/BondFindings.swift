@@ -1,11 +1,10 @@
-// Checks how fast bonds change ports. A bond loses all frames from the failure of a port until it changes to another
-// one. If that takes longer than VRRP waits, the other nodes take over from a host that works.
-
 import Configuration
 import LinuxNetwork
 import ProblemTypes
 import TextOutput
 
+/// Checks how fast bonds change ports. A bond loses all frames from the failure of a port until it changes to another
+/// one. If that takes longer than VRRP waits, the other nodes take over from a host that works.
 struct BondFindings {
   let context: DoctorContext
 

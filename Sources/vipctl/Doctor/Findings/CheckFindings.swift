@@ -1,6 +1,3 @@
-// Runs each health check of this node once, unless vipd runs. A script runs as the same user as in vipd, but without
-// systemd's sandbox.
-
 import Configuration
 import Glibc
 import HealthChecks
@@ -8,6 +5,8 @@ import HostTools
 import ProblemTypes
 import Status
 
+/// Runs each health check of this node once, unless vipd runs. A script runs as the same user as in vipd, but without
+/// systemd's sandbox.
 struct CheckFindings {
   let context: DoctorContext
 

@@ -1,5 +1,3 @@
-// Problems in the status of the running vipd. The caller passes the status in.
-
 import Configuration
 import Glibc
 import HostTools
@@ -9,6 +7,7 @@ import Status
 import TextOutput
 import VRRP
 
+/// Problems in the status of the running vipd. The caller passes the status in.
 struct DaemonFindings: Sendable {
   let context: DoctorContext
   let status: NodeStatus

@@ -1,5 +1,3 @@
-// What can go wrong between Docker and a virtual address.
-
 import Configuration
 import Docker
 import NetworkTypes
@@ -31,6 +29,7 @@ extension DockerFacts {
   }
 }
 
+/// What can go wrong between Docker and a virtual address.
 struct DockerFindings {
   let facts: DockerFacts
   let context: DoctorContext

@@ -1,5 +1,3 @@
-// Checks this host's interfaces, and that keepalived does not have the same addresses.
-
 import Configuration
 import Glibc
 import HostTools
@@ -7,6 +5,7 @@ import NetworkTypes
 import ProblemTypes
 import TextOutput
 
+/// Checks this host's interfaces, and that keepalived does not have the same addresses.
 enum HostFindings {
   /// Problems with the interfaces that the file or the node's addresses refer to.
   static func interfaces(of context: DoctorContext) -> [Problem] {

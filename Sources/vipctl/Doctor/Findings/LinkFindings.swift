@@ -1,14 +1,13 @@
-// Advertisements that are lost between two nodes, and where. vipd knows of the loss from the other nodes' hellos, which
-// firewalls do not affect. If the doctor sees the advertisements at the link layer, this host drops them.
-//
-// A "link" here is not an interface, but a pair of nodes in which `to` does not receive the advertisements of `from`.
-
 import Configuration
 import NetworkTypes
 import ProblemTypes
 import Status
 import TextOutput
 
+/// Advertisements that are lost between two nodes, and where. vipd knows of the loss from the other nodes' hellos,
+/// which firewalls do not affect. If the doctor sees the advertisements at the link layer, this host drops them.
+///
+/// A "link" here is not an interface, but a pair of nodes in which `to` does not receive the advertisements of `from`.
 struct LinkFindings: Sendable {
   let context: DoctorContext
   let status: NodeStatus

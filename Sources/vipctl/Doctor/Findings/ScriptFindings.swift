@@ -1,11 +1,10 @@
-// Validates each script that this node runs, as the daemon does, and reads it for what depends on keepalived.
-
 import Configuration
 import HealthChecks
 import HostTools
 import ProblemTypes
 import TextOutput
 
+/// Validates each script that this node runs, as the daemon does, and reads it for what depends on keepalived.
 struct ScriptFindings {
   let context: DoctorContext
 

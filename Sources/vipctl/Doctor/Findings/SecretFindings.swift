@@ -1,5 +1,3 @@
-// Whether vipd can read the cluster file and the cluster key, and whether check scripts can read a secret.
-
 import CLinux
 import Configuration
 import Glibc
@@ -9,6 +7,7 @@ import ProblemTypes
 import Synchronization
 import TextOutput
 
+/// Whether vipd can read the cluster file and the cluster key, and whether check scripts can read a secret.
 struct SecretFindings {
   let context: DoctorContext
 

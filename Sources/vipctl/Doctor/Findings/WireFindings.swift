@@ -1,5 +1,3 @@
-// Compares the advertisements on the network with the cluster file. Pure: the recorded advertisements are passed in.
-
 import Configuration
 import NetworkTypes
 import ProblemTypes
@@ -7,6 +5,7 @@ import RouterTypes
 import TextOutput
 import VRRP
 
+/// Compares the advertisements on the network with the cluster file. Pure: the recorded advertisements are passed in.
 struct WireFindings: Sendable {
   let context: DoctorContext
   let observations: [Observation]

@@ -1,8 +1,7 @@
-// The firewall rules that a new node needs, for `vipctl init`.
-
 import NetworkTypes
 import TextOutput
 
+/// The firewall rules that a new node needs, for `vipctl init`.
 public struct FirewallOpening {
   /// Shell commands that accept VRRP and vipd's own messages. Empty if this host has no firewall.
   public let commands: [String]

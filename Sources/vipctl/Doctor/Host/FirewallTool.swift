@@ -1,9 +1,8 @@
-// Commands that let this host's firewall accept VRRP, for the tool that manages its rules. The rules are not read: vipd
-// sees whether they drop VRRP.
-
 import HostTools
 import NetworkTypes
 
+/// Commands that let this host's firewall accept VRRP, for the tool that manages its rules. The rules are not read:
+/// vipd sees whether they drop VRRP.
 enum FirewallTool: Sendable, Hashable {
   /// firewalld. The interface selects the zone.
   case firewalld(interface: String)

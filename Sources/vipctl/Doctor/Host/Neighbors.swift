@@ -1,6 +1,3 @@
-// Sends ARP and neighbor discovery requests to find peers that cannot be reached, and hosts that have a virtual address
-// without advertising it. The frames bypass this host's firewall.
-
 import Configuration
 import LinuxNetwork
 import NetworkTypes
@@ -8,6 +5,8 @@ import ProblemTypes
 import TextOutput
 import VRRP
 
+/// Sends ARP and neighbor discovery requests to find peers that cannot be reached, and hosts that have a virtual
+/// address without advertising it. The frames bypass this host's firewall.
 struct Neighbors: Sendable {
   let context: DoctorContext
   /// The VRIDs that were advertised on the network; nil if the doctor has not listened.

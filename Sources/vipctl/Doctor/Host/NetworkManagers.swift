@@ -1,10 +1,9 @@
-// Finds systemd-networkd and NetworkManager configurations that remove virtual addresses. vipd restores them within
-// milliseconds, but connections may break.
-
 import HostTools
 import ProblemTypes
 import TextOutput
 
+/// Finds systemd-networkd and NetworkManager configurations that remove virtual addresses. vipd restores them within
+/// milliseconds, but connections may break.
 enum NetworkManagers {
   static func findings(for context: DoctorContext) -> [Problem] {
     let interfaces = Set(context.vrrpInterfaces + context.addressInterfaces)

@@ -1,8 +1,7 @@
-// A VRRP packet that `vipctl doctor` has seen on the network. It may be for any host, and may be malformed.
-
 import NetworkTypes
 import VRRP
 
+/// A VRRP packet that `vipctl doctor` has seen on the network. It may be for any host, and may be malformed.
 struct Observation: Sendable, Hashable {
   /// The time since the doctor began to listen.
   let time: Duration

@@ -1,8 +1,7 @@
-// Checks whether vipd's service is enabled but not running.
-
 import ProblemTypes
 import TextOutput
 
+/// Checks whether vipd's service is enabled but not running.
 enum ServiceState {
   static func findings(for context: DoctorContext) async -> [Problem] {
     guard context.status == nil,

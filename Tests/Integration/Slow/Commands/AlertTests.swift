@@ -1,5 +1,3 @@
-// The examples of Notifications.md with real daemons and a real receiver: the last alert agrees with the status.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// The examples of Notifications.md with real daemons and a real receiver: the last alert agrees with the status.
 @Suite("Alerts", .secondTier, .runsClusters, .printsDaemonLogs)
 struct AlertTests {
   private static let allIsWell = "OK. 10.0.10.39 is on n1."

@@ -1,5 +1,3 @@
-// Causes each problem that `vipctl doctor` can find, does what it says, and checks that the problem is gone.
-
 import TestTraits
 import Testbed
 import Testing
@@ -8,6 +6,7 @@ import TextOutput
 @testable import ClusterSupport
 @testable import Status
 
+/// Causes each problem that `vipctl doctor` can find, does what it says, and checks that the problem is gone.
 @Suite("vipctl doctor", .secondTier, .runsClusters, .printsDaemonLogs)
 struct DoctorTests {
   /// Runs `body` before vipd is started. The cluster file is in place.

@@ -1,5 +1,3 @@
-// Nodes report to each other, so that each one shows the whole cluster: which node is next, and whether it would serve.
-
 import TestTraits
 import Testbed
 import Testing
@@ -7,6 +5,8 @@ import Testing
 @testable import ClusterSupport
 @testable import Status
 
+/// Nodes report to each other, so that each one shows the whole cluster: which node is next, and whether it would
+/// serve.
 @Suite("Reports between nodes", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ReportTests {
   private func waitForStandby(_ successorSentence: String, in cluster: Cluster) async throws {

@@ -1,5 +1,3 @@
-// What the status tells an admin beside its verdict: the order of many addresses, hints, and the state of the disk.
-
 import NetworkTypes
 import ProblemTypes
 import Status
@@ -10,6 +8,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Peers
 
+/// What the status tells an admin beside its verdict: the order of many addresses, hints, and the state of the disk.
 @Suite("The status for people", .secondTier, .runsClusters, .printsDaemonLogs)
 struct StatusLayoutTests {
   @Test("Of eleven addresses, the broken ones come first, each with its cause, and the others by number")

@@ -1,5 +1,3 @@
-// `connections: keep` must not open a firewall, reset what still lives, or promise more than it can see.
-
 import HostTools
 import NetworkTypes
 import Status
@@ -9,6 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// `connections: keep` must not open a firewall, reset what still lives, or promise more than it can see.
 @Suite("No harm from kept connections", .secondTier, .runsClusters, .printsDaemonLogs)
 struct KeptConnectionHarmTests {
   /// Runs `body` with gateways between the client and the host `inside`, at 192.168.50.9. All have the echo service.

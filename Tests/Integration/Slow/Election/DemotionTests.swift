@@ -1,5 +1,3 @@
-// `verify: {failover: true}`: a holder that clients cannot reach demotes itself, and events that look alike move nothing.
-
 import Glibc
 import HostTools
 import NetworkTypes
@@ -32,6 +30,8 @@ struct ClusterEvent: Sendable, CustomTestStringConvertible {
   }
 }
 
+/// `verify: {failover: true}`: a holder that clients cannot reach demotes itself, and events that look alike move
+/// nothing.
 @Suite("A holder that clients cannot reach", .secondTier, .runsClusters, .printsDaemonLogs)
 struct DemotionTests {
   private static let outages: [ClusterEvent] = [

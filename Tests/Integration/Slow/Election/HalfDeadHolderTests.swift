@@ -1,5 +1,3 @@
-// Holders that still advertise, but serve no client. And the history that such faults leave on all nodes.
-
 import Status
 import TestTraits
 import Testbed
@@ -8,6 +6,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// Holders that still advertise, but serve no client. And the history that such faults leave on all nodes.
 @Suite("Holders that only seem to work", .secondTier, .runsClusters, .printsDaemonLogs)
 struct HalfDeadHolderTests {
   @Test(

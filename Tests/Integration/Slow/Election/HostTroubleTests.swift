@@ -1,6 +1,3 @@
-// What else happens on a host must not cost vipd its addresses: a disk that hangs, files that others empty, too few
-// descriptors or threads.
-
 import HostTools
 import TestTraits
 import Testbed
@@ -8,6 +5,8 @@ import Testing
 
 @testable import ClusterSupport
 
+/// What else happens on a host must not cost vipd its addresses: a disk that hangs, files that others empty, too few
+/// descriptors or threads.
 @Suite("A host in trouble", .secondTier, .runsClusters, .printsDaemonLogs)
 struct HostTroubleTests {
   @Test(

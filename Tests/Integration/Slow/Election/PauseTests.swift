@@ -1,6 +1,3 @@
-// Real daemons and real connections while the holder stands still for so long that another node takes over. Shorter
-// pauses are in the comparison with keepalived.
-
 import NetworkTypes
 import Status
 import TestTraits
@@ -9,6 +6,8 @@ import Testing
 
 @testable import ClusterSupport
 
+/// Real daemons and real connections while the holder stands still for so long that another node takes over. Shorter
+/// pauses are in the comparison with keepalived.
 @Suite("A holder that stands still", .secondTier, .runsClusters, .printsDaemonLogs)
 struct PauseTests {
   private static let addresses = KeptConnections.addresses

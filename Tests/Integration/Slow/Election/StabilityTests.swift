@@ -1,5 +1,3 @@
-// Many virtual routers on a busy machine: no node may take over from a healthy holder.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// Many virtual routers on a busy machine: no node may take over from a healthy holder.
 @Suite("Stability", .secondTier, .runsClusters, .printsDaemonLogs)
 struct StabilityTests {
   @Test("Ten virtual routers while all processors and much memory are in use: no transition")

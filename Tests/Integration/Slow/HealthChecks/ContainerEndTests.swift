@@ -1,5 +1,3 @@
-// The proxy's container ends: Docker stops it, or it dies.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// The proxy's container ends: Docker stops it, or it dies.
 @Suite("The end of a container", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ContainerEndTests {
   private static let container = "0123456789abcdef"

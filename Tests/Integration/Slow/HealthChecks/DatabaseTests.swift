@@ -1,5 +1,3 @@
-// An address that follows a database's primary, with files as checks.
-
 import ProblemTypes
 import Status
 import TestTraits
@@ -8,6 +6,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// An address that follows a database's primary, with files as checks.
 @Suite("An address for a primary", .secondTier, .runsClusters, .printsDaemonLogs)
 struct DatabaseTests {
   @Test("The address is only where the check passes, and the cluster is OK while that is one node")

@@ -1,5 +1,3 @@
-// What follows the address, with real daemons: programs that fail, are slow, or are overtaken; routes; and helpers that die or hang.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,8 @@ import Testing
 
 @testable import ClusterSupport
 
+/// What follows the address, with real daemons: programs that fail, are slow, or are overtaken; routes; and helpers
+/// that die or hang.
 @Suite("What follows the address", .secondTier, .runsClusters, .printsDaemonLogs)
 struct HelperTests {
   @Test("A notify script always ends up in the node's latest role, also if vipd hangs or dies")

@@ -1,5 +1,3 @@
-// Scripts with real users and files: what vipd refuses, and that `doctor` and `convert` say the same before vipd runs.
-
 import HostTools
 import Status
 import TestTraits
@@ -9,6 +7,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// Scripts with real users and files: what vipd refuses, and that `doctor` and `convert` say the same before vipd runs.
 @Suite("Scripts and their users", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ScriptUserTests {
   private func withNode(_ file: ClusterFile, _ body: (Cluster, TestbedNode) async throws -> Void) async throws {

@@ -1,6 +1,3 @@
-// A migration from keepalived with only vipctl: `convert` the old file, ask `check` which node will hold the
-// address, and run `doctor` before and after each step. A client sends requests all the time.
-
 import FoundationEssentials
 import HostTools
 import NetworkTypes
@@ -10,6 +7,8 @@ import Testing
 
 @testable import ClusterSupport
 
+/// A migration from keepalived with only vipctl: `convert` the old file, ask `check` which node will hold the
+/// address, and run `doctor` before and after each step. A client sends requests all the time.
 @Suite("A migration with only vipctl", .secondTier, .runsClusters)
 struct GuidedMigrationTests {
   /// /etc/keepalived/keepalived.conf, which is the same on each node and has conditions.

@@ -1,5 +1,3 @@
-// Scripts and hosts that were made for keepalived, and that nobody has prepared for vipd.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// Scripts and hosts that were made for keepalived, and that nobody has prepared for vipd.
 @Suite("What worked with keepalived", .secondTier, .runsClusters, .printsDaemonLogs)
 struct InheritedSetupTests {
   private static let notify = "notify: {run: [/run/notify, $STATE], root: true}"

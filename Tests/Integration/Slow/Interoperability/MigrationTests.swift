@@ -1,6 +1,3 @@
-// Migrates a cluster from keepalived to vipd and back. Three nodes are replaced one at a time, the holder last, under traffic, in
-// each form of VRRP that both support.
-
 import HostTools
 import NetworkTypes
 import Status
@@ -11,6 +8,8 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// Migrates a cluster from keepalived to vipd and back. Three nodes are replaced one at a time, the holder last, under
+/// traffic, in each form of VRRP that both support.
 @Suite("Rolling migration", .secondTier, .runsClusters)
 struct MigrationTests {
   /// A form of VRRP, configured in both daemons.

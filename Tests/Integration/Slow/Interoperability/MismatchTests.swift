@@ -1,6 +1,3 @@
-// A keepalived node whose configuration differs from the cluster file, as it happens in a migration. The node with vipd must
-// report the difference and name the other node.
-
 import Status
 import TestTraits
 import Testbed
@@ -9,6 +6,8 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// A keepalived node whose configuration differs from the cluster file, as it happens in a migration. The node with
+/// vipd must report the difference and name the other node.
 @Suite("Mismatches with keepalived", .secondTier, .runsClusters, .printsDaemonLogs)
 struct MismatchTests {
   struct Mismatch: Sendable, CustomTestStringConvertible {

@@ -1,5 +1,3 @@
-// Addresses whose meaning depends on their interface: a node's own one on lo, and the same link-local one on several networks.
-
 import TestTraits
 import Testbed
 import Testing
@@ -7,6 +5,8 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// Addresses whose meaning depends on their interface: a node's own one on lo, and the same link-local one on several
+/// networks.
 @Suite("Addresses and their interfaces", .secondTier, .runsClusters, .printsDaemonLogs)
 struct AddressScopeTests {
   @Test("A node's address on lo is refused by check, and vipd logs it; it works once the network has it too")

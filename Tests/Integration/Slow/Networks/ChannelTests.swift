@@ -1,5 +1,3 @@
-// The channel between nodes on real kernels: each transport alone, neither of them, and hosts that are not members.
-
 import NetworkTypes
 import TestTraits
 import Testbed
@@ -8,6 +6,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Status
 
+/// The channel between nodes on real kernels: each transport alone, neither of them, and hosts that are not members.
 @Suite("The channel between nodes", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ChannelTests {
   private static let dropFrames =

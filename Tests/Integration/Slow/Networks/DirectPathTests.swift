@@ -1,6 +1,3 @@
-// Firewalls and outdated files that make nodes lose advertisements, while the network of the address works. With VRRP alone,
-// there would be two holders until the cause is fixed.
-
 import TestTraits
 import Testbed
 import Testing
@@ -9,6 +6,8 @@ import TextOutput
 @testable import ClusterSupport
 @testable import Status
 
+/// Firewalls and outdated files that make nodes lose advertisements, while the network of the address works. With VRRP
+/// alone, there would be two holders until the cause is fixed.
 @Suite("A Backup asks before it takes over", .secondTier, .runsClusters, .printsDaemonLogs)
 struct DirectPathTests {
   @Test("A Backup's firewall drops VRRP: nothing moves, both nodes report it, and a planned move still works")

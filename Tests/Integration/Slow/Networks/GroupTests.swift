@@ -1,5 +1,3 @@
-// The other forms of VRRP: multicast, and version 2 with and without a password.
-
 import Status
 import TestTraits
 import Testbed
@@ -8,6 +6,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// The other forms of VRRP: multicast, and version 2 with and without a password.
 @Suite("Multicast and version 2", .secondTier, .runsClusters, .printsDaemonLogs)
 struct GroupTests {
   struct Dialect: Sendable, CustomTestStringConvertible {

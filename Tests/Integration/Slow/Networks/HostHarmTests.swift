@@ -1,5 +1,3 @@
-// With a default file, vipd changes nothing on a host except the virtual addresses, and disturbs no other host.
-
 import Status
 import TestTraits
 import Testbed
@@ -8,6 +6,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// With a default file, vipd changes nothing on a host except the virtual addresses, and disturbs no other host.
 @Suite("No harm to hosts", .secondTier, .runsClusters, .printsDaemonLogs)
 struct HostHarmTests {
   @Test("A node that boots passes duplicate address detection while the others ask for it")

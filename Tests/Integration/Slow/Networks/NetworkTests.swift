@@ -1,7 +1,3 @@
-// Hosts with several networks, as people have reported them: copies of the address on dummy interfaces, two interfaces
-// in one LAN, a VLAN that is missing on a switch port, a public interface that appears late. And hosts on such a
-// network that are not members.
-
 import Glibc
 import NetworkTypes
 import Peers
@@ -14,6 +10,9 @@ import VRRP
 @testable import ClusterSupport
 @testable import Status
 
+/// Hosts with several networks, as people have reported them: copies of the address on dummy interfaces, two interfaces
+/// in one LAN, a VLAN that is missing on a switch port, a public interface that appears late. And hosts on such a
+/// network that are not members.
 @Suite("Networks", .secondTier, .runsClusters, .printsDaemonLogs)
 struct NetworkTests {
   // MARK: One LAN

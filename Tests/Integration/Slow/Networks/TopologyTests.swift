@@ -1,5 +1,3 @@
-// Other kinds of clusters: two networks, and two addresses that are both in use.
-
 import TestTraits
 import Testbed
 import Testing
@@ -7,6 +5,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Status
 
+/// Other kinds of clusters: two networks, and two addresses that are both in use.
 @Suite("Topologies", .secondTier, .runsClusters, .printsDaemonLogs)
 struct TopologyTests {
   /// eth0 is on a private network, where the nodes have addresses. eth1 is on a public one, where they do not.

@@ -1,5 +1,3 @@
-// A whole rehearsal with keepalived instead of vipd: the faults, the measurements, and the report.
-
 import Configuration
 import Glibc
 import Synchronization
@@ -11,6 +9,7 @@ import TextOutput
 @testable import Testbed
 @testable import rehearse
 
+/// A whole rehearsal with keepalived instead of vipd: the faults, the measurements, and the report.
 @Suite("Rehearsal", .secondTier, .runsClusters)
 struct RehearsalRunTests {
   /// keepalived with the same priorities, addresses, and checks. It runs each check every second.

@@ -1,5 +1,3 @@
-// The test bed: nodes are separate hosts, faults do what they should, and nothing is left behind.
-
 import FoundationEssentials
 import Glibc
 import HostTools
@@ -9,6 +7,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Testbed
 
+/// The test bed: nodes are separate hosts, faults do what they should, and nothing is left behind.
 @Suite("Test bed", .secondTier, .runsClusters)
 struct TestbedTests {
   @Test("Each node has its own name, processes, and /run")

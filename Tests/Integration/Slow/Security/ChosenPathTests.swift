@@ -1,5 +1,3 @@
-// Paths that a user without privileges chooses, and that root's programs would open.
-
 import HostTools
 import Status
 import TestTraits
@@ -8,6 +6,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// Paths that a user without privileges chooses, and that root's programs would open.
 @Suite("Paths that another user chooses", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ChosenPathTests {
   @Test("A process named keepalived cannot make the doctor read /dev/zero", arguments: ["daemon", "root"])

@@ -1,5 +1,3 @@
-// The cluster key as an admin meets it: making it, forgetting it, copying the wrong one, and changing it.
-
 import ProblemTypes
 import Status
 import TestTraits
@@ -9,6 +7,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// The cluster key as an admin meets it: making it, forgetting it, copying the wrong one, and changing it.
 @Suite("The cluster key", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ClusterKeyTests {
   static let otherKey = String(repeating: "c3", count: 32)

@@ -1,11 +1,10 @@
-// Text that vipd has not written itself can contain a secret. An admin reads it on the Unix socket, and nowhere else.
-
 import TestTraits
 import Testbed
 import Testing
 
 @testable import ClusterSupport
 
+/// Text that vipd has not written itself can contain a secret. An admin reads it on the Unix socket, and nowhere else.
 @Suite("Foreign text", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ForeignTextTests {
   private static let file = """

@@ -1,5 +1,3 @@
-// Forged packets must not move the address. RX-1, RX-10; RFC 9568 §5.1.1.3
-
 import HostTools
 import NetworkTypes
 import Status
@@ -9,6 +7,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// Forged packets must not move the address. RX-1, RX-10; RFC 9568 §5.1.1.3
 @Suite("Forged advertisements", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ForgeryTests {
   struct Forgery: Sendable, CustomTestStringConvertible {

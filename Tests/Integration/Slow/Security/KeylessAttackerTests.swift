@@ -1,5 +1,3 @@
-// Attackers without the cluster key, against real daemons: a local user, a neighbor that sends frames, and floods.
-
 import HostTools
 import NetworkTypes
 import Peers
@@ -12,6 +10,7 @@ import VRRP
 
 @testable import ClusterSupport
 
+/// Attackers without the cluster key, against real daemons: a local user, a neighbor that sends frames, and floods.
 @Suite("Attackers without the key", .secondTier, .runsClusters, .printsDaemonLogs)
 struct KeylessAttackerTests {
   private static let strangersHardware: [UInt8] = [2, 0, 0, 0, 0x66, 6]

@@ -1,5 +1,3 @@
-// A stranger on the outer network advertises the prefix of a virtual address that is routed to the inner one.
-
 import NetworkTypes
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// A stranger on the outer network advertises the prefix of a virtual address that is routed to the inner one.
 @Suite("Router advertisements", .secondTier, .runsClusters, .printsDaemonLogs)
 struct RouterAdvertisementTests {
   private static let layout = TestbedLayout("n", count: 2, client: .init(network: "outer", addresses: ["fd01::9/64"])) {

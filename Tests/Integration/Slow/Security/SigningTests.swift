@@ -1,5 +1,3 @@
-// Signing is introduced in a running cluster, and its key is replaced, one node after the other.
-
 import Status
 import TestTraits
 import Testbed
@@ -7,6 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
+/// Signing is introduced in a running cluster, and its key is replaced, one node after the other.
 @Suite("Signing", .secondTier, .runsClusters, .printsDaemonLogs)
 struct SigningTests {
   @Test("Signing is turned on, and its key is replaced, without a move")

@@ -1,6 +1,3 @@
-// The privileges in the systemd unit must be enough to start vipd. setpriv sets the user and the capabilities, because systemd
-// does not run here.
-
 import Glibc
 import Repository
 import Status
@@ -10,6 +7,8 @@ import Testing
 
 @testable import ClusterSupport
 
+/// The privileges in the systemd unit must be enough to start vipd. setpriv sets the user and the capabilities, because
+/// systemd does not run here.
 @Suite("Unit file", .secondTier, .runsClusters, .printsDaemonLogs)
 struct UnitFileTests {
   /// The capabilities in a line of the unit file, such as `CAP_NET_ADMIN CAP_NET_RAW`.

@@ -1,5 +1,3 @@
-// Services in Swarm's routing mesh, with a stub of Docker. `StockKernelMeshTests` has a real mesh.
-
 import TestTraits
 import Testbed
 import Testing
@@ -7,6 +5,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
+/// Services in Swarm's routing mesh, with a stub of Docker. `StockKernelMeshTests` has a real mesh.
 @Suite("Swarm's routing mesh", .secondTier, .runsClusters, .printsDaemonLogs)
 struct RoutingMeshTests {
   private static let file = ClusterFile(trackers: ["proxy": "docker: {service: proxy}"])

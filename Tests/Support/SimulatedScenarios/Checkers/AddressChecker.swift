@@ -1,12 +1,11 @@
-// Checks that a running node has all addresses of a virtual router while it is Active, and none otherwise, and that it
-// announces addresses only after installing them. If vipd is frozen, was killed, or has stopped without a successor,
-// the addresses may stay until their lease expires.
-
 import NetworkTypes
 import RouterTypes
 import Simulator
 import VRRP
 
+/// Checks that a running node has all addresses of a virtual router while it is Active, and none otherwise, and that it
+/// announces addresses only after installing them. If vipd is frozen, was killed, or has stopped without a successor,
+/// the addresses may stay until their lease expires.
 struct AddressChecker: Checker {
   /// The installed addresses, updated with each trace event of a step.
   private var installed: [Place: Set<IPAddress>] = [:]

@@ -1,10 +1,9 @@
-// Checks that advertisements are sent on time, match the sender's configuration and health checks, and are accepted by
-// their receivers.
-
 import NetworkTypes
 import Simulator
 import VRRP
 
+/// Checks that advertisements are sent on time, match the sender's configuration and health checks, and are accepted by
+/// their receivers.
 struct AdvertisementChecker: Checker {
   /// When an Active Router last advertised.
   private var last: [Place: Instant] = [:]

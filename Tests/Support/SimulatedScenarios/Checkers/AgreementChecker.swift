@@ -1,17 +1,16 @@
-// Checks that a settled cluster agrees on the right holder: each virtual router that some node can hold has exactly one
-// Active Router, and no other node is entitled to preempt it.
-//
-// While a change of wire settings, such as the VRRP version, is rolled out, the nodes form *electorates*: groups that
-// accept each other's advertisements. Electorates that share a virtual address still coordinate through hellos, so they
-// must have exactly one holder between them. Any other electorate must have a valid holder of its own.
-//
-// The check is skipped in some cases in which a node is cut off from the VRRP network, or is missing from a peer's
-// configuration, because the model cannot predict the holder there.
-
 import NetworkTypes
 import Simulator
 import VRRP
 
+/// Checks that a settled cluster agrees on the right holder: each virtual router that some node can hold has exactly
+/// one Active Router, and no other node is entitled to preempt it.
+///
+/// While a change of wire settings, such as the VRRP version, is rolled out, the nodes form *electorates*: groups that
+/// accept each other's advertisements. Electorates that share a virtual address still coordinate through hellos, so
+/// they must have exactly one holder between them. Any other electorate must have a valid holder of its own.
+///
+/// The check is skipped in some cases in which a node is cut off from the VRRP network, or is missing from a peer's
+/// configuration, because the model cannot predict the holder there.
 struct AgreementChecker: Checker {
   /// The last disturbance after which the settled cluster was checked.
   private var checkedDisturbanceAt: Instant?

@@ -1,10 +1,10 @@
-// Checks that the nodes still agree on one valid holder if VRRP is blocked or the VRRP interface has failed, as long as
-// they reach each other on the network of the addresses. An unhealthy holder must still hand over to a healthy node.
-
 import NetworkTypes
 import Simulator
 import VRRP
 
+/// Checks that the nodes still agree on one valid holder if VRRP is blocked or the VRRP interface has failed, as long
+/// as they reach each other on the network of the addresses. An unhealthy holder must still hand over to a healthy
+/// node.
 struct BlockedVRRPChecker: Checker {
   /// The last disturbance after which each virtual router was checked.
   private var checkedDisturbanceAt: [VRID: Instant] = [:]

@@ -1,10 +1,9 @@
-// The duration of a failover: if the holder of a settled cluster dies, leaves, or becomes unhealthy, the next Active
-// Router takes over within the protocol's time plus the network's latency.
-
 import NetworkTypes
 import Simulator
 import VRRP
 
+/// The duration of a failover: if the holder of a settled cluster dies, leaves, or becomes unhealthy, the next Active
+/// Router takes over within the protocol's time plus the network's latency.
 struct HandOverChecker: Checker {
   /// The Active Router of each virtual router when the cluster was last settled.
   private var settled: [VRID: String] = [:]

@@ -1,13 +1,12 @@
-// Checks that in a settled cluster, every client's neighbor table points to the holder.
-//
-// A client that could not receive the holder's announcement is exempt. But if another node redirected the client to
-// itself and later yielded, the holder must announce again. That is required only if the holder can know about it, so
-// not if the other node died unnoticed or its priority 0 advertisement was lost.
-
 import NetworkTypes
 import Simulator
 import VRRP
 
+/// Checks that in a settled cluster, every client's neighbor table points to the holder.
+///
+/// A client that could not receive the holder's announcement is exempt. But if another node redirected the client to
+/// itself and later yielded, the holder must announce again. That is required only if the holder can know about it, so
+/// not if the other node died unnoticed or its priority 0 advertisement was lost.
 struct NeighborChecker: Checker {
   /// The announcements to each client, by address.
   private var clients: [String: [IPAddress: AnnouncementLog]] = [:]

@@ -1,11 +1,10 @@
-// Checks that after a fault on one of several networks, clients soon reach exactly one holder again, provided that some
-// node can serve them. Faults that a holder cannot detect are ignored, such as being separated from the clients while
-// its link is up.
-
 import NetworkTypes
 import Simulator
 import VRRP
 
+/// Checks that after a fault on one of several networks, clients soon reach exactly one holder again, provided that
+/// some node can serve them. Faults that a holder cannot detect are ignored, such as being separated from the clients
+/// while its link is up.
 struct NetworkChecker: Checker {
   private var faults: [VRID: Fault] = [:]
   /// Nodes that have exchanged hellos with all others.

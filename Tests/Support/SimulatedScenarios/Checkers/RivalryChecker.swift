@@ -1,11 +1,10 @@
-// If two Active Routers receive each other's advertisements, the one with the higher priority stays and responds
-// immediately, without waiting for its next advertisement. The other one yields. Priority 0 from another router also
-// gets an immediate response. RFC 9568 §6.4.3 (FSM-10, FSM-11, FSM-12)
-
 import NetworkTypes
 import Simulator
 import VRRP
 
+/// If two Active Routers receive each other's advertisements, the one with the higher priority stays and responds
+/// immediately, without waiting for its next advertisement. The other one yields. Priority 0 from another router also
+/// gets an immediate response. RFC 9568 §6.4.3 (FSM-10, FSM-11, FSM-12)
 struct RivalryChecker: Checker {
   /// The time by which each loser must have yielded.
   private var ends: [Conflict: Instant] = [:]

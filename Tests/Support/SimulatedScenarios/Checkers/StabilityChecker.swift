@@ -1,13 +1,12 @@
-// Checks that the addresses do not flap while the network works:
-// - Each node becomes Active at most once after a disturbance.
-// - No node takes over from an Active Router with a higher priority that it has heard, or from a healthy one that
-//   Preempt_Mode protects.
-// - There are no transitions after the settling time.
-
 import NetworkTypes
 import Simulator
 import VRRP
 
+/// Checks that the addresses do not flap while the network works:
+/// - Each node becomes Active at most once after a disturbance.
+/// - No node takes over from an Active Router with a higher priority that it has heard, or from a healthy one that
+///   Preempt_Mode protects.
+/// - There are no transitions after the settling time.
 struct StabilityChecker: Checker {
   private var activations: [Place: Int] = [:]
   /// When each node became a Backup Router with its current configuration.

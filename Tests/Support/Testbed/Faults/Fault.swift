@@ -1,5 +1,4 @@
-// What can happen to one node of a cluster. `FaultInjector` causes it.
-
+/// What can happen to one node of a cluster. `FaultInjector` causes it.
 public enum Fault: String, CaseIterable, Sendable {
   case hostCrash = "host-crash"
   case hostPause = "host-pause"

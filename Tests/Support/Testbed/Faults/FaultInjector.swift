@@ -1,10 +1,9 @@
-// Causes a fault on one node of a cluster, and repairs it. It does the same whichever daemon runs there.
-
 import CTestTools
 import Glibc
 import HostTools
 import NetworkTypes
 
+/// Causes a fault on one node of a cluster, and repairs it. It does the same whichever daemon runs there.
 public struct FaultInjector: Sendable {
   private static let helpers = "vipd-(launcher|checks|root)"
 

@@ -1,11 +1,10 @@
-// The daemons on the nodes of a test bed, which are started and stopped as their systemd units would do it. The system
-// tests, the rehearsal, the comparison, and the benchmark all use this.
-
 import Glibc
 import HostTools
 import NetworkTypes
 import Synchronization
 
+/// The daemons on the nodes of a test bed, which are started and stopped as their systemd units would do it. The system
+/// tests, the rehearsal, the comparison, and the benchmark all use this.
 public final class Cluster: Sendable {
   /// Starts what runs on a host besides the daemon.
   public typealias Services = @Sendable (TestbedNode) async throws -> Void

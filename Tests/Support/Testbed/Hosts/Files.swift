@@ -1,5 +1,3 @@
-// Descriptors and files, with errors that say what failed.
-
 import FoundationEssentials
 import Glibc
 
@@ -18,6 +16,7 @@ public final class Descriptor: Sendable {
   deinit { close(number) }
 }
 
+/// Descriptors and files, with errors that say what failed.
 public enum Files {
   /// Creates the file, or replaces its contents.
   public static func write(_ text: String, to path: String) throws(TestbedError) {

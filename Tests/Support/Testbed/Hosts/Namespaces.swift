@@ -1,13 +1,12 @@
-// The namespaces of one host: network, processes, mounts, host name, and System V IPC.
-//
-// Threads of this process join them. A program that such a thread starts is in them from its first instruction. It is a child of this
-// process, so signals reach it and its exit status is known.
-
 import CLinux
 import Glibc
 import HostTools
 import Synchronization
 
+/// The namespaces of one host: network, processes, mounts, host name, and System V IPC.
+///
+/// Threads of this process join them. A program that such a thread starts is in them from its first instruction. It is
+/// a child of this process, so signals reach it and its exit status is known.
 public final class Namespaces: Sendable {
   private static let all = CLONE_NEWNET | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC
 

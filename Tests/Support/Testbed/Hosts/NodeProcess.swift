@@ -1,11 +1,10 @@
-// A program that runs on a node. Signals go through a pidfd, so they never reach another process with the same id.
-
 import CLinux
 import Glibc
 import HostTools
 import NetworkTypes
 import Synchronization
 
+/// A program that runs on a node. Signals go through a pidfd, so they never reach another process with the same id.
 public final class NodeProcess: Sendable {
   /// The name that it was started with, for messages.
   public let name: String

@@ -1,10 +1,9 @@
-// A temporary cluster on this machine, for `Packaging/rehearse`, the system tests, and the benchmarks. Each node is a set of
-// namespaces, bridges connect them, and a client sends traffic.
-//
-// The host's own network is not used, and everything is removed at the end: see TestbedDirectory.swift.
-
 import Glibc
 
+/// A temporary cluster on this machine, for `Packaging/rehearse`, the system tests, and the benchmarks. Each node is a
+/// set of namespaces, bridges connect them, and a client sends traffic.
+///
+/// The host's own network is not used, and everything is removed at the end: see TestbedDirectory.swift.
 public final class Testbed: Sendable {
   public let layout: TestbedLayout
   public let nodes: [TestbedNode]

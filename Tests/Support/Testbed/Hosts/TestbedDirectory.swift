@@ -1,11 +1,11 @@
-// The directory of a test bed. The process that made it holds a lock on it, so a later one can remove it if that process was killed.
-//
-// Nothing else needs to be removed: bridges, links, addresses, mounts, and processes exist only in namespaces, which end with their
-// owner.
-
 import Glibc
 import HostTools
 
+/// The directory of a test bed. The process that made it holds a lock on it, so a later one can remove it if that
+/// process was killed.
+///
+/// Nothing else needs to be removed: bridges, links, addresses, mounts, and processes exist only in namespaces, which
+/// end with their owner.
 public final class TestbedDirectory: Sendable {
   /// Unique on this machine.
   public let identifier: String

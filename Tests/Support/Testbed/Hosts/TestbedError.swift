@@ -1,8 +1,7 @@
-// Errors of the test bed: `subject: cause (remedy)`.
-
 import Glibc
 import TextOutput
 
+/// Errors of the test bed: `subject: cause (remedy)`.
 public struct TestbedError: Error, Sendable, Hashable, CustomStringConvertible {
   public var subject: String
   public var cause: String

@@ -1,5 +1,4 @@
-// The cluster key of a test bed. Each host has it as a credential, as if an admin had copied it there.
-
+/// The cluster key of a test bed. Each host has it as a credential, as if an admin had copied it there.
 public enum TestbedKey {
   /// What `$CREDENTIALS_DIRECTORY` is for each program on a host.
   public static let directory = "/run/keys"

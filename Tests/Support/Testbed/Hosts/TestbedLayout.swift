@@ -1,7 +1,6 @@
-// The nodes of a test bed, and how they are connected.
-
 import TextOutput
 
+/// The nodes of a test bed, and how they are connected.
 public struct TestbedLayout: Sendable, Hashable {
   public var nodes: [HostLayout]
   /// The host that sends the traffic. It is set up like the nodes.

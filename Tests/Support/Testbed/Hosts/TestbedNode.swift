@@ -1,10 +1,9 @@
-// One host of a test bed, with its own network, processes, mounts, host name, and `/run`.
-
 import CLinux
 import Glibc
 import HostTools
 import Synchronization
 
+/// One host of a test bed, with its own network, processes, mounts, host name, and `/run`.
 public final class TestbedNode: Sendable {
   public let name: String
   public let layout: TestbedLayout.HostLayout

@@ -1,7 +1,6 @@
-// What the clients of one run have seen, and what that says about the service.
-
 import NetworkTypes
 
+/// What the clients of one run have seen, and what that says about the service.
 public struct ClientRecord: Sendable {
   /// From one new connection to the next.
   public static let visitInterval = Duration.milliseconds(50)

@@ -1,14 +1,13 @@
-// The clients that count what a fault breaks: ten busy and ten idle connections that stay open, and 20 new connections
-// a second.
-//
-// A busy connection that breaks is opened again, so that a second move counts too. An idle one is not. Otherwise a
-// daemon that tells idle clients of a loss would look worse than one that leaves them in the dark.
-
 import Glibc
 import HostTools
 import NetworkTypes
 import Synchronization
 
+/// The clients that count what a fault breaks: ten busy and ten idle connections that stay open, and 20 new connections
+/// a second.
+///
+/// A busy connection that breaks is opened again, so that a second move counts too. An idle one is not. Otherwise a
+/// daemon that tells idle clients of a loss would look worse than one that leaves them in the dark.
 public final class Clients: Sendable {
   /// How many connections stay open: half of them busy, and half idle.
   public static let openConnections = 20

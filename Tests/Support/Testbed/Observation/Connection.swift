@@ -1,10 +1,9 @@
-// One client's TCP connection to the echo service. It sends a byte, waits for the answer, rests, and sends the next.
-
 import CLinux
 import Glibc
 import HostTools
 import NetworkTypes
 
+/// One client's TCP connection to the echo service. It sends a byte, waits for the answer, rests, and sends the next.
 final class Connection {
   /// A client gives up after this time without an answer. Linux repeats a lost segment for the fifth time after 6.2 s.
   static let timeout = Duration.seconds(8)

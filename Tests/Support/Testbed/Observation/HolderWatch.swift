@@ -1,12 +1,11 @@
-// Records which node holds an address at which time, as reported by the nodes' kernels. Unlike the client, this also sees two
-// holders at the same time.
-
 import CLinux
 import Glibc
 import HostTools
 import NetworkTypes
 import Synchronization
 
+/// Records which node holds an address at which time, as reported by the nodes' kernels. Unlike the client, this also
+/// sees two holders at the same time.
 public final class HolderWatch: Sendable {
   /// The time for which a node had the address on an interface other than loopback.
   public struct Holding: Sendable, Hashable {

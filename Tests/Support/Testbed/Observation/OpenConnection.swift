@@ -1,9 +1,8 @@
-// A client's connection that stays open while an address moves.
-
 import CLinux
 import Glibc
 import HostTools
 
+/// A client's connection that stays open while an address moves.
 public struct OpenConnection: Sendable {
   public let socket: Descriptor
 

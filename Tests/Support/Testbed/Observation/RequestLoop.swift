@@ -1,10 +1,9 @@
-// The event loop of the measuring client: one epoll, one timer, and the open requests.
-
 import CLinux
 import Glibc
 import HostTools
 import NetworkTypes
 
+/// The event loop of the measuring client: one epoll, one timer, and the open requests.
 struct RequestLoop: Sendable {
   private let target: RawSocketAddress
   private let request: String

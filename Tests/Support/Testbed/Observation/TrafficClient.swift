@@ -1,13 +1,12 @@
-// The measuring client: sends a request to a virtual address every millisecond, each over a new TCP connection, like
-// many different clients, and records the responses.
-//
-// It has its own thread in a node's network namespace. The thread sleeps between requests, to leave the CPU to the daemons that
-// are being measured.
-
 import Glibc
 import HostTools
 import Synchronization
 
+/// The measuring client: sends a request to a virtual address every millisecond, each over a new TCP connection, like
+/// many different clients, and records the responses.
+///
+/// It has its own thread in a node's network namespace. The thread sleeps between requests, to leave the CPU to the
+/// daemons that are being measured.
 public final class TrafficClient: Sendable {
   private let state: Mutex<State>
   private let thread = Mutex<HostThread?>(nil)

@@ -1,9 +1,8 @@
-// The echo service as a unit that can fail, with the scripts that daemons use to check and control it.
-//
-// The hosts have no systemd, so a script with the name `systemctl` starts and stops the service. Its state is in /run.
-
 import Glibc
 
+/// The echo service as a unit that can fail, with the scripts that daemons use to check and control it.
+///
+/// The hosts have no systemd, so a script with the name `systemctl` starts and stops the service. Its state is in /run.
 public struct EchoUnit {
   /// Passes if the backend works, and the service answers.
   public static let serviceCheckPath = "/usr/local/sbin/check-service"

@@ -1,10 +1,9 @@
-// Stubs for programs of a real host: the modes of the program `stub`, which a test bed starts on its nodes.
-
 import Configuration
 import Glibc
 import HostTools
 import TextOutput
 
+/// Stubs for programs of a real host: the modes of the program `stub`, which a test bed starts on its nodes.
 public enum Stubs {
   /// Runs a stub until it is killed, or a check until it ends.
   ///

@@ -1,8 +1,7 @@
-// The packets on a node's interface, recorded by tcpdump and decoded by tshark, which are independent of vipd.
-
 import HostTools
 import NetworkTypes
 
+/// The packets on a node's interface, recorded by tcpdump and decoded by tshark, which are independent of vipd.
 public final class Capture: Sendable {
   private let node: TestbedNode
   private let process: NodeProcess

@@ -1,8 +1,3 @@
-// Control groups of test beds, to freeze processes, and for programs that create groups themselves, such as Docker.
-//
-// They are outside the namespaces. Their names say which test bed they belong to, so a later one can remove them if its process was
-// killed.
-
 import Glibc
 import HostTools
 
@@ -67,6 +62,10 @@ extension TestbedNode {
   }
 }
 
+/// Control groups of test beds, to freeze processes, and for programs that create groups themselves, such as Docker.
+///
+/// They are outside the namespaces. Their names say which test bed they belong to, so a later one can remove them if
+/// its process was killed.
 public enum ControlGroups {
   public static let prefix = "vipd-testbed-"
 

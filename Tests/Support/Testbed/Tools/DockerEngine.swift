@@ -1,8 +1,7 @@
-// A real Docker in a node. All its files are in the node's own `/run`, and its containers have their own control groups. Tests
-// use its API directly, so that they do not depend on the version of the `docker` command.
-
 import FoundationEssentials
 
+/// A real Docker in a node. All its files are in the node's own `/run`, and its containers have their own control
+/// groups. Tests use its API directly, so that they do not depend on the version of the `docker` command.
 public final class DockerEngine: Sendable {
   public let node: TestbedNode
   public let process: NodeProcess

@@ -1,8 +1,7 @@
-// Turns Ctrl-C and SIGTERM into a cancelled task, so that the cluster is removed before the process ends.
-
 import CLinux
 import Glibc
 
+/// Turns Ctrl-C and SIGTERM into a cancelled task, so that the cluster is removed before the process ends.
 public enum Interruption {
   /// Runs `body`, and cancels its task at the first SIGINT or SIGTERM. From now on, these signals do not end the process. Call
   /// this only once.

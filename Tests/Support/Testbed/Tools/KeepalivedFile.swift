@@ -1,7 +1,6 @@
-// Writes keepalived.conf, for the comparison, the benchmark, and tests with keepalived as a peer.
-
 import TextOutput
 
+/// Writes keepalived.conf, for the comparison, the benchmark, and tests with keepalived as a peer.
 public struct KeepalivedFile: Sendable {
   public var instances: [KeepalivedInstance]
   /// More lines for `global_defs`.

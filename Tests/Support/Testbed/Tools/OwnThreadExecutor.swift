@@ -1,8 +1,7 @@
-// Runs one test's or one measurement's tasks on their own thread. They block while they wait for programs. On the shared pool, which has one thread
-// for each processor, they would delay each other.
-
 import Dispatch
 
+/// Runs one test's or one measurement's tasks on their own thread. They block while they wait for programs. On the
+/// shared pool, which has one thread for each processor, they would delay each other.
 public final class OwnThreadExecutor: TaskExecutor {
   private let queue = DispatchQueue(label: "test")
 

@@ -1,6 +1,5 @@
-// The style that all pictures share: plain colors, in one set for light backgrounds and one for dark ones. It has no CSS
-// variables, because some programs that draw SVG do not support them.
-
+/// The style that all pictures share: plain colors, in one set for light backgrounds and one for dark ones. It has no
+/// CSS variables, because some programs that draw SVG do not support them.
 public enum PictureStyle {
   /// The `style` element. Its classes: `paper`, `ink`, `quiet`, `bad`, `rule`, `mark`, `badge`, `harm`, `halo`, and `n0` to `n5`
   /// for nodes.

@@ -1,10 +1,9 @@
-// Progress on standard error: one line that is overwritten on a terminal, otherwise a line every 30 s.
-
 import Glibc
 import HostTools
 import NetworkTypes
 import Synchronization
 
+/// Progress on standard error: one line that is overwritten on a terminal, otherwise a line every 30 s.
 public final class Progress: Sendable {
   private struct State {
     var done = 0

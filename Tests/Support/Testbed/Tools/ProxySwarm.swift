@@ -1,5 +1,5 @@
-// A real Docker Swarm in which each node is a manager, and runs HAProxy as the global service `proxy`. It responds with the node's name.
-
+/// A real Docker Swarm in which each node is a manager, and runs HAProxy as the global service `proxy`. It responds
+/// with the node's name.
 public final class ProxySwarm {
   private var engines: [String: DockerEngine] = [:]
 

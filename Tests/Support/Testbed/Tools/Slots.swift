@@ -1,5 +1,4 @@
-// Limits how many clusters run at the same time. A cluster mostly waits for timers, so several can share a machine.
-
+/// Limits how many clusters run at the same time. A cluster mostly waits for timers, so several can share a machine.
 public actor Slots {
   private var free: Int
   private var waiting: [CheckedContinuation<Void, Never>] = []

@@ -1,11 +1,11 @@
-// A link that delays each frame. Not every kernel has netem, so a thread between the node's port and the bridge does it.
-
 import CLinux
 import Glibc
 import HostTools
 import NetworkTypes
 import Synchronization
 
+/// A link that delays each frame. Not every kernel has netem, so a thread between the node's port and the bridge does
+/// it.
 public final class SlowLink: Sendable {
   private let state = Mutex((delay: Duration.zero, isDropping: false, isStopped: false))
 

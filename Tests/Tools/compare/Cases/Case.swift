@@ -1,8 +1,7 @@
-// One point in the product of all dimensions. Its name says everything, so the name is enough to play it again.
-
 import Simulator
 import Testbed
 
+/// One point in the product of all dimensions. Its name says everything, so the name is enough to play it again.
 struct Case: Hashable, Sendable {
   let fault: Fault
   let place: Place

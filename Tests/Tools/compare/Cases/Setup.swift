@@ -1,5 +1,3 @@
-// How a cluster is built, in terms that both daemons can express.
-
 /// One difference from the plain set-up, which has two nodes on one IPv4 network, the service on each host, and no check.
 enum Feature: String, CaseIterable, Sendable {
   case threeNodes = "three"
@@ -47,6 +45,7 @@ enum Feature: String, CaseIterable, Sendable {
   }
 }
 
+/// How a cluster is built, in terms that both daemons can express.
 struct Setup: Hashable, Sendable {
   var features: Set<Feature>
 

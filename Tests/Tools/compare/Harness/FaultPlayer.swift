@@ -1,9 +1,8 @@
-// Injects the fault of a case on the nodes and at the times that the case names.
-
 import HostTools
 import NetworkTypes
 import Testbed
 
+/// Injects the fault of a case on the nodes and at the times that the case names.
 struct FaultPlayer: Sendable {
   /// How long clients are watched after the last step of the fault. It includes a failback that waits for 10 s.
   private static let aftermath = Duration.seconds(15)

@@ -1,11 +1,10 @@
-// Builds the cluster of one contender in one set-up, and observes it from outside.
-
 import CLinux
 import Glibc
 import HostTools
 import NetworkTypes
 import Testbed
 
+/// Builds the cluster of one contender in one set-up, and observes it from outside.
 struct Harness: Sendable {
   let setup: Setup
   let cluster: Cluster

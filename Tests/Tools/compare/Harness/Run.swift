@@ -1,9 +1,8 @@
-// Plays one case once with one contender, on a cluster that exists only for this run.
-
 import HostTools
 import NetworkTypes
 import Testbed
 
+/// Plays one case once with one contender, on a cluster that exists only for this run.
 struct Run: Sendable {
   /// Until both daemons have repeated their first announcements, which would otherwise help clients after the fault.
   private static let settlingTime = Duration.seconds(7)

@@ -1,8 +1,7 @@
-// What a node does for clients: it runs an echo service, on the host or behind NAT, or it forwards to one.
-
 import NetworkTypes
 import Testbed
 
+/// What a node does for clients: it runs an echo service, on the host or behind NAT, or it forwards to one.
 struct Service {
   let host: TestbedNode
   let setup: Setup

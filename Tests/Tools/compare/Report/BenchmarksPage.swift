@@ -1,9 +1,8 @@
-// Writes the fixed set's results into Benchmarks.md, between marks, and the chart beside the other pictures.
-
 import FoundationEssentials
 import Repository
 import Testbed
 
+/// Writes the fixed set's results into Benchmarks.md, between marks, and the chart beside the other pictures.
 struct BenchmarksPage {
   static let path = "Packaging/Documentation/reference/Benchmarks.md"
   private static let chartPath = "Packaging/Documentation/pictures/comparison.svg"

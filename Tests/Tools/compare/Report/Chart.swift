@@ -1,7 +1,6 @@
-// The chart of Benchmarks.md: a pair of bars for each of the highlights.
-
 import Testbed
 
+/// The chart of Benchmarks.md: a pair of bars for each of the highlights.
 struct Chart {
   private static let width = 920.0
   private static let margin = 16.0

@@ -1,5 +1,4 @@
-// The cases that open Benchmarks.md, in an admin's words. They are chosen by how common they are, and not by who wins.
-
+/// The cases that open Benchmarks.md, in an admin's words. They are chosen by how common they are, and not by who wins.
 struct Highlights {
   let title: String
   /// The name of each case in the fixed set, and its description.

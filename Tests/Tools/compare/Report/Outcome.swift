@@ -1,9 +1,8 @@
-// What one run has cost the clients, and the rule that says when one daemon is worse than the other.
-
 import NetworkTypes
 import Testbed
 import TextOutput
 
+/// What one run has cost the clients, and the rule that says when one daemon is worse than the other.
 struct Outcome: Sendable, Codable {
   /// Connections that stay open, and broke.
   var failedOpen = 0

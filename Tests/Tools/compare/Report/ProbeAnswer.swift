@@ -1,7 +1,6 @@
-// What `vipctl probe` has claimed about the address at one moment, to be compared with what the clients saw.
-
 import NetworkTypes
 
+/// What `vipctl probe` has claimed about the address at one moment, to be compared with what the clients saw.
 struct ProbeAnswer: Sendable {
   enum Claim { case works, fails }
 

@@ -1,5 +1,3 @@
-// The results of a comparison, judged with the list of accepted losses: the table, the summary, and the exit status.
-
 import TextOutput
 
 /// What was measured. This is the JSON that is printed and saved.
@@ -10,6 +8,7 @@ struct Results: Sendable, Codable {
   var cases: [CaseResult]
 }
 
+/// The results of a comparison, judged with the list of accepted losses: the table, the summary, and the exit status.
 struct Report {
   let results: Results
   let accepted: AcceptedLosses

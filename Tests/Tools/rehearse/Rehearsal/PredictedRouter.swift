@@ -1,9 +1,3 @@
-// Predicts what a fault or a repair does to the addresses of one virtual router. The rehearsal compares its
-// measurements with that.
-//
-// Where the addresses go is the answer of `successor(of:among:)`, which the holder itself asks. A holder that runs
-// names its successor at once. After silence, the RFC's Active_Down_Interval passes.
-
 import Configuration
 import Failover
 import NetworkTypes
@@ -30,6 +24,11 @@ struct FailoverPrediction: Sendable, Hashable {
   var isMove: Bool { after != before }
 }
 
+/// Predicts what a fault or a repair does to the addresses of one virtual router. The rehearsal compares its
+/// measurements with that.
+///
+/// Where the addresses go is the answer of `successor(of:among:)`, which the holder itself asks. A holder that runs
+/// names its successor at once. After silence, the RFC's Active_Down_Interval passes.
 struct PredictedRouter: Sendable {
   enum Change: Sendable, Hashable {
     case trackerFails(TrackerName)

@@ -1,8 +1,7 @@
-// What is predicted for one step of a rehearsal, as a client measures it.
-
 import Configuration
 import Testbed
 
+/// What is predicted for one step of a rehearsal, as a client measures it.
 struct Prediction: Sendable, Hashable {
   /// The node that holds the addresses afterwards; nil for no node.
   var holder: String?

@@ -1,9 +1,8 @@
-// Why the addresses moved or stayed, in one line.
-
 import Configuration
 import Testbed
 import VRRP
 
+/// Why the addresses moved or stayed, in one line.
 struct PredictionReason {
   let cases: [FailoverCase]
   /// Before the change.

@@ -1,11 +1,10 @@
-// The cluster of a rehearsal together with its stubs, and the faults of both.
-
 import Configuration
 import NetworkTypes
 import Status
 import Testbed
 import TextOutput
 
+/// The cluster of a rehearsal together with its stubs, and the faults of both.
 actor RehearsalHarness {
   nonisolated let configuration: ClusterConfiguration
   nonisolated let watch: HolderWatch

@@ -1,11 +1,10 @@
-// A rehearsal: starts the cluster, waits until its addresses are held, injects one fault after another on the holder,
-// and compares each outage with the prediction.
-
 import Configuration
 import Glibc
 import Testbed
 import TextOutput
 
+/// A rehearsal: starts the cluster, waits until its addresses are held, injects one fault after another on the holder,
+/// and compares each outage with the prediction.
 struct RehearsalRun: Sendable {
   var configuration: ClusterConfiguration
   /// Only these virtual routers. Default: all.

@@ -1,9 +1,8 @@
-// What runs on the nodes of a rehearsal besides the daemon: a stub for each thing that a tracker checks.
-
 import Configuration
 import Glibc
 import Testbed
 
+/// What runs on the nodes of a rehearsal besides the daemon: a stub for each thing that a tracker checks.
 actor RehearsalStubs {
   private let configuration: ClusterConfiguration
   private var stubs: [String: [RehearsalFault.Stub: [NodeProcess]]] = [:]

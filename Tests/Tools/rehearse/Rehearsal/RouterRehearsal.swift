@@ -1,6 +1,3 @@
-// The part of a rehearsal that concerns one virtual router: each fault on the holder, its repair, and what a client
-// sees.
-
 import Configuration
 import Glibc
 import HostTools
@@ -9,6 +6,8 @@ import Status
 import Testbed
 import TextOutput
 
+/// The part of a rehearsal that concerns one virtual router: each fault on the holder, its repair, and what a client
+/// sees.
 struct RouterRehearsal {
   private let router: ClusterConfiguration.VirtualRouterEntry
   private let harness: RehearsalHarness

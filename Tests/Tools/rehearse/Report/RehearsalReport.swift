@@ -1,9 +1,8 @@
-// The results of a rehearsal, for the table, the picture, and JSON.
-
 import NetworkTypes
 import Testbed
 import TextOutput
 
+/// The results of a rehearsal, for the table, the picture, and JSON.
 struct RehearsalReport: Sendable, Hashable {
   var cluster: String
   var routers: [Router] = []

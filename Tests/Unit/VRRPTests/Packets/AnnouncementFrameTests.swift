@@ -1,10 +1,9 @@
-// Gratuitous ARP and the unsolicited Neighbor Advertisement, byte by byte.
-
 import NetworkTypes
 import ProtocolFixtures
 import Testing
 import VRRP
 
+/// Gratuitous ARP and the unsolicited Neighbor Advertisement, byte by byte.
 @Suite("Announcements, byte by byte")
 struct AnnouncementFrameTests {
   @Test("Gratuitous ARP: RFC 9568 §6.4.2, RFC 826")

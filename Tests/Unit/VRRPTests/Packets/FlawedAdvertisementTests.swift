@@ -1,11 +1,10 @@
-// One packet for each check of the message: RX-2 … RX-5, RX-7 … RX-9, and CARP. Everything except the flawed field is valid,
-// including the checksum, so that only the tested check can fail.
-
 import NetworkTypes
 import ProtocolFixtures
 import Testing
 import VRRP
 
+/// One packet for each check of the message: RX-2 … RX-5, RX-7 … RX-9, and CARP. Everything except the flawed field is
+/// valid, including the checksum, so that only the tested check can fail.
 @Suite("Flawed advertisements")
 struct FlawedAdvertisementTests {
   struct Flawed: Sendable, CustomTestStringConvertible {

@@ -1,10 +1,9 @@
-// Encodes and decodes advertisements, and compares them byte by byte: RFC 9568 §5.1 and §5.2.
-
 import NetworkTypes
 import ProtocolFixtures
 import Testing
 import VRRP
 
+/// Encodes and decodes advertisements, and compares them byte by byte: RFC 9568 §5.1 and §5.2.
 @Suite("Advertisements, byte by byte")
 struct GoldenAdvertisementTests {
   struct Golden: Sendable, CustomTestStringConvertible {

@@ -1,6 +1,3 @@
-// Decodes 100,000 almost valid packets. None may trap. Each one is accepted with its correct meaning, or discarded for a correct
-// reason. Seeded, so that a failure can be repeated.
-
 import NetworkTypes
 import ProtocolFixtures
 import Simulator
@@ -60,6 +57,8 @@ struct RoundTripTests {
   }
 }
 
+/// Decodes 100,000 almost valid packets. None may trap. Each one is accepted with its correct meaning, or discarded for
+/// a correct reason. Seeded, so that a failure can be repeated.
 @Suite("Mutated advertisements")
 struct MutationTests {
   private static let chunks = 10

@@ -1,5 +1,3 @@
-// Decodes claims to addresses: golden frames byte by byte, one frame for each flaw, and 100,000 almost valid ones.
-
 import NetworkTypes
 import ProtocolFixtures
 import Simulator
@@ -7,6 +5,7 @@ import Testing
 
 @testable import VRRP
 
+/// Decodes claims to addresses: golden frames byte by byte, one frame for each flaw, and 100,000 almost valid ones.
 @Suite("Claims to addresses, byte by byte")
 struct NeighborClaimTests {
   struct Golden: Sendable, CustomTestStringConvertible {

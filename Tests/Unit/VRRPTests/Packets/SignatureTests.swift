@@ -1,9 +1,8 @@
-// Signed advertisements, byte for byte. The first two vectors are those of draft-cassen-vrrp-auth-hmac.
-
 import NetworkTypes
 import Testing
 import VRRP
 
+/// Signed advertisements, byte for byte. The first two vectors are those of draft-cassen-vrrp-auth-hmac.
 @Suite("Signatures")
 struct SignatureTests {
   private static let keys = [

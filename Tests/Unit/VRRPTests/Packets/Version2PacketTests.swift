@@ -1,11 +1,10 @@
-// Version 2 byte by byte: RFC 3768 §5, with the authentication data of RFC 2338 §5.3.10, as keepalived sends it with
-// `vrrp_version 2`.
-
 import NetworkTypes
 import ProtocolFixtures
 import Testing
 import VRRP
 
+/// Version 2 byte by byte: RFC 3768 §5, with the authentication data of RFC 2338 §5.3.10, as keepalived sends it with
+/// `vrrp_version 2`.
 @Suite("Version 2, byte by byte")
 struct Version2PacketTests {
   struct Golden: Sendable, CustomTestStringConvertible {

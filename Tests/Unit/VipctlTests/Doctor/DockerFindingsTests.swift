@@ -1,5 +1,3 @@
-// What `vipctl doctor` says about Docker.
-
 import Configuration
 import Docker
 import ProblemTypes
@@ -8,6 +6,7 @@ import TextOutput
 
 @testable import Doctor
 
+/// What `vipctl doctor` says about Docker.
 @Suite("The doctor and Docker")
 struct DockerFindingsTests {
   private static func findings(_ facts: DockerFacts, tracker: String = "docker: {service: proxy}") throws -> [Problem] {

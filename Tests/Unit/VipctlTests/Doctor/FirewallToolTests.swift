@@ -1,9 +1,8 @@
-// The commands that accept VRRP, for each tool that manages a firewall.
-
 import Testing
 
 @testable import Doctor
 
+/// The commands that accept VRRP, for each tool that manages a firewall.
 @Suite("Firewall tools")
 struct FirewallToolTests {
   private static let both = ["10.0.10.32", "10.0.10.33", "fd10::32"]

@@ -1,7 +1,3 @@
-// The pages and pictures that programs generate. They are committed, so that they can be read without a build. After a change:
-//
-//   RECORD=1 Tests/run GeneratedPageTests
-
 import FoundationEssentials
 import HostTools
 import Repository
@@ -13,6 +9,10 @@ import Testing
 @testable import Daemon
 @testable import Status
 
+/// The pages and pictures that programs generate. They are committed, so that they can be read without a build. After a
+/// change:
+///
+///   RECORD=1 Tests/run GeneratedPageTests
 @Suite(.usesRealTime) struct GeneratedPageTests {
   @Test("The cluster file's reference page is up to date")
   func clusterFile() async throws {

@@ -1,9 +1,8 @@
-// The links and pictures of all Markdown files, as a code hosting site resolves them.
-
 import FoundationEssentials
 import Repository
 import Testing
 
+/// The links and pictures of all Markdown files, as a code hosting site resolves them.
 @Suite struct LinkTests {
   private static let documentation = "Packaging/Documentation"
 
