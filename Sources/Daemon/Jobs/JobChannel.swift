@@ -15,6 +15,8 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
     /// The other process runs.
     case heartbeat
     case timeout
+    /// The other process has closed the connection, or a packet is no message. The helpers' units send such a packet
+    /// when their process has exited, because systemd keeps the connection open during a restart.
     case closed
   }
 

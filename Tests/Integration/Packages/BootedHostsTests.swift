@@ -100,7 +100,7 @@ struct BootedHostsTests {
     }
   }
 
-  @Test("No request fails while vipd is stopped, upgraded, or killed")
+  @Test("No request fails while vipd is stopped, upgraded, or killed, or its helper is restarted")
   func restartsDuringTraffic() async throws {
     try await withInstalledHosts(count: 3) { testbed, hosts, package in
       // A busy machine may answer late, but every request must get an answer.
@@ -108,6 +108,7 @@ struct BootedHostsTests {
         from: testbed.client, to: Self.address, period: .milliseconds(5), deadline: .seconds(10))
       try await client.waitForAnswer(from: "n1", for: .milliseconds(200), within: .seconds(60))
       try await move(hosts, client)
+      try await restartHelper(on: hosts[0])
       try await upgrade(hosts, package)
       try await kill(hosts[0])
       let record = client.stop()
@@ -361,6 +362,21 @@ struct BootedHostsTests {
     try hosts[0].must("systemctl", "start", "vipd.service")
     try await client.waitForAnswer(from: "n1", for: .milliseconds(200), within: .seconds(60))
     try await isActive(hosts[0])
+  }
+
+  /// systemd keeps a helper's connection open during a restart. The checks must continue all the same.
+  private func restartHelper(on host: BootedHost) async throws {
+    func checks() throws -> Int? { try host.status().trackers.first?.checks }
+    let transitions = try host.status().virtualRouters.first?.transitions
+    for unit in ["vipd-checks@*", #"system-vipd\x2dchecks.slice"#] {
+      let helper = try host.must("pgrep", "-o", "-x", "vipd-checks").dropLast()
+      try host.must("systemctl", "restart", unit)
+      try await eventually(within: .seconds(30), "the helper has exited") { try !host.exists("/proc/\(helper)") }
+      let before = try checks()
+      // After a minute, vipd would replace the helper because it reports nothing.
+      try await eventually(within: .seconds(45), "the check runs after a restart of \(unit)") { try checks() != before }
+    }
+    #expect(try host.status().virtualRouters.first?.transitions == transitions)
   }
 
   /// Installs another version, which restarts vipd, and then reloads it.

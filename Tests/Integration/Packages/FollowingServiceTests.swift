@@ -74,7 +74,11 @@ struct FollowingServiceTests {
   func restarts() async throws {
     try await withCluster { one, _ in
       let process = try one.must("systemctl", "show", "--property", "MainPID", "app")
-      for command in ["systemctl restart vipd", "pkill -KILL -x vipd", "pkill -STOP -o -x vipd-root"] {
+      let commands = [
+        "systemctl restart vipd", "pkill -KILL -x vipd", "pkill -STOP -o -x vipd-root",
+        "systemctl restart 'vipd-root@*'",
+      ]
+      for command in commands {
         let helper = try one.must("pgrep", "-o", "-x", "vipd-root").dropLast()
         try one.must("sh", "-c", command)
         try await wait(for: "another helper after \(command)", on: one) {

@@ -312,8 +312,7 @@ final class Harness: Sendable {
 
   /// A helper on a thread of this process.
   static func startHelper(_ kind: HelperKind, _ source: ClusterSource) -> CInt {
-    var ends: [CInt] = [0, 0]
-    socketpair(AF_UNIX, CInt(SOCK_SEQPACKET.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends)
+    let ends = socketPair()
     HostThread.run { [socket = ends[1]] in
       var helper = Helper(kind, source: source, socket: socket)
       helper.run()
@@ -367,6 +366,13 @@ final class Harness: Sendable {
       payload: payload, source: from, destination: to, hopLimit: hopLimit, interfaceIndex: interfaceIndex)
     if filtered { host.reject(datagram) } else { host.deliver(datagram) }
   }
+}
+
+/// Both ends of a connection between vipd and a helper.
+func socketPair() -> [CInt] {
+  var ends: [CInt] = [0, 0]
+  socketpair(AF_UNIX, CInt(SOCK_SEQPACKET.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends)
+  return ends
 }
 
 /// Waits until `condition` holds. Fails the test after the time limit.

@@ -2,17 +2,17 @@ import CLinux
 import Glibc
 import HostTools
 import NetworkTypes
+import Repository
 import TestTraits
 import Testing
 
 @testable import Daemon
 
-/// The order of the messages to a helper.
+/// The messages between vipd and a helper.
 @Suite(.usesRealTime) struct JobChannelTests {
   @Test("A message replaces the waiting one of the same job")
   func replacement() {
-    var ends: [CInt] = [0, 0]
-    socketpair(AF_UNIX, CInt(SOCK_SEQPACKET.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends)
+    let ends = socketPair()
     let (sender, receiver) = (JobChannel<Int, Int>(ends[0]), JobChannel<Int, Int>(ends[1]))
     sender.send(JobMessage(id: "tracker", serial: 1, content: 1))
     sender.send(JobMessage(id: "follow", serial: 2, content: 1))
@@ -24,5 +24,18 @@ import Testing
       serials.append(message.serial)
     }
     #expect(serials == [2, 3])
+  }
+
+  @Test("Each helper's unit ends the connection when its process has exited", arguments: HelperKind.allCases)
+  func endOfUnit(_ kind: HelperKind) throws {
+    let unit = try #require(SmallFile.text("\(Repository.root)/Systemd/\(kind.name)@.service"))
+    let packet = try #require(unit.firstMatch(of: /\nExecStopPost=.*echo (\w+) >&0/)).output.1 + "\n"
+    let ends = socketPair()
+    defer { close(ends[1]) }
+    write(ends[1], String(packet), packet.utf8.count)
+    guard case .closed = HelperLink.Channel(ends[0]).receive(until: .now() + .seconds(30)) else {
+      Issue.record("the connection is still in use")
+      return
+    }
   }
 }
