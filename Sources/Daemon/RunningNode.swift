@@ -113,7 +113,7 @@ actor RunningNode {
       takeEvents: { self.hooks.takeEvents() },
       nextDeadline: { earliest(self.watchdog?.nextFeed, self.hooks.deadline) },
       timerFired: { now in self.timerFired(at: now) },
-      secondPassed: { now in self.detectSilentChanges(at: now) },
+      secondPassed: { now in self.secondPassed(at: now) },
       advertisementsArrived: { self.detectClockStep() },
       interfacesChanged: { self.labels.retryRefusedAddresses() },
       nodeHasStopped: { self.endIfHooksHaveRun() })
@@ -244,6 +244,11 @@ actor RunningNode {
     watchdog?.feedIfDue(at: now)
     hooks.timerFired(at: now)
     detectClockStep()
+  }
+
+  private func secondPassed(at now: Instant) {
+    for helper in context.helpers.values { helper.startThreadIfNeeded() }
+    detectSilentChanges(at: now)
   }
 
   private func detectSilentChanges(at now: Instant) {

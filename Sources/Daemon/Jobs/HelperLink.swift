@@ -76,12 +76,21 @@ final class HelperLink: Sendable {
       let timeout = timeout.map { max($0, Self.minCheckTimeout) }
       state.jobs[id] = Entry(message: message, report: report, timeout: timeout)
       state.channel.send(message)
-      guard !state.hasThread else { return }
-      let thread = HostThread(named: "to-\(kind.name)") { self.run() }
-      state.hasThread = thread != nil
-      if thread == nil {
-        logger.error("\(kind.name): not started, because the host cannot create a thread (free some, and restart vipd)")
-      }
+    }
+    if !startThreadIfNeeded() {
+      logger.error("\(kind.name): not started yet, because the host cannot create a thread; retrying")
+    }
+  }
+
+  /// Starts the thread that sends the jobs, unless it runs or there are none.
+  ///
+  /// - Returns: False if the host cannot create a thread now. The jobs then wait for the next call.
+  @discardableResult
+  func startThreadIfNeeded() -> Bool {
+    state.withLock { state in
+      guard !state.hasThread, !state.jobs.isEmpty else { return true }
+      state.hasThread = HostThread(named: "to-\(kind.name)") { self.run() } != nil
+      return state.hasThread
     }
   }
 

@@ -20,6 +20,14 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
     case closed
   }
 
+  /// Why a message stays in the queue.
+  private enum SendObstacle {
+    case fullSocket
+    /// An error such as ENOBUFS. poll(2) does not report its end, so the next attempt follows a backoff.
+    case failure
+  }
+
+  private static var sendBackoff: Duration { .milliseconds(50) }
   /// The size of the largest packet that can be received, in bytes.
   private static var maxPacketSize: Int { 128 << 10 }
 
@@ -64,14 +72,15 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
   /// Sends the queued messages, and blocks until something arrives or `deadline` has passed. For one thread only.
   func receive(until deadline: Instant) -> Reception {
     while true {
-      let isQueueEmpty = flush()
+      let obstacle = flush()
       var watched = [
-        pollfd(fd: socket, events: Int16(isQueueEmpty ? POLLIN : POLLIN | POLLOUT), revents: 0),
+        pollfd(fd: socket, events: Int16(obstacle == .fullSocket ? POLLIN | POLLOUT : POLLIN), revents: 0),
         pollfd(fd: wakeUp, events: Int16(POLLIN), revents: 0),
       ]
       let remaining = deadline - .now()
       guard remaining > .zero else { return .timeout }
-      poll(&watched, 2, CInt(remaining / .milliseconds(1)) + 1)
+      let timeout = obstacle == .failure ? min(remaining, Self.sendBackoff) : remaining
+      poll(&watched, 2, CInt(timeout / .milliseconds(1)) + 1)
       let isReadableOrClosed = watched[0].revents & ~Int16(POLLOUT) != 0
       if isReadableOrClosed { return read() }
     }
@@ -88,20 +97,20 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
     return .closed
   }
 
-  /// Sends queued messages until the socket is full.
+  /// Sends queued messages until one cannot be sent.
   ///
-  /// - Returns: Whether all messages are sent.
-  private func flush() -> Bool {
+  /// - Returns: Nil if the queue is empty now.
+  private func flush() -> SendObstacle? {
     var count: eventfd_t = 0
     eventfd_read(wakeUp, &count)
     while let message = queue.withLock({ $0.isEmpty ? nil : $0.removeFirst() }) {
       guard let text = try? JSON.line(message) else { continue }
-      guard write(text) else {
+      if let obstacle = write(text) {
         requeue(message)
-        return false
+        return obstacle
       }
     }
-    return true
+    return nil
   }
 
   /// Returns an unsent message to the front of the queue, unless a newer one of its job is waiting.
@@ -114,8 +123,14 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
 
   /// Sends one packet without blocking.
   ///
-  /// - Returns: False if the socket is full.
-  private func write(_ text: String) -> Bool {
-    Glibc.send(socket, text, text.utf8.count, CInt(MSG_DONTWAIT | MSG_NOSIGNAL)) >= 0 || errno != EAGAIN
+  /// - Returns: Why the packet must be sent again; nil if it was sent, or if this channel can never send it.
+  private func write(_ text: String) -> SendObstacle? {
+    guard Glibc.send(socket, text, text.utf8.count, CInt(MSG_DONTWAIT | MSG_NOSIGNAL)) < 0 else { return nil }
+    return switch errno {
+    case EAGAIN: .fullSocket
+    // A disconnected channel has no socket, and an oversized message would block all later ones.
+    case EBADF, EMSGSIZE: nil
+    default: .failure
+    }
   }
 }

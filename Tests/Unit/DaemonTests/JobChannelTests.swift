@@ -17,13 +17,32 @@ import Testing
     sender.send(JobMessage(id: "tracker", serial: 1, content: 1))
     sender.send(JobMessage(id: "follow", serial: 2, content: 1))
     sender.send(JobMessage(id: "tracker", serial: 3, content: 1))
-    // This sends what waits.
+    #expect(transfer(from: sender, to: receiver) == [2, 3])
+  }
+
+  @Test("Messages that could not be sent follow later, once and in order")
+  func failedSend() {
+    // Without a peer, each send fails with ENOTCONN.
+    let failing = socket(AF_UNIX, CInt(SOCK_SEQPACKET.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    let ends = socketPair()
+    let (sender, receiver) = (JobChannel<Int, Int>(failing), JobChannel<Int, Int>(ends[1]))
+    sender.send(JobMessage(id: "tracker", serial: 1, content: 1))
+    sender.send(JobMessage(id: "follow", serial: 2, content: 1))
+    #expect(transfer(from: sender, to: receiver) == [])
+    dup2(ends[0], failing)
+    close(ends[0])
+    #expect(transfer(from: sender, to: receiver) == [1, 2])
+    #expect(transfer(from: sender, to: receiver) == [])
+  }
+
+  /// Sends the waiting messages, and returns the serials of those that arrive.
+  private func transfer(from sender: JobChannel<Int, Int>, to receiver: JobChannel<Int, Int>) -> [Int] {
     _ = sender.receive(until: .now())
     var serials: [Int] = []
     while receiver.hasInput, case .message(let message) = receiver.receive(until: .now() + .seconds(30)) {
       serials.append(message.serial)
     }
-    #expect(serials == [2, 3])
+    return serials
   }
 
   @Test("Each helper's unit ends the connection when its process has exited", arguments: HelperKind.allCases)
