@@ -116,7 +116,8 @@ import Watches
     for (index, log) in logs.enumerated() {
       let isUp = index.isMultiple(of: 2) || index % 3 == 0
       #expect(log.reports.allSatisfy { $0.isUp == isUp }, "tracker \(index): \(String(describing: log.last))")
-      #expect(log.reports.map(\.checks) == Array(1..<log.reports.count + 1))
+      let numbers = Set(log.reports.map(\.checks))
+      #expect(numbers == Set(1..<numbers.count + 1))
     }
     await expectNothingLeft(before)
   }

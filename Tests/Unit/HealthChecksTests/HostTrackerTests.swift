@@ -77,7 +77,7 @@ struct HostTrackerTests {
       }
       _ = try directory.file("in-service")
       await log.wait(for: "the file is back") { $0.successes == 1 }
-      #expect(log.reports.map(\.checks) == [1, 2, 3])
+      #expect(Set(log.reports.map(\.checks)) == [1, 2, 3])
       #expect(!log.wasEverDown)
     }
   }

@@ -77,7 +77,8 @@ import Watches
     await eventually("ten checks") { checks.value.load(ordering: .relaxed) >= 10 }
     task.cancel()
     await task.value
-    #expect(log.reports.map(\.failures) == [1])
+    #expect(log.reports.count >= 9, "each finished check is reported")
+    #expect(log.reports.allSatisfy { $0.failures == 1 })
     #expect(start.duration(to: .now) >= .milliseconds(100))
   }
 

@@ -21,8 +21,8 @@ public final class RecheckSignal: Sendable {
     sleeper?.cancel()
   }
 
-  /// Whether a check was requested since the last call.
-  func take() -> Bool { state.withLock { exchange(&$0.isRaised, with: false) } }
+  /// Discards the requests so far, because a check begins.
+  func clear() { state.withLock { $0.isRaised = false } }
 
   /// Runs `rest`, and cancels it if a check is requested.
   func interrupting(_ rest: @escaping @Sendable () async -> Void) async {

@@ -31,7 +31,7 @@ public struct TrackerHost: Sendable {
   /// - Parameters:
   ///   - wasUp: the earlier state, from which `rise` and `fall` count. With nil, the first check decides alone.
   ///   - mesh: the service in Swarm's routing mesh that the tracker checks, if any.
-  ///   - recheck: triggers an early check, which is reported even if nothing has changed.
+  ///   - recheck: triggers an early check.
   public func run(
     _ tracker: ClusterConfiguration.Tracker, wasUp: Bool? = nil, mesh: MeshService? = nil,
     recheck: RecheckSignal = RecheckSignal(),
@@ -74,7 +74,7 @@ public struct TrackerHost: Sendable {
     latest.isUp = wasUp
     var nextCheck = Instant.now()
     while !Task.isCancelled {
-      let isRequested = recheck.take()
+      recheck.clear()
       let start = Instant.now()
       let result = await probe.check()
       guard !Task.isCancelled else { break }
@@ -83,11 +83,11 @@ public struct TrackerHost: Sendable {
       let isEarly = start < nextCheck
       if !isEarly || latest.contradicts(result) {
         latest.record(result, of: tracker, took: start.duration(to: .now()))
-        report(latest)
         nextCheck = start + Self.interval(after: latest, of: tracker)
-      } else if latest.update(with: result) || isRequested {
-        report(latest)
+      } else {
+        latest.update(with: result)
       }
+      report(latest)
       let end = Instant.now()
       let backoff = max(ChangeWatch.minInterval, start.duration(to: end) * Self.earlyCheckBackoffFactor)
       let resting = copy probe

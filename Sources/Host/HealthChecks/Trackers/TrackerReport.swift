@@ -106,10 +106,7 @@ extension TrackerReport {
   func contradicts(_ result: CheckResult) -> Bool { result.verdict != verdict }
 
   /// Copies a result's details into the report, without counting the result for `rise` or `fall`.
-  ///
-  /// - Returns: Whether the report has changed.
-  mutating func update(with result: CheckResult) -> Bool {
-    let last = self
+  mutating func update(with result: CheckResult) {
     detail = result.detail
     output = result.output
     isStopping = result.isStopping
@@ -117,7 +114,6 @@ extension TrackerReport {
     if result.verdict != .success || isUp == true { benignCause = result.benignCause }
     // A failed check has no weight. The last weight applies as long as the tracker is up.
     if result.verdict == .success { dynamicWeight = result.dynamicWeight }
-    return self != last
   }
 
   /// Adds the result of a check. The first one decides alone. After that, `fall` consecutive failures mark the tracker
@@ -136,7 +132,7 @@ extension TrackerReport {
       case false?: isUp = successes >= tracker.rise
       }
     }
-    _ = update(with: result)
+    update(with: result)
     lastCheckDuration = duration
     checks += 1
     if result.verdict == .timeout { timeouts += 1 }
