@@ -172,6 +172,8 @@ extension Problem.Kind {
   public static let demoted: Self = "demoted"
   /// A health check fails.
   public static let tracker: Self = "tracker"
+  /// A health check has stopped running, and keeps its last result.
+  public static let stalledTracker: Self = "stalled_tracker"
   /// A hook that is retried is failing: an HTTP request, or a script with `retry`.
   public static let failedHook: Self = "failed_hook"
   /// A hook that runs only once has failed.

@@ -9,7 +9,7 @@ import TextOutput
 /// by connecting again.
 ///
 /// The link has a thread of its own while there are jobs, so that the VRRP thread never parses what a helper sends.
-/// `HelperWatch` has the timing.
+/// `HelperWatch` and `StallWatch` have the timing.
 final class HelperLink: Sendable {
   /// Starts a helper, and returns the socket to it; nil if that failed.
   typealias Connect = @Sendable (HelperKind) -> CInt?
@@ -22,6 +22,13 @@ final class HelperLink: Sendable {
   private let connect: Connect
   private let logger: Logger
   private let state = Mutex(State())
+
+  /// The supervision of a job that must report regularly.
+  struct StallDetection {
+    var watch: StallWatch
+    /// Called on the link's thread, at each heartbeat while the job is stalled.
+    let onStall: @Sendable () -> Void
+  }
 
   private struct State {
     var jobs: [String: Entry] = [:]
@@ -37,6 +44,7 @@ final class HelperLink: Sendable {
     var hasResult = false
     /// The timeout of a health check; nil for other jobs.
     var timeout: Duration?
+    var stallDetection: StallDetection?
 
     /// The time without a heartbeat after which this job fails; nil unless a silent helper would hide a failure.
     private var silenceToFail: Duration? {
@@ -69,12 +77,15 @@ final class HelperLink: Sendable {
   /// Starts or replaces a job. `report` is called on the link's thread.
   ///
   /// - Parameter timeout: the time without a heartbeat after which a health check fails. It is raised to at least 3 s.
-  func start(_ id: String, _ job: Job, timeout: Duration? = nil, report: @escaping @Sendable (Job.Result) -> Void) {
+  func start(
+    _ id: String, _ job: Job, timeout: Duration? = nil, stallDetection: StallDetection? = nil,
+    report: @escaping @Sendable (Job.Result) -> Void
+  ) {
     state.withLock { state in
       state.serial += 1
       let message = JobMessage(id: id, serial: state.serial, content: job)
       let timeout = timeout.map { max($0, Self.minCheckTimeout) }
-      state.jobs[id] = Entry(message: message, report: report, timeout: timeout)
+      state.jobs[id] = Entry(message: message, report: report, timeout: timeout, stallDetection: stallDetection)
       state.channel.send(message)
     }
     if !startThreadIfNeeded() {
@@ -135,6 +146,7 @@ extension HelperLink {
       case .unknown: break
       case .heartbeat:
         watch.heartbeatArrived(at: .now())
+        handleStalls(&watch)
         if jobs.isEmpty { disconnect(&watch) }
       case .timeout:
         watch.timerFired(at: .now())
@@ -158,6 +170,26 @@ extension HelperLink {
     guard let limit = jobs.map(\.silenceToReplace).min() else { return disconnect(&watch) }
     guard watch.mustReplace(limit: limit) else { return }
     disconnect(&watch, because: "no answer for \(watch.silence.inWords)")
+  }
+
+  /// Counts a heartbeat against the jobs that must report regularly.
+  private func handleStalls(_ watch: inout HelperWatch) {
+    updateStallWatches { $0.heartbeatArrived() }
+    let detections = jobs.compactMap(\.stallDetection)
+    for detection in detections where detection.watch.verdict == .stalled { detection.onStall() }
+    guard detections.contains(where: { $0.watch.verdict == .needsNewHelper }) else { return }
+    updateStallWatches { $0.helperReplaced() }
+    disconnect(&watch, because: "a health check has stopped running")
+  }
+
+  private func updateStallWatches(_ update: (inout StallWatch) -> Void) {
+    state.withLock { state in
+      for (id, entry) in state.jobs {
+        guard var detection = entry.stallDetection else { continue }
+        update(&detection.watch)
+        state.jobs[id]?.stallDetection = detection
+      }
+    }
   }
 
   /// Closes the connection, which makes the helper exit.
@@ -194,6 +226,7 @@ extension HelperLink {
       guard var entry = state.jobs[response.id], entry.message.serial == response.serial else { return nil }
       entry.message.content = entry.message.content?.continued(after: result)
       entry.hasResult = result.hookProgress?.isRunning != true
+      entry.stallDetection?.watch.reportArrived()
       state.jobs[response.id] = entry
       return entry
     }

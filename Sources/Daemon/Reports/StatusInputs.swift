@@ -90,6 +90,7 @@ struct StatusInputs: Sendable {
 
   private var warnings: [Problem] {
     var warnings = services.warnings
+    warnings += configuration.trackers.compactMap { trackers[$0.name.rawValue]?.stallProblem }
     warnings += fileProblems + [setup.exposedCredential, setup.diskProblem()].compactMap(\.self)
     warnings += portProblems + keepalivedProblems + meshProblems + alerts.problems
     return warnings + (setup.connections?.status.problems ?? [])

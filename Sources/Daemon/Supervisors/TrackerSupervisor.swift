@@ -4,6 +4,7 @@ import HealthChecks
 import HostTools
 import Logging
 import NetworkTypes
+import ProblemTypes
 import RouterTypes
 import Status
 import TextOutput
@@ -25,6 +26,16 @@ struct RunningTracker {
   var mesh: MeshService?
   /// When the node asked for an early check; nil once it has the result.
   var recheckRequestedAt: Instant?
+  /// Whether it has stopped reporting, even in a new helper. Its last report still counts.
+  var isStalled = false
+
+  var stallProblem: Problem? {
+    guard isStalled else { return nil }
+    return Problem(
+      .stalledTracker, subject: check.name.rawValue,
+      "the health check \(check.name) has stopped running, so a failure of its service would go unnoticed",
+      advice: "the cause is unknown, and a new \(HelperKind(for: check).name) did not help; see that helper's log")
+  }
 
   /// What the node needs of the last report. Nil until the first check is over.
   fileprivate var result: TrackerResult? {
@@ -187,8 +198,11 @@ final class TrackerSupervisor {
     let receiver = context.driver.callback { (result: Job.Result) in
       if let report = TrackerReport(result, of: check) { self.receive(report, from: tracker.jobID) }
     }
+    let stallReceiver = context.driver.callback { (jobID: String) in self.warnOfStall(of: jobID) }
+    let stallDetection = HelperLink.StallDetection(
+      watch: StallWatch(interval: check.interval, timeout: check.timeout), onStall: { stallReceiver(tracker.jobID) })
     context.helper(HelperKind(for: check)).start(
-      tracker.jobID, job, timeout: check.timeToFailIfHanging, report: receiver)
+      tracker.jobID, job, timeout: check.timeToFailIfHanging, stallDetection: stallDetection, report: receiver)
     var assigned = tracker
     assigned.isAssigned = true
     assigned.mesh = service
@@ -202,6 +216,8 @@ final class TrackerSupervisor {
     }
     guard let tracker = running[report.name], tracker.jobID == jobID, !context.isStopping else { return }
     running[report.name]?.lastReport = report
+    running[report.name]?.isStalled = false
+    if tracker.isStalled { context.reporter.statusChanged() }
     context.reporter.logger.debug("\(report.debugLine)")
     // This host may have joined a Swarm since the last report.
     watchMesh(for: tracker.check)
@@ -217,6 +233,13 @@ final class TrackerSupervisor {
     // The node gets the result before it is logged, so that logging does not delay a failover.
     context.driver.submit(.tracker(report.name, result))
     if hasFlipped { announce(report) }
+  }
+
+  private func warnOfStall(of jobID: String) {
+    guard let (name, tracker) = running.first(where: { $0.value.jobID == jobID }), !tracker.isStalled else { return }
+    running[name]?.isStalled = true
+    context.reporter.logger.warning("tracker \(name) has stopped running, and keeps its last result")
+    context.reporter.statusChanged()
   }
 
   private func announce(_ report: TrackerReport) {

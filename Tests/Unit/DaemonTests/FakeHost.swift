@@ -279,7 +279,8 @@ final class Harness: Sendable {
 
   init(
     _ text: String = clusterFile(), interfaces: [NetworkInterface] = [eth0], storage: (any StateStorage)? = EmptyDisk(),
-    watchdog: Watchdog? = nil, beforeStart: (FakeHost) -> Void = { _ in }
+    watchdog: Watchdog? = nil, beforeStart: (FakeHost) -> Void = { _ in },
+    adjust: (inout RunningNode.Setup) throws -> Void = { _ in }
   ) throws {
     var template = Array("/tmp/vipd-bench-XXXXXX".utf8CString)
     close(mkstemp(&template))
@@ -291,10 +292,11 @@ final class Harness: Sendable {
     var logger = Logger(label: "bench") { _ in SwiftLogNoOpLogHandler() }
     logger.logLevel = .critical
     let source = ClusterSource(file: file, keyPaths: ["\(Repository.root)/Tests/Unit/DaemonTests/example-key"])
-    let setup = RunningNode.Setup(
+    var setup = RunningNode.Setup(
       source: source, configuration: try LoadedConfiguration(source), node: NodeName("n1")!, version: "test",
       logger: logger, connect: { Self.startHelper($0, source) }, controlSocket: "/nonexistent", storage: storage,
       watchdog: watchdog)
+    try adjust(&setup)
     runningNode = try RunningNode(setup, loop: loop, host: host)
     let runningNode = runningNode
     let loop = loop

@@ -38,6 +38,7 @@ extension Problem {
     case .drainedNode: "\(all) \(nodes.count > 1 ? "are" : "is") drained"
     case .demoted: "\(all) \(nodes.count > 1 ? "were unreachable and are" : "was unreachable and is") demoted"
     case .tracker: "the health check \(subjectAndSpace)fails on \(all)"
+    case .stalledTracker: "the health check \(subjectAndSpace)has stopped running on \(all)"
     case .failedHook, .failedScript: "a hook for \(address) fails on \(node)"
     case .failedAlert: "\(all) cannot deliver an alert"
     case .blocked: "\(node) is unable to hold \(address)"

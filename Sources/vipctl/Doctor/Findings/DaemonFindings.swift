@@ -105,6 +105,7 @@ struct DaemonFindings: Sendable {
     case .failedAlert: "you may not be told of an outage"
     case .demoted: "it takes over only if no healthy node can"
     case .tracker: "a node with a failed health check takes over only if no healthy node can"
+    case .stalledTracker: "the check's last result still decides which node holds the address"
     case .unmanagedAddress: "clients may reach that host while another node is the holder"
     default: "it may not be able to take over, or to hold its addresses"
     }
