@@ -81,7 +81,12 @@ struct JobDefinitions {
       guard geteuid() == 0 else { throw ControlFailure("not root (start vipd as root, or with its systemd units)") }
       if let problem = FileTrust().problem(with: source.name) { throw ControlFailure(problem) }
     }
-    let outcome = try source.outcome()
+    let outcome: ClusterFile.Outcome
+    do throws(LoadFailure) {
+      outcome = try source.outcome()
+    } catch {
+      throw ControlFailure(error.description)
+    }
     guard let file = outcome.configuration else {
       // A helper that has seen a valid file keeps what it knows.
       if trackers.isEmpty { trackers = Self.index(outcome.validTrackers + [.swarmOfLabels], by: \.digest) }

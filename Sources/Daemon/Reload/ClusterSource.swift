@@ -39,17 +39,17 @@ public final class ClusterSource: Sendable {
   }
 
   /// Reads the cluster file. May block.
-  func contents() throws(ControlFailure) -> [UInt8] {
+  func contents() throws(LoadFailure) -> [UInt8] {
     if let textOfArguments { return Array(textOfArguments.utf8) }
     do throws(UnreadableFile) {
       return try ClusterFile.bytes(ofFileAt: name)
     } catch {
-      throw ControlFailure("\(error)")
+      throw LoadFailure("\(error)", code: error.code)
     }
   }
 
   /// Reads and parses the cluster file. Mistakes in the text are part of the result, and are not thrown.
-  func outcome() throws(ControlFailure) -> ClusterFile.Outcome { parse(try contents()) }
+  func outcome() throws(LoadFailure) -> ClusterFile.Outcome { parse(try contents()) }
 
   func parse(_ contents: [UInt8]) -> ClusterFile.Outcome {
     ClusterFile.parse(bytes: contents, fileName: name, managers: lastManagers)
@@ -59,7 +59,13 @@ public final class ClusterSource: Sendable {
   nonisolated(nonsending) func load(reusing accepted: LoadedConfiguration? = nil) async throws(ControlFailure)
     -> LoadedConfiguration
   {
-    try await WorkerThread.reader.run { () throws(ControlFailure) in try LoadedConfiguration(self, reusing: accepted) }
+    try await WorkerThread.reader.run { () throws(ControlFailure) in
+      do throws(LoadFailure) {
+        return try LoadedConfiguration(self, reusing: accepted)
+      } catch {
+        throw ControlFailure(error.description)
+      }
+    }
   }
 
   /// A deleted file counts as edited. One that only root may read does not: vipd warns of that when it starts.

@@ -3,7 +3,6 @@ import ControlAPI
 import Glibc
 import HostTools
 import ProblemTypes
-import TextOutput
 import VRRP
 
 /// Reads passwords and keys that are not in the cluster file, which other users may read. systemd provides credentials
@@ -54,7 +53,7 @@ enum Credentials {
   /// Fills in the passwords and keys that the file only refers to.
   ///
   /// - Throws: The credential that is missing or invalid, and the fix.
-  static func fill(_ cluster: inout ClusterConfiguration) throws(ControlFailure) {
+  static func fill(_ cluster: inout ClusterConfiguration) throws(LoadFailure) {
     for index in cluster.virtualRouters.indices {
       guard case .credential(let name)? = cluster.virtualRouters[index].password else { continue }
       let router = cluster.virtualRouters[index].name
@@ -65,19 +64,19 @@ enum Credentials {
     }
   }
 
-  private static func password(named name: String, for router: VirtualRouterName) throws(ControlFailure)
+  private static func password(named name: String, for router: VirtualRouterName) throws(LoadFailure)
     -> SimplePassword
   {
     let subject = "\(router): password: credential \(name)"
     // Only the first line counts, because editors end it with a newline.
     let line = try credential(name, subject).prefix { $0 != UInt8(ascii: "\n") }
     guard let password = SimplePassword(String(decoding: line, as: UTF8.self)) else {
-      throw ControlFailure("\(subject): its first line must have 1 to 8 bytes; VRRPv2 carries 8")
+      throw LoadFailure("\(subject): its first line must have 1 to 8 bytes; VRRPv2 carries 8")
     }
     return password
   }
 
-  private static func key(_ id: Int, from source: SigningEntry.Source) throws(ControlFailure) -> [UInt8] {
+  private static func key(_ id: Int, from source: SigningEntry.Source) throws(LoadFailure) -> [UInt8] {
     let subject = "signing: key \(id)"
     var text: [UInt8]
     switch source {
@@ -88,22 +87,23 @@ enum Credentials {
     }
     while let last = text.last, "\r\n".utf8.contains(last) { text.removeLast() }
     guard Signing.Key(id: 1, text: text) != nil else {
-      throw ControlFailure("\(subject): \(SigningEntry.keyRule) (\(SigningEntry.keyCommand))")
+      throw LoadFailure("\(subject): \(SigningEntry.keyRule) (\(SigningEntry.keyCommand))")
     }
     return text
   }
 
-  private static func credential(_ name: String, _ subject: String) throws(ControlFailure) -> [UInt8] {
+  private static func credential(_ name: String, _ subject: String) throws(LoadFailure) -> [UInt8] {
     let fix = "add LoadCredential=\(name):PATH to vipd's unit, and restart vipd"
     guard let directory else {
-      throw ControlFailure("\(subject): there are no credentials (\(fix))")
+      throw LoadFailure("\(subject): there are no credentials (\(fix))")
     }
     return try read("\(directory)/\(name)", subject, fix: fix)
   }
 
-  private static func read(_ path: String, _ subject: String, fix: String) throws(ControlFailure) -> [UInt8] {
+  private static func read(_ path: String, _ subject: String, fix: String) throws(LoadFailure) -> [UInt8] {
     guard let bytes = SmallFile.head(path) else {
-      throw ControlFailure("\(subject): \(path): \(systemError(errno)) (\(fix))")
+      let code = errno
+      throw LoadFailure(reading: "\(subject): \(path)", code: code, fix: fix)
     }
     return bytes
   }

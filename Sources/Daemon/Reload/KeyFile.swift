@@ -1,11 +1,9 @@
-import ControlAPI
 import Glibc
 import HostTools
 import Peers
 import ProblemTypes
 import Synchronization
 import SystemPackage
-import TextOutput
 
 /// Reads the cluster key, at the start and at each reload.
 final class KeyFile: Sendable {
@@ -43,7 +41,7 @@ final class KeyFile: Sendable {
   /// Reads the first key file that exists. May block.
   ///
   /// - Throws: If the file is not usable.
-  func read() throws(ControlFailure) -> Reading {
+  func read() throws(LoadFailure) -> Reading {
     for path in paths {
       guard let (bytes, status) = try content(of: path) else { continue }
       return Reading(keys: try Self.keys(in: bytes, at: path), problem: Self.exposure(of: status, at: path))
@@ -52,8 +50,8 @@ final class KeyFile: Sendable {
   }
 
   /// The bytes and the metadata of the file at `path`; nil if there is no such file.
-  private func content(of path: String) throws(ControlFailure) -> (bytes: [UInt8], status: stat)? {
-    try openFile.withLock { openFile throws(ControlFailure) in
+  private func content(of path: String) throws(LoadFailure) -> (bytes: [UInt8], status: stat)? {
+    try openFile.withLock { openFile throws(LoadFailure) in
       if let descriptor = SmallFile.openRegular(path) {
         try? openFile?.descriptor.close()
         openFile = OpenFile(path: path, descriptor: FileDescriptor(rawValue: descriptor))
@@ -87,20 +85,20 @@ final class KeyFile: Sendable {
     return code == ENOENT && lstat(path, &link) != 0
   }
 
-  private static func unreadable(_ path: String, _ code: CInt) -> ControlFailure {
+  private static func unreadable(_ path: String, _ code: CInt) -> LoadFailure {
     let fix = code == EACCES ? KeyLocation.repair(path) : "it must be a regular file"
-    return ControlFailure("\(path): cannot read the cluster key: \(systemError(code)) (\(fix))")
+    return LoadFailure(reading: "\(path): cannot read the cluster key", code: code, fix: fix)
   }
 
-  private static func keys(in bytes: [UInt8], at path: String) throws(ControlFailure) -> ClusterKeys {
+  private static func keys(in bytes: [UInt8], at path: String) throws(LoadFailure) -> ClusterKeys {
     guard ClusterKeys.areSupported else {
-      throw ControlFailure(
+      throw LoadFailure(
         "\(path): this host's OpenSSL lacks AES-SIV, as in FIPS mode (remove the key to use plain VRRP)")
     }
     do throws(ClusterKeys.InvalidText) {
       return try ClusterKeys(text: String(decoding: bytes, as: UTF8.self))
     } catch {
-      throw ControlFailure("\(path): \(error) (copy it from another node; `openssl rand -hex 32` generates a new key)")
+      throw LoadFailure("\(path): \(error) (copy it from another node; `openssl rand -hex 32` generates a new key)")
     }
   }
 

@@ -1,7 +1,6 @@
 // Reads and checks the cluster file, its credentials, and the cluster key. That may block.
 
 import Configuration
-import ControlAPI
 import ProblemTypes
 
 /// A valid cluster file.
@@ -17,13 +16,13 @@ struct LoadedConfiguration: Sendable {
   /// Reads and checks the file.
   ///
   /// - Parameter accepted: if only the Swarm's managers have changed, its text and key are used, and not those on disk.
-  init(_ source: ClusterSource, reusing accepted: LoadedConfiguration? = nil) throws(ControlFailure) {
+  init(_ source: ClusterSource, reusing accepted: LoadedConfiguration? = nil) throws(LoadFailure) {
     contents = if let accepted { accepted.contents } else { try source.contents() }
     let outcome = source.parse(contents)
     do throws(InvalidClusterFile) {
       cluster = try outcome.get()
     } catch {
-      throw ControlFailure(
+      throw LoadFailure(
         error.diagnostics.filter { $0.severity == .error }.map(\.description).joined(separator: "\n"))
     }
     try Credentials.fill(&cluster)

@@ -60,6 +60,9 @@ public final class Daemon: Sendable {
     } catch let failure as ConfigurationFailure {
       logger.critical("\(failure.message)")
       return Self.configurationError
+    } catch let failure as LoadFailure where failure.isMistake {
+      logger.critical("\(failure)")
+      return Self.configurationError
     } catch {
       // An operation on the host failed, so a restart may help.
       logger.critical("\(error)")
@@ -93,10 +96,10 @@ public final class Daemon: Sendable {
     try raiseDescriptorLimit()
     if let addresses = source.labelRangeStarts { try checkArguments(addresses) }
     Heap.returnLargeBuffers()
-    // An error in the file is reported by `load`, when the Swarm's managers are known.
-    let file = try? source.outcome()
-    let connect = try Launcher.start(allowsRoot: file?.configuration?.needsRoot == true)
-    let swarm = try file?.followsSwarm == true ? SwarmMembers.find(connect) : nil
+    // An error in the file's text is reported by `load`, when the Swarm's managers are known.
+    let file = try source.outcome()
+    let connect = try Launcher.start(allowsRoot: file.configuration?.needsRoot == true)
+    let swarm = try file.followsSwarm ? SwarmMembers.find(connect) : nil
     let loaded = try load(swarm)
     let named = try namedNode(of: loaded.cluster)
 
@@ -120,10 +123,10 @@ public final class Daemon: Sendable {
     }
     let history = History(disk.history) { logger.warning("\($0)") }
     let exposedCredential = try Credentials.closeDirectory(
-      for: identity, cluster: file?.configuration ?? loaded.cluster)
+      for: identity, cluster: file.configuration ?? loaded.cluster)
     if let exposedCredential { logger.warning("\(exposedCredential)") }
 
-    try confine(to: identity, cluster: file?.configuration, writing: [control.path, state?.path].compactMap(\.self))
+    try confine(to: identity, cluster: file.configuration, writing: [control.path, state?.path].compactMap(\.self))
 
     let loop = try EpollLoop()
     let runningNode = try RunningNode(
@@ -201,15 +204,11 @@ extension Daemon {
 
   private func load(_ swarm: SwarmMembers?) throws -> LoadedConfiguration {
     if let swarm { source.adopt(swarm.managers) }
-    do throws(ControlFailure) {
-      let loaded = try LoadedConfiguration(source)
-      // Docker creates this file in each container.
-      let containerWarnings = access("/.dockerenv", F_OK) == 0 ? loaded.cluster.containerWarnings : []
-      for warning in loaded.warnings + containerWarnings { logger.warning("\(warning)") }
-      return loaded
-    } catch {
-      throw ConfigurationFailure(error.error)
-    }
+    let loaded = try LoadedConfiguration(source)
+    // Docker creates this file in each container.
+    let containerWarnings = access("/.dockerenv", F_OK) == 0 ? loaded.cluster.containerWarnings : []
+    for warning in loaded.warnings + containerWarnings { logger.warning("\(warning)") }
+    return loaded
   }
 
   /// Gives up root, and all files that vipd does not need.

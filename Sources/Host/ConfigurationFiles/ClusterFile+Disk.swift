@@ -79,6 +79,8 @@ public struct UnreadableFile: Error, Sendable, Hashable, CustomStringConvertible
   public let path: String
   /// Why the file could not be read, with a remedy if there is one.
   public let reason: String
+  /// The `errno` of the failed system call; nil if the file has the wrong type.
+  public var code: CInt?
 
   public var description: String { "\(path): \(reason)" }
 }
@@ -88,6 +90,6 @@ extension UnreadableFile {
     // `FileDescriptor` throws only `Errno`, but does not declare that.
     let code = error as? Errno ?? .ioError
     let remedy = code == .permissionDenied ? " (it must be readable by the user that runs this)" : ""
-    self.init(path: path, reason: "cannot \(verb): \(systemError(code.rawValue))\(remedy)")
+    self.init(path: path, reason: "cannot \(verb): \(systemError(code.rawValue))\(remedy)", code: code.rawValue)
   }
 }

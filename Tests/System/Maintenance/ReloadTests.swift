@@ -285,6 +285,11 @@ struct ReloadTests {
       // EX_CONFIG, so that a service manager does not restart vipd again and again.
       #expect(try await daemon.wait() == .exited(78))
       #expect(daemon.log.contains("/run/rehearsal/vipd.yaml:7:"), "\(daemon.log)")
+
+      let vipd = try Programs.beside("vipd")
+      #expect(try cluster["n1"].run(vipd, ["--config", "/run/missing.yaml"]).status == .exited(78))
+      // Reading this file fails with EIO, after which a restart may help.
+      #expect(try cluster["n1"].run(vipd, ["--config", "/proc/self/mem"]).status == .exited(71))
     }
   }
 }

@@ -1,0 +1,24 @@
+import Glibc
+import TextOutput
+
+/// Why the cluster file, or a secret that it needs, cannot be loaded.
+struct LoadFailure: Error, CustomStringConvertible {
+  /// The errors of open(2) that mean a wrong path, file type, or permission.
+  private static let mistakes = [ENOENT, ENOTDIR, ELOOP, ENAMETOOLONG, EISDIR, EINVAL, ENXIO, EACCES, EPERM]
+
+  private(set) var description: String
+  /// Whether an admin must correct the configuration. Otherwise the host has failed, and another attempt may succeed.
+  let isMistake: Bool
+
+  /// - Parameter code: the `errno` of the system call that has failed, if any.
+  init(_ description: String, code: CInt? = nil) {
+    self.description = description
+    isMistake = if let code { Self.mistakes.contains(code) } else { true }
+  }
+
+  /// A file that cannot be read. The `fix` is shown only for a mistake.
+  init(reading subject: String, code: CInt, fix: String) {
+    self.init("\(subject): \(systemError(code))", code: code)
+    if isMistake { description += " (\(fix))" }
+  }
+}
