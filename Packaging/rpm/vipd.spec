@@ -34,15 +34,24 @@ done
 exit 0
 
 %post
+# `vipctl reload --dry-run` asks the running vipd, and version 0.6 does not notice that it has lost access to its key.
+can_read_key() {
+  [ -e /etc/vipd/key ] || return 0
+  [ ! -e /run/credentials/vipd.service/vipd-key ] || return 0
+  [ "$(systemctl show --value --property User vipd.service)" = vipd ] || return 0
+  setpriv --reuid vipd --regid vipd --init-groups test -r /etc/vipd/key && return 0
+  echo "vipd: the user vipd cannot read the cluster key (chown vipd /etc/vipd/key && chmod 600 /etc/vipd/key)" >&2
+  return 1
+}
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload || :
 if [ "$1" -gt 1 ] && systemctl is-active --quiet vipd.service; then
   # A restart moves no address. The old version keeps running if the new one rejects the cluster file, or if
-  # the user vipd cannot read it, or if it has an edit that nobody has reloaded.
-  if vipctl check >/dev/null && vipctl reload --dry-run >/dev/null; then
+  # the user vipd cannot read the file or a key, or if there is an edit that nobody has reloaded.
+  if vipctl check >/dev/null && can_read_key && vipctl reload --dry-run >/dev/null; then
     systemctl restart vipd.service || :
   else
-    echo "vipd: the old version is still running (vipctl check, vipctl reload, then systemctl restart vipd)" >&2
+    echo "vipd: the old version is still running (restore any missing or unreadable file, follow vipctl doctor, then systemctl restart vipd)" >&2
   fi
 fi
 /usr/lib/systemd/systemd-sysctl --prefix=/net/ipv4/ip_nonlocal_bind --prefix=/net/ipv6/ip_nonlocal_bind || :

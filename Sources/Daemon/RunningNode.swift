@@ -204,7 +204,7 @@ actor RunningNode {
     return try await reloader.reload(for: cause)
   }
 
-  private func checkForEdits() async { await reloader.checkForEdits() }
+  func checkForEdits() async { await reloader.checkForEdits() }
 
   private func startPendingReload() {
     guard let cause = pendingReloads.popFirst() else { return }

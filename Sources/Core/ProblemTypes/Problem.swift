@@ -200,6 +200,8 @@ extension Problem.Kind {
   public static let clusterFile: Self = "cluster_file"
   /// vipd does not use the latest cluster file.
   public static let notReloaded: Self = "not_reloaded"
+  /// vipd can no longer open the cluster file or a key file, which it needs at its next start.
+  public static let unreadableFile: Self = "unreadable_file"
   /// The cluster file has a change that a reload cannot apply.
   public static let restartNeeded: Self = "restart_needed"
   /// keepalived runs on the same host as vipd.

@@ -5,6 +5,7 @@ import Docker
 import Glibc
 import HostTools
 import NetworkTypes
+import ProblemTypes
 import Synchronization
 
 /// Where the cluster file comes from: from disk, or made from vipd's arguments. With `nodes: swarm`, the cluster's
@@ -13,6 +14,8 @@ public final class ClusterSource: Sendable {
   /// The file's path, or for messages a description of the arguments.
   let name: String
   let keyFile: KeyFile
+  /// Whether vipd was started as root. The next vipd can then open files that this one no longer can.
+  private let startsAsRoot = geteuid() == 0
   /// The cluster file that was made from vipd's arguments; nil if the file is on disk.
   private let textOfArguments: String?
   /// The managers that the Swarm had last. Until they are known, the file is read with made-up ones.
@@ -20,13 +23,13 @@ public final class ClusterSource: Sendable {
 
   public init(file: String, keyPaths: [String] = KeyLocation.paths) {
     name = file
-    keyFile = KeyFile(paths: keyPaths)
+    keyFile = KeyFile(paths: keyPaths, startsAsRoot: startsAsRoot)
     textOfArguments = nil
   }
 
   public init(name: String, text: String) {
     self.name = name
-    keyFile = KeyFile()
+    keyFile = KeyFile(startsAsRoot: startsAsRoot)
     textOfArguments = text
   }
 
@@ -68,11 +71,21 @@ public final class ClusterSource: Sendable {
     }
   }
 
-  /// A deleted file counts as edited. One that only root may read does not: vipd warns of that when it starts.
-  nonisolated(nonsending) func isEdited(since accepted: LoadedConfiguration) async -> Bool {
+  /// How the files on disk differ from those that vipd has loaded.
+  enum DiskState: Equatable {
+    case unchanged
+    case edited
+    /// Files must be restored. That comes before any edit, because a reload would fail, or drop a deleted key.
+    case unreadable([Problem])
+  }
+
+  /// A cluster file that only root may read counts as unchanged if vipd starts as root: it warns of that at its start.
+  nonisolated(nonsending) func diskState(since accepted: LoadedConfiguration) async -> DiskState {
     await WorkerThread.reader.run { [self] in
-      guard let present = try? contents() else { return access(name, F_OK) != 0 && errno == ENOENT }
-      return present != accepted.contents
+      let problems = accepted.requiredFiles.compactMap { $0.examine(startsAsRoot: startsAsRoot) }
+      guard problems.isEmpty else { return .unreadable(problems) }
+      guard let present = try? contents() else { return .unchanged }
+      return present == accepted.contents ? .unchanged : .edited
     }
   }
 

@@ -9,6 +9,7 @@ import SystemPackage
 final class KeyFile: Sendable {
   /// The places where the key may be. The first file that exists is used.
   private let paths: [String]
+  private let startsAsRoot: Bool
   /// The file of the last reading. It stays open: if vipd was started as root, it may not be allowed to open that file
   /// again.
   private let openFile = Mutex<OpenFile?>(nil)
@@ -21,6 +22,8 @@ final class KeyFile: Sendable {
   struct Reading: Sendable {
     /// The keys in the file; nil if there is no key file.
     var keys: ClusterKeys?
+    /// The file that has the keys.
+    var path: String?
     /// A warning for the log and the status: the key is missing, or other users can read it.
     var problem: Problem?
 
@@ -32,7 +35,10 @@ final class KeyFile: Sendable {
     }
   }
 
-  init(paths: [String] = KeyLocation.paths) { self.paths = paths }
+  init(paths: [String] = KeyLocation.paths, startsAsRoot: Bool) {
+    self.paths = paths
+    self.startsAsRoot = startsAsRoot
+  }
 
   deinit {
     try? openFile.withLock { $0 }?.descriptor.close()
@@ -44,7 +50,8 @@ final class KeyFile: Sendable {
   func read() throws(LoadFailure) -> Reading {
     for path in paths {
       guard let (bytes, status) = try content(of: path) else { continue }
-      return Reading(keys: try Self.keys(in: bytes, at: path), problem: Self.exposure(of: status, at: path))
+      let keys = try Self.keys(in: bytes, at: path)
+      return Reading(keys: keys, path: path, problem: Self.exposure(of: status, at: path))
     }
     return Reading()
   }
@@ -58,7 +65,7 @@ final class KeyFile: Sendable {
       } else {
         let code = errno
         if Self.isAbsent(path, code) { return nil }
-        let canUseOpenFile = openFile?.path == path && code == EACCES
+        let canUseOpenFile = startsAsRoot && openFile?.path == path && code == EACCES
         guard canUseOpenFile else { throw Self.unreadable(path, code) }
       }
       var status = stat()

@@ -12,6 +12,7 @@ struct LoadedConfiguration: Sendable {
   /// Warnings about the file, one line each.
   var warnings: [String]
   var key: KeyFile.Reading
+  var requiredFiles: [RequiredFile]
 
   /// Reads and checks the file.
   ///
@@ -25,11 +26,18 @@ struct LoadedConfiguration: Sendable {
       throw LoadFailure(
         error.diagnostics.filter { $0.severity == .error }.map(\.description).joined(separator: "\n"))
     }
+    // Filling in the keys replaces their paths.
+    let signingPaths = Set(cluster.signing?.files ?? []).sorted()
     try Credentials.fill(&cluster)
     digest = outcome.digest
     warnings = outcome.diagnostics.filter { $0.severity == .warning }.map(\.description)
     let reading = if let accepted { accepted.key } else { try source.keyFile.read() }
     key = reading.checked(needsKey: cluster.needsKey)
+
+    var files = signingPaths.map { RequiredFile(kind: .signingKey, path: $0) }
+    if let path = reading.path { files.append(RequiredFile(kind: .clusterKey, path: path)) }
+    if let path = source.path { files.append(RequiredFile(kind: .clusterFile, path: path)) }
+    requiredFiles = files.excludingCredentials(in: Credentials.directory)
     if let problem = key.problem { warnings.append(problem.sentence) }
   }
 }

@@ -25,7 +25,7 @@ final class Reloader {
   /// What is in effect.
   private var accepted: LoadedConfiguration
   private var rejections: [Cause: String] = [:]
-  private var isEditedOnDisk = false
+  private var diskState = ClusterSource.DiskState.unchanged
   /// Nil while a check waits for the disk.
   private var nextEditCheck: Instant? = Instant.now() + Reloader.editCheckInterval
 
@@ -61,12 +61,15 @@ final class Reloader {
   /// What is wrong with the cluster key, as of the last reload.
   var keyProblem: Problem? { accepted.key.problem }
 
-  /// A helper that restarts reads the file on disk, and cannot run what was edited there.
-  var unreloadedEdit: Problem? {
-    guard isEditedOnDisk, lastRejection == nil else { return nil }
-    return Problem(
-      .notReloaded, "\(source.name) was edited but not reloaded, so checks and hooks may fail if a helper restarts",
-      advice: "run `vipctl reload`, or undo the edit")
+  /// What would go wrong if vipd or a helper restarted now, and read the files on disk.
+  var diskProblems: [Problem] {
+    switch diskState {
+    case .unreadable(let problems): return problems
+    case .edited where lastRejection == nil:
+      let text = "\(source.name) was edited but not reloaded, so checks and hooks may fail if a helper restarts"
+      return [Problem(.notReloaded, text, advice: "run `vipctl reload`, or undo the edit")]
+    case .edited, .unchanged: return []
+    }
   }
 
   /// The problem that the file has changes that a reload cannot apply; nil if it has none.
@@ -100,7 +103,7 @@ final class Reloader {
       rejections[.managers] = nil
       if cause == .request {
         rejections[.request] = nil
-        isEditedOnDisk = false
+        diskState = .unchanged
       }
       let changes = apply(loaded)
       await driver.waitForKernel()
@@ -113,21 +116,24 @@ final class Reloader {
   }
 
   /// Whether ``checkForEdits()`` must be called now.
-  func takeDueEditCheck(at now: Instant) -> Bool { source.path != nil && nextEditCheck.takeIfDue(at: now) }
+  func takeDueEditCheck(at now: Instant) -> Bool { nextEditCheck.takeIfDue(at: now) }
 
   nonisolated(nonsending) func checkForEdits() async {
     let compared = accepted
-    let isEdited = await source.isEdited(since: compared)
+    let found = await source.diskState(since: compared)
     nextEditCheck = .now() + Self.editCheckInterval
-    let isOutdated = isReloading || compared.digest != digest
-    guard !isOutdated, isEdited != isEditedOnDisk else { return }
-    isEditedOnDisk = isEdited
+    let isOutdated = isReloading || compared.digest != digest || compared.requiredFiles != accepted.requiredFiles
+    guard !isOutdated, found != diskState else { return }
+    diskState = found
     context.reporter.statusChanged()
   }
 
-  /// Throws if the cluster file or the key on disk differs from the one in effect. A package upgrade asks this before
-  /// it restarts vipd, because the restart would apply an edit that nobody has reloaded.
+  /// Throws if the cluster file or a key on disk is unreadable, or differs from the one in effect. A package upgrade
+  /// asks this before it restarts vipd, because the restart would fail, or apply an edit that nobody has reloaded.
   nonisolated(nonsending) func compareFiles() async throws(ControlFailure) -> String {
+    if case .unreadable(let problems) = await source.diskState(since: accepted) {
+      throw ControlFailure(problems.map(\.sentence).joined(separator: "\n"))
+    }
     let loaded = try await source.load()
     guard loaded.digest == digest, loaded.key.keys == driver.node.members.keys else {
       throw ControlFailure("\(source.name) or the cluster key was changed, and has not been reloaded")

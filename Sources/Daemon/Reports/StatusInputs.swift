@@ -68,7 +68,7 @@ struct StatusInputs: Sendable {
       setup.source.name, digest: reloader.digest, loaded: now - context.configuredAt,
       rejected: errors?.joined(separator: "\n"))
     absence = reloader.absence
-    fileProblems = [reloader.keyProblem, reloader.unreloadedEdit, reloader.pendingRestart].compactMap(\.self)
+    fileProblems = reloader.diskProblems + [reloader.keyProblem, reloader.pendingRestart].compactMap(\.self)
   }
 
   var snapshot: StatusSnapshot {

@@ -400,6 +400,7 @@ struct BootedHostsTests {
       try host.must("systemctl", "reload", "vipd.service")
     }
     try upgradeAfterEdit(hosts[0])
+    try await upgradeWithUnreadableKey(hosts[0], seenFrom: hosts[1])
     try await isActive(hosts[0])
   }
 
@@ -411,6 +412,23 @@ struct BootedHostsTests {
     #expect(try host.unit("MainPID") == pid)
     #expect(try host.status().configuration?.digest == digest)
     try host.must("cp", "/tmp/old", "/etc/vipd/vipd.yaml")
+  }
+
+  private func upgradeWithUnreadableKey(_ host: BootedHost, seenFrom peer: BootedHost) async throws {
+    let pid = try host.unit("MainPID")
+    try host.must("chown", "root", "/etc/vipd/key")
+    try host.must("sh", "-c", "dpkg --install /tmp/next.deb 2>&1 | grep 'cannot read the cluster key'")
+    #expect(try host.unit("MainPID") == pid)
+    try await eventually(within: .seconds(60), "another node's status names the key") {
+      let problems = try peer.status().summary?.problems ?? []
+      return problems.contains { $0.kind == .unreadableFile && $0.subject == "/etc/vipd/key" }
+    }
+    for command in [["doctor", "--listen", "0", "--json"], ["reload", "--dry-run"], ["reload"]] {
+      let result = try host.run("vipctl", command)
+      #expect(!result.status.isSuccess && result.output.contains("chown vipd"), "\(command): \(result.output)")
+    }
+    try host.must("chown", "vipd", "/etc/vipd/key")
+    try host.must("vipctl", "reload", "--dry-run")
   }
 
   private func kill(_ host: BootedHost) async throws {

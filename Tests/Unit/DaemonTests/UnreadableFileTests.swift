@@ -1,4 +1,8 @@
+import ControlAPI
 import Glibc
+import ProblemTypes
+import Repository
+import Status
 import TestTraits
 import Testing
 
@@ -13,9 +17,63 @@ import Testing
     let failures = [
       #expect(throws: LoadFailure.self) { try LoadedConfiguration(ClusterSource(file: path)) },
       #expect(throws: LoadFailure.self) { try LoadedConfiguration(signed) },
-      #expect(throws: LoadFailure.self) { try KeyFile(paths: [path]).read() },
+      #expect(throws: LoadFailure.self) { try KeyFile(paths: [path], startsAsRoot: false).read() },
     ]
     #expect(failures.map { $0?.isMistake } == [isMistake, isMistake, isMistake])
     #expect(!LoadFailure("too many open files", code: ENFILE).isMistake)
+  }
+
+  @Test(
+    "Only an error that the next vipd would get too is a warning",
+    arguments: [(EACCES, false, true), (EACCES, true, false), (ENOENT, true, true), (ENFILE, false, false)])
+  func errors(code: CInt, startsAsRoot: Bool, warns: Bool) {
+    let file = RequiredFile(kind: .clusterFile, path: "/etc/vipd/vipd.yaml")
+    #expect((file.problem(after: code, startsAsRoot: startsAsRoot) != nil) == warns)
+  }
+
+  @Test("Credentials are not examined")
+  func credentials() {
+    let files = ["/run/keys/vipd-key", "/run/keys2/key"].map { RequiredFile(kind: .clusterKey, path: $0) }
+    #expect(files.excludingCredentials(in: "/run/keys") == [files[1]])
+  }
+
+  @Test("A deleted file is a warning, and stops an upgrade, until it is restored")
+  func deletion() async throws {
+    let clusterKey = "/tmp/vipd-key-\(UInt64.random(in: 0 ... .max))"
+    let signingKey = clusterKey + "-signing"
+    for key in [clusterKey, signingKey] { symlink("\(Repository.root)/Tests/Unit/DaemonTests/example-key", key) }
+    defer { for key in [clusterKey, signingKey] { unlink(key) } }
+    let harness = try Harness(
+      Harness.clusterFile(more: "signing: {keys: {1: {file: \(signingKey)}}}"),
+      adjust: { setup in
+        setup.source = ClusterSource(file: setup.source.name, keyPaths: [clusterKey])
+        setup.configuration = try LoadedConfiguration(setup.source)
+      })
+    let node = harness.runningNode
+    func problems() async -> [Problem] {
+      await node.checkForEdits()
+      return await node.status().health.problems.filter { [.unreadableFile, .notReloaded].contains($0.kind) }
+    }
+    try await harness.becomesActive()
+
+    for path in [harness.file, clusterKey, signingKey] {
+      rename(path, path + "-away")
+      #expect(await problems().map(\.subject) == [path])
+      let refusal = await #expect(throws: ControlFailure.self) { try await node.execute(.compareFiles) }
+      #expect(refusal?.error.contains("restore the file") == true)
+      rename(path + "-away", path)
+      #expect(await problems() == [])
+      _ = try await node.execute(.compareFiles)
+    }
+
+    unlink(clusterKey)
+    symlink("/etc/passwd", clusterKey)
+    #expect(await problems() == [], "a key's content is not examined")
+    unlink(clusterKey)
+    harness.rewriteFile(Harness.clusterFile())
+    #expect(await problems().map(\.kind) == [.unreadableFile], "an edit must not lead to a reload now")
+    _ = try await node.execute(.reload)
+    #expect(await problems() == [], "vipd no longer uses the key")
+    await harness.end()
   }
 }

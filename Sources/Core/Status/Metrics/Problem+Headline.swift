@@ -55,6 +55,7 @@ extension Problem {
     case .connectionTracking: "the connection tracking table of \(node) is nearly full"
     case .clusterFile: "the cluster file does not match the host of \(node)"
     case .notReloaded: "\(node) does not use its latest cluster file"
+    case .unreadableFile: "vipd can no longer open \(subject ?? "a file") on \(all)"
     case .restartNeeded: "vipd needs a restart on \(all)"
     case .differentFiles: "the nodes have different configurations"
     case .swarm: "the service \(subjectAndSpace)runs on no node"

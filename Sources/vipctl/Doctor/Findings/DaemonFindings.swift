@@ -53,6 +53,7 @@ struct DaemonFindings: Sendable {
     case .severalHolders: finding.kind == .splitBrain
     case _ where isOnOtherNode(problem): false
     case .nodeAddress: finding.kind == .interface && finding.subject == problem.address
+    case .unreadableFile: finding.kind == .clusterFile && finding.subject == problem.subject
     case .firewall, .notReloaded: finding.kind == problem.kind
     case _ where problem.subject == nil: finding.kind == problem.kind
     default: finding.kind == problem.kind && finding.subject == problem.subject
@@ -89,6 +90,7 @@ struct DaemonFindings: Sendable {
     case .severalPrimaries: "both may accept writes"
     case .severalHolders, .splitBrain, .addressConflict: "clients may reach either one"
     case .notReloaded, .restartNeeded: "vipd keeps the previous configuration"
+    case .unreadableFile: "vipd works now, but needs this file after a reboot or an upgrade"
     case .differentFiles: "the cluster may behave differently after a failover"
     case .connections: ConnectionsStatus.consequence
     case .missingAddress, .unhealthyHolder, .unreachable, .partlyReachable, .neverReached: "clients may get no answer"
@@ -118,7 +120,7 @@ struct DaemonFindings: Sendable {
       context.configuration.trackers.first { $0.name.rawValue == problem.subject }?.commandsToExamine ?? []
     case .silentNode, .stoppedNode, .plainVRRP: [serviceCommand]
     case .wrongKey: ["vipctl status --details"]
-    case .noKey, .exposedSecret, .stateDisk, .restartNeeded: []
+    case .noKey, .exposedSecret, .stateDisk, .restartNeeded, .unreadableFile: []
     case .label: ["docker ps --all"]
     case .drainedNode, .demoted: ["vipctl history"]
     case .severalHolders, .splitBrain: [Problem.showAdvertisements]
@@ -144,6 +146,8 @@ struct DaemonFindings: Sendable {
   private var editedFile: Problem? {
     guard let configuration = status.configuration, configuration.rejected == nil else { return nil }
     guard configuration.file == context.file.path, configuration.digest != context.file.digest else { return nil }
+    // An unreadable file must be restored first, because a reload would drop a deleted key.
+    guard !status.health.problems.contains(where: { $0.kind == .unreadableFile }) else { return nil }
     return Problem(
       .notReloaded, .warning, configuration.file,
       seen: "it was changed after vipd read it \(configuration.loaded.inWords) ago",
