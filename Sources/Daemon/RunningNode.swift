@@ -25,6 +25,8 @@ actor RunningNode {
     var version: String
     var logger: Logger
     var connect: HelperLink.Connect
+    /// Whether ``connect`` can start the root helper. Without systemd, the cluster file at startup decides that.
+    var allowsRoot = true
     var controlSocket: String
     /// Where the state is saved for a restart; nil if it is not saved.
     var storage: (any StateStorage)?
@@ -94,7 +96,7 @@ actor RunningNode {
     drains = DrainKeeper(context)
     reloader = Reloader(
       context, source: setup.source, loaded: setup.configuration, trackers: trackers, labels: labels, hooks: hooks,
-      alerts: alerts)
+      alerts: alerts, allowsRoot: setup.allowsRoot)
   }
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }

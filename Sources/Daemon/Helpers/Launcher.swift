@@ -17,6 +17,9 @@ struct Launcher {
   /// Whether the launcher has died, so that vipd ends with an error.
   static let isLost = Atomic(false)
 
+  /// Whether systemd starts the helpers.
+  static var usesSystemd: Bool { geteuid() != 0 && access(systemdSocket(.checks), W_OK) == 0 }
+
   private let program: String
   private let allowsRoot: Bool
   /// The last helper of each kind.
@@ -30,11 +33,10 @@ struct Launcher {
   /// Returns the function that starts helpers. Unless systemd starts them, this forks the launcher, so the process must
   /// not have other threads yet.
   ///
-  /// - Parameter allowsRoot: whether the cluster file has something that runs as root.
+  /// - Parameter allowsRoot: whether the launcher may start the root helper.
   static func start(allowsRoot: Bool) throws(ControlFailure) -> HelperLink.Connect {
     // The kernel reaps the orphans that come to process 1 of a container.
     signal(SIGCHLD, SIG_IGN)
-    let usesSystemd = geteuid() != 0 && access(systemdSocket(.checks), W_OK) == 0
     if usesSystemd {
       return { kind in askSystemd(for: kind) }
     }

@@ -159,4 +159,14 @@ extension ClusterConfiguration {
     if trackers.contains(where: { $0.user != nil }) { return true }
     return (virtualRouters.flatMap(\.notify) + alerts).contains { $0.user != nil }
   }
+
+  /// Whether `node` has a job for the root helper.
+  func needsRoot(on node: NodeName) -> Bool {
+    let ownRouters = virtualRouters(for: node)
+    let tracked = Set(ownRouters.flatMap(\.trackers).map(\.tracker))
+    if trackers.contains(where: { $0.user != nil && tracked.contains($0.name.rawValue) }) { return true }
+    let ownVRIDs = Set(ownRouters.map(\.vrid))
+    let hooks = virtualRouters.filter { ownVRIDs.contains($0.vrid) }.flatMap(\.notify)
+    return (hooks.filter { $0.runs(on: node) } + alerts).contains { $0.user != nil }
+  }
 }

@@ -31,6 +31,8 @@ final class Reloader {
 
   /// The settings with which the control server has started.
   private let runningControl: ClusterConfiguration.Control
+  /// Whether the root helper can be started.
+  private let allowsRoot: Bool
   private let source: ClusterSource
   private let context: NodeContext
   private let trackers: TrackerSupervisor
@@ -40,7 +42,7 @@ final class Reloader {
 
   init(
     _ context: NodeContext, source: ClusterSource, loaded: LoadedConfiguration, trackers: TrackerSupervisor,
-    labels: LabelSupervisor, hooks: HookSupervisor, alerts: Alerts
+    labels: LabelSupervisor, hooks: HookSupervisor, alerts: Alerts, allowsRoot: Bool
   ) {
     self.context = context
     self.source = source
@@ -48,6 +50,7 @@ final class Reloader {
     self.labels = labels
     self.hooks = hooks
     self.alerts = alerts
+    self.allowsRoot = allowsRoot
     accepted = loaded
     runningControl = loaded.cluster.control
   }
@@ -95,6 +98,7 @@ final class Reloader {
     defer { isReloading = false }
     do throws(ControlFailure) {
       let loaded = try await source.load(reusing: cause == .managers ? accepted : nil)
+      if cause == .request { try requireHelpers(for: loaded.cluster) }
       try validateAndWidenFilter(loaded.cluster)
       await trackers.checkCandidates(of: loaded.cluster)
       try context.requireRunning()
@@ -139,6 +143,14 @@ final class Reloader {
       throw ControlFailure("\(source.name) or the cluster key was changed, and has not been reloaded")
     }
     return "a reload would change nothing"
+  }
+
+  /// Throws if `file` has a job for a helper that cannot be started. Its checks would fail, and move the address.
+  private func requireHelpers(for file: ClusterConfiguration) throws(ControlFailure) {
+    guard !allowsRoot, file.needsRoot(on: context.name) else { return }
+    throw ControlFailure(
+      "\(source.name): vipd has given up root, because the file had no 'root' or 'user' at startup "
+        + "(drain this node, and restart vipd as root)")
   }
 
   /// Throws if the running daemon cannot apply `file`. Otherwise the kernel's packet filter now passes the

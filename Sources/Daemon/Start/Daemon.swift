@@ -98,7 +98,8 @@ public final class Daemon: Sendable {
     Heap.returnLargeBuffers()
     // An error in the file's text is reported by `load`, when the Swarm's managers are known.
     let file = try source.outcome()
-    let connect = try Launcher.start(allowsRoot: file.configuration?.needsRoot == true)
+    let allowsRoot = Launcher.usesSystemd || file.configuration?.needsRoot == true
+    let connect = try Launcher.start(allowsRoot: allowsRoot)
     let swarm = try file.followsSwarm ? SwarmMembers.find(connect) : nil
     let loaded = try load(swarm)
     let named = try namedNode(of: loaded.cluster)
@@ -132,7 +133,7 @@ public final class Daemon: Sendable {
     let runningNode = try RunningNode(
       RunningNode.Setup(
         source: source, configuration: loaded, node: node, version: vipdVersion, logger: logger, connect: connect,
-        controlSocket: control.path, storage: stateFile,
+        allowsRoot: allowsRoot, controlSocket: control.path, storage: stateFile,
         history: history,
         connections: try ConnectionWorker(
           cluster: "\(loaded.cluster.name)", lists: host.connectionSockets, logger: logger),

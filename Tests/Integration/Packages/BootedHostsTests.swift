@@ -36,6 +36,7 @@ struct BootedHostsTests {
       try expectPrivileges(of: hosts[0])
       try expectPermissions(on: hosts[0])
       try await hang(hosts[0])
+      try addRootCheck(on: hosts[0])
     }
   }
 
@@ -352,6 +353,13 @@ struct BootedHostsTests {
     #expect(journal.split(separator: "\n").count { $0.hasPrefix("ingress: backup → active: ") } == 1)
     let all = try host.must("journalctl", "--output", "cat")
     #expect(!all.contains(/libdispatch|Failed to set thread priority/), "\(all)")
+  }
+
+  /// With systemd, the first check that runs as root needs no restart.
+  private func addRootCheck(on host: BootedHost) throws {
+    let check = "script: [/bin/true], root: true, interval: 30s, timeout: 30s"
+    try host.write(Self.file.replacing("unit: web.service", with: check), to: "/etc/vipd/vipd.yaml")
+    #expect(try host.must("vipctl", "reload").contains("tracker service passes"))
   }
 
   /// Stops and starts vipd on the holder. The address moves away and back without a failed request.

@@ -85,6 +85,8 @@ private struct Managers {
         }
         try await injectFaults()
         try await reader.type(command, of: page)
+        // These hosts have no systemd, so the first check that runs as root needs a restart.
+        for node in testbed.nodes { try reader.require("systemctl restart vipd", on: node.name) }
       } else {
         try await reader.type(command, of: page)
       }

@@ -165,6 +165,29 @@ import VRRP
     await harness.end()
   }
 
+  @Test("Without a root helper, a file is rejected if this node would need one")
+  func firstRootJob() async throws {
+    let harness = try Harness(adjust: { $0.allowsRoot = false })
+    try await harness.becomesActive()
+    let rejected = [
+      Harness.clusterFile(keys: ["track: [a]"], more: "trackers: {a: {script: [/bin/true], root: true}}"),
+      Harness.clusterFile(keys: ["notify: {run: [/bin/true], user: daemon}"]),
+      Harness.clusterFile(more: "alerts: [{run: [/bin/true], root: true}]"),
+    ]
+    for file in rejected {
+      harness.rewriteFile(file)
+      let failure = await #expect(throws: ControlFailure.self) { try await harness.runningNode.execute(.reload) }
+      #expect(failure?.error.contains("restart vipd as root") == true)
+    }
+    harness.rewriteFile(
+      Harness.clusterFile(
+        keys: ["track: [a]", "notify: {run: [/bin/true], root: true, nodes: [n2]}"],
+        more: "trackers: {a: {script: [/bin/true], root: true, nodes: [n2]}}"))
+    _ = try await harness.runningNode.execute(.reload)
+    #expect(await harness.runningNode.status().virtualRouters.first?.transitions == 2)
+    await harness.end()
+  }
+
   @Test("A file with another name for this node is rejected")
   func renamedNode() async throws {
     let harness = try await activeHarness()
