@@ -11,6 +11,7 @@
 #include <linux/sock_diag.h>
 #include <net/if.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -50,7 +51,8 @@ int clinux_watch_listeners(unsigned short port) {
   struct sock_filter steps[] = {
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, NLMSG_HDRLEN + offsetof(struct inet_diag_msg, id.idiag_sport)),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (unsigned)port << 16, 0, 1),
-      BPF_STMT(BPF_RET | BPF_K, NLMSG_HDRLEN),
+      // The whole message. All subscribers share one copy, so a shorter length would trim it for the others too.
+      BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
       BPF_STMT(BPF_RET | BPF_K, 0),
   };
   struct sock_fprog filter = {.len = sizeof steps / sizeof *steps, .filter = steps};

@@ -4,6 +4,7 @@ import Synchronization
 import TestTraits
 import Testing
 import TextOutput
+import Watches
 
 @testable import Configuration
 @testable import HTTPClient
@@ -118,6 +119,19 @@ struct ServiceTrackerTests {
       await log.wait(for: "up") { $0.isUp == true }
       try await server.close()
       await log.wait(for: "down") { $0.isUp == false }
+    }
+  }
+
+  @Test("All checks of one port learn that its service has stopped listening")
+  func sharedPort() async throws {
+    let server = try await StandInServer { _ in .answer(200, "") }
+    let watches = try (1...3).map { _ in try #require(ChangeWatch.listeners(on: server.service.port)) }
+    try await server.close()
+    for watch in watches {
+      await eventually("the watch is readable") {
+        var request = pollfd(fd: watch.descriptor, events: Int16(POLLIN), revents: 0)
+        return poll(&request, 1, 0) == 1
+      }
     }
   }
 
