@@ -77,12 +77,7 @@ struct ControlListener: Sendable {
       .serverChannelOption(.maxMessagesPerRead, value: 1)
       .serverChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
-          // If no descriptors are left, the pending connection would trigger an immediate retry again and again.
-          let backoff = AcceptBackoffHandler { error in
-            clients.logger.warning("control: cannot accept connections for now: \(error)")
-            return .seconds(1)
-          }
-          try channel.pipeline.syncOperations.addHandler(backoff)
+          try channel.pipeline.syncOperations.addHandler(AcceptBackoff(logger: clients.logger))
         }
       }
       // A client may send its request, half-close, and wait for the response: `nc -N` does.
@@ -100,6 +95,27 @@ struct ControlListener: Sendable {
 
   func close() async {
     try? await channel.flatMap { $0.close() }.get()
+  }
+}
+
+/// Pauses a listener for a second after `accept` has failed. If no descriptors are left, the pending connection would
+/// otherwise trigger one attempt after another.
+///
+/// NIO's `AcceptBackoffHandler` only delays the next `read()`. That never comes, because the failed one stays pending.
+private final class AcceptBackoff: ChannelInboundHandler {
+  typealias InboundIn = any Channel
+
+  private let logger: Logger
+
+  init(logger: Logger) { self.logger = logger }
+
+  func errorCaught(context: ChannelHandlerContext, error: any Error) {
+    guard error is IOError else { return context.fireErrorCaught(error) }
+    logger.warning("control: cannot accept connections for now: \(error)")
+    // Setting the option fails only if the listener is closed.
+    let listener = context.channel
+    _ = listener.setOption(.autoRead, value: false)
+    context.eventLoop.scheduleTask(in: .seconds(1)) { _ = listener.setOption(.autoRead, value: true) }
   }
 }
 

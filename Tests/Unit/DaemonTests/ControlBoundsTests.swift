@@ -1,6 +1,8 @@
+import Glibc
 import NIOCore
 import ProblemTypes
 import Status
+import Synchronization
 import TestTraits
 import Testing
 import TextOutput
@@ -18,6 +20,19 @@ import TextOutput
       #expect(try await server.ask("GET", "/healthz", .tcp).status == 200)
       #expect(try await clients[0].everything().isEmpty)
       for client in clients.dropFirst() { try await client.close() }
+    }
+  }
+
+  @Test func pausesAfterAFailedAccept() async throws {
+    try await withServer { server in
+      let listener = server.server.tcpListener.withLock { $0 }
+      let channel = try await #require(listener).channel.get()
+      let start = ContinuousClock.now
+      try await channel.eventLoop.submit {
+        channel.pipeline.fireErrorCaught(IOError(errnoCode: ENFILE, reason: "accept"))
+      }.get()
+      #expect(try await server.ask("GET", "/healthz", .tcp).status == 200)
+      #expect(ContinuousClock.now - start >= .seconds(1))
     }
   }
 
