@@ -77,7 +77,7 @@ protocol HostNetwork: AnyObject, Sendable {
   func renew(_ placements: [AddressPlacement], lease: Duration?) -> [Result<Void, HostNetworkFailure>]
   /// Removes all addresses in one exchange. It is a success if an address is already gone.
   func remove(_ placements: [AddressPlacement]) -> [Result<Void, HostNetworkFailure>]
-  /// Removes the routes `old`, and installs `new`. Returns an error for each route that could not be installed.
+  /// Removes the routes `old`, and installs `new`. Returns an error for each change that has failed.
   func changeRoutes(removing old: [Route], installing new: [Route], lease: Duration?) -> [HostNetworkFailure]
   /// Joins these groups, and leaves all others. Returns those that could not be joined, and why. Packets to `sampled`
   /// groups are only returned by ``nextRejectedDatagram()``.

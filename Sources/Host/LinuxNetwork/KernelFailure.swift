@@ -40,6 +40,7 @@ struct KernelOperation {
   static let addRoute = KernelOperation(
     "install it", interfaceRemedies,
     otherwise: "compare 'routes' in the cluster file with `ip address`; in a VRF, name its 'table'")
+  static let removeRoute = KernelOperation("remove it", [EPERM: "needs CAP_NET_ADMIN"])
   static let sendFrame = KernelOperation("send a frame", interfaceRemedies)
   static let readConnections = KernelOperation("list connections", [:], otherwise: "modprobe nf_conntrack_netlink")
   static let keepConnections = KernelOperation("keep connections", [ENOENT: "install libnftables1"])

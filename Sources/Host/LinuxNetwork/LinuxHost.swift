@@ -334,16 +334,27 @@ extension LinuxHost {
   }
 
   /// Changes routes in one exchange with the kernel.
-  /// - Returns: an error for each route that could not be installed.
+  /// - Returns: an error for each route that could not be removed or installed. A missing route counts as removed.
   public func changeRoutes(removing old: [Route], installing new: [Route], lease: Duration?) -> [HostNetworkFailure] {
     let removals = old.reversed().map { RouteRequest.remove($0, on: interfaceIndex(of: $0)) }
     let additions = new.map { RouteRequest.add($0, on: interfaceIndex(of: $0), lifetime: lease) }
-    let replies = route.exchange(removals + additions).dropFirst(removals.count)
-    return zip(new, replies).compactMap { route, reply in
-      guard !reply.confirmsAddition else { return nil }
-      return HostNetworkFailure(.addRoute, on: "route \(route)", code: reply.code, explanation: reply.explanation)
+    let replies = route.exchange(removals + additions)
+    var failures: [HostNetworkFailure] = []
+    func record(_ attempt: KernelOperation, _ route: Route, _ reply: Acknowledgement) {
+      failures.append(.init(attempt, on: "route \(route)", code: reply.code, explanation: reply.explanation))
     }
+    for (route, reply) in zip(old.reversed(), replies) where !Self.absentRouteCodes.contains(reply.code) {
+      record(.removeRoute, route, reply)
+    }
+    for (route, reply) in zip(new, replies.dropFirst(old.count)) where !reply.confirmsAddition {
+      record(.addRoute, route, reply)
+    }
+    return failures
   }
+
+  /// The replies to a removal that show that the route does not exist. With the last three, it cannot exist: its
+  /// interface is missing, it is invalid, or the host has no IPv6.
+  private static let absentRouteCodes = [0, ESRCH, ENOENT, ENODEV, EINVAL, EOPNOTSUPP]
 
   /// Nil if the route names no interface. For an unknown name, this is an index that the kernel rejects.
   private func interfaceIndex(of route: Route) -> Int? {

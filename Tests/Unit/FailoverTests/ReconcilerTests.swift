@@ -46,6 +46,24 @@ struct ReconcilerTests {
 
   private let failure = HostNetworkFailure(subject: "eth0", operation: "change", cause: "no", code: 1)
 
+  @Test("The removal of a route is repeated until it succeeds, and no longer")
+  func failedRouteRemoval() {
+    var reconciler = Reconciler()
+    var kernel = TestKernel([], at: at(.zero))
+    var desired = DesiredState()
+    desired.fileRoutes = [Route(to: InterfaceAddress(host: ip("198.51.100.1")))]
+    kernel.failure = HostNetworkFailure(subject: "route", operation: "remove it", cause: "no buffer space", code: 105)
+    let refused = reconciler.reconcile(desired, on: &kernel)
+    #expect(!refused.isComplete && refused.failures.count == 1)
+
+    kernel.failure = nil
+    for _ in 1...2 {
+      let report = reconciler.reconcile(desired, on: &kernel)
+      #expect(report.isComplete)
+      #expect(kernel.calls == ["routes −1 +0", "routes −1 +0"])
+    }
+  }
+
   @Test("It installs, renews, and removes, each in one exchange, and confirms the lease")
   func life() {
     var harness = Harness()

@@ -33,7 +33,8 @@ struct TestKernel: AddressKernel {
 
   mutating func changeRoutes(removing: [Route], installing: [Route], lease: Duration?) -> [HostNetworkFailure] {
     calls.append("routes −\(removing.count) +\(installing.count)")
-    return []
+    guard let failure else { return [] }
+    return removing.map { _ in failure }
   }
 
   mutating func announce(_ address: IPAddress, at hardwareAddress: MACAddress, on interface: NetworkInterface) {

@@ -25,6 +25,18 @@ struct FailureTests {
     #expect(installs.first?.failure?.code == EPERM)
   }
 
+  @Test(
+    "A refused removal of a route is an error, but a missing route is not",
+    arguments: ["198.51.100.0/24", "2001:db8:7::/64"], ["left", "missing"])
+  func routeRemoval(network: String, interface: String) throws {
+    let pair = try TestPair()
+    var route = Route(to: withPrefix(network))
+    route.interface = interface
+    let refusals = try without(CAP_NET_ADMIN) { pair.left.changeRoutes(removing: [route], installing: [], lease: nil) }
+    #expect(refusals.map(\.code) == [EPERM])
+    #expect(pair.left.changeRoutes(removing: [route], installing: [], lease: nil).isEmpty)
+  }
+
   @Test("A capability that is missing at the start is named")
   func atTheStart() throws {
     let namespace = try TestNamespace()

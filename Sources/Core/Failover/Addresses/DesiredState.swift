@@ -42,8 +42,8 @@ public struct KernelReport: Sendable, Hashable {
   public var number: Int
   /// When the first of the kernel's leases ends; nil if there is none.
   public var leaseEnd: Instant?
-  /// False if an address could not be removed, or if the kernel still uses a virtual address as the source of the
-  /// host's own connections. The node then sends the desired state again soon.
+  /// False if an address or a route could not be removed, or if the kernel still uses a virtual address as the source
+  /// of the host's own connections. The node then sends the desired state again soon.
   public var isComplete = true
   /// The virtual routers whose addresses the kernel has.
   public var installed: Set<VRID> = []

@@ -27,7 +27,7 @@ public protocol AddressKernel {
   mutating func install(_ places: [AddressPlacement], lease: Duration?) -> Results
   mutating func renew(_ places: [AddressPlacement], lease: Duration?) -> Results
   mutating func remove(_ places: [AddressPlacement]) -> Results
-  /// - Returns: An error for each route that could not be installed.
+  /// - Returns: An error for each route that could not be removed or installed. A missing route counts as removed.
   mutating func changeRoutes(removing: [Route], installing: [Route], lease: Duration?) -> [HostNetworkFailure]
   mutating func announce(_ address: IPAddress, at hardwareAddress: MACAddress, on interface: NetworkInterface)
 }
@@ -296,7 +296,12 @@ public struct Reconciler: Sendable {
     let all = desired.holdings.flatMap(\.routes)
     let unwanted = (routes ?? desired.fileRoutes).filter { !all.contains($0) }
     routes = all
-    if !unwanted.isEmpty { _ = kernel.changeRoutes(removing: unwanted, installing: [], lease: nil) }
+    let removalFailures = unwanted.isEmpty ? [] : kernel.changeRoutes(removing: unwanted, installing: [], lease: nil)
+    if !removalFailures.isEmpty {
+      routes = all + unwanted
+      report.failures += removalFailures
+      report.isComplete = false
+    }
     for holding in desired.holdings where !holding.routes.isEmpty {
       // The kernel expires routes on time, unlike addresses, so a route's lease can include the slack for late expiry.
       let lease = holding.end.flatMap { end in Self.lease(until: end + Timing.addressExpirySlack, at: kernel.now) }
