@@ -10,6 +10,7 @@ final class EnvelopeSender {
   private(set) var portFailure: HostNetworkFailure?
 
   private let host: any HostNetwork
+  private let filters: SocketFilters
   private let reporter: Reporter
   /// What the node has last asked the kernel for.
   private var listening: (filter: EnvelopeFilter, ports: [EnvelopePort])?
@@ -17,8 +18,9 @@ final class EnvelopeSender {
   private var refusedMembers: Set<IPAddress> = []
   private var areAllRefused = false
 
-  init(host: any HostNetwork, reporter: Reporter) {
+  init(host: any HostNetwork, filters: SocketFilters, reporter: Reporter) {
     self.host = host
+    self.filters = filters
     self.reporter = reporter
   }
 
@@ -58,7 +60,7 @@ final class EnvelopeSender {
         portFailure = error
       }
     }
-    reporter.warnOnFailure(at: now) { try host.setEnvelopeFilter(listening.filter) }
+    filters.set(listening.filter, at: now)
 
     guard portFailure != earlierFailure else { return }
     if let portFailure {

@@ -52,6 +52,7 @@ final class NodeDriver {
   private(set) var interfaces: [NetworkInterface] = []
   let envelopes: EnvelopeSender
   let host: any HostNetwork
+  private let filters: SocketFilters
   private let loop: EpollLoop
   private let worker: AddressWorker
   private let reporter: Reporter
@@ -76,7 +77,8 @@ final class NodeDriver {
     self.worker = worker
     self.reporter = reporter
     debugLog = reporter.logger.logLevel <= .debug ? DebugLog() : nil
-    envelopes = EnvelopeSender(host: host, reporter: reporter)
+    filters = SocketFilters(host: host, reporter: reporter)
+    envelopes = EnvelopeSender(host: host, filters: filters, reporter: reporter)
   }
 
   /// What a command can ask about the node, as of now.
@@ -277,6 +279,7 @@ final class NodeDriver {
     nextHousekeeping = now + Self.housekeepingInterval
     countRejectedPackets(atMost: 32, at: now)
     updateBootTime()
+    filters.retryRefused(at: now)
     envelopes.retryBlockedPort(at: now)
     delegate?.secondPassed(now)
   }
@@ -346,9 +349,9 @@ final class NodeDriver {
       // If a probe cannot be sent because the link is down, the next one follows anyway.
       for outgoing in probes { try? host.sendFrame(outgoing.probe.frame, interfaceIndex: outgoing.interfaceIndex) }
     case .filter(let filter):
-      reporter.warnOnFailure(at: now) { try host.setReceptionFilter(filter) }
+      filters.set(filter, at: now)
     case .watch(let addresses):
-      reporter.warnOnFailure(at: now) { try host.watchNeighbors(for: addresses) }
+      filters.watchNeighbors(for: addresses, at: now)
     }
     return nil
   }

@@ -40,6 +40,8 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
     var installFailure: HostNetworkFailure?
     var sendFailure: HostNetworkFailure?
     var filter: ReceptionFilter?
+    var envelopeFilterAttempts: [EnvelopeFilter] = []
+    var envelopeFilterFailure: HostNetworkFailure?
     var claims: [ReceivedFrame] = []
     var watched: [[WatchedAddress]] = []
     var probes = 0
@@ -101,6 +103,10 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
   }
 
   func failInstalling(_ failure: HostNetworkFailure?) { state.withLock { $0.installFailure = failure } }
+
+  var envelopeFilterAttempts: [EnvelopeFilter] { state.withLock { $0.envelopeFilterAttempts } }
+
+  func failEnvelopeFilter(_ failure: HostNetworkFailure?) { state.withLock { $0.envelopeFilterFailure = failure } }
 
   func failSending(_ failure: HostNetworkFailure?) { state.withLock { $0.sendFailure = failure } }
 
@@ -224,7 +230,10 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
   var droppedEnvelopes: Int { 0 }
   func nextEnvelope(from descriptor: CInt?) -> ReceivedEnvelope? { nil }
   func openEnvelopePort(_ port: EnvelopePort) {}
-  func setEnvelopeFilter(_ filter: EnvelopeFilter) {}
+  func setEnvelopeFilter(_ filter: EnvelopeFilter) throws(HostNetworkFailure) {
+    state.withLock { $0.envelopeFilterAttempts.append(filter) }
+    if let failure = state.withLock({ $0.envelopeFilterFailure }) { throw failure }
+  }
   func send(_ envelope: OutgoingEnvelope) -> Bool { true }
 
   func nextFrame() -> ReceivedFrame? { state.withLock { Self.takeFirst(of: &$0.claims, signaledBy: claims) } }

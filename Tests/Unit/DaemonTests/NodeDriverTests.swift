@@ -412,6 +412,17 @@ import VRRP
     await harness.end()
   }
 
+  @Test("A filter that the kernel has refused is attached again")
+  func refusedFilter() async throws {
+    let failure = HostNetworkFailure(subject: "UDP", operation: "attach the filter", cause: "no memory", code: ENOMEM)
+    let harness = try Harness(beforeStart: { $0.failEnvelopeFilter(failure) })
+    try await eventually("the same filter is tried three times") {
+      let attempts = harness.host.envelopeFilterAttempts
+      return attempts.count { $0 == attempts.last } >= 3
+    }
+    await harness.end()
+  }
+
   @Test("A node that has ended frees its event loop and its sockets, with their descriptors")
   func descriptors() async throws {
     weak var loop: EpollLoop?

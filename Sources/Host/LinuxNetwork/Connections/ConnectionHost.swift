@@ -21,6 +21,8 @@ public final class ConnectionHost {
   private let route: NetlinkSocket
   /// The sockets on which lists of connections travel between nodes.
   public let lists: EnvelopeSockets
+  /// The filter that `lists` still needs; nil once the kernel has accepted it.
+  private var pendingListFilter: EnvelopeFilter?
   /// The raw sockets that send whole IP packets to clients.
   private var senders: [IPFamily: SocketDescriptor] = [:]
   /// The session with libnftables; nil if the library is missing.
@@ -66,7 +68,15 @@ public final class ConnectionHost {
       kept.updateValue(unknownInterface, forKey: address)
     }
     tracking.scope = scope
-    try? lists.setFilter(EnvelopeFilter(keyIDs: keyIDs))
+    pendingListFilter = EnvelopeFilter(keyIDs: keyIDs)
+    // After a failure, `prepare()` tries again, and reports the error.
+    try? attachListFilter()
+  }
+
+  private func attachListFilter() throws(HostNetworkFailure) {
+    guard let filter = pendingListFilter else { return }
+    try lists.setFilter(filter)
+    pendingListFilter = nil
   }
 
   /// How full the kernel's table for connection tracking is; nil if that cannot be read.
@@ -81,6 +91,7 @@ public final class ConnectionHost {
   /// Turns on connection tracking, unless the scope is empty, and tries everything that a move will need.
   public func prepare() throws(HostNetworkFailure) {
     let families = Set(tracking.scope.addresses.map(\.family))
+    if !families.isEmpty { try attachListFilter() }
     try openSenders(for: families)
     try installResetTables(for: families)
     try runTrials()

@@ -117,6 +117,8 @@ public final class EnvelopeSockets: @unchecked Sendable {
 private final class UDPSocket: SocketDescriptor {
   let family: IPFamily
   private let isOpen = Atomic(false)
+  /// Whether the kernel has accepted the program that chooses among the sockets of the port.
+  private var hasGroupFilter = false
   /// The index of the interface that the socket is bound to; 0 if there is none.
   private let boundInterface = Atomic(0)
   private var buffer = [UInt8](repeating: 0, count: 2048)
@@ -161,12 +163,15 @@ private final class UDPSocket: SocketDescriptor {
       try check(setIntegerOption(number, SOL_SOCKET, SO_BINDTOIFINDEX, CInt(clamping: vrfInterface ?? 0)), .openUDPPort)
       boundInterface.store(vrfInterface ?? 0, ordering: .relaxed)
     }
-    guard !isOpen.load(ordering: .acquiring),
+    guard !hasGroupFilter,
       let any = RawSocketAddress(family == .ipv4 ? "0.0.0.0" : "::", port: EnvelopeTransport.udpPort)
     else { return }
-    try check(any.withPointer { address, length in bind(number, address, length) }, .openUDPPort)
-    isOpen.store(true, ordering: .releasing)
+    if !isOpen.load(ordering: .acquiring) {
+      try check(any.withPointer { address, length in bind(number, address, length) }, .openUDPPort)
+      isOpen.store(true, ordering: .releasing)
+    }
     try check(FilterProgram.socketByTrafficClass.attach(to: number, as: SO_ATTACH_REUSEPORT_CBPF), .setReceptionFilter)
+    hasGroupFilter = true
   }
 
   func receive() -> ReceivedEnvelope? {
