@@ -39,6 +39,7 @@ actor RunningNode {
     var exposedCredential: Problem?
     /// Why the state and the history cannot be saved now; nil if they can.
     var diskProblem: @Sendable () -> Problem? = { nil }
+    var retryFailedWrites: @Sendable () -> Void = {}
   }
 
   /// Why the loop ends.
@@ -249,6 +250,7 @@ actor RunningNode {
   }
 
   private func secondPassed(at now: Instant) {
+    setup.retryFailedWrites()
     for helper in context.helpers.values { helper.startThreadIfNeeded() }
     detectSilentChanges(at: now)
   }

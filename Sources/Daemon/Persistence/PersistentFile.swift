@@ -12,6 +12,15 @@ final class PersistentFile: Sendable {
   private let file: FileDescriptor
   /// The error of the last write; nil if that has succeeded.
   private let lastError = Mutex<Errno?>(nil)
+  /// What the file lacks because writes have failed; nil if it is up to date.
+  private let unwritten = Mutex<Change?>(nil)
+  /// Whether a write has failed since the last retry was queued. So retries do not pile up while a disk hangs.
+  private let needsRetry = Atomic(false)
+
+  private enum Change {
+    case replacement([UInt8])
+    case addition([UInt8])
+  }
 
   /// - Parameters:
   ///   - socket: the control socket, in whose directory the file is if systemd names no other.
@@ -47,21 +56,25 @@ final class PersistentFile: Sendable {
   }
 
   /// - Returns: Why it could not be written; nil if it was.
-  func replace(with bytes: [UInt8]) -> ControlFailure? {
-    failure {
-      try file.writeAll(toAbsoluteOffset: 0, bytes)
-      // Shortened last: after a power failure in between, the rest of the old text follows the new one.
-      try file.resize(to: Int64(bytes.count))
-      // A broken disk often shows only here.
-      guard fsync(file.rawValue) == 0 else { throw Errno(rawValue: errno) }
+  func replace(with bytes: [UInt8]) -> ControlFailure? { attempt(.replacement(bytes)) }
+
+  /// Appends `bytes`, after those of earlier writes that have failed. A write that fails halfway is repeated in full.
+  ///
+  /// - Returns: Why it could not be written; nil if it was.
+  func append(_ bytes: [UInt8]) -> ControlFailure? {
+    switch unwritten.withLock({ $0 }) {
+    case nil: attempt(.addition(bytes))
+    case .addition(let earlier): attempt(.addition(earlier + bytes))
+    case .replacement(let earlier): attempt(.replacement(earlier + bytes))
     }
   }
 
-  /// - Returns: Why it could not be written; nil if it was.
-  func append(_ bytes: [UInt8]) -> ControlFailure? {
-    failure {
-      let end = try file.seek(offset: 0, from: .end)
-      try file.writeAll(toAbsoluteOffset: end, bytes)
+  /// Repeats the last write on the writer's thread, if it has failed. Returns at once.
+  func retryFailedWrite() {
+    guard needsRetry.exchange(false, ordering: .relaxed) else { return }
+    WorkerThread.writer.submit { [self] in
+      // The first attempt has reported the error.
+      if let change = unwritten.withLock({ $0 }) { _ = attempt(change) }
     }
   }
 
@@ -77,14 +90,31 @@ final class PersistentFile: Sendable {
     return isFull ? "\(path): its disk is full" : nil
   }
 
-  private func failure(of write: () throws -> Void) -> ControlFailure? {
+  private func attempt(_ change: Change) -> ControlFailure? {
     do {
-      try write()
+      try write(change)
       lastError.withLock { $0 = nil }
+      unwritten.withLock { $0 = nil }
       return nil
     } catch {
       lastError.withLock { $0 = error as? Errno }
+      unwritten.withLock { $0 = change }
+      needsRetry.store(true, ordering: .relaxed)
       return ControlFailure("\(path): cannot write: \(error)")
+    }
+  }
+
+  private func write(_ change: Change) throws {
+    switch change {
+    case .replacement(let bytes):
+      try file.writeAll(toAbsoluteOffset: 0, bytes)
+      // Shortened last: after a power failure in between, the rest of the old text follows the new one.
+      try file.resize(to: Int64(bytes.count))
+      // A broken disk often shows only here.
+      guard fsync(file.rawValue) == 0 else { throw Errno(rawValue: errno) }
+    case .addition(let bytes):
+      let end = try file.seek(offset: 0, from: .end)
+      try file.writeAll(toAbsoluteOffset: end, bytes)
     }
   }
 }

@@ -30,6 +30,12 @@ final class StateDisk: Sendable {
   /// The file with transitions and moves; nil unless both files could be opened.
   var history: PersistentFile? { try? files.get().history }
 
+  /// Brings both files up to date in the background, if a write has failed.
+  func retryFailedWrites() {
+    state?.retryFailedWrite()
+    history?.retryFailedWrite()
+  }
+
   /// The result of the last check of the disk. Reading it starts the next check on another thread, because a disk may
   /// hang.
   var problem: Problem? {

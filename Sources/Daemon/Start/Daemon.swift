@@ -137,7 +137,8 @@ public final class Daemon: Sendable {
         history: history,
         connections: try ConnectionWorker(
           cluster: "\(loaded.cluster.name)", lists: host.connectionSockets, logger: logger),
-        watchdog: ServiceManager.watchdog, exposedCredential: exposedCredential, diskProblem: { disk.problem }),
+        watchdog: ServiceManager.watchdog, exposedCredential: exposedCredential, diskProblem: { disk.problem },
+        retryFailedWrites: disk.retryFailedWrites),
       loop: loop, host: host)
     // The threads for addresses and connections keep real-time scheduling too. All others get normal scheduling.
     RealTime.keepToThisThread()

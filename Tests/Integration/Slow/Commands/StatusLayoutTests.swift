@@ -44,6 +44,12 @@ struct StatusLayoutTests {
       let file = try node.write(cluster.fileText, toRun: "vipd.yaml")
       try node.spawn(Programs.beside("vipd"), ["--config", file], environment: ["STATE_DIRECTORY": "/run/state"])
       try await cluster.awaitStatus(on: "n1", saying: "WARNING: n1 cannot save vipd's state; 10.0.10.39 is held", text)
+
+      guard option != "ro" else { return }
+      try node.perform("rm /run/state/zero")
+      try await cluster.wait(until: "the failed write is repeated") {
+        try !node.shell("cat /run/state/history.jsonl").isEmpty
+      }
     }
   }
 
