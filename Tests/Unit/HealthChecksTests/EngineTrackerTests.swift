@@ -86,9 +86,9 @@ struct EngineTrackerTests {
     }
   }
 
-  /// A /proc with systemd and one dockerd.
-  private func processes(_ directory: TemporaryDirectory) throws -> ProcessTable {
-    for (pid, name) in [(1, "systemd"), (9_999_999, "dockerd")] {
+  /// A /proc with systemd and processes named dockerd, of which the lowest pid is the oldest.
+  private func processes(_ directory: TemporaryDirectory, dockerds: [Int] = [9_999_999]) throws -> ProcessTable {
+    for (pid, name) in [(1, "systemd")] + dockerds.map({ ($0, "dockerd") }) {
       mkdir("\(directory.path)/\(pid)", 0o755)
       _ = try directory.file("\(pid)/comm", "\(name)\n")
       _ = try directory.file(
@@ -118,6 +118,28 @@ struct EngineTrackerTests {
     await #expect(throws: ConnectionFailure(reason: "dockerd is stopping", code: ECONNREFUSED)) {
       try await engine.get("/_ping", timeout: .seconds(60))
     }
+    try await server.close()
+  }
+
+  @Test("docker: another dockerd neither hides a restart, nor passes for the stopped one")
+  func otherDockerd() async throws {
+    let directory = try TemporaryDirectory()
+    let server = try await engine(directory) { _ in .untilTheEnd("OK") }
+    let table = try processes(directory, dockerds: [9_000_001, 9_000_002])
+    let engine = Engine(socket: "\(directory.path)/\(Self.socket)", table: table)
+    let pidFile = try directory.file("docker.pid", "9000002")
+    try await engine.ping()
+    await #expect(throws: DockerSocketGuard.stopping) { try await engine.ping() }
+
+    unlink(pidFile)
+    await #expect(throws: DockerSocketGuard.stopping) { try await engine.ping() }
+    unlink("\(directory.path)/9000002/stat")
+    await #expect(throws: ConnectionFailure.self) { try await engine.ping() }
+    #expect(server.requests.count == 1)
+
+    _ = try processes(directory, dockerds: [9_000_003])
+    _ = try directory.file("docker.pid", "9000003")
+    try await engine.ping()
     try await server.close()
   }
 

@@ -31,26 +31,25 @@ final class DockerSocketGuard: Sendable {
 
   private let path: String
   private let table: ProcessTable
+  private let finder: Mutex<DockerdFinder>
   private let state = Mutex(State())
 
   init(path: String, table: ProcessTable) {
     self.path = path
     self.table = table
+    finder = Mutex(DockerdFinder(socket: path, table: table))
   }
 
   /// The connection for the next request. Nil if systemd cannot start dockerd: then each request uses a new one.
   func connection() throws(ConnectionFailure) -> PersistentConnection? {
     guard mayBeSocketActivated else { return nil }
     return try state.withLock { state throws(ConnectionFailure) in
-      // Check the known process first: a search reads a file for every process of the host.
-      let last = state.daemon
-      let stillRuns = isRunning(last)
-      guard let daemon = stillRuns ? last : findDockerd() else {
+      guard let daemon = presumedDockerd() else {
         throw ConnectionFailure(
           reason: "dockerd is not running (not connecting to \(path), because systemd would start it)",
           code: ECONNREFUSED)
       }
-      if stillRuns {
+      if let last = state.daemon, daemon.isSameProcess(as: last) {
         // Without a first connection, dockerd may still be starting, or its socket denies access.
         guard state.connection.isClosed else { return state.connection }
         let closedAt = state.closedAt ?? .now()
@@ -80,10 +79,8 @@ final class DockerSocketGuard: Sendable {
     }
   }
 
-  private func isRunning(_ process: ProcessStatus?) -> Bool {
-    guard let process, let present = table.status(of: process.pid) else { return false }
-    return present.isSameProcess(as: process)
-  }
+  /// The process of this socket's dockerd; nil if it is not running, or if /proc hides it, as in a container.
+  func visibleDockerd() -> ProcessStatus? { finder.withLock { try? $0.find() } }
 
   /// Whether systemd may listen on the socket. A container must assume that.
   private var mayBeSocketActivated: Bool {
@@ -94,10 +91,10 @@ final class DockerSocketGuard: Sendable {
   }
 
   /// dockerd's process; nil if none runs. If /proc cannot show that, returns PID 1 instead, because dockerd may be running.
-  private func findDockerd() -> ProcessStatus? {
+  private func presumedDockerd() -> ProcessStatus? {
     if Self.isInContainer { return table.status(of: 1) }
     do {
-      return try table.processes(.name("dockerd")).first
+      return try finder.withLock { try $0.find() }
     } catch {
       return table.status(of: 1)
     }

@@ -22,7 +22,6 @@ public struct Engine: Sendable {
   let socket: String
   let socketGuard: DockerSocketGuard
   private let timeout: Duration
-  private let table: ProcessTable
 
   /// - Parameter timeout: of each request. The default is long, because a stopped dockerd keeps each request that
   ///   its client has given up.
@@ -32,7 +31,6 @@ public struct Engine: Sendable {
   ) {
     self.socket = socket
     self.timeout = timeout
-    self.table = table
     socketGuard = DockerSocketGuard(path: socket, table: table)
   }
 
@@ -171,14 +169,13 @@ public struct Engine: Sendable {
   /// API first, and then gives its containers time to finish. Without systemd, it also removes its socket.
   public func showsShutdown(_ failure: ConnectionFailure) -> Bool {
     if failure == DockerSocketGuard.stopping { return true }
-    return failure.code == ENOENT && (try? table.processes(.name("dockerd")))?.first != nil
+    return failure.code == ENOENT && socketGuard.visibleDockerd() != nil
   }
 
   /// Why dockerd may not respond, as far as /proc shows it.
   public func silence(for age: Duration) -> String {
     let words = "dockerd has not responded for \(age.inWords)"
-    // /proc may hide dockerd, as in a container.
-    guard let daemon = (try? table.processes(.name("dockerd")))?.first else { return words }
+    guard let daemon = socketGuard.visibleDockerd() else { return words }
     if daemon.state == .stopped { return words + ": it is stopped, pid \(daemon.pid)" }
     if let uptime = daemon.age, uptime < .seconds(60) {
       return words + ": it was started \(Duration.seconds(uptime.components.seconds).written) ago, pid \(daemon.pid)"
