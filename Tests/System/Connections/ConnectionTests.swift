@@ -56,20 +56,25 @@ struct ConnectionTests {
     }
   }
 
-  @Test("`connections: keep` takes effect at a reload, and its rules are removed at a start without it")
+  @Test("`connections: keep` takes effect at a reload, and a vipd without it leaves nftables alone")
   func reloads() async throws {
     var ignoring = KeptConnections.file
     ignoring.routers[0].more = []
     var reordered = KeptConnections.file
     reordered.priorities = [150, 200, 100]
     try await KeptConnections.withCluster(ignoring) { cluster in
+      func hasLoadedLibrary() throws -> Bool {
+        try cluster["n1"].run("sh", ["-c", "grep -qs libnftables /proc/[0-9]*/maps"]).status.isSuccess
+      }
       func reload(_ file: ClusterFile) throws {
         try cluster.write(text: file.text(for: .lan()))
         for node in ["n1", "n2", "n3"] { try cluster.command("reload", on: node) }
       }
       let open = try cluster["client"].converse(with: Cluster.address)
+      #expect(try !hasLoadedLibrary())
       try reload(KeptConnections.file)
       try await cluster.waitForList(of: 1)
+      #expect(try hasLoadedLibrary())
       try reload(reordered)
       try await cluster.holder(is: "n2")
       try await Task.sleep(for: KeptConnections.forwardingOfUnknownSegments)
@@ -80,7 +85,13 @@ struct ConnectionTests {
       ignoring.priorities = reordered.priorities
       try cluster.write(text: ignoring.text(for: .lan()))
       try cluster.start("n1")
-      try await cluster.waitForNoRules(on: "n1")
+      let script =
+        "nft list ruleset; ip address show lo; for v in 4 6; do ip -$v rule; ip -$v route show table 9112; done"
+      try await cluster.wait(until: "no rule names the addresses") {
+        try !cluster["n1"].run("sh", ["-c", script]).output.contains(/10\.39|::39/)
+      }
+      #expect(try cluster["n1"].shell("nft list tables").contains("vipd-system-test"))
+      #expect(try !hasLoadedLibrary())
     }
   }
 

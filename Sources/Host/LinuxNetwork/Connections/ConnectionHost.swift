@@ -25,15 +25,14 @@ public final class ConnectionHost {
   private var pendingListFilter: EnvelopeFilter?
   /// The raw sockets that send whole IP packets to clients.
   private var senders: [IPFamily: SocketDescriptor] = [:]
-  /// The session with libnftables; nil if the library is missing.
-  private let session: OpaquePointer?
+  private let nftables = NftablesSession()
   private let cluster: String
   /// A random text that tells this process's tables from those of another vipd. Process IDs do not differ between
   /// containers.
   private let identifier = String(UInt32.random(in: .min ... .max), radix: 16)
   /// Whether the kernel removes the table for resets when this process ends. Otherwise the table stays after a crash,
   /// where it matches no packet, until the next vipd of this cluster replaces it.
-  private lazy var ownsTables = (try? run(trialTable(.ipv4).ownershipTrial, isDryRun: true)) != nil
+  private lazy var ownsTables = (try? nftables.run(trialTable(.ipv4).ownershipTrial, isDryRun: true)) != nil
   /// The families that have the table for resets.
   private var preparedFamilies: Set<IPFamily> = []
   /// The families that have the table that holds back resets.
@@ -48,15 +47,13 @@ public final class ConnectionHost {
   /// The addresses that an earlier vipd has left on the loopback interface. Empty once the first rules are applied.
   private var resumed: Set<IPAddress> = []
 
-  /// Opens the netlink sockets, and loads libnftables if the host has it.
+  /// Opens the netlink sockets.
   ///
   /// - Throws: If a socket cannot be opened.
   public init(cluster: String, lists: EnvelopeSockets) throws(HostNetworkFailure) {
-    // First, because libnftables ends the process if it cannot open such a socket.
     tracking = try ConnectionTracking()
     route = try NetlinkSocket(queueBytes: 1 << 20)
     self.lists = lists
-    session = clinux_packet_rules_open()
     self.cluster = cluster
   }
 
@@ -116,7 +113,7 @@ public final class ConnectionHost {
       preparedFamilies = preparedFamilies.filter { family in tryToRun(resetTable(family).resetsTrial) }
     }
     for family in families.subtracting(preparedFamilies) {
-      try run(resetTable(family).removalIfPresent + resetTable(family).resetsDefinition(isOwned: ownsTables))
+      try nftables.run(resetTable(family).removalIfPresent + resetTable(family).resetsDefinition(isOwned: ownsTables))
       preparedFamilies.insert(family)
       untriedTables.append(trialTable(family))
     }
@@ -125,7 +122,7 @@ public final class ConnectionHost {
   /// Adds the table and the routing rule of a move, and removes them again, to see whether the kernel accepts them.
   private func runTrials() throws(HostNetworkFailure) {
     while let trial = untriedTables.last {
-      try run(trial.definition + trial.removal)
+      try nftables.run(trial.definition + trial.removal)
       if let address = tracking.scope.addresses.first(where: { $0.family == trial.family }) {
         try sendOrThrow(KeptAddress(address, on: nil).trial)
       }
@@ -141,7 +138,7 @@ public final class ConnectionHost {
 
   /// Removes the tables for resets. Errors are ignored: a table may be gone already.
   private func removeResetTables(of families: Set<IPFamily>) {
-    for family in families { try? run(resetTable(family).removal) }
+    for family in families { try? nftables.run(resetTable(family).removal) }
     preparedFamilies.subtract(families)
   }
 
@@ -180,7 +177,9 @@ extension ConnectionHost {
     }
     guard !families.isEmpty || !pausedFamilies.isEmpty else { return }
     // An update fails if another program has flushed the packet filter.
-    if !tryToRun(script(defining: families.subtracting(pausedFamilies))) { try run(script(defining: families)) }
+    if !tryToRun(script(defining: families.subtracting(pausedFamilies))) {
+      try nftables.run(script(defining: families))
+    }
     pausedFamilies = families
   }
 
@@ -249,10 +248,12 @@ extension ConnectionHost {
   /// match no packet.
   public func removeLeftovers(of ignored: Set<IPAddress>, keeping tracked: Set<IPAddress>) {
     for address in ignored { _ = route.exchange(KeptAddress(address, on: nil).removal) }
+    // Removing harmless tables is not worth the risk of calling libnftables. See `NftablesSession`.
+    guard !tracked.isEmpty else { return }
     for family in IPFamily.allCases where !tracked.contains(where: { $0.family == family }) {
-      for table in [keepingTable(family), unownedResetTable(family)] { try? run(table.removal) }
+      for table in [keepingTable(family), unownedResetTable(family)] { try? nftables.run(table.removal) }
     }
-    for family in IPFamily.allCases where !ownsTables { try? run(pauseTable(family).removal) }
+    for family in IPFamily.allCases where !ownsTables { try? nftables.run(pauseTable(family).removal) }
   }
 
   /// Takes over the addresses that an earlier vipd has kept and whose lease has not ended, and returns them.
@@ -304,9 +305,11 @@ extension ConnectionHost {
         // An update fails if another program has flushed the packet filter.
         isUpdated = tryToRun(definition + script.update(from: old, to: rules))
       }
-      if !isUpdated { try run(script.removalIfPresent + script.definition + script.update(from: nil, to: rules)) }
+      if !isUpdated {
+        try nftables.run(script.removalIfPresent + script.definition + script.update(from: nil, to: rules))
+      }
     } else if wasNeeded || mayHaveObsoleteTable {
-      try run(script.removalIfPresent)
+      try nftables.run(script.removalIfPresent)
     }
     writtenRules[script.family] = rules
   }
@@ -332,19 +335,5 @@ extension ConnectionHost {
   }
 
   /// Runs an nft script, and returns whether it has succeeded.
-  private func tryToRun(_ script: String) -> Bool { (try? run(script)) != nil }
-
-  /// Performs a script completely or not at all.
-  private func run(_ script: String, isDryRun: Bool = false) throws(HostNetworkFailure) {
-    var failure = HostNetworkFailure(.keepConnections, on: "libnftables.so.1", code: ENOENT)
-    guard let session else { throw failure }
-    guard let message = clinux_packet_rules_change(session, script, isDryRun) else { return }
-    // "internal:0:0-0: Error: Could not process rule: Operation not permitted", and then the rule.
-    failure.subject = "nftables"
-    let firstLine = String(cString: message).prefix { $0 != "\n" }
-    failure.cause = String(firstLine.split(separator: "Error: ").last ?? "")
-    failure.remedy =
-      "needs CAP_NET_ADMIN and the modules nft_ct, nft_dup_ipv4, nft_fib_ipv4, nft_reject_ipv4, or those for ipv6"
-    throw failure
-  }
+  private func tryToRun(_ script: String) -> Bool { (try? nftables.run(script)) != nil }
 }
