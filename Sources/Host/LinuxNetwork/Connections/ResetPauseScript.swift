@@ -15,6 +15,7 @@ struct ResetPauseScript {
 
   private var ip: String { family == .ipv4 ? "ip" : "ip6" }
   private var table: String { "\(ip) \(name)" }
+  private var addresses: NamedSet { NamedSet("addresses", in: table, key: "\(ip) saddr", options: "flags timeout;") }
 
   /// The script that deletes the table, and fails if the table does not exist.
   var removal: String { "delete table \(table)\n" }
@@ -34,7 +35,7 @@ struct ResetPauseScript {
   func definition(isOwned: Bool) -> String {
     """
     \(addition(isOwned: isOwned))
-    add set \(table) addresses { type \(family.rawValue)_addr; flags timeout; }
+    \(addresses.definition)
     add chain \(table) outgoing { type filter hook postrouting priority 300; }
     add rule \(table) outgoing \(ip) saddr @addresses tcp flags & (rst | ack) == rst drop
     add rule \(table) outgoing \(ip) saddr @addresses \(icmpRefusalMatch) drop
@@ -54,7 +55,6 @@ struct ResetPauseScript {
       let milliseconds = max(1, Int(timeLeft / .milliseconds(1)))
       return "\(address) timeout \(milliseconds)ms"
     }
-    let addition = elements.isEmpty ? "" : "add element \(table) addresses { \(elements.joined(separator: ", ")) }\n"
-    return "flush set \(table) addresses\n" + addition
+    return addresses.replacingAll(with: elements)
   }
 }

@@ -32,12 +32,10 @@ struct RuleScript {
 
   private var ip: String { family == .ipv4 ? "ip" : "ip6" }
   private var table: String { "\(ip) \(name)" }
-  private var address: String { "\(family.rawValue)_addr" }
   /// The nft expression for a packet's connection: the virtual address and its port, then the client and its port.
   private var key: String { "\(ip) daddr . tcp dport . \(ip) saddr . tcp sport" }
   /// The same for a packet to the client.
   private var replyKey: String { "\(ip) saddr . tcp sport . \(ip) daddr . tcp dport" }
-  private var keyType: String { "\(address) . inet_service . \(address) . inet_service" }
   /// The statement that sends a packet to a next hop if its TTL allows that. `dup` lowers the TTL, but does not check
   /// it. Two nodes may send a packet to each other for a moment.
   private var send: String { (family == .ipv4 ? "ip ttl" : "ip6 hoplimit") + " > 1 dup to" }
@@ -47,6 +45,27 @@ struct RuleScript {
   private let clearDelivery = "meta mark set meta mark & \(~Self.deliveryBit)"
   private let synMatch = "tcp flags & (syn | ack) == syn"
   private let nonSYNMatch = "tcp flags & (syn | ack) != syn"
+
+  /// The sets and maps of the table for old connections.
+  private enum SetName: String, CaseIterable {
+    case forwarded, keepers, predecessors, inherited, elsewhere, listed, reused, kept, carriers, own, here
+  }
+
+  private func set(_ name: SetName) -> NamedSet {
+    func declare(_ key: String, value: String? = nil, options: String = "") -> NamedSet {
+      NamedSet(name.rawValue, in: table, key: key, value: value, options: options)
+    }
+    let address = "\(ip) daddr"
+    return switch name {
+    case .forwarded, .inherited, .kept: declare(address, options: "flags timeout;")
+    case .keepers, .predecessors: declare(address, value: address, options: "flags timeout;")
+    case .carriers: declare("\(address) . iifname", options: "flags timeout;")
+    case .own: declare(address)
+    case .listed, .here: declare(key)
+    case .elsewhere: declare(key, value: address)
+    case .reused: declare(key, options: "flags dynamic, timeout; timeout 5s; size 4096;")
+    }
+  }
 
   /// The script that deletes the table, and fails if the table does not exist.
   var removal: String { "delete table \(table)\n" }
@@ -62,17 +81,7 @@ struct RuleScript {
     """
     add table \(table)
     flush table \(table)
-    add set \(table) forwarded { type \(address); flags timeout; }
-    add map \(table) keepers { type \(address) : \(address); flags timeout; }
-    add map \(table) predecessors { type \(address) : \(address); flags timeout; }
-    add set \(table) inherited { type \(address); flags timeout; }
-    add map \(table) elsewhere { type \(keyType) : \(address); }
-    add set \(table) listed { type \(keyType); }
-    add set \(table) reused { type \(keyType); flags dynamic, timeout; timeout 5s; size 4096; }
-    add set \(table) kept { type \(address); flags timeout; }
-    add set \(table) carriers { type \(address) . ifname; flags timeout; }
-    add set \(table) own { type \(address); }
-    add set \(table) here { type \(keyType); }
+    \(SetName.allCases.map { set($0).definition }.joined())
     table \(table) {
     \(holderChains)
     \(keeperChains)
@@ -197,8 +206,8 @@ struct RuleScript {
     """
     table \(table) {
       \(isOwned ? "flags owner" : "")
-      set tickled { type \(keyType); flags dynamic, timeout; timeout 2s; }
-      set nearby { type \(keyType); flags dynamic, timeout; timeout 1s; }
+      set tickled { typeof \(key); flags dynamic, timeout; timeout 2s; }
+      set nearby { typeof \(key); flags dynamic, timeout; timeout 1s; }
       # A rule that uses connection tracking turns it on.
       chain tracking { ct state new; }
       chain outgoing {
@@ -239,22 +248,23 @@ struct RuleScript {
     // Only adding an element that was not there sets its timeout, so the elements are removed first.
     let forwardedRemoval =
       if new.isComplete {
-        "flush set \(table) forwarded\n"
+        set(.forwarded).replacingAll(with: [])
       } else {
-        edit("add", "forwarded", forwarded) + edit("delete", "forwarded", keepers.keys.map(\.description))
+        set(.forwarded).adding(forwarded) + set(.forwarded).deleting(keepers.keys.map(\.description))
       }
+    let carriers = inFamily(new.interfaces).map { address, name in "\(address) . \"\(name)\" \(lease)" }
     let oldHere = old?.here ?? []
     return [
       forwardedRemoval,
-      edit("add", "forwarded", forwarded),
-      replace("map", "keepers", keepers.map { address, hop in "\(address) \(lease) : \(hop)" }),
-      replace("map", "predecessors", predecessors.map { address, hop in "\(address) \(lease) : \(hop)" }),
-      replace("set", "inherited", predecessors.keys.map { address in "\(address) \(lease)" }),
-      replace("set", "kept", inFamily(new.kept).keys.map { address in "\(address) \(lease)" }),
-      replace("set", "carriers", inFamily(new.interfaces).map { address, name in "\(address) . \"\(name)\" \(lease)" }),
-      replace("set", "own", ownAddresses.map(\.description)),
-      edit("delete", "here", oldHere.subtracting(new.here).compactMap(element)),
-      edit("add", "here", new.here.subtracting(oldHere).compactMap(element)),
+      set(.forwarded).adding(forwarded),
+      set(.keepers).replacingAll(with: keepers.map { address, hop in "\(address) \(lease) : \(hop)" }),
+      set(.predecessors).replacingAll(with: predecessors.map { address, hop in "\(address) \(lease) : \(hop)" }),
+      set(.inherited).replacingAll(with: predecessors.keys.map { address in "\(address) \(lease)" }),
+      set(.kept).replacingAll(with: inFamily(new.kept).keys.map { address in "\(address) \(lease)" }),
+      set(.carriers).replacingAll(with: carriers),
+      set(.own).replacingAll(with: ownAddresses.map(\.description)),
+      set(.here).deleting(oldHere.subtracting(new.here).compactMap(element)),
+      set(.here).adding(new.here.subtracting(oldHere).compactMap(element)),
       updateElsewhere(from: old?.elsewhere ?? [:], to: new.elsewhere),
     ].joined()
   }
@@ -265,8 +275,8 @@ struct RuleScript {
     let added = new.filter { connection, hop in old[connection] != hop }.compactMap { connection, hop in
       element(connection).map { key in (key: key, entry: "\(key) : \(hop)") }
     }
-    return edit("delete", "elsewhere", removed) + edit("delete", "listed", removed)
-      + edit("add", "elsewhere", added.map(\.entry)) + edit("add", "listed", added.map(\.key))
+    return set(.elsewhere).deleting(removed) + set(.listed).deleting(removed)
+      + set(.elsewhere).adding(added.map(\.entry)) + set(.listed).adding(added.map(\.key))
   }
 
   private func inFamily<Value>(_ all: [IPAddress: Value]) -> [IPAddress: Value] {
@@ -277,13 +287,5 @@ struct RuleScript {
   private func element(_ connection: ClientConnection) -> String? {
     guard connection.address.family == family else { return nil }
     return "\(connection.address) . \(connection.port) . \(connection.client) . \(connection.clientPort)"
-  }
-
-  private func edit(_ verb: String, _ set: String, _ elements: [String]) -> String {
-    elements.isEmpty ? "" : "\(verb) element \(table) \(set) { \(elements.joined(separator: ",\n")) }\n"
-  }
-
-  private func replace(_ kind: String, _ set: String, _ elements: [String]) -> String {
-    "flush \(kind) \(table) \(set)\n" + edit("add", set, elements)
   }
 }
