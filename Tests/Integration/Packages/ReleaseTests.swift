@@ -59,6 +59,8 @@ struct ReleaseTests {
       _ = try shell(
         "docker image rm --force $(docker image ls --quiet vipd | uniq) && docker load --input /run/release/*.tar.gz")
       #expect(try shell("docker run --rm --network none vipd --version") == version)
+      let glibc = try shell("docker run --rm --network none --entrypoint sh vipd -c '/lib/*/libc.so.6'")
+      #expect(glibc.contains("GLIBC 2.41"), "the libraries are those of Debian 13")
       #expect(
         try shell("docker image inspect --format '{{.Config.Healthcheck.Test}}' vipd")
           == "[CMD /usr/bin/vipctl status --json]\n")
