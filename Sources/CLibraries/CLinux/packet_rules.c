@@ -22,7 +22,7 @@ static struct {
 } library;
 
 static bool is_available;
-static pthread_once_t once = PTHREAD_ONCE_INIT;
+static pthread_mutex_t loading = PTHREAD_MUTEX_INITIALIZER;
 
 static void find(void *handle, const char *name, void *function) {
   void *found = dlsym(handle, name);
@@ -64,9 +64,11 @@ static void close_on_exec(void) {
 }
 
 struct clinux_packet_rules *clinux_packet_rules_open(void) {
-  pthread_once(&once, load);
+  pthread_mutex_lock(&loading);
+  if (!is_available) load();
   struct clinux_packet_rules *rules = is_available ? library.begin(0) : NULL;
-  close_on_exec();
+  pthread_mutex_unlock(&loading);
+  if (rules) close_on_exec();
   return rules;
 }
 

@@ -245,6 +245,11 @@ struct ConnectionTests {
       try await cluster.holder(is: "n2")
       try await cluster.stop("n2")
       try await cluster.holder(is: "n3")
+
+      try cluster["n3"].perform("umount --lazy $(readlink -f /usr/lib/*/libnftables.so.1)")
+      try await cluster.wait(until: "vipd has loaded the library") {
+        try cluster["n3"].shell("nft list tables").contains("vipd-resets")
+      }
     }
   }
 }

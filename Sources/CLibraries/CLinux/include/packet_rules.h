@@ -8,7 +8,7 @@
 /// crash.
 struct clinux_packet_rules;
 
-/// Loads libnftables, and opens a session. Returns NULL if the library is missing.
+/// Loads libnftables, and opens a session. Returns NULL if the library cannot be loaded. The next call tries again.
 struct clinux_packet_rules *clinux_packet_rules_open(void);
 
 /// Performs a script in nft's language, completely or not at all. Returns NULL, or an error message that is valid until
