@@ -12,9 +12,9 @@ nodes:                              # each manager finds its own entry by its ad
 # The health checks. While one fails, its weight is added to that manager's priority. Traefik has the larger weight,
 # because it can keep serving without dockerd. If you leave the weights out, vipd computes them.
 trackers:
-  docker: {docker: {service: web_traefik}, interval: 5s, weight: -30}   # dockerd responds, and runs Traefik
-  swarm: {swarm: on, weight: -30}   # this manager is in the Swarm, so Traefik gets its routes
-  traefik: {http: "http://127.0.0.1/ping", weight: -60}   # start Traefik with --ping.entrypoint=web
+  docker: {docker: {service: web_traefik}, interval: 5s, weight: -50}   # dockerd responds, and runs Traefik
+  swarm: {swarm: on, weight: -50}   # this manager is in the Swarm, so Traefik gets its routes
+  traefik: {http: "http://127.0.0.1/ping", weight: -100}   # start Traefik with --ping.entrypoint=web
 
 virtual_routers:
   - name: main

@@ -57,8 +57,10 @@ struct InitTests {
     }
   }
 
-  @Test("With more managers, each of Traefik's checks still puts the first node behind the last", arguments: [5, 7])
-  func traefikWeights(nodeCount: Int) async throws {
+  @Test(
+    "With more managers, each of Traefik's checks still puts the first node behind a demoted one",
+    arguments: [(4, -70, 220), (5, -90, 210), (6, -60, 225)])
+  func traefikWeights(nodeCount: Int, weight: Int, lastPriority: Int) async throws {
     let nodes = (1...nodeCount).map { "10.0.10.3\($0)" }.joined(separator: ",")
     try await Testbed.with(.lan(nodes: 1)) { testbed in
       _ = try initialize(["10.0.10.39/24", "--nodes", nodes, "--traefik", "proxy"], on: testbed["n1"])
@@ -67,7 +69,8 @@ struct InitTests {
       #expect(written.diagnostics.isEmpty)
       let router = try #require(written.get().virtualRouters.first)
       let priorities = router.candidates.map { Int($0.priority.rawValue) }
-      #expect(router.trackers.count { priorities[0] + $0.weight < priorities[nodeCount - 1] } == 3)
+      #expect(priorities.first == 250 && priorities.last == lastPriority)
+      #expect(router.trackers.map(\.weight) == [weight, weight, 2 * weight])
     }
   }
 

@@ -34,10 +34,22 @@ struct StarterFile {
     return lines + ["    # verify: {tcp: 80}    # The standbys try this port, as a client does."]
   }
 
+  /// The distance between the nodes' priorities, and the smallest weight.
+  ///
+  /// One failed check must put the first node behind the last one, even if that one is demoted. Larger clusters get
+  /// closer priorities, because their weights would otherwise use up the range of 1 to 254.
+  private var ranking: (spacing: Int, weight: Int) {
+    switch nodes.count {
+    case ...3: (spacing: 10, weight: -50)
+    case 4: (spacing: 10, weight: -70)
+    case 5: (spacing: 10, weight: -90)
+    default: (spacing: 5, weight: -10 * nodes.count)
+    }
+  }
+
   private func linesForTraefik(service: String) -> [String] {
-    var lines = nodes.enumerated().map { index, node in "  - {\(node.keys), priority: \(250 - 10 * index)}" }
-    // One failed check must put the first node behind the last one.
-    let dockerWeight = -10 * max(nodes.count, 3)
+    let (spacing, dockerWeight) = ranking
+    var lines = nodes.enumerated().map { index, node in "  - {\(node.keys), priority: \(250 - spacing * index)}" }
     let traefikWeight = max(2 * dockerWeight, -250)
     lines += [
       "",
