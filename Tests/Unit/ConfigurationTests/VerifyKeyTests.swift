@@ -45,4 +45,34 @@ struct VerifyKeyTests {
       trackers: "trackers: {docker: {tcp: 80, weight: -15}}", more: "    verify: {tcp: 443, failover: true}")
     #expect(CheckReport(ClusterFile.parse(text: file, fileName: "f")).text().contains(expected))
   }
+
+  @Test("Weights below two steps get one warning for each virtual router")
+  func smallWeights() {
+    let file = """
+      cluster: web
+      nodes: [{name: n1, address: 10.0.10.1}, {name: n2, address: 10.0.10.2}, {name: n3, address: 10.0.10.3}]
+      trackers: {a: {tcp: 80, weight: -30}, b: {tcp: 81, weight: -41}, c: {tcp: 82, weight: -42}}
+      virtual_routers:
+        - {name: web, vrid: 1, addresses: [10.0.10.8/24], track: [a, b, c], verify: {tcp: 443, failover: true}}
+        - {name: api, vrid: 2, addresses: [10.0.10.9/24], track: [b], verify: {tcp: 443, failover: true}}
+      """
+    let suggestions = hints(about: file).map { hint in String(hint.prefix { $0 != ";" }) }
+    #expect(suggestions == ["weights that would work: a -42, b -42", "a weight that would work: b -42"])
+  }
+
+  @Test(
+    "A small weight gets that warning only if it can rank a node before a demoted one",
+    arguments: [
+      (-21, true, "keep", true), (21, true, "keep", true), (-22, true, "keep", false), (22, true, "keep", false),
+      (0, true, "keep", false), (-21, false, "keep", false), (-21, true, "release", false),
+    ])
+  func smallWeight(weight: Int, failsOver: Bool, whenAllFail: String, warns: Bool) {
+    let file = clusterFile(
+      nodes: "nodes: [{name: n1, address: 10.0.0.1, priority: 200}, {name: n2, address: 10.0.0.2, priority: 190}]",
+      trackers: "trackers: {docker: {tcp: 80, weight: \(weight)}}",
+      more: "    verify: {tcp: 443, failover: \(failsOver)}\n    when_all_fail: \(whenAllFail)")
+    let found = diagnostics(of: file)
+    #expect(found.count == (warns ? 1 : 0), "\(found)")
+    #expect(found.allSatisfy { $0.contains("warning: virtual router 'web': a demoted node") })
+  }
 }

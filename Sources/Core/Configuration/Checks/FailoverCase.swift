@@ -37,6 +37,12 @@ public struct FailoverCase: Sendable, Hashable {
   /// Whether the holder has this tracker.
   public func tracks(_ tracker: TrackerName) -> Bool { !trackersOfOtherNodes.contains(tracker) }
 
+  /// Whether the tracker's weight decides the holder's rank after a failure. It does not if the holder ignores the
+  /// failure, or leaves the election.
+  func appliesWeight(of tracker: TrackerName) -> Bool {
+    tracks(tracker) && holder.base != .addressOwner && priority(failed: [tracker]) != nil
+  }
+
   /// Whether the tracker's weight is too small to ever move the addresses to the next node.
   public func isStuck(_ tracker: TrackerName) -> Bool {
     next != nil && holder.base != .addressOwner && tracks(tracker) && !canMove(tracker)

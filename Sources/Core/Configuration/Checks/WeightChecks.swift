@@ -29,9 +29,12 @@ struct WeightChecks {
   var warnings: [Diagnostic] {
     zip(cluster.virtualRouters, root.entries(of: "virtual_routers")).flatMap { router, yaml in
       let cases = cluster.failoverCases(of: router)
-      let aboutBounds = [warningIfTiedAtMaximum(router, yaml, cases), warningIfRankingBreaks(router, yaml)]
-        .compactMap(\.self)
-      return weightsTooSmall(router, yaml, cases) + aboutBounds
+      let aboutRanking = [
+        warningIfFailureOutranksDemotion(router, yaml, cases),
+        warningIfTiedAtMaximum(router, yaml, cases),
+        warningIfRankingBreaks(router, yaml),
+      ]
+      return weightsTooSmall(router, yaml, cases) + aboutRanking.compactMap(\.self)
     }
   }
 
@@ -96,6 +99,23 @@ struct WeightChecks {
     let suffix = router.trackers.count > 1 ? ", whatever else fails" : ""
     let details = stuck.map { $0.message(for: tracker) + suffix }
     return warning(router, problem, at: place?.position, details: details, hint: hint(for: [tracker], in: router))
+  }
+
+  /// With `failover: true`, one warning about all trackers whose failure costs less than two demotion steps.
+  private func warningIfFailureOutranksDemotion(
+    _ router: VirtualRouterEntry, _ yaml: YAMLNode, _ cases: [FailoverCase]
+  ) -> Diagnostic? {
+    guard let step = router.demotionStep, cluster.obstacleToDemotion(in: router) == nil else { return nil }
+    let minPenalty = -router.automaticWeight
+    let tooSmall = router.trackers.filter { tracked in
+      abs(tracked.weight) < minPenalty && cases.contains { $0.appliesWeight(of: tracked.tracker) }
+    }
+    guard !tooSmall.isEmpty else { return nil }
+    let rule = "a demotion lowers the priority by \(step), so a failed check must lower it by at least \(minPenalty)"
+    let weights = tooSmall.map { "the weight of \($0.tracker) is \($0.weight)" }
+    return warning(
+      router, "a demoted node may not be able to replace a holder with a failed check", at: yaml["track"]?.keyPosition,
+      details: [rule] + weights, hint: hint(for: tooSmall.map(\.tracker), in: router))
   }
 
   /// Weights that work or, if there are none for these priorities, how to change the priorities.
