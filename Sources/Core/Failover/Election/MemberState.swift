@@ -47,6 +47,16 @@ public struct MemberState: Sendable {
   /// Whether the member is the holder, and has not announced with priority 0 that it is leaving.
   var isActive: Bool { report.isHolder && report.fitness.participates }
 
+  /// Whether the member appears to be demoted, and to have no other fault.
+  ///
+  /// Hellos do not say why a priority is low, so this looks for the exact penalty of a demotion. A failed check costs
+  /// more, unless it has a weight that `vipctl check` warns about.
+  func isOnlyDemoted(in configuration: VirtualRouterConfiguration) -> Bool {
+    let fitness = report.fitness
+    guard let step = configuration.demotionStep, !fitness.isHealthy, !fitness.isLastResort else { return false }
+    return fitness.priority == report.healthyPriority.demoted(by: step).rawValue
+  }
+
   public var role: StateName {
     guard report.fitness.participates else { return .initialize }
     return report.isHolder ? .active : .backup

@@ -54,7 +54,7 @@ extension ParticipationBlocker {
     case .addressesRefused(let cause): cause
     case .leaseNotRenewed: "vipd's address thread is hung, so no lease is renewed"
     case .firewall:
-      "this host's firewall refuses all of vipd's IP packets, so it leaves the addresses to a healthy node"
+      "this host's firewall refuses all of vipd's IP packets, so it leaves the addresses to another node"
     case .trackerDown(let tracker): "tracker \(tracker) is down, and its weight is 0: this node does not participate"
     case .notPrimary(let tracker): "not the primary, according to \(tracker)"
     case .unhealthy(let tracker):

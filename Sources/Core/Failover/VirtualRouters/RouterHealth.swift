@@ -165,11 +165,12 @@ extension RouterHealth {
       // Ignore a member that lacked an address family until a moment ago. The outage may be shared, and about to end on
       // this node too.
       if let lacked = member.lackedFamilyAt, now - lacked < PeerTiming.gracePeriod { return false }
-      return !own.isHealthier(than: theirs)
+      return !own.isHealthier(than: theirs) || member.isOnlyDemoted(in: inputs.configuration)
     }
   }
 
-  /// Whether this host's firewall refuses all of vipd's IP packets, while a healthy member has no such firewall.
+  /// Whether this host's firewall refuses all of vipd's IP packets, while a member that is healthy, or only demoted,
+  /// has no such firewall.
   ///
   /// Hellos also travel in Ethernet frames, which pass an IP firewall, so they would keep the addresses on a host that
   /// no client reaches. But such a firewall may still pass the service, so nothing moves if all hosts have the same
@@ -179,7 +180,8 @@ extension RouterHealth {
   private func isBehindFirewall(_ inputs: RouterInputs, at now: Instant) -> Bool {
     guard refusedSends.areLasting, inputs.conditions.isUDPRefused else { return false }
     return inputs.members.states.contains { member in
-      member.isAlive(at: now) && member.report.fitness.isHealthy && !member.report.isUDPRefused
+      guard member.isAlive(at: now), !member.report.isUDPRefused else { return false }
+      return member.report.fitness.isHealthy || member.isOnlyDemoted(in: inputs.configuration)
     }
   }
 
