@@ -89,6 +89,15 @@ struct DemotionRuleTests {
     Row("a fourth node reaches it") { $0.addFourth(seeing: .reachable) },
     Row("a fourth node reaches it sometimes") { $0.addFourth(seeing: .unreliable) },
     Row("a fourth node gets an HTTP error") { $0.addFourth(seeing: .unreachable) },
+    Row("the standbys have another address") { situation in
+      situation.local.report.roles[0].reachability = Reachability(hasSucceeded: true)
+      situation.changeStandbys { $0.report.roles[0].addresses.append(ip(40)) }
+    },
+    Row("one standby has another address", demotes: true) { $0.other.report.roles[0].addresses.append(ip(40)) },
+    Row("the standbys list the addresses in another order", demotes: true) { situation in
+      situation.local.report.roles[0].addresses = [ip(39), ip(40)]
+      situation.changeStandbys { $0.report.roles[0].addresses = [ip(40), ip(39)] }
+    },
     Row("all hellos are overdue") { $0.changeStandbys { standby in standby.age = .seconds(2) } },
     Row("only the last standby's port is open", demotes: true) { $0.other.result?.crossCheck?.openNodes = [] },
     Row("only the holder's port is open") { situation in

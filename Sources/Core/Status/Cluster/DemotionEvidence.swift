@@ -34,12 +34,16 @@ extension ClusterReports {
     evidence.hasFailedCheck = holder.role.checks == .failing
     evidence.areHooksUnfinished = election.areHooksUnfinished
     for member in reportedRoles(of: election.name) {
+      // While a change of the addresses is rolled out, a standby may try an address that the holder does not have.
+      let hasSameAddresses = Set(member.role.addresses) == Set(holder.role.addresses)
       if member.node != holder.node {
+        var result = member.verifyResult
+        if result == .cannotConnect, !hasSameAddresses { result = .unknown }
         evidence.standbys.append(
-          .init(name: member.node, result: member.verifyResult, reportAge: member.known.age, roleAge: member.since))
+          .init(name: member.node, result: result, reportAge: member.known.age, roleAge: member.since))
       }
       guard let reachability = member.role.reachability else { continue }
-      if reachability.hasSucceeded { evidence.wasEverReached = true }
+      if reachability.hasSucceeded, hasSameAddresses { evidence.wasEverReached = true }
       if let crossCheck = reachability.crossCheck, DemotionRule.isFresh(reportAge: member.known.age) {
         evidence.openNodes.formUnion(crossCheck.openNodes)
       }
