@@ -82,7 +82,8 @@ actor RunningNode {
     let worker = try AddressWorker(host: host, connections: setup.connections, logger: setup.logger)
     let driver = NodeDriver(node, loop: loop, host: host, worker: worker, reporter: reporter)
     let verifications = Verifications(
-      on: setup.node.rawValue, history: setup.history, events: events, logger: setup.logger)
+      on: setup.node.rawValue, reachedTargets: store.state.reachedTargets ?? [], history: setup.history, events: events,
+      logger: setup.logger)
 
     self.setup = setup
     self.loop = loop
@@ -140,6 +141,7 @@ actor RunningNode {
     context.beginStopping()
     reporter.logger.notice("stopping: \(reason)")
     reporter.publish(.daemon, "vipd is stopping: \(reason)")
+    saveReachedTargets()
     trackers.stopAll()
     driver.batch {
       driver.submit(.stop)
@@ -169,6 +171,7 @@ actor RunningNode {
     reporter.logger.notice("exiting for a restart; the addresses stay until their lease expires")
     driver.renewLeasesForRestart()
     hooks.saveRolesForRestart()
+    saveReachedTargets()
     context.beginStopping()
     trackers.stopAll()
     ending = .restart
@@ -253,6 +256,12 @@ actor RunningNode {
     setup.retryFailedWrites()
     for helper in context.helpers.values { helper.startThreadIfNeeded() }
     detectSilentChanges(at: now)
+    saveReachedTargets()
+  }
+
+  private func saveReachedTargets() {
+    let targets = trackers.verifications.reachedTargets
+    context.store.update { $0.reachedTargets = targets.isEmpty ? nil : targets }
   }
 
   private func detectSilentChanges(at now: Instant) {

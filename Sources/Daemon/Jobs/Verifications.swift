@@ -15,10 +15,11 @@ final class Verifications: Sendable {
   private let logger: Logger
   /// The running `verify` jobs, by the virtual router's name.
   private let running = Mutex<[String: Entry]>([:])
+  private let reached: Mutex<Set<String>>
 
   private struct Entry {
     let verification: ClusterConfiguration.Verification
-    var attempts = AttemptLog()
+    var attempts: AttemptLog
     /// Whether this node, as the holder, has the job to connect to the standbys.
     var isCrossChecking = false
     var lastCrossCheck: (result: CrossCheck, time: Instant)?
@@ -33,20 +34,27 @@ final class Verifications: Sendable {
     }
 
     /// Earlier attempts still count if only the nodes or `failover` have changed.
-    init(_ verification: ClusterConfiguration.Verification, replacing old: Entry?) {
+    init(_ verification: ClusterConfiguration.Verification, replacing old: Entry?, wasReached: Bool) {
       self.verification = verification
       if let old, old.verification.check == verification.check, old.verification.addresses == verification.addresses {
         attempts = old.attempts
+      } else {
+        attempts = AttemptLog(wasReachedBeforeStart: wasReached)
       }
     }
   }
 
-  init(on node: String, history: History, events: EventBroadcaster, logger: Logger) {
+  /// - Parameter reachedTargets: what an earlier vipd has saved.
+  init(on node: String, reachedTargets: Set<String>, history: History, events: EventBroadcaster, logger: Logger) {
     self.node = node
+    reached = Mutex(reachedTargets)
     self.history = history
     self.events = events
     self.logger = logger
   }
+
+  /// The `targetDigest` of each configured verification that has ever succeeded on this node.
+  var reachedTargets: Set<String> { reached.withLock { $0 } }
 
   /// Starts the `verify` jobs of `routers`, and ends all other such jobs. Unchanged jobs continue.
   func apply(
@@ -55,6 +63,7 @@ final class Verifications: Sendable {
     var wanted: [String: String] = [:]
     for router in routers { wanted[router.name.rawValue] = cluster.verification(of: router)?.digest }
     let old = running.withLock { $0.mapValues(\.verification.digest) }
+    let targets = routers.compactMap { cluster.verification(of: $0)?.targetDigest }
 
     for (name, digest) in old where wanted[name] != digest { setCrossChecking(false, for: name, with: helper) }
     for name in old.keys where wanted[name] == nil {
@@ -68,14 +77,18 @@ final class Verifications: Sendable {
       let isInFile = router.service == nil
       let job: Job =
         isInFile ? .verify(digest: digest) : .verifyLabel(verification.check.label, address: verification.addresses[0])
-      running.withLock { $0[name] = Entry(verification, replacing: $0[name]) }
+      let target = verification.targetDigest
+      let wasReached = reachedTargets.contains(target)
+      running.withLock { $0[name] = Entry(verification, replacing: $0[name], wasReached: wasReached) }
       helper.start("verify \(name)", job, timeout: AttemptLog.maxAge) { result in
         if case .attempt(let attempt, let crossCheck) = result {
+          if attempt == .answered { self.reached.withLock { _ = $0.insert(target) } }
           self.record(attempt, crossCheck: crossCheck, for: name)
         }
         if case .failed(let cause) = result { self.record(.impossible(cause), for: name) }
       }
     }
+    reached.withLock { $0.formIntersection(targets) }
   }
 
   /// Makes this node connect to the standbys of the virtual routers with these names, and of no others.

@@ -17,6 +17,8 @@ struct SavedState: Codable, Sendable, Hashable {
   var meshServices: [MeshService]?
   var labels: SavedLabels?
   var hookRoles: SavedHookRoles?
+  /// See ``Verifications/reachedTargets``. They outlast a boot, or `failover` could not act after all nodes lost power.
+  var reachedTargets: Set<String>?
 }
 
 extension SavedState {
@@ -33,7 +35,7 @@ extension SavedState {
     var state = SavedState()
     var losses: [String] = []
 
-    private enum Key: CodingKey { case boot, drain, members, meshServices, labels, hookRoles }
+    private enum Key: CodingKey { case boot, drain, members, meshServices, labels, hookRoles, reachedTargets }
     private enum MemberKey: CodingKey { case vipds, others, isComplete, chosen, demotions }
 
     init(from decoder: any Decoder) throws {
@@ -43,6 +45,7 @@ extension SavedState {
       state.meshServices = read(.meshServices, in: file, "the services in Swarm's routing mesh")
       state.labels = read(.labels, in: file, "the services' labels, until the Swarm answers")
       state.hookRoles = read(.hookRoles, in: file, "which scripts have run")
+      state.reachedTargets = read(.reachedTargets, in: file, "which addresses `verify` has reached")
       guard file.contains(.members) else { return }
       guard let members = try? file.nestedContainer(keyedBy: MemberKey.self, forKey: .members) else {
         losses.append("all that this node knew about the members")

@@ -40,6 +40,13 @@ struct VerifyTests {
       try await cluster.awaitStatus(on: "n1", saying: "OK, 10.0.10.39 is reachable from n2 (no health check)")
       service.kill()
       try await cluster.awaitStatus(on: "n1", saying: "CRITICAL: 10.0.10.39 is unreachable")
+
+      // The first answer is remembered across a restart, but does not count for another check.
+      try await cluster.restart("n2")
+      try await cluster.awaitStatus(on: "n2", saying: "CRITICAL: 10.0.10.39 is unreachable")
+      try cluster.write(ClusterFile(more: ["verify: {tcp: 81}"]))
+      for node in cluster.testbed.nodes { #expect(try vipctl("reload", on: node).status.isSuccess) }
+      try await cluster.awaitStatus(on: "n2", saying: "has never succeeded: port 81")
     }
   }
 

@@ -142,7 +142,7 @@ struct DemotionRuleTests {
     "The status says why the rule does not act",
     arguments: [
       ("all conditions hold", "from swarm2 and swarm3"), ("no key", "from swarm2 and swarm3"),
-      ("no node has ever reached it", "since its vipd started"),
+      ("no node has ever reached it", "because no running node has ever reached the address"),
       ("only the holder's port is open", "because no node has reached that port on a standby either"),
       ("a check fails", "because a health check fails on the holder"),
       ("a hook runs", "because a hook is running or being retried on the holder"),

@@ -35,6 +35,16 @@ import Testing
     arguments: [("+---+", [3]), ("+--?", [2]), ("+-+", []), ("---+", []), ("+--     --+", [2, 2])])
   func outages(attempts: String, seconds: [Int]) { #expect(play(attempts).outages == seconds.map { .seconds($0) }) }
 
+  @Test("A success before the start is reported, but does not turn the first failures into an outage")
+  func earlierSuccess() {
+    var log = AttemptLog(wasReachedBeforeStart: true)
+    let now = Instant(sinceBoot: .zero)
+    for _ in 1...3 { _ = log.record(.failed("no"), at: now, wallClock: wallClock) }
+    #expect(log.reachability(at: now) == Reachability(result: .unreachable, detail: "no", hasSucceeded: true))
+    let change = log.record(.answered, at: now, wallClock: wallClock)
+    #expect(change != nil && change?.endedOutage == nil)
+  }
+
   @Test("The history shows an outage once, with all nodes that have measured it")
   func merging() {
     let entries = [("n3", 100), ("n2", 101), ("n2", 110)].map { node, end in

@@ -47,6 +47,9 @@ extension ClusterConfiguration {
       let text = "\(addresses) \(VerifyOptions.keys.inline(VerifyOptions(check: check)))\(nodes)"
       return ClusterFile.digest(of: Array(text.utf8))
     }
+
+    /// A hash of only the check and the addresses. Earlier results stay valid as long as it does not change.
+    public var targetDigest: String { Verification(check: check, addresses: addresses.sorted()).digest }
   }
 
   /// What the standbys of a virtual router probe; nil without `verify`, or if all addresses are link-local.

@@ -37,7 +37,7 @@ public struct DemotionRule: Sendable {
     public var followsPrimary = false
     public var hasFailedCheck = false
     public var areHooksUnfinished = false
-    /// Whether any live node has reached the addresses since its vipd started, on any holder.
+    /// Whether any live node has ever reached the addresses, on any holder.
     public var wasEverReached = false
     /// The other live nodes.
     public var standbys: [Standby] = []

@@ -75,7 +75,7 @@ extension DemotionRule.Reason {
     case .alreadyDemoted: "the holder is demoted already"
     case .failedCheck: "a health check fails on the holder"
     case .unfinishedHook: "a hook is running or being retried on the holder"
-    case .neverReached: "no node has reached the address since its vipd started"
+    case .neverReached: "no running node has ever reached the address"
     case .noOpenStandby: "no node has reached that port on a standby either"
     }
   }

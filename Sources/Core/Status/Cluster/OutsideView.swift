@@ -14,7 +14,7 @@ public struct OutsideView: Codable, Sendable, Hashable {
 
   /// Each standby's result, by the node's name. Empty while there is no holder, and for a moment after a move.
   public var nodes: [String: Reachability]
-  /// Whether any node has reached the addresses since its vipd started.
+  /// Whether any node has ever reached the addresses.
   public var hasSucceeded: Bool
 
   enum CodingKeys: String, CodingKey {

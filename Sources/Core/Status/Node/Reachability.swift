@@ -19,7 +19,7 @@ public struct Reachability: Codable, Sendable, Hashable {
   public var result = Result.unknown
   /// Why attempts fail (`port 443 times out`), or why the result is unknown.
   public var detail: String?
-  /// Whether any attempt has succeeded since this vipd started. If none has, `verify` itself may be misconfigured.
+  /// Whether any attempt has succeeded, even before this vipd started. If none has, `verify` may be misconfigured.
   public var hasSucceeded = false
   /// When the present outage began, in seconds since 1970; nil if there is none.
   public var outageBegan: Int?
@@ -94,6 +94,7 @@ public struct AttemptLog: Sendable {
 
   /// The new result after an attempt, and the outage that has ended with it, if any.
   public struct Change: Sendable {
+    /// The result of the attempts since this vipd started.
     public var reachability: Reachability
     public var endedOutage: UnreachablePeriod?
   }
@@ -103,13 +104,17 @@ public struct AttemptLog: Sendable {
   private var failuresInARow = 0
   private var lastFailure = ""
   private var lastAttempt: Instant?
+  /// The result of the attempts since this vipd started.
   private var latest = Reachability()
+  private let wasReachedBeforeStart: Bool
 
-  public init() {}
+  public init(wasReachedBeforeStart: Bool = false) { self.wasReachedBeforeStart = wasReachedBeforeStart }
 
   /// The present result; unknown if the last attempt is older than ``maxAge``.
   public func reachability(at now: Instant) -> Reachability {
-    hasRecentAttempt(at: now) ? latest : Reachability(hasSucceeded: latest.hasSucceeded)
+    var reachability = hasRecentAttempt(at: now) ? latest : Reachability()
+    reachability.hasSucceeded = latest.hasSucceeded || wasReachedBeforeStart
+    return reachability
   }
 
   /// Adds an attempt to the log.
@@ -147,8 +152,8 @@ public struct AttemptLog: Sendable {
     return now - lastAttempt < Self.maxAge
   }
 
-  /// The current outage, if any. Failures before the first success are not an outage, because every cluster starts
-  /// without a holder.
+  /// The current outage, if any. Failures before the first success since the start are not an outage, because every
+  /// cluster starts without a holder.
   private var outage: UnreachablePeriod? {
     guard latest.result == .unreachable, latest.hasSucceeded else { return nil }
     return UnreachablePeriod(length: ClusterConfiguration.Verification.interval * failuresInARow, cause: lastFailure)
