@@ -135,10 +135,10 @@ extension Helper {
     case .recheck(let tracker): recheckSignals[tracker]?.raise()
     case .verify(let digest):
       let verifier = Verifier(try definitions.verification(digest))
-      tasks[id] = Task { await verifier.run { report(.attempt($0, crossCheck: $1)) } }
+      tasks[id] = Task { await verifier.run(report: report) }
     case .verifyLabel(let label, let address):
       let verifier = Verifier(try definitions.verification(label: label, of: address))
-      tasks[id] = Task { await verifier.run { report(.attempt($0, crossCheck: $1)) } }
+      tasks[id] = Task { await verifier.run(report: report) }
     case .crossCheck(let digest):
       let verifier = Verifier(try definitions.verification(digest))
       tasks[id] = Task { await verifier.runCrossChecks { report(.crossCheck($0)) } }

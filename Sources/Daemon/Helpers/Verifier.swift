@@ -16,6 +16,13 @@ struct Verifier {
   private let probes: [OutsideProbe]
   private let candidates: [String: [IPAddress]]
 
+  /// The result of one attempt on all virtual addresses.
+  private struct Outcome {
+    var attempt = ConnectionAttempt.answered
+    var failedAddresses: [IPAddress] = []
+    var crossCheck: CrossCheck?
+  }
+
   init(_ verification: ClusterConfiguration.Verification) {
     port = verification.check.port
     probes = verification.addresses.map { OutsideProbe(verification.check, of: $0) }
@@ -23,7 +30,7 @@ struct Verifier {
   }
 
   /// Reports each attempt, until the task is cancelled.
-  func run(report: (ConnectionAttempt, CrossCheck?) -> Void) async {
+  func run(report: (Job.Result) -> Void) async {
     // Many addresses often lead to one service, which must not get all attempts at the same moment.
     try? await Task.sleep(for: Self.interval * Double.random(in: 0..<1))
     var hasFailed = false
@@ -31,7 +38,9 @@ struct Verifier {
       let next = ContinuousClock.now + Self.interval
       let result = await attemptAll(crossChecks: hasFailed && !candidates.isEmpty)
       hasFailed = result.attempt.isFailure
-      if !Task.isCancelled { report(result.attempt, result.crossCheck) }
+      if !Task.isCancelled {
+        report(.attempt(result.attempt, crossCheck: result.crossCheck, failedAddresses: result.failedAddresses))
+      }
       try? await Task.sleep(until: next)
     }
   }
@@ -47,18 +56,25 @@ struct Verifier {
   }
 
   /// The cross-check runs beside the attempt, because both may have to wait for a timeout.
-  private func attemptAll(crossChecks: Bool) async -> (attempt: ConnectionAttempt, crossCheck: CrossCheck?) {
-    guard crossChecks else { return (await attemptAll(), nil) }
+  private func attemptAll(crossChecks: Bool) async -> Outcome {
+    guard crossChecks else { return await attemptAll() }
     async let crossCheck = crossCheck()
-    let attempt = await attemptAll()
-    return (attempt, attempt.isFailure ? await crossCheck : nil)
+    var outcome = await attemptAll()
+    if outcome.attempt.isFailure { outcome.crossCheck = await crossCheck }
+    return outcome
   }
 
   /// Connects to all addresses at the same time, and returns the worst result.
-  private func attemptAll() async -> ConnectionAttempt {
-    await withTaskGroup(of: ConnectionAttempt.self) { group in
-      for probe in probes { group.addTask { await attempt(probe) } }
-      return await group.reduce(.answered) { max($0, $1) }
+  private func attemptAll() async -> Outcome {
+    await withTaskGroup(of: (IPAddress, ConnectionAttempt).self) { group in
+      for probe in probes { group.addTask { (probe.address, await attempt(probe)) } }
+      var outcome = Outcome()
+      for await (address, result) in group {
+        outcome.attempt = max(outcome.attempt, result)
+        if result.isFailure { outcome.failedAddresses.append(address) }
+      }
+      outcome.failedAddresses.sort()
+      return outcome
     }
   }
 

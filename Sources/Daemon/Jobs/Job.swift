@@ -83,7 +83,7 @@ enum Job: Codable, Sendable {
 
   enum Result: Codable, Sendable {
     case tracker(TrackerReport)
-    case attempt(ConnectionAttempt, crossCheck: CrossCheck?)
+    case attempt(ConnectionAttempt, crossCheck: CrossCheck?, failedAddresses: [IPAddress]?)
     case crossCheck(CrossCheck)
     /// The hooks are in the wanted role.
     case followed

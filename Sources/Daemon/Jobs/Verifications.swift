@@ -81,9 +81,9 @@ final class Verifications: Sendable {
       let wasReached = reachedTargets.contains(target)
       running.withLock { $0[name] = Entry(verification, replacing: $0[name], wasReached: wasReached) }
       helper.start("verify \(name)", job, timeout: AttemptLog.maxAge) { result in
-        if case .attempt(let attempt, let crossCheck) = result {
+        if case .attempt(let attempt, let crossCheck, let failedAddresses) = result {
           if attempt == .answered { self.reached.withLock { _ = $0.insert(target) } }
-          self.record(attempt, crossCheck: crossCheck, for: name)
+          self.record(attempt, crossCheck: crossCheck, failedAddresses: failedAddresses, for: name)
         }
         if case .failed(let cause) = result { self.record(.impossible(cause), for: name) }
       }
@@ -116,10 +116,13 @@ final class Verifications: Sendable {
     running.withLock { $0 }.mapValues { $0.reachability(at: now) }
   }
 
-  private func record(_ attempt: ConnectionAttempt, crossCheck: CrossCheck? = nil, for name: String) {
+  private func record(
+    _ attempt: ConnectionAttempt, crossCheck: CrossCheck? = nil, failedAddresses: [IPAddress]? = nil, for name: String
+  ) {
     let now = Instant.now()
     let change = running.withLock { running in
-      running[name]?.attempts.record(attempt, crossCheck: crossCheck, at: now, wallClock: .wallClock)
+      running[name]?.attempts.record(
+        attempt, crossCheck: crossCheck, failedAddresses: failedAddresses, at: now, wallClock: .wallClock)
     }
     guard let change else { return }
     if let outage = change.endedOutage {

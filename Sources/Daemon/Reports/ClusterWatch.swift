@@ -51,8 +51,8 @@ public actor ClusterWatch {
   private var loggedSuccessors: [String: AddressSummary] = [:]
   /// When each virtual router lost its successor.
   private var successorGaps: [String: Instant] = [:]
-  /// The virtual routers that the log calls unreachable.
-  private var outages: Set<String> = []
+  /// The address that the log calls unreachable, by the virtual router's name.
+  private var outages: [String: String] = [:]
   /// What `systemctl status` shows.
   private var serviceLine = ""
   /// The nodes that are silent or stopped.
@@ -228,14 +228,15 @@ public actor ClusterWatch {
 
   /// Logs when the standbys stop reaching an address that this node holds, and when they reach it again.
   private func logOutages(in summary: ClusterSummary, on node: String) {
-    outages.formIntersection(summary.addresses.map(\.virtualRouter))
+    outages = outages.filter { outage in summary.addresses.contains { $0.virtualRouter == outage.key } }
     for address in summary.addresses {
       guard let outside = address.outsideView else { continue }
       let name = address.virtualRouter
-      if outside.state == .unreachable, address.holders == [node], outages.insert(name).inserted {
-        logger.warning("\(name): \(address.title) is unreachable: \(outside.sentence)")
-      } else if outside.hasResponse, outages.remove(name) != nil {
-        logger.notice("\(name): \(address.title) is reachable again, on \(address.holders.inWords)")
+      if outside.state == .unreachable, address.holders == [node], outages[name] == nil {
+        outages[name] = address.affectedTitle
+        logger.warning("\(name): \(address.affectedTitle) is unreachable: \(outside.sentence)")
+      } else if outside.hasResponse, let title = outages.removeValue(forKey: name) {
+        logger.notice("\(name): \(title) is reachable again, on \(address.holders.inWords)")
       }
     }
   }

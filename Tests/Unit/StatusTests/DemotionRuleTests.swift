@@ -158,6 +158,21 @@ struct DemotionRuleTests {
     #expect(problem.fix.advice?.contains("on all nodes") == ["either", "already"].contains(where: ending.hasSuffix))
   }
 
+  @Test("Of two addresses, the headline and the alert name the one that fails", arguments: [false, true])
+  func failingAddress(hasSucceeded: Bool) throws {
+    var situation = Situation()
+    situation.local.elections[0].addresses.append(ip(40))
+    situation.changeStandbys { standby in
+      standby.result?.hasSucceeded = hasSucceeded
+      standby.result?.failedAddresses = [ip(40)]
+    }
+    #expect(situation.other.report.received == situation.other.report)
+    let headline = try #require(situation.view.summary.headline)
+    let finding = hasSucceeded ? "10.0.10.40 is unreachable" : "10.0.10.40 has never answered"
+    #expect(headline.hasPrefix(finding) && !headline.contains("10.0.10.39"))
+    #expect(AlertMessage(situation.view, cluster: "web").status.contains(finding))
+  }
+
   @Test("A cross-check reaches the holder, also if no node is open", arguments: [nil, [], ["swarm2"]])
   func wire(openNodes: [String]?) {
     var known = Situation().other

@@ -692,55 +692,88 @@ public nonisolated struct WireStatus: Sendable {
   }
 
   /// The node's part in one virtual router.
-  public nonisolated struct Role: Sendable {
+  public nonisolated struct Role: @unchecked Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
-    public var virtualRouter: String = String()
+    public var virtualRouter: String {
+      get {_storage._virtualRouter}
+      set {_uniqueStorage()._virtualRouter = newValue}
+    }
 
     /// initialize, backup, or active.
-    public var state: String = String()
+    public var state: String {
+      get {_storage._state}
+      set {_uniqueStorage()._state = newValue}
+    }
 
-    public var priority: UInt32 = 0
+    public var priority: UInt32 {
+      get {_storage._priority}
+      set {_uniqueStorage()._priority = newValue}
+    }
 
     /// When the state began, in seconds since 1970.
-    public var began: UInt32 = 0
+    public var began: UInt32 {
+      get {_storage._began}
+      set {_uniqueStorage()._began = newValue}
+    }
 
-    public var holder: String = String()
+    public var holder: String {
+      get {_storage._holder}
+      set {_uniqueStorage()._holder = newValue}
+    }
 
     /// Why the node is not fit to hold the addresses, and what that would mean for clients.
-    public var problem: String = String()
+    public var problem: String {
+      get {_storage._problem}
+      set {_uniqueStorage()._problem = newValue}
+    }
 
-    public var impact: WireStatus.Impact = .unknown
+    public var impact: WireStatus.Impact {
+      get {_storage._impact}
+      set {_uniqueStorage()._impact = newValue}
+    }
 
     /// Whether `vipctl move` keeps the addresses on the node.
-    public var isPinned: Bool = false
+    public var isPinned: Bool {
+      get {_storage._isPinned}
+      set {_uniqueStorage()._isPinned = newValue}
+    }
 
     /// The virtual addresses in the node's configuration, without link-local ones.
-    public var addresses: [String] = []
+    public var addresses: [String] {
+      get {_storage._addresses}
+      set {_uniqueStorage()._addresses = newValue}
+    }
 
     /// Whether the node's kernel has confirmed all of them.
-    public var isInstalled: Bool = false
+    public var isInstalled: Bool {
+      get {_storage._isInstalled}
+      set {_uniqueStorage()._isInstalled = newValue}
+    }
 
     /// absent, passing, or failing.
-    public var checks: String = String()
+    public var checks: String {
+      get {_storage._checks}
+      set {_uniqueStorage()._checks = newValue}
+    }
 
     /// Absent without `verify`.
     public var reachability: WireStatus.Reachability {
-      get {_reachability ?? WireStatus.Reachability()}
-      set {_reachability = newValue}
+      get {_storage._reachability ?? WireStatus.Reachability()}
+      set {_uniqueStorage()._reachability = newValue}
     }
     /// Returns true if `reachability` has been explicitly set.
-    public var hasReachability: Bool {self._reachability != nil}
+    public var hasReachability: Bool {_storage._reachability != nil}
     /// Clears the value of `reachability`. Subsequent reads from it will return its default value.
-    public mutating func clearReachability() {self._reachability = nil}
+    public mutating func clearReachability() {_uniqueStorage()._reachability = nil}
 
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
     public init() {}
 
-    fileprivate var _reachability: WireStatus.Reachability? = nil
+    fileprivate var _storage = _StorageClass.defaultInstance
   }
 
   /// What the node sees when it connects to the virtual addresses.
@@ -768,6 +801,9 @@ public nonisolated struct WireStatus: Sendable {
     public var hasCrossCheck: Bool {self._crossCheck != nil}
     /// Clears the value of `crossCheck`. Subsequent reads from it will return its default value.
     public mutating func clearCrossCheck() {self._crossCheck = nil}
+
+    /// The virtual addresses that have not answered. vipd 0.6 does not name them.
+    public var failedAddresses: [String] = []
 
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1777,86 +1813,144 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Role"
   public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0")
 
+  fileprivate class _StorageClass {
+    var _virtualRouter: String = String()
+    var _state: String = String()
+    var _priority: UInt32 = 0
+    var _began: UInt32 = 0
+    var _holder: String = String()
+    var _problem: String = String()
+    var _impact: WireStatus.Impact = .unknown
+    var _isPinned: Bool = false
+    var _addresses: [String] = []
+    var _isInstalled: Bool = false
+    var _checks: String = String()
+    var _reachability: WireStatus.Reachability? = nil
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _virtualRouter = source._virtualRouter
+      _state = source._state
+      _priority = source._priority
+      _began = source._began
+      _holder = source._holder
+      _problem = source._problem
+      _impact = source._impact
+      _isPinned = source._isPinned
+      _addresses = source._addresses
+      _isInstalled = source._isInstalled
+      _checks = source._checks
+      _reachability = source._reachability
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self.virtualRouter) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.state) }()
-      case 3: try { try decoder.decodeSingularUInt32Field(value: &self.priority) }()
-      case 4: try { try decoder.decodeSingularUInt32Field(value: &self.began) }()
-      case 5: try { try decoder.decodeSingularStringField(value: &self.holder) }()
-      case 6: try { try decoder.decodeSingularStringField(value: &self.problem) }()
-      case 7: try { try decoder.decodeSingularEnumField(value: &self.impact) }()
-      case 8: try { try decoder.decodeSingularBoolField(value: &self.isPinned) }()
-      case 9: try { try decoder.decodeRepeatedStringField(value: &self.addresses) }()
-      case 10: try { try decoder.decodeSingularBoolField(value: &self.isInstalled) }()
-      case 11: try { try decoder.decodeSingularStringField(value: &self.checks) }()
-      case 12: try { try decoder.decodeSingularMessageField(value: &self._reachability) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularStringField(value: &_storage._virtualRouter) }()
+        case 2: try { try decoder.decodeSingularStringField(value: &_storage._state) }()
+        case 3: try { try decoder.decodeSingularUInt32Field(value: &_storage._priority) }()
+        case 4: try { try decoder.decodeSingularUInt32Field(value: &_storage._began) }()
+        case 5: try { try decoder.decodeSingularStringField(value: &_storage._holder) }()
+        case 6: try { try decoder.decodeSingularStringField(value: &_storage._problem) }()
+        case 7: try { try decoder.decodeSingularEnumField(value: &_storage._impact) }()
+        case 8: try { try decoder.decodeSingularBoolField(value: &_storage._isPinned) }()
+        case 9: try { try decoder.decodeRepeatedStringField(value: &_storage._addresses) }()
+        case 10: try { try decoder.decodeSingularBoolField(value: &_storage._isInstalled) }()
+        case 11: try { try decoder.decodeSingularStringField(value: &_storage._checks) }()
+        case 12: try { try decoder.decodeSingularMessageField(value: &_storage._reachability) }()
+        default: break
+        }
       }
     }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.virtualRouter.isEmpty {
-      try visitor.visitSingularStringField(value: self.virtualRouter, fieldNumber: 1)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._virtualRouter.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._virtualRouter, fieldNumber: 1)
+      }
+      if !_storage._state.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._state, fieldNumber: 2)
+      }
+      if _storage._priority != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._priority, fieldNumber: 3)
+      }
+      if _storage._began != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._began, fieldNumber: 4)
+      }
+      if !_storage._holder.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._holder, fieldNumber: 5)
+      }
+      if !_storage._problem.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._problem, fieldNumber: 6)
+      }
+      if _storage._impact != .unknown {
+        try visitor.visitSingularEnumField(value: _storage._impact, fieldNumber: 7)
+      }
+      if _storage._isPinned != false {
+        try visitor.visitSingularBoolField(value: _storage._isPinned, fieldNumber: 8)
+      }
+      if !_storage._addresses.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._addresses, fieldNumber: 9)
+      }
+      if _storage._isInstalled != false {
+        try visitor.visitSingularBoolField(value: _storage._isInstalled, fieldNumber: 10)
+      }
+      if !_storage._checks.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._checks, fieldNumber: 11)
+      }
+      try { if let v = _storage._reachability {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+      } }()
     }
-    if !self.state.isEmpty {
-      try visitor.visitSingularStringField(value: self.state, fieldNumber: 2)
-    }
-    if self.priority != 0 {
-      try visitor.visitSingularUInt32Field(value: self.priority, fieldNumber: 3)
-    }
-    if self.began != 0 {
-      try visitor.visitSingularUInt32Field(value: self.began, fieldNumber: 4)
-    }
-    if !self.holder.isEmpty {
-      try visitor.visitSingularStringField(value: self.holder, fieldNumber: 5)
-    }
-    if !self.problem.isEmpty {
-      try visitor.visitSingularStringField(value: self.problem, fieldNumber: 6)
-    }
-    if self.impact != .unknown {
-      try visitor.visitSingularEnumField(value: self.impact, fieldNumber: 7)
-    }
-    if self.isPinned != false {
-      try visitor.visitSingularBoolField(value: self.isPinned, fieldNumber: 8)
-    }
-    if !self.addresses.isEmpty {
-      try visitor.visitRepeatedStringField(value: self.addresses, fieldNumber: 9)
-    }
-    if self.isInstalled != false {
-      try visitor.visitSingularBoolField(value: self.isInstalled, fieldNumber: 10)
-    }
-    if !self.checks.isEmpty {
-      try visitor.visitSingularStringField(value: self.checks, fieldNumber: 11)
-    }
-    try { if let v = self._reachability {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
-    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: WireStatus.Role, rhs: WireStatus.Role) -> Bool {
-    if lhs.virtualRouter != rhs.virtualRouter {return false}
-    if lhs.state != rhs.state {return false}
-    if lhs.priority != rhs.priority {return false}
-    if lhs.began != rhs.began {return false}
-    if lhs.holder != rhs.holder {return false}
-    if lhs.problem != rhs.problem {return false}
-    if lhs.impact != rhs.impact {return false}
-    if lhs.isPinned != rhs.isPinned {return false}
-    if lhs.addresses != rhs.addresses {return false}
-    if lhs.isInstalled != rhs.isInstalled {return false}
-    if lhs.checks != rhs.checks {return false}
-    if lhs._reachability != rhs._reachability {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._virtualRouter != rhs_storage._virtualRouter {return false}
+        if _storage._state != rhs_storage._state {return false}
+        if _storage._priority != rhs_storage._priority {return false}
+        if _storage._began != rhs_storage._began {return false}
+        if _storage._holder != rhs_storage._holder {return false}
+        if _storage._problem != rhs_storage._problem {return false}
+        if _storage._impact != rhs_storage._impact {return false}
+        if _storage._isPinned != rhs_storage._isPinned {return false}
+        if _storage._addresses != rhs_storage._addresses {return false}
+        if _storage._isInstalled != rhs_storage._isInstalled {return false}
+        if _storage._checks != rhs_storage._checks {return false}
+        if _storage._reachability != rhs_storage._reachability {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1864,7 +1958,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Reachability"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}result\0\u{1}detail\0\u{3}has_succeeded\0\u{3}outage_began\0\u{3}cross_check\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}result\0\u{1}detail\0\u{3}has_succeeded\0\u{3}outage_began\0\u{3}cross_check\0\u{3}failed_addresses\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1877,6 +1971,7 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
       case 3: try { try decoder.decodeSingularBoolField(value: &self.hasSucceeded_p) }()
       case 4: try { try decoder.decodeSingularUInt32Field(value: &self.outageBegan) }()
       case 5: try { try decoder.decodeSingularMessageField(value: &self._crossCheck) }()
+      case 6: try { try decoder.decodeRepeatedStringField(value: &self.failedAddresses) }()
       default: break
       }
     }
@@ -1902,6 +1997,9 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
     try { if let v = self._crossCheck {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
     } }()
+    if !self.failedAddresses.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.failedAddresses, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1911,6 +2009,7 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
     if lhs.hasSucceeded_p != rhs.hasSucceeded_p {return false}
     if lhs.outageBegan != rhs.outageBegan {return false}
     if lhs._crossCheck != rhs._crossCheck {return false}
+    if lhs.failedAddresses != rhs.failedAddresses {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2339,4 +2438,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 085c2fa59d30fc526f1083467e014cb28382d9b952a19a8e246f485a02c6b78c  peers.proto
+// SHA-256: 24d00d7dd3330a52faf743f16374fa90d8bd6e3d78684f88dea901c047f7d102  peers.proto

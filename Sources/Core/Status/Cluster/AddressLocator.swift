@@ -8,7 +8,7 @@ import VRRP
 /// with the diagnosis's result, and documents the properties.
 struct AddressLocation {
   let virtualRouter: String
-  let addresses: [String]
+  var addresses: [String]
   let service: String?
   let holders: [String]
   /// How long the holder has been Active, not counting the time before a restart of its vipd.

@@ -84,10 +84,10 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
 
   /// The verdict on virtual routers in the same state: `2 of 5 addresses are unhealthy`. The group must not be empty.
   private static func clause(about group: [AddressSummary], in state: String, total: Int) -> String {
-    let count = group.flatMap(\.addresses).count
+    let count = group.flatMap(\.affectedAddresses).count
     let haveSameObservers = Set(group.map(\.observersInWords)).count == 1
     let observers = haveSameObservers ? group[0].observersInWords : ""
-    if count <= 1 { return "\(group[0].title) is \(state)\(observers)" }
+    if count <= 1 { return "\(group[0].affectedTitle) is \(state)\(observers)" }
     let amount = count == total ? "\(total)" : "\(count) of \(total)"
     return "\(amount) addresses are \(state)\(observers)"
   }
@@ -154,6 +154,15 @@ public struct AddressSummary: Sendable, Hashable {
   /// The name in messages: `10.0.10.39` or `10.0.10.53 (dns)`, or the virtual router's name if its addresses are not
   /// known.
   public var title: String { Self.title(of: virtualRouter, addresses: addresses, service: service) }
+
+  /// The addresses that are in ``state``. Only `verify` can show that some fail while the others work.
+  fileprivate var affectedAddresses: [String] {
+    guard let outsideView, outsideView.state == state else { return addresses }
+    return outsideView.affectedAddresses(among: addresses)
+  }
+
+  /// Like ``title``, but names a failing address if `verify` fails for only some of them.
+  public var affectedTitle: String { Self.title(of: virtualRouter, addresses: affectedAddresses, service: service) }
 
   static func title(of virtualRouter: String, addresses: [String], service: String?) -> String {
     guard let address = addresses.first else { return virtualRouter }

@@ -18,7 +18,7 @@ extension ClusterView {
     let name = cluster.local.elections.first { $0.vrid == vrid }?.name
     let address = summary.addresses.first { $0.virtualRouter == name }
     guard let address, let outside = address.outsideView else { return "its address was unreachable" }
-    return "\(address.title) was unreachable: \(outside.sentence)"
+    return "\(address.affectedTitle) was unreachable: \(outside.sentence)"
   }
 }
 

@@ -4,6 +4,7 @@
 // would. Each such try is an *attempt*.
 
 import Failover
+import NetworkTypes
 import ProblemTypes
 import TextOutput
 
@@ -49,11 +50,20 @@ public struct OutsideView: Codable, Sendable, Hashable {
     return parts.isEmpty ? "no other node has verified it" : parts.sorted().joined(separator: "; ")
   }
 
+  /// The addresses that ``state`` describes: those that fail, or all if no node names one.
+  func affectedAddresses(among addresses: [String]) -> [String] {
+    let reported = Set(nodes.values.flatMap { $0.failedAddresses ?? [] }.map(\.description))
+    let failing = addresses.filter(reported.contains)
+    return failing.isEmpty ? addresses : failing
+  }
+
   /// Returns a problem if attempts fail, or if no node has ever been able to make one.
   func problem(of location: AddressLocation, on holder: String) -> Problem? {
     let noNodeCanTry = state == nil && !nodes.isEmpty && nodes.values.allSatisfy { $0.detail != nil }
     let wasNeverPossible = noNodeCanTry && !hasSucceeded
     guard state?.isFailure == true || wasNeverPossible else { return nil }
+    var location = location
+    location.addresses = affectedAddresses(among: location.addresses)
     let holderClause = location.checks == .passing ? "\(holder) holds it and its checks pass" : "\(holder) holds it"
     guard hasSucceeded else {
       return location.problem(

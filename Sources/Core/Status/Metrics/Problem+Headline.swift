@@ -11,7 +11,9 @@ extension Problem {
   func headline(among addresses: [AddressSummary], on nodes: [String] = []) -> String {
     let node = node ?? "a node"
     let all = nodes.isEmpty ? node : nodes.inWords
-    let title = addresses.first { $0.virtualRouter == virtualRouter }?.title
+    let summary = addresses.first { $0.virtualRouter == virtualRouter }
+    let isFromVerify = [.unreachable, .partlyReachable, .neverReached].contains(kind)
+    let title = isFromVerify ? summary?.affectedTitle : summary?.title
     let concernsOneAddress = [.addressConflict, .orphanedAddress, .unmanagedAddress, .missingAddress, .nodeAddress]
       .contains(kind)
     let address = (concernsOneAddress ? address : title ?? address) ?? "an address"

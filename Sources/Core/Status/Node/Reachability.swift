@@ -26,11 +26,14 @@ public struct Reachability: Codable, Sendable, Hashable {
   /// The result of trying the same port on the other nodes. With `failover: true`, a standby sets it while it cannot
   /// connect to the addresses, and the holder then sets it too. Otherwise it is nil.
   public var crossCheck: CrossCheck?
+  /// The addresses that did not answer in the last failed attempt; nil unless attempts fail, and from vipd 0.6.
+  public var failedAddresses: [IPAddress]?
 
   enum CodingKeys: String, CodingKey {
     case result, detail
     case hasSucceeded = "has_succeeded"
     case crossCheck = "cross_check"
+    case failedAddresses = "failed_addresses"
     case outageBegan = "outage_began"
   }
 
@@ -103,6 +106,7 @@ public struct AttemptLog: Sendable {
   private var answers: [Bool] = []
   private var failuresInARow = 0
   private var lastFailure = ""
+  private var lastFailedAddresses: [IPAddress]?
   private var lastAttempt: Instant?
   /// The result of the attempts since this vipd started.
   private var latest = Reachability()
@@ -122,7 +126,8 @@ public struct AttemptLog: Sendable {
   /// - Parameter wallClock: the time since 1970, which dates the beginning of an outage.
   /// - Returns: What has changed; nil if the result stays the same.
   public mutating func record(
-    _ attempt: ConnectionAttempt, crossCheck: CrossCheck? = nil, at now: Instant, wallClock: Duration
+    _ attempt: ConnectionAttempt, crossCheck: CrossCheck? = nil, failedAddresses: [IPAddress]? = nil, at now: Instant,
+    wallClock: Duration
   ) -> Change? {
     let oldResult = reachability(at: now).result
     let oldOutage = outage
@@ -136,6 +141,7 @@ public struct AttemptLog: Sendable {
       append(isAnswered: true, wallClock: wallClock)
     case .failed(let cause):
       lastFailure = NodeReport.short(cause)
+      lastFailedAddresses = failedAddresses
       append(isAnswered: false, wallClock: wallClock)
     }
     latest.crossCheck = latest.result == .unreachable ? crossCheck : nil
@@ -170,6 +176,7 @@ public struct AttemptLog: Sendable {
     failuresInARow = isAnswered ? 0 : failuresInARow + 1
     latest.result = result
     latest.detail = latest.isFailure ? lastFailure : nil
+    latest.failedAddresses = latest.isFailure ? lastFailedAddresses : nil
     guard let outage else {
       latest.outageBegan = nil
       return

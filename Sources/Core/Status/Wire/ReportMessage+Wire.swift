@@ -103,6 +103,7 @@ extension Reachability {
       hasSucceeded: wire.hasSucceeded_p,
       outageBegan: wire.outageBegan == 0 ? nil : Int(wire.outageBegan),
       crossCheck: wire.hasCrossCheck ? CrossCheck(openNodes: wire.crossCheck.openNodes) : nil)
+    if !wire.failedAddresses.isEmpty { failedAddresses = wire.failedAddresses.compactMap { IPAddress($0) } }
   }
 
   fileprivate var wire: WireStatus.Reachability {
@@ -112,6 +113,7 @@ extension Reachability {
     wire.hasSucceeded_p = hasSucceeded
     wire.outageBegan = UInt32(clamping: outageBegan ?? 0)
     if let crossCheck { wire.crossCheck.openNodes = crossCheck.openNodes }
+    wire.failedAddresses = failedAddresses?.map(\.description) ?? []
     return wire
   }
 }

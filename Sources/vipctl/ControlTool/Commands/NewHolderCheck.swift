@@ -38,7 +38,8 @@ struct NewHolderCheck {
       guard let view = address.outsideView else { continue }
       Terminal.write(printable("\(address.title) on \(address.holders.first ?? "no node"): \(view.sentence)") + "\n")
     }
-    let failed = addresses.filter { $0.state.isFailure && $0.outsideView?.reachers.isEmpty == true }.map(\.title)
+    let failed = addresses.filter { $0.state.isFailure && $0.outsideView?.reachers.isEmpty == true }
+      .map(\.affectedTitle)
     guard failed.isEmpty else {
       throw CommandFailure(printable("\(failed.inWords): the new holder does not answer (\(remedy))"))
     }

@@ -244,6 +244,7 @@ struct DemotionTests {
   func ipv6(addresses: [String]) async throws {
     try await Cluster.withReachableAddress(file(addresses: addresses)) { cluster in
       try await cluster.expectMove(of: "fd10::39") { try cluster["n1"].filterInput("meta nfproto ipv6 \(closedPort)") }
+      try await cluster.awaitStatus(on: "n1", saying: "demoted, because fd10::39 was unreachable")
     }
   }
 }
