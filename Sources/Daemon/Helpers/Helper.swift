@@ -142,6 +142,9 @@ extension Helper {
     case .crossCheck(let digest):
       let verifier = Verifier(try definitions.verification(digest))
       tasks[id] = Task { await verifier.runCrossChecks { report(.crossCheck($0)) } }
+    case .portSurvey(let digest):
+      let verifier = Verifier(try definitions.verification(digest))
+      tasks[id] = Task { await verifier.runPortSurveys { report(.portSurvey($0)) } }
     case .follow(let target):
       let runner = hooks.runner(for: id)
       let router = try definitions.virtualRouter(for: target, known: runner.router)

@@ -7,8 +7,9 @@ import Status
 /// The helper's part of `verify`: connects to the virtual addresses once a second, unless this host has them.
 ///
 /// It knows nothing about roles. The kernel's routes show whether a connection would leave this host. With
-/// `failover: true`, it also connects to the other nodes' own addresses, but only while its attempts fail. A holder
-/// makes no attempts, so vipd gives it a separate job for that while a standby's attempts fail.
+/// `failover: true`, it also connects to the other nodes' own addresses once a second while its attempts fail. A holder
+/// makes no attempts, so vipd gives it a separate job for that while a standby's attempts fail. A third job makes the
+/// slower ``PortSurvey``.
 struct Verifier {
   private static let interval = ClusterConfiguration.Verification.interval
 
@@ -50,6 +51,17 @@ struct Verifier {
     while !Task.isCancelled {
       let next = ContinuousClock.now + Self.interval
       let result = await findOpenNodes()
+      if !Task.isCancelled { report(result) }
+      try? await Task.sleep(until: next)
+    }
+  }
+
+  /// Reports a survey every ten seconds, until the task is cancelled.
+  func runPortSurveys(report: (PortSurvey) -> Void) async {
+    try? await Task.sleep(for: Self.interval * Double.random(in: 0..<1))
+    while !Task.isCancelled {
+      let next = ContinuousClock.now + PortSurvey.interval
+      let result = await surveyPorts()
       if !Task.isCancelled { report(result) }
       try? await Task.sleep(until: next)
     }
@@ -97,14 +109,17 @@ struct Verifier {
     return await isHolderOpen ? nil : result
   }
 
-  private func findOpenNodes() async -> CrossCheck {
+  private func findOpenNodes() async -> CrossCheck { CrossCheck(openNodes: await surveyPorts().openNodes) }
+
+  private func surveyPorts() async -> PortSurvey {
+    let targets = candidates.filter { _, addresses in addresses.allSatisfy { obstacle(to: $0) == nil } }
     let openNodes = await withTaskGroup(of: [String].self) { group in
-      for (node, addresses) in candidates where addresses.allSatisfy({ obstacle(to: $0) == nil }) {
+      for (node, addresses) in targets {
         group.addTask { await acceptsConnections(on: addresses) ? [node] : [] }
       }
       return await group.reduce([], +)
     }
-    return CrossCheck(openNodes: openNodes.sorted())
+    return PortSurvey(openNodes: openNodes.sorted(), closedNodes: Set(targets.keys).subtracting(openNodes).sorted())
   }
 
   private func acceptsConnections(on addresses: [IPAddress]) async -> Bool {

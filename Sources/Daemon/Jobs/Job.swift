@@ -67,6 +67,8 @@ enum Job: Codable, Sendable {
   case verifyLabel(String, address: IPAddress)
   /// Connect to the port of `verify` on the other nodes' own addresses once a second.
   case crossCheck(digest: String)
+  /// Connect to the port of `verify` on the other nodes' own addresses every ten seconds.
+  case portSurvey(digest: String)
   /// Bring the hooks of a virtual router to a role.
   case follow(TargetRole)
   /// Deliver a message to an entry of `alerts`, once. Without a message, the job only keeps the helper running, so that
@@ -85,6 +87,7 @@ enum Job: Codable, Sendable {
     case tracker(TrackerReport)
     case attempt(ConnectionAttempt, crossCheck: CrossCheck?, failedAddresses: [IPAddress]?)
     case crossCheck(CrossCheck)
+    case portSurvey(PortSurvey)
     /// The hooks are in the wanted role.
     case followed
     /// The hooks are in the wanted role, but a script that runs only once has failed.
@@ -133,7 +136,7 @@ extension Job.Result {
     case .scriptFailed(let warning): HookProgress(warning: warning)
     case .failed(let failure): HookProgress(failure: failure)
     case .hooks(let progress): progress
-    case .tracker, .attempt, .crossCheck, .delivered, .swarm, .mesh, .labels: nil
+    case .tracker, .attempt, .crossCheck, .portSurvey, .delivered, .swarm, .mesh, .labels: nil
     }
   }
 }

@@ -7,7 +7,7 @@ import Synchronization
 
 /// The daemon's part of `verify`: gives the jobs to the helper, and keeps the results for the status and the history.
 ///
-/// The results arrive on the helper link's thread, and never pass the VRRP thread. Only `DemotionRule` acts on them.
+/// The results arrive on the helper link's thread, and never pass the VRRP thread. Only demotions depend on them.
 final class Verifications: Sendable {
   private let node: String
   private let history: History
@@ -23,6 +23,7 @@ final class Verifications: Sendable {
     /// Whether this node, as the holder, has the job to connect to the standbys.
     var isCrossChecking = false
     var lastCrossCheck: (result: CrossCheck, time: Instant)?
+    var lastSurvey: (result: PortSurvey, time: Instant)?
 
     func reachability(at now: Instant) -> Reachability {
       var reachability = attempts.reachability(at: now)
@@ -30,6 +31,7 @@ final class Verifications: Sendable {
       if let last = lastCrossCheck, now - last.time < AttemptLog.maxAge, reachability.result == .unknown {
         reachability.crossCheck = last.result
       }
+      if let last = lastSurvey, now - last.time < PortSurvey.maxAge { reachability.portSurvey = last.result }
       return reachability
     }
 
@@ -65,7 +67,10 @@ final class Verifications: Sendable {
     let old = running.withLock { $0.mapValues(\.verification.digest) }
     let targets = routers.compactMap { cluster.verification(of: $0)?.targetDigest }
 
-    for (name, digest) in old where wanted[name] != digest { setCrossChecking(false, for: name, with: helper) }
+    for (name, digest) in old where wanted[name] != digest {
+      setCrossChecking(false, for: name, with: helper)
+      helper.end("port survey \(name)")
+    }
     for name in old.keys where wanted[name] == nil {
       running.withLock { $0[name] = nil }
       helper.end("verify \(name)")
@@ -87,8 +92,20 @@ final class Verifications: Sendable {
         }
         if case .failed(let cause) = result { self.record(.impossible(cause), for: name) }
       }
+      if !verification.candidates.isEmpty { startPortSurvey(for: name, digest: digest, with: helper) }
     }
     reached.withLock { $0.formIntersection(targets) }
+  }
+
+  /// A helper of vipd 0.6 refuses this job, and the result then stays unknown.
+  private func startPortSurvey(for name: String, digest: String, with helper: HelperLink) {
+    helper.start("port survey \(name)", .portSurvey(digest: digest)) { result in
+      guard case .portSurvey(let survey) = result else { return }
+      let now = Instant.now()
+      let previous = self.running.withLock { $0[name]?.reachability(at: now).portSurvey }
+      self.running.withLock { $0[name]?.lastSurvey = (survey, now) }
+      if survey != previous { self.events.wakeListeners() }
+    }
   }
 
   /// Makes this node connect to the standbys of the virtual routers with these names, and of no others.

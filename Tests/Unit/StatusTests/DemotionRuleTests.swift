@@ -98,6 +98,12 @@ struct DemotionRuleTests {
       situation.local.report.roles[0].addresses = [ip(39), ip(40)]
       situation.changeStandbys { $0.report.roles[0].addresses = [ip(40), ip(39)] }
     },
+    Row("only a survey has found an open port") { situation in
+      situation.changeStandbys { standby in
+        standby.result?.crossCheck?.openNodes = []
+        standby.result?.portSurvey = PortSurvey(openNodes: ["swarm2", "swarm3"], closedNodes: [])
+      }
+    },
     Row("all hellos are overdue") { $0.changeStandbys { standby in standby.age = .seconds(2) } },
     Row("only the last standby's port is open", demotes: true) { $0.other.result?.crossCheck?.openNodes = [] },
     Row("only the holder's port is open") { situation in

@@ -805,11 +805,38 @@ public nonisolated struct WireStatus: Sendable {
     /// The virtual addresses that have not answered. vipd 0.6 does not name them.
     public var failedAddresses: [String] = []
 
+    /// Present only with `failover: true`, and never from vipd 0.6.
+    public var portSurvey: WireStatus.PortSurvey {
+      get {_portSurvey ?? WireStatus.PortSurvey()}
+      set {_portSurvey = newValue}
+    }
+    /// Returns true if `portSurvey` has been explicitly set.
+    public var hasPortSurvey: Bool {self._portSurvey != nil}
+    /// Clears the value of `portSurvey`. Subsequent reads from it will return its default value.
+    public mutating func clearPortSurvey() {self._portSurvey = nil}
+
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
     public init() {}
 
     fileprivate var _crossCheck: WireStatus.CrossCheck? = nil
+    fileprivate var _portSurvey: WireStatus.PortSurvey? = nil
+  }
+
+  /// The result of trying the port on the other nodes' own addresses, about every ten seconds. A node in neither list
+  /// was not tried.
+  public nonisolated struct PortSurvey: Sendable {
+    // SwiftProtobuf.Message conformance is added in an extension below. See the
+    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+    // methods supported on all messages.
+
+    public var openNodes: [String] = []
+
+    public var closedNodes: [String] = []
+
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+    public init() {}
   }
 
   public nonisolated struct CrossCheck: Sendable {
@@ -1958,7 +1985,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Reachability"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}result\0\u{1}detail\0\u{3}has_succeeded\0\u{3}outage_began\0\u{3}cross_check\0\u{3}failed_addresses\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}result\0\u{1}detail\0\u{3}has_succeeded\0\u{3}outage_began\0\u{3}cross_check\0\u{3}failed_addresses\0\u{3}port_survey\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1972,6 +1999,7 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
       case 4: try { try decoder.decodeSingularUInt32Field(value: &self.outageBegan) }()
       case 5: try { try decoder.decodeSingularMessageField(value: &self._crossCheck) }()
       case 6: try { try decoder.decodeRepeatedStringField(value: &self.failedAddresses) }()
+      case 7: try { try decoder.decodeSingularMessageField(value: &self._portSurvey) }()
       default: break
       }
     }
@@ -2000,6 +2028,9 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
     if !self.failedAddresses.isEmpty {
       try visitor.visitRepeatedStringField(value: self.failedAddresses, fieldNumber: 6)
     }
+    try { if let v = self._portSurvey {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2010,6 +2041,42 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
     if lhs.outageBegan != rhs.outageBegan {return false}
     if lhs._crossCheck != rhs._crossCheck {return false}
     if lhs.failedAddresses != rhs.failedAddresses {return false}
+    if lhs._portSurvey != rhs._portSurvey {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireStatus.PortSurvey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = WireStatus.protoMessageName + ".PortSurvey"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}open_nodes\0\u{3}closed_nodes\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedStringField(value: &self.openNodes) }()
+      case 2: try { try decoder.decodeRepeatedStringField(value: &self.closedNodes) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.openNodes.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.openNodes, fieldNumber: 1)
+    }
+    if !self.closedNodes.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.closedNodes, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: WireStatus.PortSurvey, rhs: WireStatus.PortSurvey) -> Bool {
+    if lhs.openNodes != rhs.openNodes {return false}
+    if lhs.closedNodes != rhs.closedNodes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2438,4 +2505,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 24d00d7dd3330a52faf743f16374fa90d8bd6e3d78684f88dea901c047f7d102  peers.proto
+// SHA-256: 4dc73cc717e3f0b7c6d70183a6d79236be0e4528e09f09f419c9840badd3e1ef  peers.proto

@@ -28,12 +28,15 @@ public struct Reachability: Codable, Sendable, Hashable {
   public var crossCheck: CrossCheck?
   /// The addresses that did not answer in the last failed attempt; nil unless attempts fail, and from vipd 0.6.
   public var failedAddresses: [IPAddress]?
+  /// Nil without `failover: true`, without a recent result, and from vipd 0.6.
+  public var portSurvey: PortSurvey?
 
   enum CodingKeys: String, CodingKey {
     case result, detail
     case hasSucceeded = "has_succeeded"
     case crossCheck = "cross_check"
     case failedAddresses = "failed_addresses"
+    case portSurvey = "port_survey"
     case outageBegan = "outage_began"
   }
 

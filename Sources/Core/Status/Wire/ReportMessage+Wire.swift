@@ -104,6 +104,9 @@ extension Reachability {
       outageBegan: wire.outageBegan == 0 ? nil : Int(wire.outageBegan),
       crossCheck: wire.hasCrossCheck ? CrossCheck(openNodes: wire.crossCheck.openNodes) : nil)
     if !wire.failedAddresses.isEmpty { failedAddresses = wire.failedAddresses.compactMap { IPAddress($0) } }
+    if wire.hasPortSurvey {
+      portSurvey = PortSurvey(openNodes: wire.portSurvey.openNodes, closedNodes: wire.portSurvey.closedNodes)
+    }
   }
 
   fileprivate var wire: WireStatus.Reachability {
@@ -114,6 +117,10 @@ extension Reachability {
     wire.outageBegan = UInt32(clamping: outageBegan ?? 0)
     if let crossCheck { wire.crossCheck.openNodes = crossCheck.openNodes }
     wire.failedAddresses = failedAddresses?.map(\.description) ?? []
+    if let portSurvey {
+      wire.portSurvey.openNodes = portSurvey.openNodes
+      wire.portSurvey.closedNodes = portSurvey.closedNodes
+    }
     return wire
   }
 }

@@ -121,6 +121,11 @@ extension NodeReport {
       if let open = role.reachability?.crossCheck?.openNodes {
         role.reachability?.crossCheck = CrossCheck(openNodes: nodes.intersection(open).sorted())
       }
+      if let survey = role.reachability?.portSurvey {
+        role.reachability?.portSurvey = PortSurvey(
+          openNodes: nodes.intersection(survey.openNodes).sorted(),
+          closedNodes: nodes.intersection(survey.closedNodes).sorted())
+      }
       return role
     }
     return report

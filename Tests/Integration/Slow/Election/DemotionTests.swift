@@ -141,6 +141,9 @@ struct DemotionTests {
       #expect(try !cluster.vipctl("move", "n1", on: "n2").status.isSuccess)
       try await cluster.restart("n1")
       try await cluster.awaitStatus(on: "n1", saying: "WARNING", "n1: demoted, because", "n3, ready")
+      try await cluster.wait(until: "n2 has tried the other nodes' ports") {
+        try cluster.router(on: "n2").reachability?.portSurvey == PortSurvey(openNodes: ["n3"], closedNodes: ["n1"])
+      }
       try await cluster.expectMove(from: "n2", to: "n3") { try cluster.testbed.killHost(cluster["n2"]) }
       try cluster["n1"].openInput()
       try await cluster.expectMove(from: "n3", to: "n1") { try cluster.command("resume", on: "n1") }

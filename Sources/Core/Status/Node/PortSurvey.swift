@@ -1,0 +1,33 @@
+/// One node's result of connecting to the port of `verify` on the other nodes' own addresses. A node in neither list
+/// was not tried.
+///
+/// With `failover: true`, each node repeats this all the time. Unlike a ``CrossCheck``, it never helps to begin a
+/// demotion: a port that was open some seconds ago may have been closed on all nodes since.
+public struct PortSurvey: Codable, Sendable, Hashable {
+  public static let interval = Duration.seconds(10)
+  /// How long a result stays valid. If the last one is older, the helper or the host has stalled.
+  public static let maxAge = interval * 2.5
+
+  public var openNodes: [String]
+  public var closedNodes: [String]
+
+  public init(openNodes: [String], closedNodes: [String]) {
+    self.openNodes = openNodes
+    self.closedNodes = closedNodes
+  }
+
+  enum CodingKeys: String, CodingKey {
+    case openNodes = "open_nodes"
+    case closedNodes = "closed_nodes"
+  }
+}
+
+/// What the other live nodes' surveys say about the port on one node's own address.
+enum PortState {
+  /// No node has tried the port.
+  case unknown
+  /// At least one node can connect.
+  case open
+  /// All nodes that have tried the port have failed.
+  case closed
+}
