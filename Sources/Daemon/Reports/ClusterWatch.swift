@@ -41,6 +41,7 @@ public actor ClusterWatch {
   private var isAwaitingStatus = false
 
   private var demotionRule = DemotionRule()
+  private var demotionExpiry = DemotionExpiry()
   /// Whether this node has been asked to connect to any standby.
   private var isCrossChecking = false
   private var historyWriter = HistoryWriter()
@@ -158,6 +159,7 @@ public actor ClusterWatch {
       let demotion = change == .demote ? Demotion(cause: view.causeOfDemotion(in: vrid)) : nil
       source.perform(.setDemotion(demotion, in: vrid))
     }
+    for vrid in demotionExpiry.evaluate(view.expiryEvidence, at: .now()) { source.perform(.setDemotion(nil, in: vrid)) }
   }
 
   private func updateServiceStatus(_ line: String) {

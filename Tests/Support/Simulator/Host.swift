@@ -33,6 +33,7 @@ public struct Host: Sendable {
   var isPortOpen = true
   var verifyAttempts: [VRID: VerifyAttempts] = [:]
   var demotionRule = DemotionRule()
+  var demotionExpiry = DemotionExpiry()
   /// vipd got SIGTERM, and waits for successors.
   var isStopping = false
   /// Saved to files, so that they outlive vipd.
@@ -142,8 +143,9 @@ public struct Host: Sendable {
   mutating func loseProcess() {
     vipd = nil
     (reconciler, wanted, announcements, isReconcilerHanging) = (Reconciler(), nil, [], false)
-    verifyAttempts = [:]
+    for vrid in verifyAttempts.keys { verifyAttempts[vrid]?.forget() }
     demotionRule = DemotionRule()
+    demotionExpiry = DemotionExpiry()
     isStopping = false
     isUDPRefused = false
     startsAgain = false

@@ -1,8 +1,10 @@
-// `verify: {failover: true}` in virtual time. Connections and status reports are modeled, and `DemotionRule` is the
-// real one.
+// `verify: {failover: true}` in virtual time. Connections and status reports are modeled, and `DemotionRule` and
+// `DemotionExpiry` are the real ones.
 
 import Failover
 import NetworkTypes
+import Peers
+import RouterTypes
 import VRRP
 
 /// One node's attempts to connect to the addresses of one virtual router.
@@ -22,7 +24,7 @@ struct VerifyAttempts: Sendable {
     }
   }
 
-  /// A node cannot verify the addresses while it has them.
+  /// Drops the result when the node gets the addresses, or its vipd exits. An earlier success stays known.
   mutating func forget() {
     failuresInARow = 0
     result = .unknown
@@ -35,6 +37,7 @@ extension Simulation {
     let running = hosts.indices.filter { hosts[$0].vipd != nil && !hosts[$0].isFrozen }
     for node in running { tryAddresses(from: node) }
     for node in running { runDemotionRule(on: node) }
+    for node in running { expireDemotions(on: node) }
   }
 
   private mutating func tryAddresses(from node: Int) {
@@ -64,6 +67,21 @@ extension Simulation {
     for (vrid, change) in hosts[node].demotionRule.evaluate(held, at: now).sorted(by: { $0.key < $1.key }) {
       deliver(.demotion(change == .demote ? Demotion(cause: "it was unreachable") : nil, in: vrid), to: node)
     }
+  }
+
+  private mutating func expireDemotions(on node: Int) {
+    guard let vipd = hosts[node].vipd else { return }
+    var demotions: [VRID: DemotionExpiry.Evidence] = [:]
+    for router in vipd.routers where router.participation.demotion != nil {
+      let livePeers = vipd.members.filter { $0.isConfigured && $0.isAlive(at: now) }
+      let observers = livePeers.map { networks.number(of: $0.node) }.filter { peer in
+        hosts[peer].configurations.contains { $0.vrid == router.vrid }
+      }
+      demotions[router.vrid] = DemotionExpiry.Evidence(
+        checksPass: vipd.conditions.failedTrackers(of: router.configuration).isEmpty,
+        isPortOpen: observers.contains { canConnect(from: $0, to: node) })
+    }
+    for vrid in hosts[node].demotionExpiry.evaluate(demotions, at: now) { deliver(.demotion(nil, in: vrid), to: node) }
   }
 
   private func evidence(in router: RouterController, of vipd: Node, on holder: Int) -> DemotionRule.Evidence {

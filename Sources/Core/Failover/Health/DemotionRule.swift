@@ -7,8 +7,8 @@
 // 2. No standby can connect to the address, although some node has reached it before.
 // 3. Some node can connect to the same port on a standby's own address. Otherwise a move would not help.
 //
-// It ends when a standby has reached the address on the demoted node for two seconds. An open port on a demoted standby
-// is not enough: an overloaded node recovers as soon as the clients have left, so the address would flap.
+// It ends when a standby has reached the address on the demoted node for two seconds. `DemotionExpiry` ends it
+// without that proof, but only after ten minutes.
 //
 // The rule runs outside of `Node`, because its evidence comes from status reports, which the VRRP thread never decodes.
 

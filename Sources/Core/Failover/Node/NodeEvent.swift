@@ -35,7 +35,7 @@ public enum NodeEvent: Sendable {
   case drain(Drain?)
   /// A drain has failed, so the previous drain state is restored. Unlike `vipctl resume`, this changes nothing else.
   case drainFailed(restoring: Drain?)
-  /// ``DemotionRule`` demotes this node in a virtual router, or ends its demotion (nil).
+  /// ``DemotionRule`` demotes this node in a virtual router. With nil, it or ``DemotionExpiry`` ends the demotion.
   case demotion(Demotion?, in: VRID)
   /// An admin wants these virtual routers on the node with this name.
   case move(Set<VRID>, to: String)

@@ -103,8 +103,9 @@ extension RouterController {
     case .hooks(let progress): hooks.progress = progress
     case .demotion(let demotion):
       // Check that the decision still applies. `DemotionRule` runs on another thread, so the addresses may have moved
-      // in the meantime.
-      guard isActive, configuration.demotionStep != nil, demotion != participation.demotion else { break }
+      // in the meantime. Only a holder is demoted, but a demotion also ends on a standby.
+      let appliesToRole = isActive || demotion == nil
+      guard appliesToRole, configuration.demotionStep != nil, demotion != participation.demotion else { break }
       health.setDemotion(demotion, &outbox)
       reporter.logDemotion(demotion, inputs, &outbox)
     case .notSent(let problem, let family, let isTotal):

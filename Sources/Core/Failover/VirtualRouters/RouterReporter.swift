@@ -92,7 +92,7 @@ struct RouterReporter: Sendable {
   }
 
   func logDemotion(_ demotion: Demotion?, _ inputs: RouterInputs, _ outbox: inout Outbox) {
-    let change = demotion.map { "demoted, because \($0.cause)" } ?? "no longer demoted, because a standby reaches it"
+    let change = demotion.map { "demoted, because \($0.cause)" } ?? "no longer demoted, because a peer reaches it"
     let text = "\(inputs.configuration.name): \(inputs.nodeName) is \(change)"
     outbox.log(demotion == nil ? .notice : .warning, text)
     outbox.publish(.address, text, about: inputs.configuration.name)

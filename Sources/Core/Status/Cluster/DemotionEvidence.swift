@@ -1,4 +1,4 @@
-// Translates the nodes' reports into the input of `DemotionRule`, and the rule's verdict into words.
+// Translates the nodes' reports into the input of `DemotionRule` and `DemotionExpiry`, and a verdict into words.
 
 import Failover
 import VRRP
@@ -11,6 +11,18 @@ extension ClusterView {
       held[election.vrid] = cluster.demotionEvidence(in: election)
     }
     return held
+  }
+
+  /// The evidence for each virtual router in which this node is demoted.
+  public var expiryEvidence: [VRID: DemotionExpiry.Evidence] {
+    var demotions: [VRID: DemotionExpiry.Evidence] = [:]
+    for election in cluster.local.elections {
+      guard let own = cluster.member(cluster.local.name, in: election.name), own.isDemoted else { continue }
+      demotions[election.vrid] = DemotionExpiry.Evidence(
+        checksPass: own.role.checks != .failing,
+        isPortOpen: cluster.portState(of: own.node, in: election.name) == .open)
+    }
+    return demotions
   }
 
   /// The cause of a demotion that begins now: `10.0.10.39 was unreachable: port 443 times out from web2 and web3`.

@@ -55,7 +55,8 @@ extension StatusSnapshot {
     guard let demotion = router.participation.demotion else { return nil }
     return Problem(
       .demoted, virtualRouter: router.configuration.name, "demoted, because \(demotion.cause)",
-      advice: "check its service and its firewall; after the repair, run `vipctl resume` on \(name)")
+      advice: "check its service and its firewall; after the repair, wait ten minutes or run `vipctl resume` on \(name)"
+    )
   }
 
   // MARK: Its roles
