@@ -144,6 +144,8 @@ extension Problem.Kind {
   public static let cutOff: Self = "cut_off"
   /// The successor is healthy, but not ready to take over, for example because it receives no advertisements.
   public static let unreadyStandby: Self = "unready_standby"
+  /// With `failover: true`: no node has been able to connect to the port on a healthy standby for a minute.
+  public static let closedPort: Self = "closed_port"
   /// The nodes do not all use the same cluster file.
   public static let differentFiles: Self = "different_files"
   public static let silentNode: Self = "silent_node"

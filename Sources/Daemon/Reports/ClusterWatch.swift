@@ -42,6 +42,7 @@ public actor ClusterWatch {
 
   private var demotionRule = DemotionRule()
   private var demotionExpiry = DemotionExpiry()
+  private var closedPorts = ClosedPortWatch()
   /// Whether this node has been asked to connect to any standby.
   private var isCrossChecking = false
   private var historyWriter = HistoryWriter()
@@ -125,6 +126,7 @@ public actor ClusterWatch {
       guard isRunning else { return }
       let view = refresh(local)
       updateDemotions(in: view)
+      closedPorts.update(with: view, at: .now())
       let isAlertPending = source.updateAlerts(with: view)
       scheduleRefresh(in: interval(after: view.summary, isAlertPending: isAlertPending))
     }
@@ -133,7 +135,8 @@ public actor ClusterWatch {
   private func interval(after summary: ClusterSummary, isAlertPending: Bool) -> TimeAmount {
     if isRefreshDue || demotionRule.isConfirming { return Self.minInterval }
     let isSettling = summary.addresses.contains(where: \.hasJustMoved)
-    let isQuiet = !isSettling && !isAlertPending && summary.problems.isEmpty
+    let isCounting = isAlertPending || closedPorts.isCounting
+    let isQuiet = !isSettling && !isCounting && summary.problems.isEmpty
     return isQuiet ? Self.quietInterval : Self.problemInterval
   }
 
@@ -223,7 +226,7 @@ public actor ClusterWatch {
     let log = history.log
     return ClusterView(
       local, reports: reports, history: log.moves, earlierTenures: log.earlierTenures(localNode: local.name),
-      wallClock: .wallClock)
+      closedPorts: closedPorts.confirmed, wallClock: .wallClock)
   }
 
   // MARK: The log

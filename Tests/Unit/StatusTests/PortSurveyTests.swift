@@ -15,6 +15,7 @@ struct PortSurveyTests {
 
     init() {
       local.elections[0].failsOver = true
+      local.elections[0].verifiedPort = 443
       local.report.survey(open: ["swarm3"], closed: ["swarm2"])
       successor.report.survey(open: ["swarm1", "swarm3"])
       other.report.survey(open: ["swarm1"], closed: ["swarm2"])
@@ -68,6 +69,42 @@ struct PortSurveyTests {
       !expiry.evaluate(situation.view.expiryEvidence, at: Instant(sinceBoot: .seconds(second))).isEmpty
     }
     #expect(expirations == [false, false, row.applies, false, false])
+  }
+
+  /// The status in a situation, after the watch has seen the situations of a timeline at their seconds.
+  private func summary(in present: Situation, after timeline: [(Int, Situation)]) -> ClusterSummary {
+    var watch = ClosedPortWatch()
+    for (second, situation) in timeline { watch.update(with: situation.view, at: Instant(sinceBoot: .seconds(second))) }
+    return clusterView(present.local, reports: present.reports, closedPorts: watch.confirmed).summary
+  }
+
+  @Test("A standby whose port has been closed for a minute is a warning, and is not ready")
+  func warning() {
+    let closed = Situation()
+    #expect(summary(in: closed, after: [(0, closed), (59, closed)]).level == .ok)
+    let status = summary(in: closed, after: [(0, closed), (60, closed)])
+    #expect(status.firstLine == "WARNING: port 443 is closed on swarm2; 10.0.10.39 is healthy; swarm1 holds it")
+    #expect(status.problems.map(\.kind) == [.closedPort])
+    #expect(status.addresses[0].nextInWords == "swarm2, not ready: port 443 is closed")
+  }
+
+  static let warningRows: [Row] = [
+    Row("it is not next", applies: true) { $0.local.elections[0].successor = "swarm3" },
+    Row("one node has no result", applies: true) { $0.other.report.roles[0].reachability?.portSurvey = nil },
+    Row("one node can connect") { $0.other.report.survey(open: ["swarm1", "swarm2"]) },
+    Row("the holder's port is closed too") { $0.closeLocalPort() },
+    Row("a database's address") { $0.local.elections[0].followsPrimary = true },
+    Row("its proxy is being updated") { $0.successor = report(priority: 50, problem: "proxy fails") },
+    Row("it is drained") { $0.successor = report(priority: 1, isDrained: true) },
+    Row("it reboots") { $0.successor.age = .seconds(9) },
+  ]
+
+  @Test("The warning ends with any of its conditions, and the minute then begins again", arguments: warningRows)
+  func warningConditions(_ row: Row) {
+    let closed = Situation()
+    let during = summary(in: row.situation, after: [(0, closed), (60, closed)])
+    let afterward = summary(in: closed, after: [(0, closed), (60, row.situation), (61, closed)])
+    for status in [during, afterward] { #expect(status.problems.map(\.kind).contains(.closedPort) == row.applies) }
   }
 }
 

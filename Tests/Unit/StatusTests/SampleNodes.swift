@@ -17,14 +17,15 @@ func ip(_ host: Int) -> IPAddress {
 }
 
 /// The view of a node that hears each node with a recent report.
-func clusterView(_ local: LocalState, reports: [String: ClusterView.KnownReport], history: [HistoryEntry] = [])
-  -> ClusterView
-{
+func clusterView(
+  _ local: LocalState, reports: [String: ClusterView.KnownReport], history: [HistoryEntry] = [],
+  closedPorts: Set<ClosedPortWatch.Standby> = []
+) -> ClusterView {
   var local = local
   for (index, peer) in local.peers.enumerated() {
     if let age = reports[peer.name]?.age, age < .milliseconds(2500) { local.peers[index].contact = .hellos }
   }
-  return ClusterView(local, reports: reports, history: history, wallClock: wallClock)
+  return ClusterView(local, reports: reports, history: history, closedPorts: closedPorts, wallClock: wallClock)
 }
 
 /// By default, swarm1 has held `ingress` for an hour.

@@ -32,7 +32,7 @@ struct AddressDiagnosis {
     // Prefer reporting an orphaned address: a standby with a different configuration verifies different addresses, so
     // its failed verification would only be a symptom.
     let unreachable = orphanedAddress(unknownTo: holder) ?? failedVerification(of: holder)
-    return [unreachable, unreadyStandby].compactMap(\.self)
+    return [unreachable, unreadyStandby].compactMap(\.self) + location.closedStandbys.map(closedPort)
   }
 
   private func failedVerification(of holder: String) -> Problem? {
@@ -196,12 +196,21 @@ struct AddressDiagnosis {
 
   // MARK: Problems of the successor
 
+  private func closedPort(on standby: String) -> Problem {
+    let port = election.verifiedPortInWords
+    return Problem(
+      .closedPort, node: standby, virtualRouter: router, subject: port,
+      "no other node can connect to \(port) there, so clients may get no answer if it takes over",
+      advice: "check its service and its firewall; if the service runs only on the holder, remove `failover`")
+  }
+
   private var unreadyStandby: Problem? {
     guard let reason = location.successor.reason else { return nil }
     if onlyHolderHasLabel { return location.problem(.unreadyStandby, .warning, "it has no standby (\(reason))") }
     guard case .notReady(let next, _) = location.successor else { return nil }
-    // Skip a successor that has a fault, because that fault is already listed among the node's problems.
+    // Skip a successor that has a fault or a closed port, because that is already listed among the node's problems.
     guard cluster.member(next, in: router)?.role.fault == nil else { return nil }
+    guard !location.closedStandbys.contains(next) else { return nil }
     var problem = location.problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")
     problem.subject = next
     return problem

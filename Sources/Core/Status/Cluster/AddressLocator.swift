@@ -17,6 +17,8 @@ struct AddressLocation {
   let checks: CheckSummary?
   let outsideView: OutsideView?
   let isPinned: Bool
+  /// The healthy standbys whose port has been closed for a minute.
+  let closedStandbys: [String]
 
   /// Creates a problem whose text begins with the address.
   func problem(_ kind: Problem.Kind, _ severity: Problem.Severity, _ text: String, advice: String? = nil) -> Problem {
@@ -33,11 +35,13 @@ struct AddressLocator {
   private let cluster: ClusterReports
   private let election: ElectionState
   private let members: [ReportedRole]
+  private let closedStandbys: [String]
 
-  init(of election: ElectionState, in cluster: ClusterReports) {
+  init(of election: ElectionState, in cluster: ClusterReports, closedPorts: Set<ClosedPortWatch.Standby>) {
     self.cluster = cluster
     self.election = election
     members = cluster.reportedRoles(of: election.name)
+    closedStandbys = cluster.closedStandbys(in: election).filter(closedPorts.contains).map(\.node)
   }
 
   private var router: String { election.name }
@@ -50,7 +54,8 @@ struct AddressLocator {
     return AddressLocation(
       virtualRouter: router, addresses: shownAddresses, service: election.service, holders: holders, since: since,
       successor: successorStatus(holders: holders), checks: holderRole?.checks,
-      outsideView: outsideView(holders: holders, tenure: since), isPinned: holderRole?.isPinned ?? false)
+      outsideView: outsideView(holders: holders, tenure: since), isPinned: holderRole?.isPinned ?? false,
+      closedStandbys: closedStandbys)
   }
 
   /// The addresses without prefix lengths. Link-local ones are shown only if there are no others.
@@ -125,6 +130,7 @@ struct AddressLocator {
   /// Why the successor is not ready; nil if it is ready.
   private func obstacle(for next: ReportedRole, toReplacing holder: String, isSplitBrain: Bool) -> String? {
     if let problem = next.role.fault?.text { return problem }
+    if closedStandbys.contains(next.node) { return "\(election.verifiedPortInWords) is closed" }
     return isSplitBrain ? nil : mismatch(of: next, with: holder)
   }
 

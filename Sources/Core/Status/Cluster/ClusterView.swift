@@ -36,15 +36,17 @@ public struct ClusterView: Sendable {
   /// - Parameters:
   ///   - reports: the other nodes' reports, by node name.
   ///   - earlierTenures: from ``HistoryLog/earlierTenures(localNode:)``.
+  ///   - closedPorts: from ``ClosedPortWatch/confirmed``.
   ///   - wallClock: the time since 1970.
   public init(
     _ local: LocalState, reports: [String: KnownReport], history: [HistoryEntry] = [],
-    earlierTenures: [String: EarlierTenure] = [:], wallClock: Duration
+    earlierTenures: [String: EarlierTenure] = [:], closedPorts: Set<ClosedPortWatch.Standby> = [], wallClock: Duration
   ) {
     let cluster = ClusterReports(local, peerReports: reports, wallClock: wallClock)
     let diagnoses = local.elections.map { election in
       AddressDiagnosis(
-        cluster: cluster, election: election, location: AddressLocator(of: election, in: cluster).location)
+        cluster: cluster, election: election,
+        location: AddressLocator(of: election, in: cluster, closedPorts: closedPorts).location)
     }
     let problems = diagnoses.flatMap(\.problems) + NodeDiagnosis(cluster: cluster).problems
     let anHourAgo = (wallClock - .seconds(3600)).timestamp()

@@ -34,7 +34,10 @@ struct Headline {
   /// `; no standby is ready`. Empty if each held address has a ready standby, or may have one.
   private var standbyClause: String {
     let exposed = summary.addresses.filter { address in
-      !address.holders.isEmpty && !address.isReady && !address.successor.isUnknown
+      // A closed port does not change the order of succession, so a ready standby may follow that successor.
+      let hasClosedSuccessor = summary.problems.contains { $0.kind == .closedPort && $0.node == address.next }
+      let mayHaveStandby = address.isReady || address.successor.isUnknown || hasClosedSuccessor
+      return !address.holders.isEmpty && !mayHaveStandby
     }
     guard let first = exposed.first else { return "" }
     if exposed.count == summary.addresses.count { return "; no standby is ready" }

@@ -30,6 +30,7 @@ extension Problem {
     case .severalPrimaries: "two nodes are the primary of the database at \(address)"
     case .cutOff: "\(node) has lost its network"
     case .unreadyStandby: "the successor for \(address) is not ready"
+    case .closedPort: "\(subject ?? "the port") is closed on \(all)"
     case .silentNode: "\(all) \(nodes.count > 1 ? "do" : "does") not answer"
     case .stoppedNode: "vipd is stopped on \(all)"
     case .plainVRRP: "no vipd messages arrive from \(all)"

@@ -16,8 +16,9 @@ extension StatusSnapshot {
     let related = [name] + peers.map(\.name)
     // A node that was removed from the configuration reports only on itself.
     let nodeNames = inFile.contains(name) ? inFile.filter(related.contains) : [name]
-    let withFailover = Set(configuration.virtualRouters.filter { $0.verify?.failsOver == true }.map(\.vrid))
-    let elections = routers.map { election(of: $0, failsOver: withFailover.contains($0.vrid)) }
+    var verifyOptions: [VRID: ClusterConfiguration.VerifyOptions] = [:]
+    for router in configuration.virtualRouters { verifyOptions[router.vrid] = router.verify }
+    let elections = routers.map { election(of: $0, verify: verifyOptions[$0.vrid]) }
     return LocalState(
       name: name, report: report, uptime: daemon.uptime, file: daemon.file, nodeNames: nodeNames,
       elections: elections, peers: peers)
@@ -25,7 +26,7 @@ extension StatusSnapshot {
 
   // MARK: Elections
 
-  private func election(of router: RouterController, failsOver: Bool) -> ElectionState {
+  private func election(of router: RouterController, verify: ClusterConfiguration.VerifyOptions?) -> ElectionState {
     let configuration = router.configuration
     return ElectionState(
       name: configuration.name,
@@ -34,7 +35,8 @@ extension StatusSnapshot {
       interval: configuration.interval.duration,
       service: configuration.service,
       followsPrimary: configuration.trackers.contains(where: \.isPrimary),
-      failsOver: failsOver,
+      failsOver: verify?.failsOver == true,
+      verifiedPort: verify?.check.port,
       since: now - router.roleHistory.since,
       holders: router.holders(at: now),
       successor: router.nextHolder(at: now),

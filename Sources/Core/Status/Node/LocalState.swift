@@ -34,6 +34,8 @@ struct ElectionState: Sendable {
   var followsPrimary = false
   /// Whether `verify` has `failover: true`.
   var failsOver = false
+  /// The port of `verify`; nil without that key.
+  var verifiedPort: UInt16?
   /// For how long this node has been in its state.
   var since: Duration
   /// The nodes that hold the addresses: usually one.
@@ -50,6 +52,9 @@ struct ElectionState: Sendable {
   var areHooksUnfinished = false
   /// An address that this host lacks although this node is the holder.
   var missing: (address: InterfaceAddress, cause: String?)?
+
+  /// `port 443`, for messages.
+  var verifiedPortInWords: String { verifiedPort.map { "port \($0)" } ?? "the port" }
 }
 
 /// Another node's state in a virtual router, and for how long it has had it.

@@ -97,6 +97,7 @@ struct DaemonFindings: Sendable {
     case .stateDisk: "failover works without it, but a drained node may take the address back after a restart"
     case .failedScript: "its work may be incomplete"
     case .cutOff: "the others cannot reach this node"
+    case .closedPort: "the election ignores this, so the address may still move there"
     case .unreadyStandby: "if the holder fails now, clients may get no answer"
     case .silentNode, .stoppedNode, .plainVRRP: "it may not take over if the holder fails"
     case .noKey, .wrongKey:
@@ -121,6 +122,7 @@ struct DaemonFindings: Sendable {
     case .silentNode, .stoppedNode, .plainVRRP: [serviceCommand]
     case .wrongKey: ["vipctl status --details"]
     case .noKey, .exposedSecret, .stateDisk, .restartNeeded, .unreadableFile: []
+    case .closedPort: ["ss --listening --tcp --numeric"]
     case .label: ["docker ps --all"]
     case .drainedNode, .demoted: ["vipctl history"]
     case .severalHolders, .splitBrain: [Problem.showAdvertisements]
