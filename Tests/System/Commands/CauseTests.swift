@@ -50,6 +50,8 @@ struct CauseTests {
       #expect(try cluster.vipctl("resume", on: "n1").output == "n1 was not drained\n\(hint)\n")
       let refusal = try cluster.vipctl("move", "n2", on: "n1")
       #expect(refusal.status == .exited(1) && refusal.output.contains(hint))
+      let drain = try cluster.vipctl("drain", on: "n1")
+      #expect(drain.status == .exited(1) && drain.output.contains(hint))
     }
   }
 

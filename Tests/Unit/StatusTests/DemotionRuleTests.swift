@@ -179,6 +179,34 @@ struct DemotionRuleTests {
     #expect(AlertMessage(situation.view, cluster: "web").status.contains(finding))
   }
 
+  @Test("In an outage, the status advises only commands that can move the address")
+  func advice() {
+    var situation = Situation()
+    func expectAdvice(endingIn ending: String) {
+      let advice = situation.view.summary.problems.first?.fix.advice ?? ""
+      #expect(advice.hasSuffix(ending))
+    }
+    expectAdvice(endingIn: "`vipctl drain` there moves the address")
+    situation.changeStandbys { $0.report.roles[0].fault = .init("proxy fails", .outage) }
+    expectAdvice(endingIn: "the firewall on swarm1")
+
+    situation.changeStandbys { standby in
+      standby.report.roles[0].fault = .init("it is demoted", .harmless)
+      standby.report.health.problems = [Problem(.demoted, virtualRouter: "ingress", "demoted")]
+    }
+    expectAdvice(endingIn: "`vipctl resume` on swarm2 to end its demotion, and then `vipctl drain` on swarm1")
+    situation.demoteHolder()
+    situation.local.report.roles[0].fault = .init("it is demoted", .harmless)
+    expectAdvice(endingIn: "`vipctl resume` on swarm2 to end its demotion")
+    situation.other.result?.portSurvey = PortSurvey(openNodes: [], closedNodes: ["swarm2"])
+    expectAdvice(endingIn: "`vipctl resume` on swarm3 to end its demotion")
+
+    situation.local.report.roles[0].fault = .init("proxy fails", .outage)
+    expectAdvice(endingIn: "`vipctl resume` on swarm3 to end its demotion")
+    situation.other.report.isDrained = true
+    expectAdvice(endingIn: "`vipctl resume` on swarm3 if its maintenance is over")
+  }
+
   @Test("A cross-check reaches the holder, also if no node is open", arguments: [nil, [], ["swarm2"]])
   func wire(openNodes: [String]?) {
     var known = Situation().other

@@ -36,16 +36,49 @@ struct AddressDiagnosis {
   }
 
   private func failedVerification(of holder: String) -> Problem? {
-    var problem = location.outsideView?.problem(of: location, on: holder)
+    guard var problem = location.outsideView?.problem(of: location, on: holder) else { return nil }
+    if problem.kind == .unreachable { problem.fix.advice = advice(forUnreachable: holder) }
     guard let evidence = cluster.demotionEvidence(in: election),
       case .withheld(let reason) = DemotionRule.verdict(on: evidence)
     else { return problem }
-    problem?.text += "; `failover` does not act, because \(reason.clause)"
-    // No standby is known to be better, so the usual advice to drain the holder could cause an outage.
-    if !evidence.hasOpenStandby || evidence.isDemoted {
-      problem?.fix.advice = "check the service and the firewall on all nodes"
+    problem.text += "; `failover` does not act, because \(reason.clause)"
+    // If no standby is known to be better, the advice to move the address could cause an outage.
+    let hasRunOutOfStandbys = evidence.isDemoted && standbyToResume == nil
+    if !evidence.hasOpenStandby || hasRunOutOfStandbys {
+      problem.fix.advice = "check the service and the firewall on all nodes"
     }
     return problem
+  }
+
+  // MARK: Advice
+
+  private func advice(forUnreachable holder: String) -> String {
+    let repair = "check the service and the firewall on \(holder)"
+    if let standby = standbyToResume {
+      // A holder that is drained or demoted hands over as soon as a standby is healthy.
+      let needsDrain = cluster.member(holder, in: router)?.role.fault == nil
+      return "\(repair); \(advice(toResume: standby))" + (needsDrain ? ", and then `vipctl drain` on \(holder)" : "")
+    }
+    let mayAcceptDrain = members.contains(where: \.isHealthyStandby) || location.successor.isUnknown
+    return mayAcceptDrain ? "\(repair); `vipctl drain` there moves the address" : repair
+  }
+
+  /// A standby that only a demotion or a drain keeps from serving; nil if there is none, or if another one is healthy.
+  private var standbyToResume: ReportedRole? {
+    guard !members.contains(where: \.isHealthyStandby) else { return nil }
+    let working = members.filter { member in
+      guard !location.holders.contains(member.node) else { return false }
+      let isFit = member.role.checks != .failing && member.role.impact == .harmless
+      return isFit && cluster.portState(of: member.node, in: router) != .closed
+    }
+    // Prefer a demoted node, because an admin may still be working on a drained one.
+    let demoted = working.first { $0.isDemoted && !$0.known.report.isDrained }
+    return demoted ?? working.first(where: \.known.report.isDrained)
+  }
+
+  private func advice(toResume standby: ReportedRole) -> String {
+    let command = "run `vipctl resume` on \(standby.node)"
+    return standby.known.report.isDrained ? "\(command) if its maintenance is over" : "\(command) to end its demotion"
   }
 
   // MARK: The state
@@ -113,7 +146,8 @@ struct AddressDiagnosis {
       return location.problem(.noHolder, .critical, text, advice: "`vipctl resume` on one of them")
     }
     guard let causes = causesOfAllNodes else { return location.problem(.noHolder, .critical, "no node holds it now") }
-    return location.problem(.noHolder, .critical, "no node holds it (\(causes))")
+    return location.problem(
+      .noHolder, .critical, "no node holds it (\(causes))", advice: standbyToResume.map(advice(toResume:)))
   }
 
   /// Why each node cannot hold the addresses; nil if no node reports a cause.
@@ -160,15 +194,13 @@ struct AddressDiagnosis {
     guard let role = cluster.member(holder, in: router)?.role else { return nil }
     guard role.impact == .outage, let cause = role.fault?.text else { return nil }
     let text = "\(holder) holds it, but \(cause)"
-    let drained = members.first { member in
-      member.node != holder && member.known.report.isDrained && member.role.checks != .failing
-    }
-    guard let drained, !location.successor.isReady else {
+    guard let standby = standbyToResume else {
       return location.problem(.unhealthyHolder, .critical, "\(text); \(reasonToStay(of: role))")
     }
+    let condition = standby.known.report.isDrained ? "drained" : "demoted"
     return location.problem(
-      .unhealthyHolder, .critical, "\(text); \(drained.node) passes its checks, but is drained",
-      advice: "if its maintenance is over, run `vipctl resume` there")
+      .unhealthyHolder, .critical, "\(text); \(standby.node) passes its checks, but is \(condition)",
+      advice: advice(toResume: standby))
   }
 
   /// Why an unhealthy holder still has the addresses.

@@ -75,8 +75,6 @@ public struct OutsideView: Codable, Sendable, Hashable {
       let doubt = reachers.isEmpty ? sentence : "the other nodes disagree: \(sentence)"
       return location.problem(.partlyReachable, .warning, "\(holderClause), but \(doubt)")
     }
-    return location.problem(
-      .unreachable, .critical, "\(holderClause), but \(sentence)",
-      advice: "check the service and the firewall on \(holder); `vipctl drain` there moves the address")
+    return location.problem(.unreachable, .critical, "\(holderClause), but \(sentence)")
   }
 }

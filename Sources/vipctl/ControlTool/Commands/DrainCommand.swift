@@ -49,10 +49,18 @@ struct DrainCommand: AsyncParsableCommand {
     let before = try await daemon.client.status()
     if wait != nil { try requireForwarding(in: before) }
     for line in before.successorLines { Terminal.writeToStandardError(line) }
-    let confirmation = try await daemon.client.drain(for: duration?.duration, force: force, wait: wait != nil)
-    Terminal.write(printable(confirmation) + "\n")
+    do {
+      let confirmation = try await daemon.client.drain(for: duration?.duration, force: force, wait: wait != nil)
+      Terminal.write(printable(confirmation) + "\n")
+    } catch {
+      let hints = before.resumeHintsForSuccessors
+      guard !hints.isEmpty else { throw error }
+      for line in ["\(error)"] + hints { Terminal.report(line) }
+      throw ExitCode.failure
+    }
     let moved = before.clusterSummary.addresses.filter { $0.holders.contains(before.node) }
-    try await NewHolderCheck(client: daemon.client, moved: moved, remedy: "`vipctl resume` ends the drain").run()
+    let remedy = "`vipctl resume` on \(before.node) ends the drain"
+    try await NewHolderCheck(client: daemon.client, moved: moved, remedy: remedy, outlastsDemotion: true).run()
     guard let wait else { return }
     try await waitForConnections(atMost: wait.duration, after: before)
     Terminal.write("no connections are left on \(printable(before.node))\n")
@@ -159,6 +167,19 @@ struct ResumeCommand: AsyncParsableCommand {
 }
 
 extension NodeStatus {
+  /// What to run on the drained or demoted nodes, if an address that this node holds has no ready successor.
+  fileprivate var resumeHintsForSuccessors: [String] {
+    let exposed = clusterSummary.addresses.filter { $0.holders.contains(node) && !$0.isReady }
+    let obstacles = clusterSummary.problems.filter { problem in
+      switch problem.kind {
+      case .drainedNode: !exposed.isEmpty
+      case .demoted: exposed.contains { $0.virtualRouter == problem.virtualRouter }
+      default: false
+      }
+    }
+    return obstacles.compactMap(\.node).uniqued.filter { $0 != node }.compactMap(resumeHint)
+  }
+
   /// What to run on a node that is drained or demoted; nil if it is neither. Only the nodes' reports tell those states
   /// from a failed check, so the daemon's own refusals cannot.
   func resumeHint(for node: String) -> String? {

@@ -14,6 +14,8 @@ struct NewHolderCheck {
   let moved: [AddressSummary]
   /// How to undo the command.
   let remedy: String
+  /// Whether the command stays in effect after the new holder is demoted. A drain does, and a move does not.
+  var outlastsDemotion = false
 
   /// Prints a line for each moved virtual router that has `verify`.
   ///
@@ -29,7 +31,7 @@ struct NewHolderCheck {
       let summary = try await client.status().clusterSummary
       // The addresses leave a demoted node, so the results that follow would be about another holder.
       if let demotion = demotions(in: summary).first(where: { !oldDemotions.contains($0) }) {
-        throw CommandFailure(printable("\(demotion)"))
+        throw CommandFailure(printable(outlastsDemotion ? "\(demotion); \(remedy)" : "\(demotion)"))
       }
       addresses = summary.addresses.filter { names.contains($0.virtualRouter) }
     } while .now < end && !addresses.allSatisfy(answersOnNewHolder)

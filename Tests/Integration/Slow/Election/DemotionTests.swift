@@ -58,7 +58,7 @@ struct DemotionTests {
     }
   }
 
-  @Test("A move to a node that is then demoted fails, but that demotion does not fail a later move")
+  @Test("A move or drain to a node that is then demoted fails, but that demotion does not fail a later move")
   func moveToUnreachableNode() async throws {
     try await Cluster.withReachableAddress(file()) { cluster in
       try cluster["n3"].filterInput(closedPort)
@@ -67,6 +67,10 @@ struct DemotionTests {
       try await cluster.holder(is: "n1")
       try await cluster.awaitStatus(on: "n1", saying: "n3: demoted", "reachable from n2")
       try cluster.command("move", "n2", on: "n1")
+
+      try cluster["n1"].filterInput(closedPort)
+      let drain = try cluster.vipctl("drain", on: "n2")
+      #expect(drain.status == .exited(1) && drain.output.contains("`vipctl resume` on n2"), "\(drain.output)")
     }
   }
 
@@ -131,6 +135,8 @@ struct DemotionTests {
       for node in ["n2", "n3", "n1"] { try await cluster.holder(is: node) }
       try await cluster.expectOnlyDemotions(of: ["n1", "n2", "n3"])
       #expect(cluster["n1"].holds(Cluster.address))
+      let drain = try cluster.vipctl("drain", on: "n1")
+      #expect(drain.status == .exited(1) && drain.output.contains("`vipctl resume` on n2"), "\(drain.output)")
     }
   }
 
