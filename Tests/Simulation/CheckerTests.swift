@@ -87,6 +87,16 @@ struct CheckerTests {
     #expect(harness.violations(of: AgreementChecker(), steps) == [])
   }
 
+  @Test("A lasting demotion is reported, unless the port is still closed", arguments: [true, false])
+  func lastingDemotion(isOpen: Bool) throws {
+    var harness = try CheckerHarness()
+    let steps: [(Int, [TraceEvent])] = [
+      (0, harness.starts("a") + harness.starts("b")), (10, [.noticed("a", .demoted(harness.vrid, true))]),
+      (20, [.incident(.port("a", isOpen: isOpen))]), (700, []),
+    ]
+    #expect(harness.violations(of: DemotionChecker(), steps).count == (isOpen ? 1 : 0))
+  }
+
   @Test("Two holders are reported")
   func agreementBroken() throws {
     var both = try CheckerHarness()

@@ -105,5 +105,6 @@ struct DefaultFileTests {
       #expect(try Scenario(text: scenario.text) == scenario)
     }
     #expect(defaults.contains { $0.text.contains("notify start") })
+    #expect(scenarios.contains { $0.text.contains("demotion") && $0.text.contains(": port ") })
   }
 }

@@ -57,7 +57,7 @@ public struct CheckedSimulation: Sendable {
     [
       AgreementChecker(), AddressChecker(), StabilityChecker(), AdvertisementChecker(), HandOverChecker(),
       NeighborChecker(), RivalryChecker(), OneHolderChecker(), BlockedVRRPChecker(),
-      NetworkChecker(),
+      NetworkChecker(), DemotionChecker(),
     ]
   }
 

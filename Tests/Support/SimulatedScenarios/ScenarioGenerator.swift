@@ -27,7 +27,8 @@ public struct ScenarioGenerator {
   /// Reloads of a changed file that the remaining nodes have not done yet.
   private var rollout: [Scenario.Happening] = []
 
-  /// Even seeds have a default file. A third of all scenarios have notify scripts.
+  /// Even seeds have a default file. A third of all scenarios have notify scripts, and about an eighth have
+  /// `failover: true` and closed ports.
   ///
   /// - Parameter seed: for generating the scenario, and for running it.
   public static func scenario(seed: UInt64) -> Scenario {
@@ -38,6 +39,10 @@ public struct ScenarioGenerator {
       scenario.blueprint.routers[index].keepsConnections = random.happens(perMille: 500)
     }
     if random.happens(perMille: 333) { scenario.addScripts(using: &random) }
+    if fileKind == .tuned, scenario.canAffordDemotions {
+      var random = SplitMix64(seed: ~seed.byteSwapped)
+      if random.one(of: [false, true]) { scenario.addDemotions(using: &random) }
+    }
     return scenario
   }
 

@@ -146,6 +146,7 @@ public struct Host: Sendable {
     for vrid in verifyAttempts.keys { verifyAttempts[vrid]?.forget() }
     demotionRule = DemotionRule()
     demotionExpiry = DemotionExpiry()
+    hasOwnTrouble = false
     isStopping = false
     isUDPRefused = false
     startsAgain = false

@@ -1,0 +1,55 @@
+import NetworkTypes
+import RouterTypes
+import Simulator
+import VRRP
+
+/// Checks that demotions end without an admin: some time after the last injected event, no node is demoted whose checks
+/// pass, and to whose port a peer can connect.
+struct DemotionChecker: Checker {
+  /// Ten minutes, and a margin for a demotion that begins just after the last repair.
+  static let timeLimit = Duration.seconds(630)
+
+  private var demoted: Set<Place> = []
+  /// The nodes whose port is closed.
+  private var closedNodes: Set<String> = []
+  private var lastIncident = Instant(sinceBoot: .zero)
+
+  mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
+    for event in step.trace { record(event, at: step.time) }
+    guard step.time >= lastIncident + Self.timeLimit, model.carriesVRRP else { return [] }
+    let overdue = demoted.filter { isRepaired($0, model) }
+    demoted.subtract(overdue)
+    return overdue.map { "\($0.node), VRID \($0.vrid): still demoted long after its repair" }.sorted()
+  }
+
+  private mutating func record(_ event: TraceEvent, at time: Instant) {
+    if case .incident = event { lastIncident = time }
+    switch event {
+    case .noticed(let node, .demoted(let vrid, true)): demoted.insert(Place(node: node, vrid: vrid))
+    case .noticed(let node, .demoted(let vrid, false)): demoted.remove(Place(node: node, vrid: vrid))
+    // A boot or a resume ends all demotions of a node.
+    case .incident(.crash(let node)), .noticed(let node, .drained(isForced: nil)):
+      demoted = demoted.filter { $0.node != node }
+    case .incident(.port(let node, isOpen: false)): closedNodes.insert(node)
+    case .incident(.port(let node, isOpen: true)): closedNodes.remove(node)
+    default: break
+    }
+  }
+
+  private func isRepaired(_ place: Place, _ model: ClusterModel) -> Bool {
+    guard let node = model[place.node], let configuration = node.configuration(of: place.vrid) else { return false }
+    let checksPass = configuration.trackers.allSatisfy { node.trackers[$0.tracker] == true }
+    guard checksPass, !closedNodes.contains(node.name) else { return false }
+    return model.nodes.contains { peer in
+      peer.talks(to: node, in: place.vrid) && node.talks(to: peer, in: place.vrid)
+    }
+  }
+}
+
+extension ClusterModel.NodeModel {
+  /// Whether this node runs, has a network, and has `other` as a peer in the virtual router.
+  fileprivate func talks(to other: Self, in vrid: VRID) -> Bool {
+    guard isRunning, !isFrozen, hasLink, !hasFirewall, let configuration = configuration(of: vrid) else { return false }
+    return configuration.families.flatMap(\.peers).contains { $0.node == other.name }
+  }
+}
