@@ -15,9 +15,9 @@ struct AlertTests {
 
   /// Runs the rule once a second, and returns each attempt as its state and its time.
   ///
-  /// Each word of the timeline is a state and its seconds. The state `o` is OK, `s` is starting, and other letters are
-  /// warnings. With `-`, the node is not the sender. With `!`, deliveries fail; with `?`, they never end; and with
-  /// `z`, the node is stalled.
+  /// Each word of the timeline is a state and its seconds. The state `o` is OK, `s` is starting, `c` is critical, and
+  /// other letters are warnings. With `-`, the node is not the sender. With `!`, deliveries fail; with `?`, they never
+  /// end; and with `z`, the node is stalled.
   private func attempts(in timeline: String) throws -> String {
     var rule = AlertRule()
     var second = 0
@@ -25,8 +25,8 @@ struct AlertTests {
     for word in timeline.split(separator: " ") {
       let (_, name, length, flags) = try #require(word.wholeMatch(of: /(\w)(\d+)(.*)/)).output
       let local = name == "s" ? swarm1(state: .backup, holder: nil, since: .zero) : swarm1()
-      let state = AlertState(
-        view("os".contains(name) ? [] : [Problem(.tracker, subject: "\(name)", "\(second)")], local: local))
+      let problem = Problem(.tracker, severity: name == "c" ? .critical : .warning, subject: "\(name)", "\(second)")
+      let state = AlertState(view("os".contains(name) ? [] : [problem], local: local))
       for _ in 0..<(try #require(Int(length))) {
         defer { second += 1 }
         let now = Instant(sinceBoot: .seconds(second))
@@ -62,11 +62,24 @@ struct AlertTests {
 
   @Test("After ten messages in an hour, the wait is five minutes. Failed attempts do not count")
   func throttle() throws {
-    let ten = String(repeating: "a20 o20 ", count: 5)
-    #expect(try attempts(in: ten + "a400").hasSuffix("o195 a500"))
-    #expect(try attempts(in: ten + "a310! a20").hasSuffix("o195 a500 a515"))
-    #expect(try attempts(in: ten + "o3600 a20").hasSuffix("o195 a3815"))
-    #expect(try attempts(in: "o200! o20 a20").hasSuffix("o210 a235"))
+    let ten = String(repeating: "o20 a20 ", count: 5)
+    #expect(try attempts(in: ten + "o400").hasSuffix("a195 o500"))
+    #expect(try attempts(in: ten + "b310! b20").hasSuffix("a195 b500 b515"))
+    #expect(try attempts(in: ten + "a3600 o20").hasSuffix("a195 o3815"))
+    #expect(try attempts(in: "a200! a20 o20").hasSuffix("a210 o235"))
+  }
+
+  @Test(arguments: [
+    ("an outage", "c20", "c215"),
+    ("an outage while a recovery waits", "o100 c20", "c315"),
+    ("a warning after OK, and then an outage", "o310 a20 c20", "o500 a525 c545"),
+    ("a short outage while a recovery waits", "o100 c14 o200", "o500"),
+    ("outages in a row", "c20 o20 c20 o20 c20", "c215"),
+    ("a new sender, whose own last message is obsolete", "b400- a20", "b500 a615"),
+  ])
+  func worseLevelIsNotThrottled(_ name: String, timeline: String, expected: String) throws {
+    let ten = String(repeating: "o20 a20 ", count: 5)
+    #expect(try attempts(in: ten + timeline).hasSuffix("a195 " + expected))
   }
 
   @Test("A node sends unless an earlier one is alive, has the same file, and can deliver")

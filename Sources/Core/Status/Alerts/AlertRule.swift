@@ -11,7 +11,7 @@ public struct AlertRule: Sendable {
   /// The timeout for one delivery. It expires before the next attempt is due.
   public static let deliveryTimeout = Duration.seconds(10)
   private static let usualWait = Duration.seconds(15)
-  /// The wait after ``maxPromptMessages`` messages within ``ratePeriod``.
+  /// The wait after ``maxPromptMessages`` messages within ``ratePeriod``, unless the level has become worse.
   private static let throttledWait = Duration.seconds(300)
   private static let maxPromptMessages = 10
   private static let ratePeriod = Duration.seconds(3600)
@@ -22,8 +22,12 @@ public struct AlertRule: Sendable {
   /// Why the last delivery has failed; nil once one has succeeded.
   public private(set) var failure: String?
   private var duty = Duty.none
-  private var counter = Duration.zero
-  private var lastEvaluation: (time: Instant, wasDue: Bool)?
+  /// Runs up while a message is due.
+  private var due = Counter()
+  /// Runs up while the level is worse than the one that was sent. ``due`` cannot serve for this: while it is counting
+  /// toward five minutes, the briefest fault would be sent.
+  private var escalation = Counter()
+  private var lastEvaluation: Instant?
   /// When the delivery in progress began; nil if there is none.
   private var deliveryBeganAt: Instant?
   /// When the latest messages were delivered, the oldest first.
@@ -37,12 +41,33 @@ public struct AlertRule: Sendable {
     case everyChange(from: AlertState)
     /// The node is no longer the sender, but its message may be the last one. It reports one more change.
     case oneChange(from: AlertState)
+
+    /// The state in this node's last message; nil if the node is not responsible for any.
+    var sent: AlertState? {
+      switch self {
+      case .none: nil
+      case .everyChange(let sent), .oneChange(let sent): sent
+      }
+    }
+  }
+
+  /// A time that runs up while a condition holds, and down to zero otherwise.
+  private struct Counter {
+    var value = Duration.zero
+    var isRising = false
+
+    mutating func advance(by elapsed: Duration, upTo limit: Duration) {
+      value += isRising ? min(elapsed, AlertRule.maxStep) : .zero - elapsed
+      value = min(max(value, .zero), limit)
+    }
+
+    func hasReached(_ limit: Duration) -> Bool { isRising && value >= limit }
   }
 
   public init() {}
 
   /// Whether the caller must evaluate again in about a second, even if the status does not change.
-  public var isCounting: Bool { lastEvaluation?.wasDue == true || deliveryBeganAt != nil }
+  public var isCounting: Bool { due.isRising || deliveryBeganAt != nil }
 
   /// Compares the present state with the one that was last sent.
   ///
@@ -52,14 +77,20 @@ public struct AlertRule: Sendable {
       finishDelivery(failure: "its helper has reported no result", at: now)
     }
     if !isSender, case .everyChange(let sent) = duty { duty = .oneChange(from: sent) }
-    advanceCounter(to: now)
-    let isDue = isMessageDue(about: state, isSender: isSender)
-    lastEvaluation = (now, isDue)
-    guard isDue, counter >= wait(at: now), state.level != .starting, deliveryBeganAt == nil else { return false }
+    let elapsed = now - (lastEvaluation ?? now)
+    let wait = wait(at: now)
+    lastEvaluation = now
+    due.advance(by: elapsed, upTo: wait)
+    escalation.advance(by: elapsed, upTo: Self.usualWait)
+    due.isRising = isMessageDue(about: state, isSender: isSender)
+    escalation.isRising = due.isRising && state.level.isWorse(than: duty.sent?.level ?? .ok)
+
+    let hasWaited = due.hasReached(wait) || escalation.hasReached(Self.usualWait)
+    guard hasWaited, state.level != .starting, deliveryBeganAt == nil else { return false }
 
     duty = isSender ? .everyChange(from: state) : .none
-    counter = .zero
-    lastEvaluation = (now, false)
+    due = Counter()
+    escalation = Counter()
     deliveryBeganAt = now
     return true
   }
@@ -74,8 +105,8 @@ public struct AlertRule: Sendable {
       deliveryTimes = (deliveryTimes + [now]).suffix(Self.maxPromptMessages)
     } else {
       // Count the failed attempt's duration toward the next wait, so that a hung receiver does not slow the retries.
-      counter = now - begin
-      lastEvaluation = (now, true)
+      due = Counter(value: now - begin, isRising: true)
+      lastEvaluation = now
     }
   }
 
@@ -90,15 +121,18 @@ public struct AlertRule: Sendable {
     }
   }
 
-  private mutating func advanceCounter(to now: Instant) {
-    guard let last = lastEvaluation else { return }
-    let elapsed = now - last.time
-    counter += last.wasDue ? min(elapsed, Self.maxStep) : .zero - elapsed
-    counter = min(max(counter, .zero), wait(at: now))
-  }
-
   private func wait(at now: Instant) -> Duration {
     let isThrottled = deliveryTimes.count { now - $0 < Self.ratePeriod } >= Self.maxPromptMessages
     return isThrottled && failure == nil ? Self.throttledWait : Self.usualWait
+  }
+}
+
+extension ClusterSummary.Level {
+  fileprivate func isWorse(than sent: Self) -> Bool {
+    switch self {
+    case .ok, .starting: false
+    case .warning: sent == .ok
+    case .critical: sent != .critical
+    }
   }
 }
