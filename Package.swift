@@ -267,7 +267,10 @@ let firstTier: [Target] = [
   tests("ConvertTests", ["Convert", "Configuration", "VRRP", "NetworkTypes"]),
   tests(
     "StatusTests",
-    ["ControlAPI", "Failover", "Status", "NetworkTypes", "ProblemTypes", "RouterTypes", "VRRP", "TextOutput"]),
+    [
+      "ControlAPI", "Failover", "Status", "Simulator", "NetworkTypes", "ProblemTypes", "RouterTypes", "VRRP",
+      "TextOutput",
+    ]),
   tests(
     "HealthChecksTests",
     ["HealthChecks", "Hooks", "HTTPClient", "Configuration", "Docker", "Watches", "CLinux", "CLibssl"] + support + nio

@@ -117,6 +117,7 @@ actor RunningNode {
       takeEvents: { self.hooks.takeEvents() },
       nextDeadline: { earliest(self.watchdog?.nextFeed, self.hooks.deadline) },
       timerFired: { now in self.timerFired(at: now) },
+      stallEnded: { length in self.alerts.recordStall(of: length) },
       secondPassed: { now in self.secondPassed(at: now) },
       advertisementsArrived: { self.detectClockStep() },
       interfacesChanged: { self.labels.retryRefusedAddresses() },

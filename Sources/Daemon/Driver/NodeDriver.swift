@@ -33,6 +33,8 @@ final class NodeDriver {
     /// When ``timerFired`` is due at the latest.
     var nextDeadline: () -> Instant?
     var timerFired: (Instant) -> Void
+    /// Gets the length of a stall that was long enough for the peers to miss this node.
+    var stallEnded: (Duration) -> Void
     /// Called about once a second, while packets or timers wake the thread anyway.
     var secondPassed: (Instant) -> Void
     var advertisementsArrived: () -> Void
@@ -62,7 +64,7 @@ final class NodeDriver {
   private var delegate: Delegate?
   /// When the node's next timer expires, as of the last ``finishBatch()``.
   private var nodeDeadline: Instant?
-  private var nextHousekeeping = Instant(sinceBoot: .zero)
+  private var nextHousekeeping = Instant.now()
   /// Whether advertisements are signed. A signature has the time, so the node then needs the clock with each event.
   private var isSigning = false
   /// Whether a call of ``batch(_:)`` is in progress.
@@ -276,6 +278,10 @@ final class NodeDriver {
   /// Does the work that does not justify a timer of its own.
   private func doHousekeepingIfDue(at now: Instant) {
     guard now >= nextHousekeeping else { return }
+    // With members, hellos wake the thread every second. The timer's delay can miss a stall, because waiting packets
+    // may be read first, and postpone the deadline.
+    let delay = now - nextHousekeeping
+    if delay > PeerTiming.peerTimeout, !node.members.isEmpty { delegate?.stallEnded(delay) }
     nextHousekeeping = now + Self.housekeepingInterval
     countRejectedPackets(atMost: 32, at: now)
     updateBootTime()

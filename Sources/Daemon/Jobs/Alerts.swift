@@ -9,8 +9,8 @@ import TextOutput
 
 /// The daemon's part of `alerts`: runs an `AlertRule` for each entry, and gives the deliveries to the helpers.
 ///
-/// The VRRP thread only sets the entries. `ClusterWatch` evaluates the rules, and the results arrive on the helper
-/// links' threads. So an alert can neither delay nor cause a move.
+/// The VRRP thread only sets the entries, and reports its stalls. `ClusterWatch` evaluates the rules, and the results
+/// arrive on the helper links' threads. So an alert can neither delay nor cause a move.
 final class Alerts: Sendable {
   private let events: EventBroadcaster
   private let logger: Logger
@@ -61,6 +61,15 @@ final class Alerts: Sendable {
       entry.helper.end(entry.standingJobID)
       entry.helper.end(entry.deliveryJobID)
     }
+  }
+
+  /// Makes a sender send again if vipd was stalled for so long that another node may have sent in its place.
+  func recordStall(of length: Duration) {
+    guard length >= AlertRule.minStall else { return }
+    entries.withLock { entries in
+      for digest in entries.keys { entries[digest]?.rule.recordStall() }
+    }
+    events.wakeListeners()
   }
 
   /// Sends the status to each entry whose message is due.

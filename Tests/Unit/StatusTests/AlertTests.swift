@@ -27,7 +27,9 @@ struct AlertTests {
       let local = name == "s" ? swarm1(state: .backup, holder: nil, since: .zero) : swarm1()
       let problem = Problem(.tracker, severity: name == "c" ? .critical : .warning, subject: "\(name)", "\(second)")
       let state = AlertState(view("os".contains(name) ? [] : [problem], local: local))
-      for _ in 0..<(try #require(Int(length))) {
+      let seconds = try #require(Int(length))
+      if flags.contains("z"), .seconds(seconds) >= AlertRule.minStall { rule.recordStall() }
+      for _ in 0..<seconds {
         defer { second += 1 }
         let now = Instant(sinceBoot: .seconds(second))
         guard !flags.contains("z"), rule.evaluate(state, isSender: !flags.contains("-"), at: now) else { continue }
@@ -48,13 +50,20 @@ struct AlertTests {
     ("the present status is sent", "o20 a10 b10", "o15 b35"),
     ("starting is never sent", "s40 o5", "o40"),
     ("the sender restarts, and this node stands in briefly", "o20- a5 o50-", ""),
-    ("a former sender reports one more change", "a20 a50- o30- b50-", "a15 o85"),
+    ("a former sender reports one more change", "a20 a50- o40- b50-", "a15 o85"),
+    ("a former sender corrects a passing state", "a20 o11- c7- o40- b50-", "a15 c35 o53"),
+    ("its message must stay true without a break", "a20 o25- b5- o12- b20-", "a15 o35 b77"),
     ("a node that is the sender again cannot know the last message", "a20 o14- a20", "a15 a35"),
     ("retries have the present status", "o20 a35! b30", "o15 a35 a50 b65"),
     ("a failed message may have arrived, and is corrected", "o20 a20! o30", "o15 a35 o50"),
     ("a former sender retries", "a20! o50-", "a15 o30"),
     ("a delivery without a result is retried", "o40? o40", "o15 o30 o45"),
-    ("a stall does not count", "o20 a1 a60z a2 o30", "o15"),
+    ("a stall does not count", "o20 a1 a60z a2 o10", "o15"),
+    ("a stalled sender sends again", "o20 o20z o100", "o15 o55"),
+    ("but not a short fault", "o20 o20z o11 c7 o100", "o15 o73"),
+    ("nor in addition to a change", "o20 o20z a100", "o15 a55"),
+    ("nor after a short stall", "o20 o10z o100", "o15"),
+    ("other stalled nodes send nothing", "o20- o20z o100-", ""),
   ])
   func rule(_ name: String, timeline: String, expected: String) throws {
     #expect(try attempts(in: timeline) == expected)
@@ -66,6 +75,7 @@ struct AlertTests {
     #expect(try attempts(in: ten + "o400").hasSuffix("a195 o500"))
     #expect(try attempts(in: ten + "b310! b20").hasSuffix("a195 b500 b515"))
     #expect(try attempts(in: ten + "a3600 o20").hasSuffix("a195 o3815"))
+    #expect(try attempts(in: ten + "a20z a400").hasSuffix("a195 a520"))
     #expect(try attempts(in: "a200! a20 o20").hasSuffix("a210 o235"))
   }
 
