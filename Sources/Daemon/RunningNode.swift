@@ -130,7 +130,7 @@ actor RunningNode {
       labels.updateWatch()
       driver.submit(.start(interfaces))
       hooks.start()
-      alerts.apply(context.cluster, helper: context.helper)
+      alerts.apply(context.cluster, on: context.name, helper: context.helper)
       reporter.logger.notice("vipd \(setup.version) started as \(setup.node)")
       reporter.publish(.daemon, "vipd \(setup.version) started as \(setup.node) of \(context.cluster.name)")
     }

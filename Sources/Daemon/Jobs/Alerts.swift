@@ -43,9 +43,9 @@ final class Alerts: Sendable {
   }
 
   /// Uses the entries of a cluster file from now on. Unchanged entries remember what they have sent.
-  func apply(_ cluster: ClusterConfiguration, helper: (HelperKind) -> HelperLink) {
+  func apply(_ cluster: ClusterConfiguration, on node: NodeName, helper: (HelperKind) -> HelperLink) {
     var wanted: [String: Entry] = [:]
-    for alert in cluster.alerts {
+    for alert in cluster.alerts(on: node) {
       let digest = alert.alertDigest(inCluster: cluster.name)
       wanted[digest] = Entry(
         digest: digest, cluster: cluster.name, destination: alert.destination, helper: helper(HelperKind(for: alert)))

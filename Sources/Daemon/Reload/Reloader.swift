@@ -202,7 +202,7 @@ final class Reloader {
       hooks.applyConfiguration(because: "the cluster file has changed")
       return change
     }
-    alerts.apply(context.cluster, helper: context.helper)
+    alerts.apply(context.cluster, on: context.name, helper: context.helper)
 
     let changes = [
       routerChanges(since: oldRouters, in: oldCluster), keyChange, absence?.sentence, pendingRestart?.text,

@@ -18,4 +18,14 @@ struct AlertKeyTests {
     guard let cluster = outcome.configuration else { return }
     #expect(ClusterFile.parse(text: cluster.fileText, fileName: "f").configuration == cluster)
   }
+
+  @Test("A node that the file no longer names has no alerts")
+  func removedNode() throws {
+    let outcome = ClusterFile.parse(text: clusterFile() + "\nalerts: [{run: [/bin/mail]}]", fileName: "f")
+    var cluster = try #require(outcome.configuration)
+    let name = cluster.nodes[0].name
+    #expect(cluster.alerts(on: name).count == 1)
+    cluster.nodes.removeFirst()
+    #expect(cluster.alerts(on: name).isEmpty)
+  }
 }

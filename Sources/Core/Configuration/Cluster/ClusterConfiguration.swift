@@ -87,4 +87,7 @@ extension ClusterConfiguration {
   public func virtualRouter(named name: VirtualRouterName) -> VirtualRouterEntry? {
     virtualRouters.first { $0.name == name }
   }
+
+  /// The entries of `alerts` to which a node sends. A removed node has none, because it no longer sees the cluster.
+  public func alerts(on name: NodeName) -> [Program] { node(named: name) == nil ? [] : alerts }
 }
