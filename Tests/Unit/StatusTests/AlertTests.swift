@@ -113,6 +113,19 @@ struct AlertTests {
     #expect(AlertMessage(failing, cluster: "web").status == "web: OK. 10.0.10.39 is on swarm1. Reported by swarm1.")
   }
 
+  @Test("The survivor of a pair does not say that it receives no packets, but a deaf peer is reported")
+  func survivor() {
+    let silence = Problem(.oneWay, "this host receives no packets")
+    var local = swarm1()
+    local.nodeNames = ["swarm1", "swarm2"]
+    local.report.health.problems = [silence]
+    let alone = clusterView(local, reports: ["swarm2": report(priority: 150, age: .seconds(20))])
+    #expect(
+      AlertMessage(alone, cluster: "web").status
+        == "web: WARNING: swarm2 does not answer. 10.0.10.39 is on swarm1. Reported by swarm1.")
+    #expect(AlertMessage(view([silence]), cluster: "web").status.contains("swarm2 receives no packets"))
+  }
+
   @Test("A message has no text of a problem, and its length is bounded")
   func message() {
     var local = swarm1()

@@ -91,9 +91,12 @@ extension ClusterView {
   }
 
   /// The summary without failed alerts. Otherwise each delivery after a failure would cause another message.
+  ///
+  /// The last live node also omits that it receives no packets. That is normal on a quiet network, and a node that is
+  /// really deaf cannot deliver the message over that network.
   fileprivate var summaryForAlerts: ClusterSummary {
-    ClusterSummary(
-      problems: summary.problems.filter { $0.kind != .failedAlert }, addresses: summary.addresses,
-      uncheckedNodes: cluster.uncheckedNodes)
+    var problems = summary.problems.filter { $0.kind != .failedAlert }
+    if cluster.liveNodes.count == 1 { problems.removeAll(where: \.isAboutReceivingNothing) }
+    return ClusterSummary(problems: problems, addresses: summary.addresses, uncheckedNodes: cluster.uncheckedNodes)
   }
 }

@@ -5,6 +5,9 @@ import ProblemTypes
 import TextOutput
 
 extension Problem {
+  /// Whether this problem says that no packets at all arrive at its node.
+  var isAboutReceivingNothing: Bool { kind == .oneWay && subject == nil && virtualRouter == nil }
+
   /// The problem in a few words, without details that change.
   ///
   /// - Parameter nodes: all nodes that have this problem, if they should be named together.
@@ -48,7 +51,7 @@ extension Problem {
     case .nodeAddress: "\(node) lacks its own address \(address)"
     case .firewall: "the firewall of \(node) drops its advertisements"
     case .notSent: "\(node) cannot send advertisements"
-    case .oneWay where subject == nil && virtualRouter == nil: "\(node) receives no packets"
+    case .oneWay where isAboutReceivingNothing: "\(node) receives no packets"
     case .oneWay: "advertisements do not reach \(subject ?? node)"
     case .unmanagedAddress: "another program has added \(address) on \(node)"
     case .addressConflict: "another host claims \(address)"

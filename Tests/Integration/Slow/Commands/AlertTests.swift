@@ -16,7 +16,7 @@ struct AlertTests {
       try cluster.testbed.killHost(cluster["n3"])
       try await phone.awaitLast("WARNING: n3 does not answer. 10.0.10.39 is on n1. Reported by n1.")
       try cluster.testbed.killHost(cluster["n1"])
-      try await phone.awaitLast("WARNING: n1 and n3 do not answer", "10.0.10.39 is on n2. Reported by n2.")
+      try await phone.awaitLast("WARNING: n1 and n3 do not answer. 10.0.10.39 is on n2. Reported by n2.")
       #expect(phone.messages.count == 3 && !phone.messages.joined().contains("advertisements"))
     }
   }
