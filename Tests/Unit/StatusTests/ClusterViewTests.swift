@@ -241,7 +241,7 @@ struct ClusterViewTests {
     "The holder's problem decides about the verdict",
     arguments: [
       (Impact.outage, "critical, 10.0.10.39 is unhealthy"), (.harmless, "warning, 10.0.10.39 is held"),
-      (.unknown, "starting, 10.0.10.39 is not checked yet"),
+      (.unknown, "warning, 10.0.10.39 is not checked yet"),
     ])
   func service(_ impact: Impact, _ expected: String) throws {
     var holder = report(priority: 250, state: .active, holder: "swarm2", problem: "a check is down")
@@ -251,6 +251,15 @@ struct ClusterViewTests {
     let summary = clusterView(swarm1(state: .backup, holder: "swarm2"), reports: reports)
       .summary
     #expect("\(summary.level.rawValue), \(summary.verdict)" == expected)
+  }
+
+  @Test("A container that is starting on the holder does not hide a dead node")
+  func startingContainer() {
+    let status = Self.changed(swarm1()) { $0.report.roles[0].fault = .init("its container is starting", .unknown) }
+    var reports = ["swarm2": Self.standby, "swarm3": Self.standby]
+    #expect(clusterView(status, reports: reports).summary.level == .starting)
+    reports["swarm3"]?.age = .seconds(60)
+    #expect(clusterView(status, reports: reports).summary.firstLine.hasPrefix("WARNING: swarm3 does not answer"))
   }
 
   @Test("A holder without vipd, or another host with the address, is never called held")

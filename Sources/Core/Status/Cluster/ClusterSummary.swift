@@ -11,7 +11,7 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   /// The cluster's overall health, from its clients' point of view.
   public enum Level: String, Codable, Sendable, Hashable, CaseIterable {
     case ok
-    /// This vipd has just started, or still waits for a new holder's report, or for a node's first health checks.
+    /// No problem is known, but vipd still waits for an election, an address, a report, or a first health check.
     case starting
     /// No address is known to fail, but the next failure may cause an outage.
     case warning
@@ -37,16 +37,17 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
     self.problems = problems.worstFirst
     self.addresses = addresses
     verdict = Self.verdict(on: addresses)
-    let awaitsReport = problems.isEmpty && addresses.contains { $0.state == .unknown }
     if problems.contains(where: { $0.severity == .critical }) {
       level = .critical
-    } else if addresses.contains(where: { $0.state == .starting }) || awaitsReport {
+    } else if !problems.isEmpty {
+      level = .warning
+    } else if addresses.contains(where: { [.starting, .unknown].contains($0.state) }) {
       level = .starting
-    } else if problems.isEmpty, !uncheckedNodes.isEmpty {
+    } else if !uncheckedNodes.isEmpty {
       level = .starting
       headline = "the health checks of \(uncheckedNodes.inWords) have no result yet; \(verdict)"
     } else {
-      level = problems.isEmpty ? .ok : .warning
+      level = .ok
     }
     if level != .starting { headline = Headline(summary: self).text }
   }

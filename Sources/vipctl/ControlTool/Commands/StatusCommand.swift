@@ -55,7 +55,9 @@ extension DaemonOptions {
       let status = try await client.status()
       let lacksReports = (status.nodes ?? []).contains { !$0.isAlive }
       let awaitsReports = lacksReports && status.uptime < Self.timeForFirstReports
-      let isStarting = status.clusterSummary.level == .starting || awaitsReports
+      let summary = status.clusterSummary
+      let warnsBeforeFirstCheck = summary.level == .warning && summary.addresses.contains { $0.state == .starting }
+      let isStarting = summary.level == .starting || warnsBeforeFirstCheck || awaitsReports
       guard isStarting, ContinuousClock.now < deadline else { return status }
       try? await Task.sleep(for: Self.pollInterval)
     }
