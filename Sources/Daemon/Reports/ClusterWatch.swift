@@ -17,7 +17,7 @@ import TextOutput
 
 /// This node's view of the whole cluster, made of its own status and the other nodes' reports.
 public actor ClusterWatch {
-  /// Time between two refreshes: after an event, while there is a problem, and otherwise.
+  /// Time between two refreshes: after an event, while the level is not OK, and otherwise.
   private static let minInterval = TimeAmount.milliseconds(100)
   private static let problemInterval = TimeAmount.seconds(1)
   private static let quietInterval = TimeAmount.seconds(30)
@@ -136,7 +136,7 @@ public actor ClusterWatch {
     if isRefreshDue || demotionRule.isConfirming { return Self.minInterval }
     let isSettling = summary.addresses.contains(where: \.hasJustMoved)
     let isCounting = isAlertPending || closedPorts.isCounting
-    let isQuiet = !isSettling && !isCounting && summary.problems.isEmpty
+    let isQuiet = !isSettling && !isCounting && summary.level == .ok
     return isQuiet ? Self.quietInterval : Self.problemInterval
   }
 

@@ -56,6 +56,17 @@ struct ChannelTests {
     #expect(harness.member(of: 1)?.status.encoded == Array("after".utf8))
   }
 
+  @Test("A member's first status is awaited for 5 s after the start, and not again after a reload")
+  func awaitedStatus() {
+    var harness = Harness()
+    harness.start(Harness.file(of: 1))
+    harness.run(for: .seconds(4))
+    #expect(harness.member(of: 0)?.isStatusAwaited(at: harness.now) == true)
+    harness.run(for: .seconds(2))
+    harness.tell(0, .reconfigure([Harness.file(of: 1)]))
+    #expect(harness.member(of: 0)?.isStatusAwaited(at: harness.now) == false)
+  }
+
   /// Two nodes with 250 virtual routers, which the first one holds.
   private func crowdedPair(every centiseconds: Int = 30) -> Harness {
     var harness = Harness.pair()

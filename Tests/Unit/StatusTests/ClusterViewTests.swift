@@ -253,6 +253,15 @@ struct ClusterViewTests {
     #expect("\(summary.level.rawValue), \(summary.verdict)" == expected)
   }
 
+  @Test("A node without a report is never OK, and a reload does not hide it")
+  func missingReport() {
+    func line(_ change: (inout LocalState) -> Void) -> String {
+      clusterView(Self.changed(swarm1(), change), reports: ["swarm2": Self.standby]).summary.firstLine
+    }
+    #expect(line { $0.peers[1].isReportAwaited = true }.hasPrefix("STARTING: no report has arrived from swarm3 yet; "))
+    #expect(line { $0.file.loaded = .zero }.hasPrefix("WARNING: no vipd messages arrive from swarm3"))
+  }
+
   @Test("A container that is starting on the holder does not hide a dead node")
   func startingContainer() {
     let status = Self.changed(swarm1()) { $0.report.roles[0].fault = .init("its container is starting", .unknown) }

@@ -125,7 +125,8 @@ extension NodeStatus {
 }
 
 extension NodeStatus {
-  /// This status with the summary that its vipd would make before it has any report of another node.
+  /// This status with the summary that its vipd would make. A healthy holder has two ready standbys. Any other node
+  /// still waits for the first reports of its peers.
   var summarized: NodeStatus {
     var local = LocalState.alone(named: node)
     local.uptime = uptime
@@ -134,13 +135,33 @@ extension NodeStatus {
     local.nodeNames += peers.map(\.node)
     local.peers = peers.compactMap { peer in IPAddress(peer.address).map { PeerState(name: peer.node, address: $0) } }
     for name in virtualRouters.map(\.name).uniqued { local.add(virtualRouters.filter { $0.name == name }) }
+    var reports: [String: ClusterView.KnownReport] = [:]
+    if health.isHealthy, virtualRouters.allSatisfy({ $0.state == .active }) {
+      reports = local.addStandbys()
+    } else {
+      for index in local.peers.indices { local.peers[index].isReportAwaited = true }
+    }
     var status = self
-    status.summary = ClusterView(local, reports: [:], wallClock: .zero).summary
+    status.summary = ClusterView(local, reports: reports, wallClock: .zero).summary
     return status
   }
 }
 
 extension LocalState {
+  /// Makes all peers healthy standbys, and returns their reports.
+  fileprivate mutating func addStandbys() -> [String: ClusterView.KnownReport] {
+    var standby = report
+    standby.health = NodeHealth(isHealthy: true)
+    for index in standby.roles.indices { standby.roles[index].state = .backup }
+    for index in elections.indices { elections[index].successor = peers.first?.name }
+    var reports: [String: ClusterView.KnownReport] = [:]
+    for index in peers.indices {
+      peers[index].contact = .hellos
+      reports[peers[index].name] = ClusterView.KnownReport(report: standby, age: .zero, unchanged: .zero)
+    }
+    return reports
+  }
+
   fileprivate mutating func add(_ families: [VirtualRouterStatus]) {
     let first = families[0]
     let addresses = families.flatMap(\.addresses).compactMap { InterfaceAddress($0.address)?.ip }

@@ -37,8 +37,8 @@ import TextOutput
         swarm-prod: OK, 2 addresses are held  (as swarm1 sees it)
 
         ADDRESS      NAME     ON      SINCE       NEXT
-        10.0.10.39   ingress  swarm1  4 min 11 s  none: swarm2 and swarm3 do not answer
-        203.0.113.9  ingress  swarm1  4 min 11 s  none: swarm2 and swarm3 do not answer
+        10.0.10.39   ingress  swarm1  4 min 11 s  swarm2, ready
+        203.0.113.9  ingress  swarm1  4 min 11 s  swarm2, ready
 
         swarm1: vipd 0.1.0, up 4 min 12 s; /etc/vipd/vipd.yaml loaded 4 min 12 s ago
 

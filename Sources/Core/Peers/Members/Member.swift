@@ -86,6 +86,12 @@ public struct Member: Sendable {
   /// use this answer.
   public func isAlive(at now: Instant) -> Bool { lastHeardAt.isWithinPeerTimeout(of: now) }
 
+  /// Whether the member's status is missing, but not overdue yet. A new member may start or reload a little later than
+  /// this node.
+  public func isStatusAwaited(at now: Instant) -> Bool {
+    status.encoded.isEmpty && now - appearedAt < PeerTiming.gracePeriod
+  }
+
   /// Whether the member made its latest hello after `begin`.
   public func hasSpoken(since begin: Instant) -> Bool {
     guard let lastHeardAt else { return false }

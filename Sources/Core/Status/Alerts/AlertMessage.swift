@@ -97,6 +97,8 @@ extension ClusterView {
   fileprivate var summaryForAlerts: ClusterSummary {
     var problems = summary.problems.filter { $0.kind != .failedAlert }
     if cluster.liveNodes.count == 1 { problems.removeAll(where: \.isAboutReceivingNothing) }
-    return ClusterSummary(problems: problems, addresses: summary.addresses, uncheckedNodes: cluster.uncheckedNodes)
+    return ClusterSummary(
+      problems: problems, addresses: summary.addresses, awaitedNodes: cluster.awaitedNodes,
+      uncheckedNodes: cluster.uncheckedNodes)
   }
 }

@@ -94,6 +94,9 @@ final class ClusterReports: Sendable {
   /// All nodes, in the cluster file's order.
   var nodeNames: [String] { local.nodeNames }
 
+  /// The nodes that have not reported yet, but may be about to.
+  var awaitedNodes: [String] { local.peers.filter(\.isReportAwaited).map(\.name) }
+
   /// The live nodes with a health check that has no result yet.
   var uncheckedNodes: [String] {
     liveNodes.filter { node in node.known.report.roles.contains { $0.impact == .unknown } }.map(\.name)

@@ -24,16 +24,22 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
   /// The states of the addresses, in words: `10.0.10.39 is reachable from web2`.
   public var verdict: String
   /// The main problem and its effect, in words; nil unless the level is a warning or critical, or a
-  /// standby has not been checked yet.
+  /// standby has not reported or been checked yet.
   public var headline: String?
   /// The problems of all addresses and nodes, the worst first.
   public var problems: [Problem]
   /// One summary for each virtual router, in the cluster file's order.
   public var addresses: [AddressSummary]
 
-  /// - Parameter uncheckedNodes: the live nodes whose first health checks have not finished. The cluster is not
-  ///   reported as OK until they have, or an admin would reboot the next node too early.
-  public init(problems: [Problem], addresses: [AddressSummary], uncheckedNodes: [String] = []) {
+  /// The cluster is not reported as OK while a node's health is unknown, or an admin would reboot the next node too
+  /// early.
+  ///
+  /// - Parameters:
+  ///   - awaitedNodes: the nodes whose first report may still arrive.
+  ///   - uncheckedNodes: the live nodes whose first health checks have not finished.
+  public init(
+    problems: [Problem], addresses: [AddressSummary], awaitedNodes: [String] = [], uncheckedNodes: [String] = []
+  ) {
     self.problems = problems.worstFirst
     self.addresses = addresses
     verdict = Self.verdict(on: addresses)
@@ -43,6 +49,9 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
       level = .warning
     } else if addresses.contains(where: { [.starting, .unknown].contains($0.state) }) {
       level = .starting
+    } else if !awaitedNodes.isEmpty {
+      level = .starting
+      headline = "no report has arrived from \(awaitedNodes.inWords) yet; \(verdict)"
     } else if !uncheckedNodes.isEmpty {
       level = .starting
       headline = "the health checks of \(uncheckedNodes.inWords) have no result yet; \(verdict)"

@@ -60,7 +60,8 @@ public struct ClusterView: Sendable {
     self.cluster = cluster
     self.history = history
     summary = ClusterSummary(
-      problems: problems.oneForEachCause, addresses: addresses, uncheckedNodes: cluster.uncheckedNodes)
+      problems: problems.oneForEachCause, addresses: addresses, awaitedNodes: cluster.awaitedNodes,
+      uncheckedNodes: cluster.uncheckedNodes)
   }
 
   /// Whether a node of the cluster file does not answer.

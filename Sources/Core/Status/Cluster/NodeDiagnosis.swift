@@ -6,8 +6,6 @@ import VRRP
 
 /// Collects the problems of the cluster's nodes for the status: what each one reports, or why no report of it arrives.
 struct NodeDiagnosis {
-  /// How long to wait for a peer's first message after a start or reload. The peer may start or reload a little later.
-  private static let firstContactTimeout = Duration.seconds(5)
   private static let firewallAdvice = "allow UDP port \(EnvelopeTransport.udpPort) between the nodes"
 
   let cluster: ClusterReports
@@ -95,10 +93,9 @@ struct NodeDiagnosis {
       advice: "check its host and its link; if both work, run `vipctl status` there")
   }
 
-  /// The problem of a node that seems to run no vipd; nil shortly after this node's start or reload.
+  /// The problem of a node that seems to run no vipd; nil while its first report may still arrive.
   private func noMessages(from node: String, isAdvertising: Bool) -> Problem? {
-    let waited = min(cluster.local.uptime, cluster.local.file.loaded)
-    guard waited > Self.firstContactTimeout else { return nil }
+    guard !cluster.awaitedNodes.contains(node) else { return nil }
     if isAdvertising {
       return Problem(
         .plainVRRP, node: node, "it advertises, but no vipd messages arrive from it, so its health is unknown",

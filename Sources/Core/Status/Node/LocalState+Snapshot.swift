@@ -97,7 +97,8 @@ extension StatusSnapshot {
     let lastHeard = addresses.compactMap { diagnosis.heard(from: $0)?.last }.max()
     return PeerState(
       name: name, address: addresses[0], contact: contact, hasKeyMismatch: hasKeyMismatch,
-      lastAdvertisement: lastHeard.map { now - $0 }, report: member.flatMap(encodedReport(of:)))
+      lastAdvertisement: lastHeard.map { now - $0 }, report: member.flatMap(encodedReport(of:)),
+      isReportAwaited: member?.isStatusAwaited(at: now) == true)
   }
 
   private func contact(with member: Member) -> PeerState.Contact {

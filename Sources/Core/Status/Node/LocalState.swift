@@ -83,6 +83,8 @@ public struct PeerState: Sendable {
   var lastAdvertisement: Duration?
   /// The peer's latest report; nil until one has arrived.
   public var report: EncodedReport?
+  /// Whether ``report`` is missing, but not overdue yet.
+  var isReportAwaited = false
 
   /// A member's report, as the channel between nodes has received it.
   public struct EncodedReport: Sendable, Hashable {
