@@ -67,6 +67,24 @@ struct ChannelTests {
     #expect(harness.member(of: 0)?.isStatusAwaited(at: harness.now) == false)
   }
 
+  @Test("The status of a member's previous run is discarded, and sent again even if it is the same")
+  func statusAfterRestart() {
+    var harness = Harness.pair()
+    let status = Array("healthy".utf8)
+    harness.tell(0, .status(status))
+    harness.run(for: .seconds(2))
+    harness.hosts[0].node = nil
+    harness.run(for: .seconds(10))
+    #expect(harness.member(of: 1)?.status.encoded == status)
+
+    harness.start(Harness.file(of: 1))
+    harness.run(for: .milliseconds(100))
+    #expect(harness.believes(1, 2) && harness.member(of: 1)?.isStatusAwaited(at: harness.now) == true)
+    harness.tell(2, .status(status))
+    harness.run(for: .seconds(3))
+    #expect(harness.member(of: 1)?.status.encoded == status)
+  }
+
   /// Two nodes with 250 virtual routers, which the first one holds.
   private func crowdedPair(every centiseconds: Int = 30) -> Harness {
     var harness = Harness.pair()

@@ -87,9 +87,9 @@ public struct Member: Sendable {
   public func isAlive(at now: Instant) -> Bool { lastHeardAt.isWithinPeerTimeout(of: now) }
 
   /// Whether the member's status is missing, but not overdue yet. A new member may start or reload a little later than
-  /// this node.
+  /// this node, and a restarted member's first hello may precede its status.
   public func isStatusAwaited(at now: Instant) -> Bool {
-    status.encoded.isEmpty && now - appearedAt < PeerTiming.gracePeriod
+    status.encoded.isEmpty && now - (status.discardedAt ?? appearedAt) < PeerTiming.gracePeriod
   }
 
   /// Whether the member made its latest hello after `begin`.

@@ -11,12 +11,22 @@ public struct MemberStatus: Sendable {
   public private(set) var encoded: [UInt8] = []
   /// The digest of ``encoded``; 0 if none has arrived.
   public private(set) var digest: UInt64 = 0
+  /// When a status was last discarded because the member had restarted.
+  private(set) var discardedAt: Instant?
   /// The digest of this node's status that the member has; 0 if it has none.
   var acknowledgedDigest: UInt64 = 0
   /// The parts of a newer status, by their index.
   private var parts: [Int: StatusPart] = [:]
   /// Which of this node's statuses was last sent to the member, and when.
   private var sent: (digest: UInt64, time: Instant)?
+
+  /// Discards the status of the member's previous run, which says nothing about its health now.
+  mutating func discardReceived(at now: Instant) {
+    guard !encoded.isEmpty else { return }
+    encoded = []
+    digest = 0
+    discardedAt = now
+  }
 
   /// - Returns: Whether the parts have completed a new status.
   mutating func add(_ parts: [StatusPart]) -> Bool {

@@ -234,8 +234,9 @@ extension Members {
     let isFirstContact = !all[index].runsVipd
     if isFirstContact || hello.transports != all[index].paths.outgoing { changes.isChannelNew = true }
     if all[index].isConfigured {
+      if isNewIncarnation { all[index].status.discardReceived(at: now) }
       let hasNewStatus = all[index].status.add(message.statusParts)
-      if hasNewStatus || !wasAlive { changes.isStatusNew = true }
+      if hasNewStatus || isNewIncarnation || !wasAlive { changes.isStatusNew = true }
     }
     let networksBefore = all[index].networks
     all[index].update(from: hello, made: made, wallClock: wallClock(at: made))
