@@ -58,6 +58,16 @@ struct HoldingTests {
     #expect(times(of: &node, until: .seconds(20)) { sent([$0]) == [0] } == (isLeased ? [14_000] : []))
   }
 
+  @Test("An address that a new holder is adding counts as missing only after 2 s")
+  func adding() {
+    var node = TestNode([configuration(priority: 255)])
+    node.isHanging = true
+    _ = node.start(at: at(.zero))
+    #expect(node.states == [.active])
+    #expect(Diagnosis(of: node.node, at: at(.milliseconds(1900))).problems.isEmpty)
+    #expect(Diagnosis(of: node.node, at: at(.seconds(2))).problems.contains { $0.kind == .missingAddress })
+  }
+
   @Test("A machine that stands still before the kernel has confirmed a renewal keeps its role")
   func paused() {
     var node = TestNode.started([configuration(priority: 255, isLeased: true)])

@@ -174,6 +174,9 @@ struct ClusterViewTests {
       status: swarm1(state: .backup, holder: "swarm2"), swarm2: report(priority: 250),
       holders: ["swarm2"], level: .starting),
     Situation(
+      testDescription: "this node is adding the address",
+      status: changed(swarm1(since: .milliseconds(10))) { $0.report.roles[0].isInstalled = false }, level: .starting),
+    Situation(
       testDescription: "vipd was stopped there", swarm3: report(priority: 100, isStopped: true, age: .seconds(5)),
       problems: ["swarm3: vipd was stopped 5 s ago (check vipd there)"], level: .warning),
     Situation(

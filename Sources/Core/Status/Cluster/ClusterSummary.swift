@@ -116,7 +116,7 @@ public struct AddressSummary: Sendable, Hashable {
     /// Two hosts have the addresses, a hook or service that directs clients to the holder fails, or only some `verify`
     /// attempts succeed.
     case inDoubt = "in_doubt"
-    /// This node is cut off, or has no report of the holder.
+    /// This node is cut off, it has no report of the holder, or a new holder is still adding the addresses.
     case unknown
     /// The first election or the first health check has not finished.
     case starting

@@ -11,6 +11,9 @@ import VRRP
 
 /// The problems of one node at one moment.
 public struct Diagnosis {
+  /// How long a new holder may take to add its addresses. An address that the kernel refuses is a problem at once.
+  private static let maxInstallTime = Duration.seconds(2)
+
   private let node: Node
   private let now: Instant
 
@@ -74,9 +77,10 @@ public struct Diagnosis {
     let interface = router.binding.placement?.addressInterfaces[address]
     let isInstalled = node.hasInstalled(address.ip, on: interface?.index)
     var problem = node.host.unmanaged(address, in: router.binding.placement)
+    let shouldBeInstalled = router.isActive && now - router.roleHistory.since >= Self.maxInstallTime
     if let reason = router.addressFailures.refusals[address.ip] {
       problem = Problem(.missingAddress, reason)
-    } else if router.isActive, !isInstalled {
+    } else if shouldBeInstalled, !isInstalled {
       problem = Problem(.missingAddress, "\(address.address) is not on \(interface?.name ?? "any interface")")
     } else if problem == nil, let interface {
       problem = missingNetworkProblem(address, on: interface) ?? duplicateProblem(address, of: router, on: interface)

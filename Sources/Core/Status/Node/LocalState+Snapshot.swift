@@ -66,7 +66,8 @@ extension StatusSnapshot {
     guard router.isActive else { return nil }
     for virtual in router.configuration.addresses.reversed() {
       let condition = diagnosis.condition(of: virtual, router)
-      if !condition.isInstalled { return (virtual.address, condition.problem?.sentence) }
+      guard !condition.isInstalled, let problem = condition.problem, problem.kind == .missingAddress else { continue }
+      return (virtual.address, problem.sentence)
     }
     return nil
   }
