@@ -289,7 +289,7 @@ let firstTier: [Target] = [
     "VipctlTests",
     [
       "vipctl", "ControlTool", "Doctor", "Configuration", "ControlAPI", "Status", "HTTPClient", "Daemon", "Docker",
-      "ProblemTypes", "RouterTypes", "VRRP", "ClusterSupport", "CLinux", logging,
+      "ProblemTypes", "RouterTypes", "VRRP", "LinuxNetwork", "ClusterSupport", "CLinux", logging,
     ]
       + support
       + nio),

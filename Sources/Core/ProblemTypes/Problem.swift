@@ -192,6 +192,8 @@ extension Problem.Kind {
   public static let notSent: Self = "not_sent"
   /// The host has a virtual address that vipd did not add.
   public static let unmanagedAddress: Self = "unmanaged_address"
+  /// A /32 or /128 is on another interface than its network.
+  public static let misplacedAddress: Self = "misplaced_address"
   /// A route of a virtual router cannot be added.
   public static let route: Self = "route"
   /// Connections cannot be kept or forwarded.

@@ -54,6 +54,7 @@ extension Problem {
     case .oneWay where isAboutReceivingNothing: "\(node) receives no packets"
     case .oneWay: "advertisements do not reach \(subject ?? node)"
     case .unmanagedAddress: "another program has added \(address) on \(node)"
+    case .misplacedAddress: "\(subject ?? address) uses the wrong interface on \(all)"
     case .addressConflict: "another host claims \(address)"
     case .keepalived: "keepalived runs alongside vipd on \(node)"
     case .route: "\(node) cannot add a route for \(address)"

@@ -100,6 +100,19 @@ public struct Diagnosis {
     }
   }
 
+  /// A warning for each ``MisplacedAddress``. The node can still hold the address, so it stays healthy.
+  var placementWarnings: [Problem] {
+    node.routers.flatMap { router -> [Problem] in
+      let namesInterface = router.configuration.families.contains { $0.interface != nil }
+      guard !router.hasLeft, !namesInterface else { return [] }
+      let problems = router.configuration.addresses.compactMap { address -> Problem? in
+        guard let interface = router.binding.placement?.addressInterfaces[address] else { return nil }
+        return MisplacedAddress(address, on: interface, among: node.host.interfaces)?.problem
+      }
+      return named(problems, after: router)
+    }
+  }
+
   /// Returns a problem if two virtual routers have the same link-local address on one interface. Validating the
   /// configuration cannot always detect this, because the interface may depend on the host.
   private func duplicateProblem(_ virtual: VirtualAddress, of router: RouterController, on interface: NetworkInterface)

@@ -29,6 +29,7 @@ extension StatusSnapshot {
     faults += routers.compactMap(demotionProblem(in:))
     var warnings = daemon.file.rejected == nil ? [] : [Problem.rejectedReload]
     warnings += helpers.hooks.compactMap(\.scriptProblem) + diagnosis.foreignProblems + daemon.warnings
+    warnings += diagnosis.placementWarnings
     let checksPass = helpers.trackers.allSatisfy { $0.result == .up || $0.showsReplica }
     return NodeHealth(isHealthy: faults.isEmpty && checksPass, problems: faults + warnings)
   }

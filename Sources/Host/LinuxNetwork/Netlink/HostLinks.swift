@@ -26,7 +26,9 @@ public struct HostLink: Sendable, Hashable {
     /// `arp_interval`: the time between two ARP requests. Zero if it sends none.
     public var arpInterval: Duration
   }
+}
 
+extension HostLink {
   /// All links of this network namespace, sorted by index.
   ///
   /// - Throws: If netlink cannot be used.

@@ -94,6 +94,7 @@ struct DaemonFindings: Sendable {
     case .differentFiles: "the cluster may behave differently after a failover"
     case .connections: ConnectionsStatus.consequence
     case .missingAddress, .unhealthyHolder, .unreachable, .partlyReachable, .neverReached: "clients may get no answer"
+    case .misplacedAddress: MisplacedAddress.consequence
     case .stateDisk: "failover works without it, but a drained node may take the address back after a restart"
     case .failedScript: "its work may be incomplete"
     case .cutOff: "the others cannot reach this node"

@@ -3,6 +3,7 @@ import Glibc
 import HostTools
 import NetworkTypes
 import ProblemTypes
+import Status
 import TextOutput
 
 /// Checks this host's interfaces, and that keepalived does not have the same addresses.
@@ -24,7 +25,20 @@ enum HostFindings {
           advice: "correct `nodes` in the cluster file, or give the host this address", fix: ["ip -brief address"])
       }
     let withoutLink = used.sorted { $0.index < $1.index }.compactMap(linkProblem)
-    return missing + lost + withoutLink
+    return missing + lost + withoutLink + misplacedAddresses(in: context)
+  }
+
+  private static func misplacedAddresses(in context: DoctorContext) -> [Problem] {
+    let interfaces = context.interfaces.map(\.link.interface)
+    return context.routers.filter { $0.interface == nil }.flatMap { router in
+      router.addresses.compactMap { address -> Problem? in
+        guard let used = context.interface(of: address, in: router) else { return nil }
+        var finding = MisplacedAddress(address, on: used.link.interface, among: interfaces)?.problem
+        finding?.consequence = MisplacedAddress.consequence
+        finding?.fix.commands = ["ip -brief address"]
+        return finding
+      }
+    }
   }
 
   private static func linkProblem(of interface: HostInterface) -> Problem? {
