@@ -391,15 +391,27 @@ struct KeepalivedConversionTests {
     #expect(conversion.text.contains(#", "-0""#) != isFatal)
   }
 
-  @Test("A check with a pipe is an error, and the fix that it shows converts")
-  func pipe() throws {
-    func converted(_ script: String) -> KeepalivedConversion {
-      convert(
-        (1...3).map { instance($0, keys: "track_script { a }", more: "vrrp_script a {\n script \"\(script)\"\n}") })
-    }
-    let command = "docker ps -f name=traefik | grep -q Up"
-    let error = try #require(converted(command).findings.first { $0.severity == .error })
-    #expect(error.message.contains("write \"/bin/sh -c '\(command)'\""))
-    #expect(!converted("/bin/sh -c '\(command)'").findings.contains { $0.severity == .error })
+  private func errors(inCheck script: String) -> [String] {
+    let definition = "vrrp_script a {\n script \"\(script)\"\n}"
+    let conversion = convert((1...3).map { instance($0, keys: "track_script { a }", more: definition) })
+    return conversion.findings.filter { $0.severity == .error }.map(\.message)
   }
+
+  @Test(
+    "A check with a shell operator is an error, and the fix that it shows converts",
+    arguments: [
+      ("docker ps | grep Up &>/dev/null", "docker ps | grep Up &>/dev/null"),
+      ("docker ps|grep Up", "docker ps | grep Up"), ("/bin/ps| grep a", "/bin/ps | grep a"),
+      ("pidof a&&pidof b", "pidof a && pidof b"), ("sleep 1; pidof a", "sleep 1 ; pidof a"),
+    ])
+  func pipe(command: String, shown: String) throws {
+    let error = try #require(errors(inCheck: command).first)
+    #expect(error.contains("write \"/bin/bash -c '\(shown)'\"") && error.contains("confirm that the check fails"))
+    #expect(errors(inCheck: "/bin/bash -c '\(shown)'") == [])
+  }
+
+  @Test(
+    "A quoted or redundant operator is no error",
+    arguments: ["pgrep 'nginx|haproxy'", #"pgrep \"nginx|haproxy\""#, "pidof nginx||exit 1"])
+  func harmlessOperator(command: String) { #expect(errors(inCheck: command) == []) }
 }

@@ -38,7 +38,8 @@ struct ScriptConverter {
   private func program(for hook: KeepalivedSettings.Hook, arguments: [String], of host: SourceHost)
     -> ClusterConfiguration.Program
   {
-    let command = Self.absolute(withoutShell(hook.command, getsArguments: hook.role == nil, at: hook.place))
+    let purpose: Purpose = hook.role == nil ? .hookWithArguments : .hook
+    let command = Self.absolute(withoutShell(hook.command, for: purpose, at: hook.place))
     let addedArguments = hook.role == nil ? arguments + ["$STATE", "$PRIORITY"] : []
     var program = ClusterConfiguration.Program(command + addedArguments)
     program.user = user(named: hook.user ?? host.settings.scriptUser, at: hook.place)
@@ -55,7 +56,7 @@ struct ScriptConverter {
   func check(for script: KeepalivedSettings.Script, user userName: String?) -> (
     kind: ClusterConfiguration.TrackerKind, user: String?
   ) {
-    let words = withoutShell(script.command, at: script.place)
+    let words = withoutShell(script.command, for: .check, at: script.place)
     let name = words[0].baseName
     let isProcessSearch = ["pidof", "pgrep", "pkill", "killall"].contains(name)
     if isProcessSearch {
@@ -118,15 +119,22 @@ struct ScriptConverter {
     return user
   }
 
+  private enum Purpose {
+    case check
+    case hook
+    /// keepalived appends arguments, which `bash -c` would not pass on.
+    case hookWithArguments
+  }
+
   /// The command up to its first shell syntax. keepalived 2 passes `|| exit 1` and the like to the program as
   /// arguments, with which most programs fail.
-  ///
-  /// - Parameter getsArguments: whether keepalived appends arguments, which `sh -c` would not pass on.
-  private func withoutShell(_ words: [String], getsArguments: Bool = false, at place: KeepalivedPlace) -> [String] {
+  private func withoutShell(_ words: [String], for purpose: Purpose, at place: KeepalivedPlace) -> [String] {
+    // In a shell, a check such as `ps aux | grep nginx` finds itself, and always passes.
+    let trial = purpose == .check ? "; then stop the service once, and confirm that the check fails" : ""
     let startsWithShellSyntax = words[0].wholeMatch(of: #/if|exit|\[\[|!|[<(].*|[^/].*[/=].*/#) != nil
     guard !startsWithShellSyntax else {
       log.error(
-        "not a program, and keepalived 2 uses no shell (write \"/bin/bash -c '…'\", or an absolute path)",
+        "not a program, and keepalived 2 uses no shell (write \"/bin/bash -c '…'\", or an absolute path\(trial))",
         about: words[0], at: place)
       return words
     }
@@ -152,12 +160,15 @@ struct ScriptConverter {
     } else {
       // The quotes around the words are gone, so only a command of plain words can be shown as it was meant.
       let isPlain = !words.joined().contains { " '\"\\".contains($0) }
+      // Not /bin/sh: dash reads `grep x &>/dev/null` as a background job, which always succeeds.
       let fix =
-        isPlain && !getsArguments
-        ? "write \"/bin/sh -c '\(words.joined(separator: " "))'\"" : "put the command into a script, and name that"
+        isPlain && purpose != .hookWithArguments
+        ? "write \"/bin/bash -c '\(words.joined(separator: " "))'\""
+        : "put the command into a bash script, and name that"
       log.error(
-        "keepalived 2 uses no shell, and the command means something else without one (\(fix))", about: "'\(rest)'",
-        at: place)
+        "keepalived 2 uses no shell, and the command means something else without one (\(fix)\(trial)). "
+          + "If this is part of an argument, quote the whole argument instead",
+        about: "'\(rest)'", at: place)
     }
     return Array(words[..<end])
   }

@@ -14,10 +14,21 @@ struct KeepalivedValueReader {
 
   /// A program and its arguments: the first argument, split at spaces except within quotes. There is no shell.
   func command(_ statement: KeepalivedStatement) -> [String] {
-    let tokens = KeepalivedToken.all(of: statement.arguments.first ?? "", hasBlocks: false)
+    let text = Self.separatingShellOperators(in: statement.arguments.first ?? "")
+    let tokens = KeepalivedToken.all(of: text, hasBlocks: false)
     return tokens.compactMap { token in
       guard case .word(let word) = token else { return nil }
       return word
+    }
+  }
+
+  /// Puts spaces around unquoted shell operators, so that ``ScriptConverter`` can tell `ps|grep a` from `pgrep 'a|b'`.
+  /// A single `&` or `;` within a word is left alone, because URLs have them.
+  private static func separatingShellOperators(in command: String) -> String {
+    let quotationOrOperator = #/\\.|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|(?<symbol>\|[|&]?|&&|;(?=\s))/#
+    return command.replacing(quotationOrOperator) { match in
+      guard let symbol = match.symbol else { return String(match.0) }
+      return " \(symbol) "
     }
   }
 
