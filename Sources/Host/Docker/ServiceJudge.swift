@@ -134,6 +134,9 @@ public struct ServiceJudge: Sendable {
     case .noSuchService(let similar):
       let hint = similar.map { "; did you mean \($0)?" } ?? ""
       return ServiceHealth(.failed, "the Swarm has no service \(service)\(hint)")
+    case .noSwarm:
+      let cause = "`service: \(service)` matches only Swarm tasks, and this host is not in a Swarm"
+      return ServiceHealth(.failed, "\(cause) (for other containers, use the label vipd.address)")
     case .wanted(let error?):
       return notRunning(because: Self.quotation(of: error))
     case .wanted(nil), nil:

@@ -272,6 +272,18 @@ struct EngineTrackerTests {
     try await server.close()
   }
 
+  @Test("docker with a service: only a host outside a Swarm is pointed to labels", arguments: ["inactive", "active"])
+  func serviceWithoutSwarm(state: String) async throws {
+    let directory = try TemporaryDirectory()
+    let server = try await engine(directory) { _ in .answer(200, Self.info(state, control: false)) }
+    let swarm = SwarmClient(Engine(socket: "\(directory.path)/\(Self.socket)"))
+    var judge = ServiceJudge(of: "dns")
+    let health = judge.health(isInMesh: false, placement: try await swarm.placement(of: "dns"))
+    #expect(health.state == .failed)
+    #expect(health.detail.contains("not in a Swarm (for other containers, use the label") == (state == "inactive"))
+    try await server.close()
+  }
+
   // MARK: Swarm
 
   private static func info(_ state: String = "active", control: Bool = true, error: String = "") -> String {

@@ -10,6 +10,8 @@ public enum ServicePlacement: Sendable, Hashable {
   /// It is scaled to zero, or no node meets its constraints.
   case nowhere
   case noSuchService(similar: String?)
+  /// This host is not in a Swarm, so none of its containers belongs to a Swarm service.
+  case noSwarm
 
   /// - Parameters:
   ///   - tasks: all tasks of the service.
@@ -61,9 +63,11 @@ private struct Replica {
 }
 
 extension SwarmClient {
-  /// Where the Swarm wants the service with this name; nil if this host is not a working manager.
+  /// Where the Swarm wants the service with this name; nil on a Swarm node that is not a working manager.
   public func placement(of name: String) async throws(ConnectionFailure) -> ServicePlacement? {
-    guard case .manager(let ownID, let nodes) = try await role() else { return nil }
+    let role = try await role()
+    if case .noSwarm = role { return .noSwarm }
+    guard case .manager(let ownID, let nodes) = role else { return nil }
     let services = try await engine.services()
     if let service = services.first(where: { $0.name == name }) {
       return ServicePlacement(of: service, tasks: try await engine.tasks(of: [service]), on: ownID, among: nodes)

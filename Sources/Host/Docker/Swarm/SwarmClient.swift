@@ -25,9 +25,12 @@ public struct SwarmSnapshot: Sendable, Hashable {
 public final class SwarmClient: Sendable {
   enum Role {
     case manager(ownID: String, nodes: [SwarmNode])
-    /// A worker, or a host without a Swarm.
+    /// A worker, or a node whose Swarm is locked or has failed.
     case noManager(reason: String)
+    case noSwarm
   }
+
+  static let noSwarmReason = "this node is not in a Swarm"
 
   public let engine: Engine
   /// This node's ID, while it is a working manager. A node that joins again gets a new one.
@@ -48,6 +51,7 @@ public final class SwarmClient: Sendable {
       switch try await role() {
       case .manager(let ownID, let nodes): return Self.snapshot(of: ownID, among: nodes)
       case .noManager(let reason): return SwarmSnapshot(meaning: .unhealthy, words: reason)
+      case .noSwarm: return SwarmSnapshot(meaning: .unhealthy, words: Self.noSwarmReason)
       }
     } catch {
       if engine.showsShutdown(error) { return SwarmSnapshot(meaning: .stopping, words: error.reason) }
@@ -76,7 +80,7 @@ public final class SwarmClient: Sendable {
     switch info.localNodeState {
     case "active" where info.controlAvailable: break
     case "active": return .noManager(reason: "this node is a worker, not a manager")
-    case "inactive": return .noManager(reason: "this node is not in a Swarm")
+    case "inactive": return .noSwarm
     case "locked": return .noManager(reason: "the Swarm is locked (docker swarm unlock)")
     case "pending": throw ConnectionFailure(reason: "this node is still joining the Swarm")
     case let state: return .noManager(reason: "this node's state in the Swarm is \(state): \(error)")

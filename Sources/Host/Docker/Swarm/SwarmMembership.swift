@@ -38,6 +38,8 @@ extension SwarmClient {
       switch try await role() {
       case .noManager(let reason):
         return .none(reason)
+      case .noSwarm:
+        return .none(Self.noSwarmReason)
       case .manager(let ownID, let nodes):
         let managers = nodes.compactMap(SwarmManager.init)
         guard managers.contains(where: { $0.id == ownID }) else { return .unknown("this node is still joining") }
