@@ -179,14 +179,16 @@ private struct Managers {
     let tracker = try DocumentationPage.block(of: guide, with: "check-overlay]").replacing(
       "/usr/local/bin", with: "/run")
     for node in testbed.nodes {
-      try node.install(DocumentationPage.block(of: guide, with: "responses=0"), as: "check-overlay")
+      try node.install(DocumentationPage.block(of: guide, with: "responses="), as: "check-overlay")
       try await eventually(within: .seconds(120), "the route works on \(node.name)") {
-        try node.shell("/run/check-overlay").hasPrefix("3 of 3")
+        try node.shell("/run/check-overlay").hasPrefix("9 of 9")
       }
     }
     try reload(
       original.replacing("trackers:\n", with: "trackers:\n" + tracker).replacing("track: [", with: "track: [overlay, "))
     try await awaitStatus(saying: "OK", "main swarm1")
+    // Any other request shifts Traefik's rotation, on which the check must not depend.
+    try reader.require("curl --silent --insecure https://127.0.0.1/overlay", on: "swarm1")
     try await expectFailover(because: "overlay fails") { try testbed["swarm1"].filterInput("udp dport 4789 drop") }
     try testbed["swarm1"].openInput()
     try reload(original)
