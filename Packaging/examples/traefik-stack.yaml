@@ -24,8 +24,9 @@ services:
       # Traefik responds before it has loaded its routes, so the first check is delayed.
       test: [CMD, traefik, healthcheck, --ping.entrypoint=web, "--entrypoints.web.address=:80"]
       interval: 3s
-      timeout: 2s                                              # a hung Traefik fails the check within 10 s
-      retries: 2
+      # With a strict check, Swarm kills Traefiks that are only overloaded. vipd's own check of /ping detects a hang.
+      timeout: 20s
+      retries: 5
       start_period: 30s
     stop_grace_period: 20s
     ports:                                                     # with `mode: host`, client source addresses are preserved
