@@ -138,23 +138,14 @@ public struct ServiceJudge: Sendable {
       let cause = "`service: \(service)` matches only Swarm tasks, and this host is not in a Swarm"
       return ServiceHealth(.failed, "\(cause) (for other containers, use the label vipd.address)")
     case .wanted(let error?):
-      return notRunning(because: Self.quotation(of: error))
+      return notRunning(because: Engine.quotation(of: error))
     case .wanted(nil), nil:
       guard let newest = containers.first else { return ServiceHealth(.failed, "\(service) has no container here") }
-      return notRunning(because: startErrors[newest.id].map(Self.quotation) ?? newest.status)
+      return notRunning(because: startErrors[newest.id].map(Engine.quotation) ?? newest.status)
     }
   }
 
   private func notRunning(because cause: String) -> ServiceHealth {
     ServiceHealth(.failed, "\(service) is not running here: \(cause)")
-  }
-
-  /// The end of an error of Docker, marked as a program's output. Each layer of Docker puts its own words in front of
-  /// the cause, and the error can quote a command or a volume's password.
-  private static func quotation(of error: String) -> String {
-    // With the names of the tracker and the service, this fits into the 200 characters of a problem's text.
-    let maxLength = 110
-    let line = oneLine(error, limit: .max)
-    return ProgramOutput.quoted(line.count > maxLength ? "…" + line.suffix(maxLength - 1) : line)
   }
 }

@@ -340,14 +340,15 @@ struct EngineTrackerTests {
         words: "the Swarm has no leader: too few managers are online"),
       Sight(
         info: info(), nodes: .answer(500, #"{"message":"rpc error: no leader"}"#), meaning: .doubtful,
-        words: "Docker responded with status 500: rpc error: no leader"),
+        words: "Docker responded with status 500: “rpc error: no leader”"),
       Sight(info: info(control: false), meaning: .unhealthy, words: "this node is a worker, not a manager"),
       Sight(info: info("inactive", control: false), meaning: .unhealthy, words: "this node is not in a Swarm"),
       Sight(info: info("locked"), meaning: .unhealthy, words: "the Swarm is locked (docker swarm unlock)"),
       Sight(info: info("pending"), meaning: .doubtful, words: "this node is still joining the Swarm"),
       Sight(
         info: info("error", error: "certificate expired"), meaning: .unhealthy,
-        words: "this node's state in the Swarm is error: certificate expired"),
+        words: "this node's state in the Swarm is error: “certificate expired”"),
+      Sight(info: info(error: "disk full"), meaning: .doubtful, words: "“disk full”"),
       Sight(info: "{}", meaning: .doubtful, words: "unexpected response from Docker"),
     ])
   func snapshot(_ example: Sight) async throws {

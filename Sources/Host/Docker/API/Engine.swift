@@ -133,7 +133,7 @@ public struct Engine: Sendable {
 
   private static func refusal(in response: HTTPResponse) -> ConnectionFailure {
     struct Refusal: Decodable { var message: String }
-    let message = (try? DockerJSON.decode(Refusal.self, from: response.body))?.message ?? "no message"
+    let message = (try? DockerJSON.decode(Refusal.self, from: response.body))?.message ?? ""
     return ConnectionFailure(reason: "Docker responded with status \(response.status): \(plainWords(for: message))")
   }
 
@@ -142,9 +142,19 @@ public struct Engine: Sendable {
   /// A short form of Docker's error message. Docker passes on the errors of its managers' gRPC calls: `rpc error: code
   /// = Unknown desc = The swarm does not have a leader. It's…`
   static func plainWords(for message: String) -> String {
+    if message.isEmpty { return "no message" }
     if message.contains("does not have a leader") { return "the Swarm has no leader: too few managers are online" }
     if message.contains("code = DeadlineExceeded") { return "the Swarm's managers do not respond" }
-    return message.replacing(#/rpc error: code = \w+ desc = /#, with: "")
+    return quotation(of: message.replacing(#/rpc error: code = \w+ desc = /#, with: ""))
+  }
+
+  /// The end of an error of Docker, marked as a program's output. Each layer of Docker puts its own words in front of
+  /// the cause, and the error can quote a command or a volume's password.
+  static func quotation(of error: String) -> String {
+    // With the names of the tracker and the service, this fits into the 200 characters of a problem's text.
+    let maxLength = 110
+    let line = oneLine(error, limit: .max)
+    return ProgramOutput.quoted(line.count > maxLength ? "…" + line.suffix(maxLength - 1) : line)
   }
 
   /// A container's bind mount keeps the old socket, without any link to it, after the host has made a new one.

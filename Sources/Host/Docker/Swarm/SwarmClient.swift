@@ -76,16 +76,17 @@ public final class SwarmClient: Sendable {
     knownID.withLock { $0 = nil }
 
     let info = try await engine.swarmInfo()
-    let error = Engine.plainWords(for: info.error ?? "")
+    let error = info.error ?? ""
     switch info.localNodeState {
     case "active" where info.controlAvailable: break
     case "active": return .noManager(reason: "this node is a worker, not a manager")
     case "inactive": return .noSwarm
     case "locked": return .noManager(reason: "the Swarm is locked (docker swarm unlock)")
     case "pending": throw ConnectionFailure(reason: "this node is still joining the Swarm")
-    case let state: return .noManager(reason: "this node's state in the Swarm is \(state): \(error)")
+    case let state:
+      return .noManager(reason: "this node's state in the Swarm is \(state): \(Engine.plainWords(for: error))")
     }
-    guard error.isEmpty else { throw ConnectionFailure(reason: error) }
+    guard error.isEmpty else { throw ConnectionFailure(reason: Engine.plainWords(for: error)) }
     let nodes = try await engine.nodes()
     knownID.withLock { $0 = info.nodeID }
     return .manager(ownID: info.nodeID ?? "", nodes: nodes)

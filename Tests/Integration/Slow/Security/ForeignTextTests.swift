@@ -11,6 +11,7 @@ struct ForeignTextTests {
     cluster: marked
     nodes: [{name: n1, address: 10.0.10.31}, {name: n2, address: 10.0.10.32}]
     trackers:
+      api: {docker: on, weight: 0, timeout: 10s, nodes: [n2]}
       start: {docker: {service: proxy}, weight: 0, nodes: [n1]}
       task: {docker: {service: proxy}, nodes: [n2]}
       script: {script: 'echo s3cret-script; false', shell: true, timeout: 10s, nodes: [n1]}
@@ -20,7 +21,7 @@ struct ForeignTextTests {
       - name: ingress
         vrid: 12
         addresses: [10.0.10.39/24]
-        track: [start, task, script, file, http]
+        track: [api, start, task, script, file, http]
         notify:
           - run: [/bin/sh, -c, '{ env; cat; } >>/run/outlet; echo s3cret-hook; false']
     alerts:
@@ -87,6 +88,7 @@ struct ForeignTextTests {
       for kind in ["start", "task", "script", "file", "body", "hook", "alert", "response", "reload"] {
         try await cluster.awaitStatus(on: "n1", saying: "s3cret-\(kind)")
       }
+      try await failDockerAPI(in: cluster)
       var outlets = [server.log] + events.map(\.log)
       for node in nodes {
         outlets.append(try node.shell("cat /run/outlet"))
@@ -96,6 +98,17 @@ struct ForeignTextTests {
       }
       for outlet in outlets { #expect(!outlet.isEmpty && !outlet.contains("s3cret")) }
       #expect(try cluster["n2"].shell("cat /run/outlet").contains("proxy is not running here: “…”"))
+    }
+  }
+
+  /// Makes an error of Docker's API the reason for n2's hook.
+  private func failDockerAPI(in cluster: Cluster) async throws {
+    var state = EngineState()
+    state.answers["/_ping"] = #"500 {"message":"s3cret-api"}"#
+    try cluster["n2"].setEngine(state)
+    try await cluster.awaitStatus(on: "n2", saying: "s3cret-api")
+    try await cluster.wait(until: "n2's hook has run") {
+      try cluster["n2"].shell("grep VIPD_ROLE= /run/outlet").hasSuffix("=fault\n")
     }
   }
 }
