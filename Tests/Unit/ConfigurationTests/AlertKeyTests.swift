@@ -5,6 +5,8 @@ import Testing
 struct AlertKeyTests {
   @Test(arguments: [
     ("{http: {url: 'https://ntfy.sh/topic', body: '${status}'}}", "changes of the status go to ntfy.sh\n"),
+    ("{http: {url: 'htps://a/b'}}", "not 'htps://…'"),
+    ("{run: [./mail]}", "not './mail'"),
     ("{run: [/bin/mail], when: active}", "unknown key 'when'"),
     ("{run: [/bin/mail], retry: true}", "unknown key 'retry'"),
     ("{run: [/bin/mail], nodes: [a]}", "unknown key 'nodes'"),
@@ -27,5 +29,19 @@ struct AlertKeyTests {
     #expect(cluster.alerts(on: name).count == 1)
     cluster.nodes.removeFirst()
     #expect(cluster.alerts(on: name).isEmpty)
+  }
+
+  @Test(
+    "An error does not repeat the URL of an alert or a hook",
+    arguments: [
+      "[{http: {url: 'htps://ntfy.sh/s3cret'}}]", "[{http: {url: ntfy.sh/s3cret}}]", "[{http: {url: s3cret}}]",
+      "[{http: {url: 'https://ntfy.sh:s3cret'}}]", "[{http: {url:https://ntfy.sh/s3cret}}]",
+      "[{http: 'https://ntfy.sh/s3cret'}]", "['https://ntfy.sh/s3cret']", "'https://ntfy.sh/s3cret'",
+    ])
+  func mistypedURL(value: String) {
+    for text in ["alerts: \(value)", "virtual_routers: [{notify: \(value)}]"] {
+      let log = ClusterFile.parse(text: text, fileName: "f").diagnostics.map(\.description).joined()
+      #expect(log.contains("…' (hidden") && !log.contains("s3cret"), "\(log)")
+    }
   }
 }

@@ -88,8 +88,10 @@ extension Format<[ClusterConfiguration.Program]> {
     let list = list(of: program)
     return Format { node in
       // A list that begins with a text is one command with its arguments.
-      if case .sequence(let elements) = node.content, elements.first?.text == nil { return try list.read(node) }
-      return [try program.read(node)]
+      if case .sequence(let elements) = node.content, elements.first?.text == nil {
+        return try node.readHidingURLs(list.read)
+      }
+      return [try node.readHidingURLs(program.read)]
     } write: { programs in
       list.write(programs)
     }

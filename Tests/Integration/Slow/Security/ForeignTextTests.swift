@@ -82,7 +82,7 @@ struct ForeignTextTests {
       try cluster["n1"].setEngine(engineWithStartError)
       try cluster["n2"].setEngine(engineWithTaskError)
       try await cluster.holder(is: "n2")
-      try cluster.write(text: Self.file + "\ns3cret-reload: 1")
+      try cluster.write(text: Self.file + "\n  - http: {url: 'htps://ntfy.sh/s3cret-url'}\ns3cret-reload: 1")
       _ = try cluster.vipctl("reload", on: "n1")
 
       for kind in ["start", "task", "script", "file", "body", "hook", "alert", "response", "reload"] {
@@ -98,6 +98,8 @@ struct ForeignTextTests {
       }
       for outlet in outlets { #expect(!outlet.isEmpty && !outlet.contains("s3cret")) }
       #expect(try cluster["n2"].shell("cat /run/outlet").contains("proxy is not running here: “…”"))
+      let log = cluster.logs()
+      #expect(log.contains("htps://") && !log.contains("s3cret-url"))
     }
   }
 
