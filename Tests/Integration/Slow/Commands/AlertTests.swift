@@ -80,7 +80,7 @@ struct AlertTests {
       let command = crontab.replacing("* * * * * root ", with: "").replacing("https://hc-ping.com", with: Phone.url)
       let probe = "'\(try Programs.beside("vipctl"))' probe"
       _ = try cluster["n2"].shell(command.replacing("vipctl probe", with: probe))
-      try await phone.awaitLast("/YOUR-UUID/0 VIPD OK")
+      try await phone.awaitLast("/YOUR-UUID/0")
     }
   }
 }

@@ -41,7 +41,7 @@ struct ForeignTextTests {
         def log_message(self, *_): pass
         def do_GET(self): self.fail(b"s3cret-body")
         def do_POST(self):
-            print(self.rfile.read(int(self.headers["Content-Length"])), flush=True)
+            print(self.path, self.rfile.read(int(self.headers["Content-Length"])), flush=True)
             self.fail(b"s3cret-response")
     socketserver.ThreadingTCPServer(("", 82), Handler).serve_forever()
     """#
@@ -66,7 +66,7 @@ struct ForeignTextTests {
     return state
   }
 
-  @Test("No marker reaches the TCP port, a hook, or an alert")
+  @Test("No marker reaches the TCP port, a hook, an alert, or the dead man's switch")
   func markers() async throws {
     try await Cluster.with(text: Self.file, on: .lan(nodes: 2), services: false, daemons: false) { cluster in
       let nodes = cluster.testbed.nodes
@@ -88,6 +88,8 @@ struct ForeignTextTests {
       for kind in ["start", "task", "script", "file", "body", "hook", "alert", "response", "reload"] {
         try await cluster.awaitStatus(on: "n1", saying: "s3cret-\(kind)")
       }
+      try runDeadMansSwitch(on: cluster["n1"])
+      #expect(server.log.contains("/YOUR-UUID/"))
       try await failDockerAPI(in: cluster)
       var outlets = [server.log] + events.map(\.log)
       for node in nodes {
@@ -112,5 +114,13 @@ struct ForeignTextTests {
     try await cluster.wait(until: "n2's hook has run") {
       try cluster["n2"].shell("grep VIPD_ROLE= /run/outlet").hasSuffix("=fault\n")
     }
+  }
+
+  private func runDeadMansSwitch(on node: TestbedNode) throws {
+    let command = try DocumentationPage.block(of: "Notifications.md", with: "hc-ping.com")
+      .replacing("* * * * * root ", with: "")
+      .replacing("https://hc-ping.com", with: "http://10.0.10.250:82")
+      .replacing("vipctl", with: "'\(Programs.beside("vipctl"))'")
+    _ = try node.shell(command)
   }
 }
