@@ -8,7 +8,37 @@
   become: true
   serial: 1
   any_errors_fatal: true
+  vars:
+    old_status: "{{ before.stdout | default('{}', true) | from_json }}"
+    new_status: "{{ after.stdout | default('{}', true) | from_json }}"
+    # The hooks that fail now, and did not before. An error begins with `notify PROGRAM: `, `METHOD HOST: `, or a helper's name.
+    # The repair of an outage changes roles, and so runs hooks that may have been broken all along. Those do not count.
+    broken_hooks: >-
+      {%- set name = '(?:^|; (?=notify |[A-Z]+ ))(.+?(?:: |$))' -%}
+      {%- set is_repair = hostvars[ansible_play_hosts_all | first].was_critical -%}
+      {%- for new in new_status.hooks | default([]) -%}
+        {%- set old = old_status.hooks | default([]) | selectattr('virtual_router', '==', new.virtual_router) | first | default({}) -%}
+        {%- set is_excused = is_repair and old and old.role != new.role -%}
+        {%- set old_errors = [old.get('failure'), old.get('warning')] | select | join('; ') | regex_replace('“.*?”', '') -%}
+        {%- set new_errors = [new.get('failure'), new.get('warning')] | select | join('; ') | regex_replace('“.*?”', '') -%}
+        {%- for hook in new_errors | regex_findall(name) | unique if not is_excused -%}
+          {%- if new_errors.count(hook) > old_errors.count(hook) %} {{ hook.rstrip(': ') }} ({{ new.virtual_router }}){% endif -%}
+        {%- endfor -%}
+      {%- endfor -%}
   tasks:
+    # This comes before an upgrade, whose restart makes vipd forget a failed script.
+    - name: Read the status, if vipd runs, once its hooks have a result
+      ansible.builtin.command: vipctl status --json
+      register: before
+      until: not old_status.hooks | default([]) | rejectattr('done') | rejectattr('failure', 'defined') | selectattr('since_seconds', '<', 60) | list
+      retries: 60
+      delay: 2
+      changed_when: false
+      failed_when: false
+
+    - name: Remember whether there is an outage
+      ansible.builtin.set_fact: {was_critical: "{{ old_status.summary.level | default('') == 'critical' }}"}
+
     - name: Copy the package
       ansible.builtin.copy: {src: "{{ package }}", dest: "/var/cache/{{ package | basename }}", mode: "0644"}
 
@@ -40,23 +70,51 @@
     - name: Start vipd
       ansible.builtin.systemd: {name: vipd, state: started, enabled: true}
 
-    # Always reload, because an earlier play may have stopped between the copy and the reload.
-    - name: Apply the cluster file
-      ansible.builtin.command: vipctl reload
-      register: reload
-      changed_when: "'no virtual router changed' not in reload.stdout"
-
-    # Without the rollback, the next play would find no change on this node, and break the next one.
-    - name: Roll back, and stop, if the change has broken a health check
-      when: reload.stdout is defined and ' now fails' in reload.stdout
+    - name: Apply the cluster file, or roll it back
+      when: not ansible_check_mode
       block:
+        # Always reload, because an earlier play may have stopped between the copy and the reload.
+        - name: Reload, and fail if that breaks a health check
+          ansible.builtin.command: vipctl reload
+          register: reload
+          changed_when: "'no virtual router changed' not in reload.stdout"
+          failed_when: reload.rc != 0 or ' now fails' in reload.stdout
+
+        - name: Wait up to a minute for the hooks
+          ansible.builtin.command: vipctl status --json
+          when: before.rc == 0
+          register: after
+          until: broken_hooks or not new_status.hooks | default([]) | rejectattr('done') | selectattr('since_seconds', '<', 60) | list
+          retries: 60
+          delay: 2
+          changed_when: false
+
+        - name: Fail if the change has broken a hook
+          ansible.builtin.fail: {msg: "These hooks now fail:{{ broken_hooks }}. See vipd's log."}
+          when: broken_hooks is truthy
+
+      # Without the rollback, the next play would find no change on this node, and break the next one.
+      rescue:
         - name: Restore the previous cluster file
           ansible.builtin.copy: {content: "{{ previous.content | b64decode }}", dest: /etc/vipd/vipd.yaml, group: vipd, mode: "0640"}
+          when: previous.content is defined
           diff: false
 
         - name: Apply the previous cluster file
           ansible.builtin.command: vipctl reload
+          when: previous.content is defined
           changed_when: true
 
         - name: Stop the play
-          ansible.builtin.fail: {msg: "The new cluster file breaks a health check. This node has the file from before this play: {{ reload.stdout }}"}
+          ansible.builtin.fail: {msg: "The new cluster file has failed, as shown above. This node has its previous file, if it had one."}
+
+    # Only after the last node, because a repair may have to reach all of them.
+    - name: Fail if the cluster stays CRITICAL
+      ansible.builtin.command: vipctl probe
+      when: inventory_hostname == ansible_play_hosts_all | last and not ansible_check_mode
+      register: probe
+      until: probe.rc in [0, 1]
+      retries: 12
+      delay: 5
+      changed_when: false
+      failed_when: probe.rc not in [0, 1]

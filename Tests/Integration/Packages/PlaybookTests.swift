@@ -56,9 +56,23 @@ struct PlaybookTests {
       #expect(!broken.status.isSuccess && broken.output.contains("tracker site now fails"), "\(broken.output)")
       for host in hosts { #expect(try host.must("cat", "/etc/vipd/vipd.yaml") == changed) }
 
-      // The play repairs such a file, also on a drained node.
+      // The file is valid, but a running vipd cannot change its name.
+      let rejected = try control.play(changed.replacing("name: n1", with: "name: n3"))
+      #expect(!rejected.status.isSuccess && rejected.output.contains("is now called n3"), "\(rejected.output)")
+      for host in hosts { #expect(try host.must("cat", "/etc/vipd/vipd.yaml") == changed) }
+
+      func withFailingHook(_ file: String) -> String {
+        file.replacing("vrid: 12", with: "vrid: 12, notify: [{run: [/bin/false], retry: true}]")
+      }
+      let hook = try control.play(withFailingHook(changed))
+      #expect(!hook.status.isSuccess && hook.output.contains("now fail: notify /bin/false"), "\(hook.output)")
+      for host in hosts { #expect(try host.must("cat", "/etc/vipd/vipd.yaml") == changed) }
+
+      // The play repairs such files, also on a drained node. The cluster is CRITICAL until the last node has its file.
       try hosts[0].write(checking("/missing"), to: "/etc/vipd/vipd.yaml")
       _ = try hosts[0].must("sh", "-c", "vipctl reload && vipctl drain")
+      try hosts[1].write(withFailingHook(changed), to: "/etc/vipd/vipd.yaml")
+      _ = try hosts[1].must("vipctl", "reload")
       let repair = try control.play(checking("/etc/passwd"))
       #expect(repair.status.isSuccess, "\(repair.output)")
 
