@@ -119,12 +119,12 @@ enum Job: Codable, Sendable {
 }
 
 extension Job.Result {
-  /// Chooses the same cases as a helper of vipd 0.6. During an upgrade, vipd and its helpers may differ in version.
+  /// Chooses only cases that vipd 0.6 knows. During an upgrade, vipd and its helpers may differ in version.
   init(_ progress: HookProgress) {
     switch (progress.isRunning, progress.failure, progress.warning) {
     case (false, nil, nil): self = .followed
     case (false, nil, let warning?): self = .scriptFailed(warning)
-    case (false, let failure?, _): self = .failed(failure)
+    case (false, let failure?, nil): self = .failed(failure)
     default: self = .hooks(progress)
     }
   }

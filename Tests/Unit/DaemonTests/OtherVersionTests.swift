@@ -1,5 +1,6 @@
 import HostTools
 import NetworkTypes
+import RouterTypes
 import TestTraits
 import Testing
 import TextOutput
@@ -12,6 +13,12 @@ import VRRP
 @Suite("Other versions on this host", .usesRealTime)
 struct OtherVersionTests {
   private func read(_ text: String) -> (state: SavedState, losses: [String]) { SavedState.read(Array(text.utf8)[...]) }
+
+  @Test("A helper reports a failed script also while another hook is being retried")
+  func scriptBesideRetriedHook() {
+    let progress = HookProgress(failure: "retried", warning: "once")
+    #expect(Job.Result(progress).hookProgress == progress)
+  }
 
   @Test("A state file with unknown properties, or without newer ones, loses nothing")
   func stateFile() {
