@@ -307,7 +307,8 @@ extension TrackerReport {
       self.init(pending: tracker)
       isUp = false
       detail = cause
-    case .attempt, .crossCheck, .delivered, .followed, .scriptFailed, .hooks, .swarm, .mesh, .labels: return nil
+    case .attempt, .crossCheck, .portSurvey, .delivered, .followed, .scriptFailed, .hooks, .swarm, .mesh, .labels:
+      return nil
     }
   }
 }
