@@ -527,6 +527,7 @@ extension ClusterModel.NodeModel {
       trackers = [:]
       dampedUntil = [:]
       drain = nil
+      hasOwnTrouble = false
     case .stopped:
       isRunning = false
       isStopping = true
