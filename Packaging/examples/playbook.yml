@@ -84,7 +84,7 @@
           ansible.builtin.command: vipctl status --json
           when: before.rc == 0
           register: after
-          until: broken_hooks or not new_status.hooks | default([]) | rejectattr('done') | selectattr('since_seconds', '<', 60) | list
+          until: broken_hooks is truthy or not new_status.hooks | default([]) | rejectattr('done') | selectattr('since_seconds', '<', 60) | list
           retries: 60
           delay: 2
           changed_when: false
