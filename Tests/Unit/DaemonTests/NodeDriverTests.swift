@@ -236,7 +236,7 @@ import VRRP
     try await eventually("reinstalled") { harness.host.calls.contains(.installed(["10.0.0.9/24"])) }
     try await eventually("announced") { harness.host.calls.contains(.frame(on: 2)) }
     try await eventually("healthy again") { await harness.runningNode.status().health.isHealthy == true }
-    #expect(await harness.runningNode.status().virtualRouters.first?.addressesLost == 1)
+    try await eventually("counted") { await harness.runningNode.status().virtualRouters.first?.addressesLost == 1 }
     await harness.end()
   }
 
