@@ -7,14 +7,12 @@ import Testing
 /// The same seed gives the same run, down to the last advertisement.
 @Suite(.secondTier)
 struct DeterminismTests {
-  @Test(arguments: [1, 7, 42, 4046] as [UInt64])
-  func sameSeedSameRun(_ seed: UInt64) {
+  @Test(.runsClusters, arguments: [1, 7, 42, 4046] as [UInt64])
+  func sameSeedSameRun(_ seed: UInt64) async throws {
     let first = ScenarioGenerator.scenario(seed: seed)
     let second = ScenarioGenerator.scenario(seed: seed)
     #expect(first == second)
-    let transcript = first.run(detail: .everything).examination.transcript
-    #expect(transcript.digest == second.run(detail: .everything).examination.transcript.digest)
-    #expect(transcript.lines.count > 20)
+    try await ShippedProgram.explore.expectSuccess("twice", "\(seed)")
   }
 
   @Test func otherSeedOtherRun() throws {

@@ -13,9 +13,10 @@ import Simulator
     if words.first == "base", let seed = words.last.flatMap({ UInt64($0) }) {
       run(ScenarioGenerator.baseScenario(seed: seed, .tuned))
     }
+    if words.first == "twice", let seed = words.last.flatMap({ UInt64($0) }) { runTwice(seed) }
     if words.first == "digest", let seeds = words.last.flatMap(range(of:)) { printDigests(of: seeds) }
     guard let range = range(of: words.first ?? "1-20000"), words.count <= 1 else {
-      fail("usage: explore [[digest] FIRST-LAST | base SEED | FILE.txt], for example: explore 1-20000")
+      fail("usage: explore [[digest] FIRST-LAST | base SEED | twice SEED | FILE.txt], for example: explore 1-20000")
     }
     let failures = explore(range) {
       ScenarioGenerator.scenario(seed: $0).run(detail: .nothing).examination.violations.first?.rule
@@ -37,6 +38,15 @@ private func run(_ scenario: Scenario) -> Never {
   let outcome = scenario.run()
   print(outcome.examination.transcript.text + outcome.violations.joined(separator: "\n"))
   exit(outcome.violations.isEmpty ? 0 : 1)
+}
+
+/// `explore twice SEED`: fails unless two runs of the seed are the same, down to the last advertisement.
+private func runTwice(_ seed: UInt64) -> Never {
+  let first = ScenarioGenerator.scenario(seed: seed).run(detail: .everything).examination.transcript
+  let second = ScenarioGenerator.scenario(seed: seed).run(detail: .everything).examination.transcript
+  guard first.lines.count > 20 else { fail("the run is too short to show anything") }
+  guard first.digest == second.digest else { fail("the two runs differ") }
+  exit(0)
 }
 
 /// Reads a scenario's file, or exits with an error.
