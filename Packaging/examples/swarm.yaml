@@ -12,15 +12,15 @@ nodes:                              # each manager finds its own entry by its ad
 # The health checks. While one fails, its weight is added to that manager's priority. Traefik has the larger weight,
 # because it can keep serving without dockerd. If you leave the weights out, vipd computes them.
 trackers:
-  docker: {docker: {service: web_traefik}, interval: 5s, weight: -50}   # dockerd responds, and runs Traefik
-  swarm: {swarm: on, weight: -50}   # this manager is in the Swarm, so Traefik gets its routes
+  dockerd: {docker: {service: web_traefik}, interval: 5s, weight: -50}   # dockerd responds, and runs Traefik
+  membership: {swarm: on, weight: -50}   # this manager is in the Swarm, so Traefik gets its routes
   traefik: {http: "http://127.0.0.1/ping", weight: -100}   # start Traefik with --ping.entrypoint=web
 
 virtual_routers:
   - name: main
     vrid: 39                        # 1 to 255; no other VRRP router on this network may use it
     addresses: [192.168.20.39/24]   # the address in your DNS records; do not configure it on any host
-    track: [docker, swarm, traefik]
+    track: [dockerd, membership, traefik]
     verify: {tcp: 443, failover: true}   # the address leaves a holder that the standbys cannot reach
     connections: keep               # open connections survive a planned move. Use it for a web proxy, never for a database
     interval: 300ms                 # a dead host is replaced within a second. Use it only with `connections: keep`

@@ -61,7 +61,7 @@ struct LivePageTests {
       try browser.open("http://127.0.0.1:9112/")
       try await see(
         "as swarm3 sees it", "✓ OK, 192.168.20.39 is reachable from swarm2 and swarm3", " → swarm1\n", in: browser)
-      try await see("192.168.20.39\nholder for", "✓ docker", "✓ traefik", on: "swarm1", in: browser)
+      try await see("192.168.20.39\nholder for", "✓ dockerd", "✓ membership", "✓ traefik", on: "swarm1", in: browser)
       try await see("192.168.20.39\nnext, ready", on: "swarm2", in: browser)
 
       try await dwell()

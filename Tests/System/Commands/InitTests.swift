@@ -31,7 +31,7 @@ struct InitTests {
       #expect(text.replacing("\"", with: "").contains("[/bin/test, -e, /run]"), "\(text)")
       #expect(
         cluster.virtualRouters[0].trackers.map(\.tracker.rawValue) == [
-          "http", "tcp", "tcp2", "process", "unit", "script", "docker",
+          "http", "tcp", "tcp2", "process", "unit", "script", "dockerd",
         ])
       #expect(try node.run("stat", ["--format", "%a %s", "/run/new/key"]).output == "600 65\n")
     }

@@ -55,8 +55,8 @@ struct StarterFile {
       "",
       "# Health checks. A failure lowers the node's priority by the weight.",
       "trackers:",
-      "  docker: {docker: {service: \(service.yaml)}, interval: 5s, weight: \(dockerWeight)}    # dockerd responds, and runs Traefik.",
-      "  swarm: {swarm: on, weight: \(dockerWeight)}    # This manager is in the Swarm, so Traefik gets its routes.",
+      "  dockerd: {docker: {service: \(service.yaml)}, interval: 5s, weight: \(dockerWeight)}    # dockerd responds, and runs Traefik.",
+      "  membership: {swarm: on, weight: \(dockerWeight)}    # This manager is in the Swarm, so Traefik gets its routes.",
       "  traefik: {http: \"http://127.0.0.1/ping\", weight: \(traefikWeight)}    # Start Traefik with --ping.entrypoint=web.",
     ]
     // With two nodes, a holder that blocks only its peer could lose the address to a useless standby.
@@ -65,7 +65,7 @@ struct StarterFile {
       ? "{tcp: 443, failover: true}    # The address leaves a holder that the standbys cannot reach."
       : "{tcp: 443}    # The standby tries this port, as a client does."
     return lines + virtualRouter + [
-      "    track: [docker, swarm, traefik]",
+      "    track: [dockerd, membership, traefik]",
       "    verify: \(verify)",
       "    connections: keep    # Open connections survive a planned move.",
       "    interval: 300ms    # A dead host is replaced within a second.",
@@ -93,7 +93,8 @@ struct StarterFile {
     checks.indices.map { index in
       let kind = checks[index].kind
       let number = checks[...index].count { $0.kind == kind }
-      return number == 1 ? kind : "\(kind)\(number)"
+      let name = kind == "docker" ? "dockerd" : kind
+      return number == 1 ? name : "\(name)\(number)"
     }
   }
 }
