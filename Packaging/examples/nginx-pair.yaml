@@ -24,6 +24,8 @@ virtual_routers:
     addresses: [192.168.20.10/24]
     track: [nginx, site]
     verify: {tcp: 80}               # the standby connects to this port, and `vipctl status` shows the result
+    # If your network filters source addresses, as most clouds do, delete the next two lines. Open connections
+    # would hang after a planned move instead of being reset, and `vipctl status` would not warn.
     connections: keep               # open connections survive a planned move
     interval: 300ms                 # a dead host is replaced within a second. Use it only with `connections: keep`
     # After a reboot, web1 must be healthy for 30 s before it takes the address back. This lets nginx warm its caches, and a

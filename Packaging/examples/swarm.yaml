@@ -22,5 +22,7 @@ virtual_routers:
     addresses: [192.168.20.39/24]   # the address in your DNS records; do not configure it on any host
     track: [dockerd, membership, traefik]
     verify: {tcp: 443, failover: true}   # the address leaves a holder that the standbys cannot reach
+    # If your network filters source addresses, as most clouds do, delete the next two lines. Open connections
+    # would hang after a planned move instead of being reset, and `vipctl status` would not warn.
     connections: keep               # open connections survive a planned move. Use it for a web proxy, never for a database
     interval: 300ms                 # a dead host is replaced within a second. Use it only with `connections: keep`

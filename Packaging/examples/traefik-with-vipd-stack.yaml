@@ -42,6 +42,7 @@ services:
       start_period: 30s
     labels:
       vipd.address: 192.168.20.60                              # with three addresses, each manager holds one
+      # Delete this label and vipd's --interval if your network filters source addresses, or connections hang after a move.
       vipd.connections: keep                                   # open connections survive a planned move
       vipd.verify: "443"                                       # the standbys test this port as a client would
     stop_grace_period: 20s

@@ -50,8 +50,9 @@ struct InitTests {
     try await Testbed.with(.lan(nodes: 1)) { testbed in
       let result = try initialize(arguments, on: testbed["n1"])
       #expect(result.status.isSuccess && !result.output.contains("TCP port 9112"), "\(result)")
-      let written = try Configuration.ClusterFile.parse(
-        text: testbed["n1"].shell("cat /run/new/vipd.yaml"), fileName: "f")
+      let text = try testbed["n1"].shell("cat /run/new/vipd.yaml")
+      #expect(text.contains(/filters source addresses.*next two lines.*\n.*\n +connections: keep.*\n +interval:/))
+      let written = Configuration.ClusterFile.parse(text: text, fileName: "f")
       #expect(written.diagnostics.isEmpty)
       #expect(try written.get() == Configuration.ClusterFile.parse(text: expected, fileName: "f").get())
     }

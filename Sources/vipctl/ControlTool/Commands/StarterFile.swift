@@ -67,7 +67,9 @@ struct StarterFile {
     return lines + virtualRouter + [
       "    track: [dockerd, membership, traefik]",
       "    verify: \(verify)",
-      "    connections: keep    # Open connections survive a planned move.",
+      "    # If your network filters source addresses, as most clouds do, delete the next two lines. Open connections",
+      "    # would hang after a planned move instead of being reset, and `vipctl status` would not warn.",
+      "    connections: keep    # Open connections survive a planned move. vipd adds nftables rules for this.",
       "    interval: 300ms    # A dead host is replaced within a second.",
     ]
   }
