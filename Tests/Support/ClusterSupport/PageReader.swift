@@ -135,7 +135,7 @@ struct PageReader {
       try await prepareDaemons(file: DocumentationPage.swarmExample(), port: 80)
     case .managers: try await prepareManagers()
     case .keepalived: try await prepareKeepalived()
-    case .nginx: try prepareNginx()
+    case .nginx: try await prepareNginx()
     case .swarm:
       try await prepareSwarm()
       try await prepareKeepalived()
@@ -252,7 +252,10 @@ struct PageReader {
     }
   }
 
-  private func prepareNginx() throws {
+  private func prepareNginx() async throws {
+    // The reader's laptop stands in for the gateway too.
+    try testbed.client.perform("ip address add 192.168.20.1/24 dev eth0")
+    try await testbed.client.startHTTPService()
     let file = """
       daemon off; pid /run/nginx.pid; events {}
       http { access_log off; server { listen 80; root /var/www/html; } }

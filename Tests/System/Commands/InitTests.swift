@@ -27,6 +27,7 @@ struct InitTests {
       try #require(result.status.isSuccess, "\(result)")
       let text = try node.run("cat", ["/run/new/vipd.yaml"]).output
       let cluster = try Configuration.ClusterFile.parse(text: text, fileName: "vipd.yaml").get()
+      #expect(!text.contains("gateway"))
       #expect(cluster.nodes.map(\.name.rawValue) == ["n1", "10.0.10.32", "n3"])
       #expect(text.replacing("\"", with: "").contains("[/bin/test, -e, /run]"), "\(text)")
       #expect(
@@ -72,6 +73,23 @@ struct InitTests {
       let priorities = router.candidates.map { Int($0.priority.rawValue) }
       #expect(priorities.first == 250 && priorities.last == lastPriority)
       #expect(router.trackers.map(\.weight) == [weight, weight, 2 * weight])
+    }
+  }
+
+  @Test(
+    "For two nodes, it suggests a check of the gateway, which is valid once it is enabled",
+    arguments: [[], ["--check", "tcp=80"], ["--traefik", "proxy"]])
+  func gateway(options: [String]) async throws {
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      _ = try initialize(Self.usual + options, on: testbed["n1"])
+      var text = try testbed["n1"].shell("cat /run/new/vipd.yaml")
+      text.replace("# trackers:", with: "trackers:")
+      text.replace("# gateway:", with: "gateway:")
+      text.replace("ADDRESS:PORT", with: "10.0.10.1:80")
+      text.replace("track: [", with: "track: [gateway, ")
+      if options.isEmpty { text += "    track: [gateway]\n" }
+      let enabled = Configuration.ClusterFile.parse(text: text, fileName: "f")
+      #expect(enabled.diagnostics.isEmpty, "\(text)")
     }
   }
 

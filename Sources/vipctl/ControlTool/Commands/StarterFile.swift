@@ -11,6 +11,16 @@ struct StarterFile {
   /// The name of Traefik's service in the Swarm, for the README's cluster; nil for a file with only `checks`.
   let traefikService: String?
 
+  /// Two nodes cannot tell which of them has lost its IP connectivity, unless they check a third host.
+  private static let gatewaySuggestion = [
+    "  # The address does not move if a switch drops only the holder's IP packets. To cover that, enable this check",
+    "  # with an open port of your gateway, and list it in the virtual router's `track` too.",
+    "  # `vipctl probe` is CRITICAL while that port is closed.",
+    "  # gateway: {tcp: \"ADDRESS:PORT\", fall: 3}",
+  ]
+
+  private var isPair: Bool { nodes.count == 2 }
+
   var text: String {
     var lines = [
       "# The same file belongs on every node. `vipctl explain KEY` describes a key, and `vipctl check` checks the file.",
@@ -28,6 +38,10 @@ struct StarterFile {
     if !checks.isEmpty {
       lines += ["", "# Health checks. Each node checks its own host.", "trackers:"]
       lines += zip(trackerNames, checks).map { name, check in "  \(name): {\(check.kind): \(check.value)}" }
+    }
+    if isPair {
+      if checks.isEmpty { lines += ["", "# trackers:"] }
+      lines += Self.gatewaySuggestion
     }
     lines += virtualRouter
     if !checks.isEmpty { lines.append("    track: [\(trackerNames.joined(separator: ", "))]") }
@@ -59,6 +73,7 @@ struct StarterFile {
       "  membership: {swarm: on, weight: \(dockerWeight)}    # This manager is in the Swarm, so Traefik gets its routes.",
       "  traefik: {http: \"http://127.0.0.1/ping\", weight: \(traefikWeight)}    # Start Traefik with --ping.entrypoint=web.",
     ]
+    if isPair { lines += Self.gatewaySuggestion }
     // With two nodes, a holder that blocks only its peer could lose the address to a useless standby.
     let verify =
       nodes.count > 2
