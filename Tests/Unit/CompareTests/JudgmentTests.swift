@@ -21,6 +21,10 @@ struct JudgmentTests {
     return Report(results: Results(vipdVersion: "1", keepalivedVersion: "2", cases: cases), accepted: accepted)
   }
 
+  private func committedPage() throws -> String {
+    try String(contentsOfFile: "\(Repository.root)/\(BenchmarksPage.path)", encoding: .utf8)
+  }
+
   @Test("A loss is more than half a second's worth of clients, in connections or in time")
   func tolerance() {
     #expect(!Outcome(failedNew: 50, secondsWithoutService: 2.8).isWorse(than: Self.baseline))
@@ -87,7 +91,7 @@ struct JudgmentTests {
 
   @Test("The page shows the rows that vipd loses, and has each case of the fixed set")
   func page() throws {
-    let committed = try String(contentsOfFile: "\(Repository.root)/\(BenchmarksPage.path)", encoding: .utf8)
+    let committed = try committedPage()
     #expect(try Case.fixedSet().map(\.name).filter { !committed.contains("| `\($0)` |") } == [])
 
     let report = try report(result("pause/x", failed: [70, 90, 80]), result("stall/x", failed: [90, 90, 90]))
@@ -96,6 +100,17 @@ struct JudgmentTests {
       page.contains("| `pause/x` | 80 / 40 | 0 / 0 | 0 / 0 | 2.3 / 2.3 | 0 / 0 |")
         && page.contains("The lease has ended."))
     #expect(try BenchmarksPage(report: report).inserted(into: page) == page)
+  }
+
+  @Test("The page shows the loss of IP packets on the holder and on the standby in one table")
+  func citedCase() throws {
+    let holder = result("port-drops-ip/holder/for-good/plain", failed: [90, 90, 90])
+    let standby = result("port-drops-ip/standby/for-good/plain", failed: [0, 0, 0])
+    let uncited = result("port-drops-ip/standby/5s/plain", failed: [0, 0, 0])
+    let report = try Report(results: report(holder, standby, uncited).results, accepted: .committed())
+    let page = try BenchmarksPage(report: report).inserted(into: committedPage())
+    let table = try #require(page.split(separator: "\n\n").first { $0.contains("| `\(holder.name)` |") })
+    #expect(table.contains(standby.name) && !table.contains(uncited.name))
   }
 
   @Test("The chart describes cases of the fixed set in words")

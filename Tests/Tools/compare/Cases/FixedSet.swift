@@ -57,6 +57,7 @@ extension Case {
     port-drops-ip/holder/for-good/plain
     port-drops-ip/holder/for-good/three+demotion
     port-drops-ip/standby/5s/plain
+    port-drops-ip/standby/for-good/plain
 
     ipv6-loss/all/for-good/dual-stack
 

@@ -39,7 +39,8 @@ struct BenchmarksPage {
     ]
     for entry in report.accepted.entries {
       let losses = report.acceptedLosses.filter { entry.matches($0.name) }
-      if !losses.isEmpty { paragraphs += [entry.reason, table(of: losses)] }
+      let cited = report.results.cases.filter { entry.cites($0.name) }
+      if !losses.isEmpty { paragraphs += [entry.reason, table(of: losses + cited)] }
     }
     paragraphs += ["### Where vipd is better", table(of: report.cases(.better))]
     paragraphs += ["### Where both are the same", table(of: report.cases(.same))]

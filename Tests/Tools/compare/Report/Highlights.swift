@@ -21,7 +21,12 @@ struct Highlights {
         "host-pause/holder/2s/plain": "Its virtual machine is paused for 2 s",
         "service-crash/holder/for-good/script": "Its service crashes",
         "service-stall/holder/for-good/script": "Its service hangs",
-        "port-drops-ip/holder/for-good/plain": "The hypervisor drops its IP packets",
+      ]),
+    Highlights(
+      title: "A switch drops only IP packets",
+      cases: [
+        "port-drops-ip/holder/for-good/plain": "On the holder's port",
+        "port-drops-ip/standby/for-good/plain": "On the standby's port",
       ]),
     Highlights(
       title: "Other failures",
