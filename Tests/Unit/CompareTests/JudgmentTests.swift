@@ -113,6 +113,16 @@ struct JudgmentTests {
     #expect(table.contains(standby.name) && !table.contains(uncited.name))
   }
 
+  @Test("The page gives a cause for each false OK and each false alarm in its tables")
+  func probeCauses() throws {
+    let page = try committedPage()
+    let causes = try #require(page.split(separator: "\n## ").first { $0.hasPrefix("Why the probe was wrong") })
+    for row in page.split(separator: "\n") where row.contains("| false ") {
+      let faultAndPlace = row.trimmingPrefix("| `").split(separator: "/").prefix(2).joined(separator: "/")
+      #expect(causes.contains("`\(faultAndPlace)`"))
+    }
+  }
+
   @Test("The chart describes cases of the fixed set in words")
   func chart() throws {
     let highlighted = Set(Highlights.all.flatMap(\.cases).map(\.key))
