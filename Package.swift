@@ -293,7 +293,7 @@ let firstTier: [Target] = [
     ]
       + support
       + nio),
-  tests("BenchmarkTests", ["benchmark"]),
+  tests("BenchmarkTests", ["benchmark", "Configuration"]),
   tests("CompareTests", ["compare", "Testbed", "NetworkTypes"]),
 
   tests("SimulationTests", in: "Tests/Simulation", simulations, exclude: ["Scenarios"]),

@@ -20,13 +20,15 @@ struct Soak {
   /// The process behind each of the report's usages.
   private var processes: [pid_t] = []
 
-  /// - Throws: ``TestbedError`` if a command fails, the address does not move, or a process of vipd exits.
+  /// - Throws: ``TestbedError`` if a command fails, the address does not move, no alert is sent, or a process of vipd
+  ///   exits.
   static func run() async throws -> SoakReport {
     try await Testbed.with { testbed in
       var soak = try await Soak(in: testbed)
       let client = try TrafficClient(from: testbed.client, to: address, period: .milliseconds(20))
       defer { _ = client.stop() }
       try await soak.repeatRounds()
+      try soak.countAlerts()
       return soak.report
     }
   }
@@ -43,7 +45,7 @@ struct Soak {
   }
 
   /// Each revision replaces a health check, so that a reload has something to start and something to forget.
-  private static func clusterFile(revision: Int) -> String {
+  static func clusterFile(revision: Int) -> String {
     """
     cluster: soak
     nodes:
@@ -53,6 +55,9 @@ struct Soak {
     trackers:
       app: {script: [/usr/bin/test, "!", -s, /run/\(failureFlag)], interval: 100ms, timeout: 2s}
       proxy: {http: "http://127.0.0.1/?revision=\(revision)"}
+    alerts:
+      - run: [/usr/bin/true]
+      - http: {url: "http://127.0.0.1/?level=${level}", method: GET}
     virtual_routers:
       - name: main
         vrid: 39
@@ -60,7 +65,7 @@ struct Soak {
         track: [app, proxy]
         preempt: false
         connections: keep
-        verify: {tcp: 80}
+        verify: {tcp: 80, failover: true}
         # After a script for the active role, a new holder would ignore its failed check for seconds.
         notify:
           - {run: [/usr/bin/true], when: [backup]}
@@ -124,6 +129,11 @@ struct Soak {
     guard response.status == 200 else { throw TestbedError("\(node.name): \(method) \(path)", cause: response.text) }
   }
 
+  private mutating func countAlerts() throws {
+    report.alerts = cluster.logs().ranges(of: "alert sent to ").count
+    guard report.alerts > 0 else { throw TestbedError("alerts", cause: "no node has sent one") }
+  }
+
   // MARK: The processes
 
   /// Finds the daemons and their helpers. Unlike scripts, those are still there a second later.
@@ -155,6 +165,7 @@ struct SoakReport: Sendable, Encodable {
   var failedChecks = 0
   var reloads = 0
   var statusRequests = 0
+  var alerts = 0
   var usages: [Usage] = []
 
   var hasLeak: Bool { usages.contains(where: \.keepsGrowing) }
@@ -167,6 +178,7 @@ struct SoakReport: Sendable, Encodable {
       table.addRow([usage.node, usage.process, usage.resource.rawValue, amounts, result].map { TextTable.Cell($0) })
     }
     return table.rendered(width: 120, style: .plain)
-      + "\(moves) moves, \(failedChecks) failed checks, \(reloads) reloads, \(statusRequests) status requests\n"
+      + "\(moves) moves, \(failedChecks) failed checks, \(reloads) reloads, \(statusRequests) status requests, "
+      + "\(alerts) alerts\n"
   }
 }

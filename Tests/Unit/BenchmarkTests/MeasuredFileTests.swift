@@ -1,0 +1,14 @@
+import Configuration
+import Testing
+
+@testable import benchmark
+
+/// The cluster files of the benchmark, which runs too rarely to reveal a mistake in them.
+struct MeasuredFileTests {
+  @Test("The soak test's file is valid, and has alerts and `failover`")
+  func soak() throws {
+    let text = Soak.clusterFile(revision: 1)
+    #expect(try ClusterFile.parse(text: text, fileName: "soak").get().alerts.count == 2)
+    #expect(text.contains("failover: true"))
+  }
+}
