@@ -222,7 +222,7 @@ let package = Package(
     program(
       "Tests/Tools/compare", ["Testbed", "Simulator", "Repository", "CLinux", argumentParser] + support,
       exclude: ["run", "fetch-keepalived", "accepted-losses.txt"]),
-    program("Tests/Tools/benchmark", ["Testbed", argumentParser] + support, exclude: ["run"]),
+    program("Tests/Tools/benchmark", ["Testbed", "Repository", argumentParser] + support, exclude: ["run"]),
     program(
       "Tests/Tools/explore",
       [

@@ -23,6 +23,9 @@ import TextOutput
   @Option(help: "The number of open connections in the set-up with many of them; 0 leaves it out.")
   var connections = 10_000
 
+  @Flag(help: "Measure only vipd with the README's cluster file.")
+  var readme = false
+
   @Flag(
     help: """
       Run the soak test instead, which takes about 15 minutes and ignores the options above. \
@@ -60,7 +63,10 @@ import TextOutput
   }
 
   private var setups: [Contender.Setup] {
-    var setups: [Contender.Setup] = [.init(checks: .typical), .init(checks: .scripts), .init(), .init(intervalMs: 100)]
+    if readme { return [.readme] }
+    var setups: [Contender.Setup] = [
+      .readme, .init(checks: .typical), .init(checks: .scripts), .init(), .init(intervalMs: 100),
+    ]
     if connections > 0 { setups.append(.init(intervalMs: 300, connections: connections)) }
     if routers > 0 { setups.append(.init(intervalMs: 100, virtualRouters: routers)) }
     return setups
@@ -74,8 +80,9 @@ import TextOutput
     defer { progress.end() }
     for setup in setups {
       progress.say(setup.name)
+      let capable = contenders.filter { $0.supports(setup) }
       // Two clusters with hundreds of routers or thousands of connections would overload a small machine.
-      for group in setup.isHeavy ? contenders.map({ [$0] }) : [contenders] {
+      for group in setup.isHeavy ? capable.map({ [$0] }) : [capable] {
         do {
           report.footprints += try await Footprint.measure(group, setup, for: .seconds(seconds))
         } catch let error as TestbedError {

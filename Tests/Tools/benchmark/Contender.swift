@@ -1,3 +1,5 @@
+import FoundationEssentials
+import Repository
 import Testbed
 
 /// The daemons that are compared, and the same setup in the configuration format of each.
@@ -5,7 +7,7 @@ enum Contender: String, Sendable, CaseIterable, Codable {
   case vipd
   case keepalived
 
-  /// How each node checks dockerd and its proxy, once a second.
+  /// How each node checks dockerd and its proxy. Except with `readme`, it does so once a second.
   enum Checks: String, Sendable, Codable {
     case none
     /// vipd uses its trackers `process` and `http`. keepalived runs scripts, as in the published set-ups: its own
@@ -13,6 +15,8 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     case typical
     /// Both daemons run the same scripts.
     case scripts
+    /// vipd runs the README's whole cluster file, for which keepalived has no equivalent.
+    case readme
   }
 
   private static let scripts = [
@@ -35,9 +39,12 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     /// The number of idle connections. If there are any, clients also open 500 a second, and vipd has `connections: keep`.
     var connections = 0
 
+    static let readme = Setup(intervalMs: 300, checks: .readme)
+
     var isHeavy: Bool { virtualRouters > 1 || connections > 0 }
 
     var name: String {
+      if checks == .readme { return "the README's file" }
       if virtualRouters > 1 { return "\(intervalMs) ms, \(virtualRouters) virtual routers" }
       if connections > 0 { return "\(intervalMs) ms, \(connections) connections" }
       return "\(intervalMs) ms, checks: \(checks)"
@@ -66,7 +73,7 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     let nodes = testbed.layout.nodes
     let daemon: DaemonUnderTest =
       switch self {
-      case .vipd: .vipd(file: Self.clusterFile(setup))
+      case .vipd: .vipd(file: try Self.clusterFile(setup))
       case .keepalived: .keepalived { node in Self.keepalivedFile(setup).text(for: node.name, among: nodes) }
       }
     let cluster = try await Cluster(on: testbed) { _ in
@@ -74,7 +81,13 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     } services: { node in
       try await node.startHTTPService()
       if setup.connections > 0 { try node.startEchoService() }
-      if setup.checks != .none { try node.startProcess(named: "dockerd") }
+      switch setup.checks {
+      case .none: break
+      case .typical, .scripts: try node.startProcess(named: "dockerd")
+      case .readme:
+        try await node.startEngine()
+        try await node.startHTTPService(port: 443)
+      }
     }
     // One node after another. Otherwise hundreds of virtual routers of keepalived compete without end.
     let addresses = [setup.address(), setup.address(setup.virtualRouters - 1)]
@@ -82,14 +95,29 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       try cluster.start(node.name)
       try await cluster.waitForHolders(of: addresses, for: .seconds(1)) { $0 == ["n1"] }
     }
+    if setup.checks == .readme {
+      try await eventually("all checks pass, and the standbys reach the address") {
+        try cluster["n1"].run(Programs.beside("vipctl"), ["probe"]).status.isSuccess
+      }
+    }
     return cluster
   }
+
+  func supports(_ setup: Setup) -> Bool { self == .vipd || setup.checks != .readme }
 
   func version() throws -> String {
     try Programs.version(of: self == .vipd ? Programs.beside("vipd") : "keepalived")
   }
 
-  private static func clusterFile(_ setup: Setup) -> String {
+  /// The README's file, with the test bed's node names and subnet. A test keeps this example equal to the README.
+  private static func readmeFile() throws -> String {
+    try String(contentsOfFile: "\(Repository.root)/Packaging/examples/swarm.yaml", encoding: .utf8)
+      .replacing("name: swarm", with: "name: n")
+      .replacing("192.168.20.", with: "10.0.10.")
+  }
+
+  static func clusterFile(_ setup: Setup) throws -> String {
+    if setup.checks == .readme { return try readmeFile() }
     let names = ["n1", "n2", "n3"]
     let nodes = names.indices.map {
       "  - {name: \(names[$0]), address: 10.0.10.3\($0 + 1), priority: \(Setup.priorities[$0])}"
@@ -117,7 +145,7 @@ enum Contender: String, Sendable, CaseIterable, Codable {
 
   private static func trackers(for checks: Checks) -> [String] {
     switch checks {
-    case .none: []
+    case .none, .readme: []
     case .typical: ["docker: {process: dockerd}", "proxy: {http: 'http://127.0.0.1/'}"]
     case .scripts: scripts.map { "\($0.name): {script: \($0.command)}" }
     }

@@ -11,4 +11,13 @@ struct MeasuredFileTests {
     #expect(try ClusterFile.parse(text: text, fileName: "soak").get().alerts.count == 2)
     #expect(text.contains("failover: true"))
   }
+
+  @Test("The README's file fits the test bed")
+  func readme() throws {
+    let setup = Contender.Setup.readme
+    let text = try Contender.clusterFile(setup)
+    let cluster = try ClusterFile.parse(text: text, fileName: "readme").get()
+    #expect(cluster.nodes.map(\.name.rawValue) == ["n1", "n2", "n3"])
+    #expect(text.contains(setup.interfaceAddress(0)) && text.contains("interval: \(setup.intervalMs)ms"))
+  }
 }
