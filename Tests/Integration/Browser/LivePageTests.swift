@@ -162,6 +162,14 @@ struct LivePageTests {
     }
   }
 
+  /// An error in the page's own script must not be blamed on the node, and must not stop the updates.
+  private func drawingError(in browser: Browser) async throws {
+    _ = try browser.run("document.createElementNS = () => { throw new Error('no SVG') }; load(); return ''")
+    try await see("✗ PAGE ERROR", "Error: no SVG", in: browser)
+    _ = try browser.run("delete document.createElementNS; load(); return ''")
+    try await see("! WARNING", in: browser)
+  }
+
   @Test("Dead proxies are shown with the reason, the keyboard changes the period, and a stopped vipd is obvious")
   func details() async throws {
     let file = ClusterFile(trackers: ["proxy": "tcp: 80"])
@@ -185,6 +193,8 @@ struct LivePageTests {
 
       #expect(try cluster["n3"].run(Programs.beside("vipctl"), ["drain"]).status.isSuccess)
       try await see("drained by an admin (vipctl resume there)", on: "n3", in: browser)
+
+      try await drawingError(in: browser)
 
       try await cluster.stop("n1")
       try await see("✗ NO ANSWER from this node", "Open the page of another node:\nn2, 10.0.10.32", in: browser)
