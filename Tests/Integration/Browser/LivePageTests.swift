@@ -1,4 +1,5 @@
 import FoundationEssentials
+import Status
 import TestTraits
 import Testbed
 import Testing
@@ -170,6 +171,13 @@ struct LivePageTests {
     try await see("! WARNING", in: browser)
   }
 
+  /// Whether an event makes the page load the status. A real event could not be told from the page's polling.
+  private func loads(after kind: ControlEvent.Kind, in browser: Browser) throws -> Bool {
+    // During a load, the page only notes that it needs another one.
+    let dispatch = "events.dispatchEvent(new Event('\(kind.rawValue)'))"
+    return try browser.run("load(); isOutdated = false; \(dispatch); return String(isOutdated)") == "true"
+  }
+
   @Test("Dead proxies are shown with the reason, the keyboard changes the period, and a stopped vipd is obvious")
   func details() async throws {
     let file = ClusterFile(trackers: ["proxy": "tcp: 80"])
@@ -194,6 +202,8 @@ struct LivePageTests {
       #expect(try cluster["n3"].run(Programs.beside("vipctl"), ["drain"]).status.isSuccess)
       try await see("drained by an admin (vipctl resume there)", on: "n3", in: browser)
 
+      #expect(try loads(after: .hook, in: browser))
+      #expect(try !loads(after: .init(rawValue: "unknown"), in: browser))
       try await drawingError(in: browser)
 
       try await cluster.stop("n1")
