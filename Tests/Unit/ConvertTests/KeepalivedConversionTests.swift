@@ -411,6 +411,18 @@ struct KeepalivedConversionTests {
   }
 
   @Test(
+    "A shell command with quotes or escapes must go into a script",
+    arguments: [
+      "/bin/ps ax | grep -qE 'nginx|true'", "ps | grep '[n]ginx'", "ps | grep '|'", "ps | grep ''",
+      #"ps | grep \"a;b\""#, #"ps | grep "a|b" -q"#, #"ps | grep a\|b"#, #"ps | grep a\\*"#,
+      "(pgrep 'a|b')",
+    ])
+  func quotedShellCommand(command: String) throws {
+    let error = try #require(errors(inCheck: command).first)
+    #expect(error.contains("put the command into a bash script") && !error.contains("bash -c"))
+  }
+
+  @Test(
     "A quoted or redundant operator is no error",
     arguments: ["pgrep 'nginx|haproxy'", #"pgrep \"nginx|haproxy\""#, "pidof nginx||exit 1"])
   func harmlessOperator(command: String) { #expect(errors(inCheck: command) == []) }

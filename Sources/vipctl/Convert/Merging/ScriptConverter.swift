@@ -128,13 +128,17 @@ struct ScriptConverter {
 
   /// The command up to its first shell syntax. keepalived 2 passes `|| exit 1` and the like to the program as
   /// arguments, with which most programs fail.
-  private func withoutShell(_ words: [String], for purpose: Purpose, at place: KeepalivedPlace) -> [String] {
+  private func withoutShell(_ command: KeepalivedSettings.Command, for purpose: Purpose, at place: KeepalivedPlace)
+    -> [String]
+  {
+    let words = command.words
     // In a shell, a check such as `ps aux | grep nginx` finds itself, and always passes.
     let trial = purpose == .check ? "; then stop the service once, and confirm that the check fails" : ""
     let startsWithShellSyntax = words[0].wholeMatch(of: #/if|exit|\[\[|!|[<(].*|[^/].*[/=].*/#) != nil
     guard !startsWithShellSyntax else {
+      let fix = Self.shellAdvice(for: command, shownAs: "…", purpose: purpose)
       log.error(
-        "not a program, and keepalived 2 uses no shell (write \"/bin/bash -c '…'\", or an absolute path\(trial))",
+        "not a program, and keepalived 2 uses no shell (\(fix), or use an absolute path\(trial))",
         about: words[0], at: place)
       return words
     }
@@ -158,19 +162,22 @@ struct ScriptConverter {
       log.warning(
         "left out: keepalived 2 uses no shell, so the output is not redirected", about: "'\(rest)'", at: place)
     } else {
-      // The quotes around the words are gone, so only a command of plain words can be shown as it was meant.
-      let isPlain = !words.joined().contains { " '\"\\".contains($0) }
-      // Not /bin/sh: dash reads `grep x &>/dev/null` as a background job, which always succeeds.
-      let fix =
-        isPlain && purpose != .hookWithArguments
-        ? "write \"/bin/bash -c '\(words.joined(separator: " "))'\""
-        : "put the command into a bash script, and name that"
+      let fix = Self.shellAdvice(for: command, shownAs: words.joined(separator: " "), purpose: purpose)
       log.error(
         "keepalived 2 uses no shell, and the command means something else without one (\(fix)\(trial)). "
           + "If this is part of an argument, quote the whole argument instead",
         about: "'\(rest)'", at: place)
     }
     return Array(words[..<end])
+  }
+
+  /// How to run a command in a shell without changing its meaning.
+  private static func shellAdvice(for command: KeepalivedSettings.Command, shownAs text: String, purpose: Purpose)
+    -> String
+  {
+    let needsScript = command.hasLostQuoting || purpose == .hookWithArguments
+    // Not /bin/sh: dash reads `grep x &>/dev/null` as a background job, which always succeeds.
+    return needsScript ? "put the command into a bash script, and name that" : "write \"/bin/bash -c '\(text)'\""
   }
 
   /// The command with an absolute path first. A bare name is run by `env`, which searches the PATH. `env` replaces

@@ -41,11 +41,19 @@ struct KeepalivedSettings: Sendable {
   var groups: [Group] = []
   var instances: [Instance] = []
 
+  /// The command of a check or a notify script.
+  struct Command: Sendable, Hashable {
+    /// The program and its arguments, without quotes and escapes.
+    var words: [String] = []
+    /// Whether quotes or escapes were removed, so that a shell could read the words differently.
+    var hasLostQuoting = false
+  }
+
   /// A `vrrp_script`.
   struct Script: Sendable, Hashable {
     var name: String
     var place: KeepalivedPlace
-    var command: [String] = []
+    var command = Command()
     var user: String?
     /// The interval, in seconds.
     var interval = 1.0
@@ -90,7 +98,7 @@ struct KeepalivedSettings: Sendable {
   struct Hook: Sendable, Hashable {
     /// The state for which the program runs. Nil for all states: then keepalived adds four arguments.
     var role: ClusterConfiguration.Role?
-    var command: [String]
+    var command: Command
     var user: String?
     var place: KeepalivedPlace
   }

@@ -74,7 +74,7 @@ struct KeepalivedReader {
       default: values.logUnconverted(line, in: "vrrp_script")
       }
     }
-    if !script.command.isEmpty { settings.scripts.append(script) }
+    if !script.command.words.isEmpty { settings.scripts.append(script) }
   }
 
   private mutating func readProcess(_ statement: KeepalivedStatement) {

@@ -7,6 +7,8 @@ public struct KeepalivedStatement: Sendable, Hashable {
   /// The statements between its braces. Nil if the statement has no braces.
   public var block: [KeepalivedStatement]?
   public var place: KeepalivedPlace
+  /// Whether its line has a backslash, or more than one pair of quotes. ``words`` no longer shows what they protected.
+  var hasInnerQuoting = false
 
   public var keyword: String { words[0] }
   public var arguments: ArraySlice<String> { words.dropFirst() }
@@ -64,7 +66,7 @@ private struct TreeBuilder {
   mutating func read(_ line: KeepalivedLine) {
     // In a password, only double quotes mean something.
     if let password = line.text.wholeMatch(of: /auth_pass\s+([^\s"]+)/)?.output.1 {
-      add(["auth_pass", String(password)], at: line.place)
+      add(["auth_pass", String(password)], from: line)
       return
     }
     var words: [String] = []
@@ -73,11 +75,11 @@ private struct TreeBuilder {
         words.append(word)
         continue
       }
-      add(words, at: line.place)
+      add(words, from: line)
       words = []
       if token == .open { openBlock(at: line.place) } else { closeBlock(at: line.place) }
     }
-    add(words, at: line.place)
+    add(words, from: line)
   }
 
   mutating func finish() -> [KeepalivedStatement] {
@@ -88,8 +90,12 @@ private struct TreeBuilder {
     return stack[0]
   }
 
-  private mutating func add(_ words: [String], at place: KeepalivedPlace) {
-    if !words.isEmpty { stack[stack.count - 1].append(KeepalivedStatement(words: words, place: place)) }
+  private mutating func add(_ words: [String], from line: KeepalivedLine) {
+    guard !words.isEmpty else { return }
+    let quotes = line.text.filter { $0 == "'" || $0 == "\"" }
+    var statement = KeepalivedStatement(words: words, place: line.place)
+    statement.hasInnerQuoting = quotes.count > 2 || line.text.contains("\\")
+    stack[stack.count - 1].append(statement)
   }
 
   /// Opens the block of the last statement, which may be on the previous line.

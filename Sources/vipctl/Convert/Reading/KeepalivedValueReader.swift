@@ -13,13 +13,14 @@ struct KeepalivedValueReader {
   // MARK: Scripts and trackers
 
   /// A program and its arguments: the first argument, split at spaces except within quotes. There is no shell.
-  func command(_ statement: KeepalivedStatement) -> [String] {
+  func command(_ statement: KeepalivedStatement) -> KeepalivedSettings.Command {
     let text = Self.separatingShellOperators(in: statement.arguments.first ?? "")
     let tokens = KeepalivedToken.all(of: text, hasBlocks: false)
-    return tokens.compactMap { token in
+    let words = tokens.compactMap { token -> String? in
       guard case .word(let word) = token else { return nil }
       return word
     }
+    return KeepalivedSettings.Command(words: words, hasLostQuoting: statement.hasInnerQuoting)
   }
 
   /// Puts spaces around unquoted shell operators, so that ``ScriptConverter`` can tell `ps|grep a` from `pgrep 'a|b'`.
@@ -44,7 +45,7 @@ struct KeepalivedValueReader {
     }
     let command = command(statement)
     let user = statement.arguments.dropFirst().first
-    guard !command.isEmpty else { return nil }
+    guard !command.words.isEmpty else { return nil }
     return .init(role: Self.roles[statement.keyword], command: command, user: user, place: statement.place)
   }
 
