@@ -281,7 +281,7 @@ let firstTier: [Target] = [
     "DaemonTests",
     [
       "Daemon", "Failover", "Peers", "CLinux", "ProblemTypes", "RouterTypes", "VRRP", "Configuration", "ControlAPI",
-      "Status", "HealthChecks", logging,
+      "ConfigurationFiles", "Status", "HealthChecks", logging,
     ]
       + support + nio,
     exclude: ["example-key"]),

@@ -47,7 +47,7 @@ public final class ClusterSource: Sendable {
     do throws(UnreadableFile) {
       return try ClusterFile.bytes(ofFileAt: name)
     } catch {
-      throw LoadFailure("\(error)", code: error.code)
+      throw LoadFailure(clusterFile: error)
     }
   }
 

@@ -1,3 +1,4 @@
+import ConfigurationFiles
 import Glibc
 import TextOutput
 
@@ -20,5 +21,15 @@ struct LoadFailure: Error, CustomStringConvertible {
   init(reading subject: String, code: CInt, fix: String) {
     self.init("\(subject): \(systemError(code))", code: code)
     if isMistake { description += " (\(fix))" }
+  }
+
+  /// A cluster file that cannot be read. The advice names vipd's user, because `vipctl reload` shows it to another one.
+  init(clusterFile file: UnreadableFile) {
+    if file.code == EACCES {
+      let fix = "it must be readable by the user that vipd runs as"
+      self.init(reading: "\(file.path): cannot open", code: EACCES, fix: fix)
+    } else {
+      self.init(file.description, code: file.code)
+    }
   }
 }

@@ -1,3 +1,5 @@
+import Configuration
+import ConfigurationFiles
 import ControlAPI
 import Glibc
 import ProblemTypes
@@ -10,6 +12,19 @@ import Testing
 
 /// Cluster files and keys that vipd cannot read.
 @Suite(.usesRealTime) struct UnreadableFileTests {
+  @Test("A reload names vipd's user only if a permission is missing")
+  func reloadAdvice() {
+    do throws(UnreadableFile) {
+      _ = try ClusterFile.bytes(ofFileAt: "/nonexistent/vipd.yaml")
+      Issue.record("the file exists")
+    } catch {
+      #expect(LoadFailure(clusterFile: error).description == error.description)
+      var denied = error
+      denied.code = EACCES
+      #expect(LoadFailure(clusterFile: denied).description.hasSuffix("the user that vipd runs as)"))
+    }
+  }
+
   /// Reading /proc/self/mem at offset 0 fails with EIO.
   @Test("An I/O error is not a mistake in the configuration", arguments: [("/proc/self/mem", false), ("/etc", true)])
   func classification(path: String, isMistake: Bool) {
