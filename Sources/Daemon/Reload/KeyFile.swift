@@ -31,7 +31,9 @@ final class KeyFile: Sendable {
     func checked(needsKey: Bool) -> Reading {
       guard keys == nil else { return self }
       let text = "there is no cluster key, so this node uses plain VRRP, and cannot see the other nodes' health"
-      return Reading(problem: needsKey ? Problem(.noKey, text, advice: KeyLocation.advice) : nil)
+      // Docker restarts a service that gets a new secret.
+      let reload = KeyLocation.isInImage ? "" : "; once the key is there, run `vipctl reload`"
+      return Reading(problem: needsKey ? Problem(.noKey, text, advice: KeyLocation.advice + reload) : nil)
     }
   }
 

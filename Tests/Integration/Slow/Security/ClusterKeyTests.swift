@@ -34,6 +34,7 @@ struct ClusterKeyTests {
       for node in cluster.testbed.nodes {
         try await cluster.waitForProblems([.noKey], on: node.name)
         #expect(try cluster.daemon(node.name).log.ranges(of: "`vipctl keygen`").count == 1)
+        #expect(try cluster.daemon(node.name).log.contains("once the key is there, run `vipctl reload`"))
         #expect(try !node.shell("ss -uan").contains(":9112"))
       }
       #expect(try !cluster["n1"].shell("ip address show to \(Cluster.address)").contains("forever"))
