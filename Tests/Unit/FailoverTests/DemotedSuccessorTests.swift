@@ -28,6 +28,17 @@ struct DemotedSuccessorTests {
     #expect(harness.isActive(Self.holder) && !harness.isActive(Self.standby))
   }
 
+  @Test("A refused move names the demotion, unless a check has failed too", arguments: [true, false])
+  func refusal(isProxyUp: Bool) throws {
+    var harness = pairWithoutIPv6(step: 51)
+    harness.tell(Self.standby, .tracker("proxy", isUp: isProxyUp))
+    harness.run(for: .seconds(2))
+    let node = try #require(harness.hosts[Self.holder].node)
+    let obstacle = CommandChecks(of: node, at: harness.now).moveObstacle(vrid(12), to: "n2")
+    let expected = isProxyUp ? "n2 appears to be demoted" : "n2 is drained or unhealthy"
+    #expect(obstacle == expected)
+  }
+
   private func pairWithoutIPv6(step: Int) -> ChannelHarness {
     var harness = ChannelHarness()
     var demoted = PersistedState()
