@@ -56,8 +56,8 @@ extension StatusSnapshot {
     guard let demotion = router.participation.demotion else { return nil }
     return Problem(
       .demoted, virtualRouter: router.configuration.name, "demoted, because \(demotion.cause)",
-      advice: "check its service and its firewall; after the repair, wait ten minutes or run `vipctl resume` on \(name)"
-    )
+      advice: "check its service and its firewall; after the repair, run `vipctl resume` on \(name), "
+        + "or wait until the demotion is ten minutes old")
   }
 
   // MARK: Its roles
