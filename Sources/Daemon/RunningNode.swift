@@ -300,7 +300,7 @@ extension RunningNode: ControlSource {
     case .compareFiles: return try await reloader.compareFiles()
     case .drain(let request): return try await drainCommands.drain(request)
     case .resume: return try await drainCommands.resume()
-    case .move(let successor, let words): return try await ElectionCommands(context: context).move(words, to: successor)
+    case .move(let successor, let words): return try await MoveHandler(context: context).move(words, to: successor)
     }
   }
 

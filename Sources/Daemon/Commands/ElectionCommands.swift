@@ -7,7 +7,7 @@ import RouterTypes
 import Status
 
 /// `vipctl move`, which pins addresses to a node.
-struct ElectionCommands {
+struct MoveHandler {
   let context: NodeContext
 
   private var driver: NodeDriver { context.driver }
