@@ -297,8 +297,6 @@ struct PageReader {
       try await add(node, to: swarm)
       try require(images, on: node.name)
     }
-    // Each old container would keep two copies of Traefik on the disk.
-    try require("docker swarm update --task-history-limit 1", on: "swarm1")
   }
 
   /// Three managers with a stand-in for Traefik.
