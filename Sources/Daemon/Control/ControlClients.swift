@@ -155,7 +155,7 @@ actor ControlClients {
     cache = CachedStatus(status: promise.futureResult)
     Task {
       let status = await source.status(with: cluster)
-      cache?.completed = .now()
+      if cache?.status === promise.futureResult { cache?.completed = .now() }
       promise.succeed(status)
     }
     return promise.futureResult
@@ -183,8 +183,8 @@ actor ControlClients {
     }
     defer {
       verbsInProgress.remove(command.verb)
-      // The command may have changed the status.
-      if cache?.completed != nil { cache = nil }
+      // Even a status that is still being prepared may describe the node before this command.
+      cache = nil
     }
     do throws(ControlFailure) {
       return .json(.ok, ControlConfirmation(try await source.execute(command)))

@@ -280,6 +280,25 @@ import TextOutput
     }
   }
 
+  @Test("After a command, no client gets a status that another client has requested before it")
+  func discardsPendingStatusAfterCommand() async throws {
+    var limits = ControlLimits.patient
+    limits.statusFreshness = .minutes(10)
+    try await withServer(limits: limits) { server in
+      server.daemon.freeze()
+      async let earlier = server.ask("GET", "/healthz")
+      try await eventually("the status is being prepared") { server.daemon.statusCount == 1 }
+      server.daemon.set { $0.health = NodeHealth(isHealthy: false, problems: []) }
+      #expect(try await server.ask("POST", "/v1/drain").status == 200)
+      server.daemon.thaw()
+      let earlierAnswer = try await earlier
+      #expect(earlierAnswer.status == 200)
+
+      for _ in 1...2 { #expect(try await server.ask("GET", "/healthz").status == 503) }
+      #expect(server.daemon.statusCount == 2, "without a command, the status stays cached")
+    }
+  }
+
   @Test func saysThatTheDaemonHangs() async throws {
     var limits = ControlLimits.patient
     limits.statusTimeout = .milliseconds(100)

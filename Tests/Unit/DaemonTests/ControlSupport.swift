@@ -39,9 +39,10 @@ final class FakeDaemon: ControlSource {
   }
 
   func status(with watch: ClusterWatch) async -> NodeStatus {
+    let status = state.withLock { $0.status }
     state.withLock { $0.statusCount += 1 }
     await waitWhileFrozen()
-    return state.withLock { $0.status }
+    return status
   }
 
   func localState() async -> LocalState { .alone(named: "n") }
