@@ -134,4 +134,16 @@ struct VerifyTests {
       #expect(move.status.isSuccess && move.output.contains("10.0.10.39 on n2: reachable from n1"), "\(move)")
     }
   }
+
+  @Test("drain fails if the address returns while it waits for the new holder to answer")
+  func resumeDuringDrain() async throws {
+    try await withReachableAddress(on: .lan(nodes: 2)) { cluster in
+      // The closed port keeps the command waiting.
+      try cluster["n2"].filterInput("tcp dport 80 drop")
+      let drain = try cluster["n1"].spawn(Programs.beside("vipctl"), ["drain"])
+      try await cluster.wait(until: "n1 has handed over") { drain.log.contains("handed over") }
+      #expect(try vipctl("resume", on: cluster["n1"]).status.isSuccess)
+      #expect(try await drain.wait(within: .seconds(60)) == .exited(1), "\(drain.log)")
+    }
+  }
 }

@@ -61,6 +61,9 @@ struct DrainCommand: AsyncParsableCommand {
     let moved = before.clusterSummary.addresses.filter { $0.holders.contains(before.node) }
     let remedy = "`vipctl resume` on \(before.node) ends the drain"
     try await NewHolderCheck(client: daemon.client, moved: moved, remedy: remedy, outlastsDemotion: true).run()
+    // Verifying takes seconds, in which another admin may have resumed this node.
+    let hasVerified = moved.contains { $0.outsideView != nil }
+    if hasVerified { try await requireNoAddress(in: daemon.client.status()) }
     guard let wait else { return }
     try await waitForConnections(atMost: wait.duration, after: before)
     Terminal.write("no connections are left on \(printable(before.node))\n")
@@ -75,6 +78,11 @@ struct DrainCommand: AsyncParsableCommand {
       throw failure(
         "\(before.node) was not drained: \(problem). To drain it anyway, run `vipctl drain` without --wait")
     }
+  }
+
+  private func requireNoAddress(in status: NodeStatus) throws {
+    guard let held = status.virtualRouters.first(where: { $0.state == .active }) else { return }
+    throw failure("\(held.name): this node holds it again (`vipctl status` says why)")
   }
 
   private func waitForConnections(atMost limit: Duration, after before: NodeStatus) async throws {
@@ -109,9 +117,7 @@ struct DrainCommand: AsyncParsableCommand {
     guard let connections = status.connections else {
       throw failure("vipd \(status.version): does not report its connections")
     }
-    if let held = status.virtualRouters.first(where: { $0.state == .active }) {
-      throw failure("\(held.name): this node holds it again (`vipctl status` says why)")
-    }
+    try requireNoAddress(in: status)
     if connections.isKeeping { return connections }
     if let problem = connections.problem { throw failure("\(problem); \(ConnectionsStatus.consequence)") }
     // Connections that still count as open, not as old, mean that the status does not reflect the move yet.
