@@ -86,8 +86,11 @@ struct InitTests {
       text.replace("# trackers:", with: "trackers:")
       text.replace("# gateway:", with: "gateway:")
       text.replace("ADDRESS:PORT", with: "10.0.10.1:80")
-      text.replace("track: [", with: "track: [gateway, ")
-      if options.isEmpty { text += "    track: [gateway]\n" }
+      if options.isEmpty {
+        text.replace("# track:", with: "track:")
+      } else {
+        text.replace("track: [", with: "track: [gateway, ")
+      }
       let enabled = Configuration.ClusterFile.parse(text: text, fileName: "f")
       #expect(enabled.diagnostics.isEmpty, "\(text)")
     }

@@ -40,11 +40,12 @@ struct StarterFile {
       lines += zip(trackerNames, checks).map { name, check in "  \(name): {\(check.kind): \(check.value)}" }
     }
     if isPair {
-      if checks.isEmpty { lines += ["", "# trackers:"] }
+      if checks.isEmpty { lines += ["", "# trackers:    # The check below needs this line too."] }
       lines += Self.gatewaySuggestion
     }
     lines += virtualRouter
     if !checks.isEmpty { lines.append("    track: [\(trackerNames.joined(separator: ", "))]") }
+    if checks.isEmpty, isPair { lines.append("    # track: [gateway]") }
     return lines + ["    # verify: {tcp: 80}    # The standbys try this port, as a client does."]
   }
 
