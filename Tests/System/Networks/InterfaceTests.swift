@@ -27,8 +27,8 @@ struct InterfaceTests {
       try await cluster.holder(is: "n1")
       try cluster.testbed.cutLink(of: cluster["n1"])
       try await expectInitialize("interface eth0 is down or has no carrier", on: "n1", in: cluster)
-      #expect(!cluster["n1"].holds(Cluster.address))
       try await cluster.holder(is: "n2")
+      #expect(!cluster["n1"].holds(Cluster.address))
       // The kernel asks for a neighbor while there is no link, and would not ask again for ten minutes.
       let ask = "echo 600000 >/proc/sys/net/ipv4/neigh/eth0/retrans_time_ms; echo >/dev/udp/10.0.10.200/9"
       #expect(try cluster["n1"].run("bash", ["-ec", ask]).status.isSuccess)

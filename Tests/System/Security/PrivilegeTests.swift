@@ -90,7 +90,10 @@ struct PrivilegeTests {
 
   @Test("Scripts do not inherit the daemon's descriptors or its environment")
   func inheritance() async throws {
-    let report = "ls /proc/self/fd >/run/report/fds; env >/run/report/environment; touch /run/report/done"
+    // A second run would empty the files while the test reads them.
+    let report =
+      "test ! -e /run/report/done || exit 0; "
+      + "ls /proc/self/fd >/run/report/fds; env >/run/report/environment; touch /run/report/done"
     let file = ClusterFile(trackers: ["report": "script: \"\(report)\", shell: true, weight: -10"])
     try await Cluster.with(file, services: false, daemons: false) { cluster in
       let node = cluster["n1"]
