@@ -7,7 +7,7 @@ import Synchronization
 /// A link that delays each frame. Not every kernel has netem, so a thread between the node's port and the bridge does
 /// it.
 public final class SlowLink: Sendable {
-  private let state = Mutex((delay: Duration.zero, isDropping: false, isStopped: false))
+  private let state = Mutex((delay: Duration.zero, isStopped: false))
 
   /// Puts the thread into the first link of a node, until the test bed is closed. Frames pass without a delay at first.
   public init(of node: TestbedNode, in testbed: Testbed) throws {
@@ -26,9 +26,6 @@ public final class SlowLink: Sendable {
 
   /// In each direction.
   public func setDelay(_ delay: Duration) { state.withLock { $0.delay = delay } }
-
-  /// Whether frames are lost, in each direction.
-  public func setDropping(_ isDropping: Bool) { state.withLock { $0.isDropping = isDropping } }
 
   /// packet(7)
   private static func socket(on interface: String) throws -> Descriptor {
@@ -52,12 +49,12 @@ public final class SlowLink: Sendable {
     HostThread.becomeRealTime()
     var waiting: [(received: Instant, frame: [UInt8], exit: Int32)] = []
     var buffer = [UInt8](repeating: 0, count: 1 << 17)
-    while case let (delay, isDropping, isStopped) = state.withLock({ $0 }), !isStopped {
+    while case let (delay, isStopped) = state.withLock({ $0 }), !isStopped {
       var ends = sockets.map { pollfd(fd: $0.number, events: Int16(POLLIN), revents: 0) }
       poll(&ends, 2, 5)
       for (entry, exit) in zip(sockets, sockets.reversed()) {
         while case let count = recv(entry.number, &buffer, buffer.count, Int32(MSG_DONTWAIT)), count > 0 {
-          if !isDropping { waiting.append((.now(), Array(buffer[..<count]), exit.number)) }
+          waiting.append((.now(), Array(buffer[..<count]), exit.number))
         }
       }
       let now = Instant.now()
