@@ -20,7 +20,7 @@ struct Soak {
   /// The process behind each of the report's usages.
   private var processes: [pid_t] = []
 
-  /// - Throws: ``TestbedError`` if a command fails, the address does not move, no alert is sent, or a process of vipd
+  /// - Throws: ``TestbedError`` if a command fails, the address does not move, alerts fail, or a process of vipd
   ///   exits.
   static func run() async throws -> SoakReport {
     try await Testbed.with { testbed in
@@ -28,7 +28,7 @@ struct Soak {
       let client = try TrafficClient(from: testbed.client, to: address, period: .milliseconds(20))
       defer { _ = client.stop() }
       try await soak.repeatRounds()
-      try soak.countAlerts()
+      try soak.checkAlerts()
       return soak.report
     }
   }
@@ -89,6 +89,7 @@ struct Soak {
         try reload(node)
         try requestStatus(of: node)
       }
+      if round == Self.warmUpRounds { try checkAlerts() }
       let isWarm = round > Self.warmUpRounds
       if isWarm { try sample() }
       progress.advance(by: 1)
@@ -129,8 +130,12 @@ struct Soak {
     guard response.status == 200 else { throw TestbedError("\(node.name): \(method) \(path)", cause: response.text) }
   }
 
-  private mutating func countAlerts() throws {
-    report.alerts = cluster.logs().ranges(of: "alert sent to ").count
+  private mutating func checkAlerts() throws {
+    let lines = cluster.logs().split(separator: "\n")
+    if let failure = lines.first(where: { $0.contains("an alert failed") }) {
+      throw TestbedError("alerts", cause: String(failure))
+    }
+    report.alerts = lines.count { $0.contains("alert sent to ") }
     guard report.alerts > 0 else { throw TestbedError("alerts", cause: "no node has sent one") }
   }
 
