@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterSupport
 
 /// Nothing may block the VRRP thread. A call that looks harmless can: SIOCGIFINDEX waits for modprobe.
-@Suite("The VRRP thread's system calls", .runsClusters, .printsDaemonLogs)
+@Suite("The VRRP thread's system calls", .secondTier, .runsClusters, .printsDaemonLogs)
 struct SystemCallTests {
   /// No ioctl is allowed, and nothing that takes a path.
   private static let allowed: Set<Substring> = [

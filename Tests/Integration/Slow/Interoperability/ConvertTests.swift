@@ -10,7 +10,7 @@ import Testing
 /// `vipctl check` must predict for a converted file what keepalived does with the original files: which node holds the
 /// address, and which one does after a check has failed on that node. Only a weight that is too small has another
 /// effect: in vipd, the address moves.
-@Suite("Converted keepalived files", .runsClusters, .printsDaemonLogs)
+@Suite("Converted keepalived files", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ConvertTests {
   struct Example: Sendable, CustomTestStringConvertible {
     var testDescription: String

@@ -9,7 +9,7 @@ import Testing
 
 /// A node with a higher priority returns. Preempt_Mode of RFC 9568 §6.1, fast preemption, and an unhealthy holder,
 /// which neither setting protects.
-@Suite("Preemption", .runsClusters, .printsDaemonLogs)
+@Suite("Preemption", .secondTier, .runsClusters, .printsDaemonLogs)
 struct PreemptionTests {
   /// Runs `body` with a cluster in which n1 is stopped and n2 holds the address.
   private func withoutTheBest(

@@ -9,7 +9,7 @@ import TextOutput
 @testable import ClusterSupport
 
 /// Reloads: vipd applies what has changed in the file and leaves the rest alone. An invalid file changes nothing.
-@Suite("Reload", .runsClusters, .printsDaemonLogs)
+@Suite("Reload", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ReloadTests {
   enum Way: CaseIterable {
     case signal

@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterSupport
 
 /// Outages that the holder cannot see from the inside: what the status says of them, with and without `verify`.
-@Suite("The view from outside", .runsClusters, .printsDaemonLogs)
+@Suite("The view from outside", .secondTier, .runsClusters, .printsDaemonLogs)
 struct VerifyTests {
   private static let file = ClusterFile(trackers: ["proxy": "tcp: 80, timeout: 10s"], more: ["verify: {tcp: 80}"])
 

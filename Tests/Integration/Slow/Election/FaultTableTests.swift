@@ -6,7 +6,7 @@ import Testing
 
 /// The fault table: each fault happens to n1 of three nodes, and is then undone. The address must move the expected
 /// number of times, and be on n1 before and after.
-@Suite("The fault table", .runsClusters, .printsDaemonLogs)
+@Suite("The fault table", .secondTier, .runsClusters, .printsDaemonLogs)
 struct FaultTableTests {
   private static let rows: [FaultTableRow] = [
     .init("SIGKILL, and no restart", moves: 2) { try await $0.failOver(.daemonKill) },

@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterSupport
 
 /// A virtual router has an IPv4 and an IPv6 address, and hosts lose their own IPv6 addresses.
-@Suite("A lost address family", .runsClusters, .printsDaemonLogs)
+@Suite("A lost address family", .secondTier, .runsClusters, .printsDaemonLogs)
 struct LostFamilyTests {
   private func withoutIPv6(on nodes: [String], _ body: (Cluster) async throws -> Void) async throws {
     let file = ClusterFile(addresses: ["10.0.10.39/24", "fd10::39/64"], trackers: ["service": "file: /run/healthy"])

@@ -7,7 +7,7 @@ import Testing
 
 /// Links and addresses disappear and return. The node stops participating when it must, reports why, and resumes by
 /// itself.
-@Suite("Links and interfaces", .runsClusters, .printsDaemonLogs)
+@Suite("Links and interfaces", .secondTier, .runsClusters, .printsDaemonLogs)
 struct InterfaceTests {
   /// Waits until the node does not participate, and checks that the reason contains these words.
   private func expectInitialize(_ words: String, on node: String, in cluster: Cluster) async throws {

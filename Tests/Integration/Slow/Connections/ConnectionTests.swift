@@ -8,7 +8,7 @@ import Testing
 
 /// Open connections while addresses move: they continue after a planned move, and their clients are told after a
 /// failure.
-@Suite("Open connections", .runsClusters, .printsDaemonLogs)
+@Suite("Open connections", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ConnectionTests {
   @Test("No connection breaks while the address moves through three nodes", arguments: [false, true])
   func circle(isBehindNAT: Bool) async throws {
