@@ -11,32 +11,8 @@ import TextOutput
 /// Reloads: vipd applies what has changed in the file and leaves the rest alone. An invalid file changes nothing.
 @Suite("Reload", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ReloadTests {
-  enum Way: CaseIterable {
-    case signal
-    case command
-  }
-
-  /// Makes all nodes reload their files, and waits until the files are applied.
-  private func reload(_ cluster: Cluster, _ way: Way = .signal) async throws {
-    for node in cluster.testbed.nodes {
-      let before = try timesApplied(cluster, node.name)
-      switch way {
-      case .signal: try cluster.daemon(node.name).send(SIGHUP)
-      case .command: #expect(try node.run(Programs.beside("vipctl"), ["reload"]).status.isSuccess)
-      }
-      try await cluster.wait(until: "\(node.name) has applied the file") {
-        try timesApplied(cluster, node.name) > before && cluster.status(node.name).configuration?.rejected == nil
-      }
-    }
-  }
-
-  /// How often a file was applied, according to the log.
-  private func timesApplied(_ cluster: Cluster, _ node: String) throws -> Int {
-    try cluster.daemon(node).log.split(separator: "\n").count { $0.contains("vipd.yaml applied:") }
-  }
-
-  @Test("The same file changes nothing", arguments: Way.allCases)
-  func unchanged(way: Way) async throws {
+  @Test("The same file changes nothing", arguments: Cluster.ReloadTrigger.allCases)
+  func unchanged(trigger: Cluster.ReloadTrigger) async throws {
     try await Cluster.with(ClusterFile(trackers: ["docker": "process: dockerd, weight: -120"])) { cluster in
       for node in cluster.testbed.nodes { try node.startProcess(named: "dockerd") }
       try await cluster.allNodesAreHealthy()
@@ -44,7 +20,7 @@ struct ReloadTests {
       let client = try await cluster.client()
       let watch = try HolderWatch(cluster.testbed)
       let before = try cluster.testbed.nodes.map { try cluster.router(on: $0.name) }
-      try await reload(cluster, way)
+      try await cluster.reloadAll(by: trigger)
       let after = try cluster.testbed.nodes.map { try cluster.router(on: $0.name) }
       #expect(after.map(\.transitions) == before.map(\.transitions))
       #expect(zip(before, after).allSatisfy { $0.since <= $1.since })
@@ -57,28 +33,6 @@ struct ReloadTests {
     }
   }
 
-  @Test("Addresses are added and removed; those that stay are not touched")
-  func addresses() async throws {
-    try await Cluster.with(ClusterFile(addresses: ["10.0.10.39/24", "10.0.10.40/24"])) { cluster in
-      try await cluster.holder(is: "n1")
-      let client = try await cluster.client()
-      let transitions = try cluster.router(on: "n1").transitions
-      try cluster.write(ClusterFile(addresses: ["10.0.10.39/24", "10.0.10.41/24"]))
-      try await reload(cluster)
-      try await cluster.holder(is: "n1")
-      #expect(!cluster["n1"].holds("10.0.10.40") && cluster["n1"].holds("10.0.10.41"))
-      _ = try await cluster.client(to: "10.0.10.41")
-      #expect(try cluster.router(on: "n1").transitions == transitions)
-      cluster.expectUndisturbed(client)
-      try await cluster.wait(until: "no node finds that another one lacks an address") {
-        try cluster.testbed.nodes.allSatisfy { try cluster.status($0.name).peers.allSatisfy { $0.mismatches == [] } }
-      }
-      try await cluster.stop("n1")
-      try await cluster.holder(is: "n2")
-      #expect(cluster["n1"].addresses.map(\.address).filter { $0.hasPrefix("10.0.10.") } == ["10.0.10.31"])
-    }
-  }
-
   @Test("A virtual router is added, and removed again, while another one keeps its address")
   func routers() async throws {
     var two = ClusterFile()
@@ -88,10 +42,10 @@ struct ReloadTests {
       let transitions = try cluster.router(on: "n1").transitions
       let client = try await cluster.client()
       try cluster.write(two)
-      try await reload(cluster)
+      try await cluster.reloadAll()
       try await cluster.holder(of: "second", is: "n1")
       try cluster.write(ClusterFile())
-      try await reload(cluster)
+      try await cluster.reloadAll()
       try await cluster.wait(until: "its address is gone") { cluster.testbed.holders(of: "10.0.10.50").isEmpty }
       #expect(try cluster.status("n1").virtualRouters.map(\.name) == ["ingress"])
       #expect(try cluster.router(on: "n1").transitions == transitions)
@@ -225,7 +179,7 @@ struct ReloadTests {
 
       // The removed node participates again when the file has it again.
       try cluster.write(ClusterFile().keepingConnections)
-      try await reload(cluster)
+      try await cluster.reloadAll()
       try await cluster.holder(is: "n1")
     }
   }
@@ -237,21 +191,21 @@ struct ReloadTests {
       var other = ClusterFile(interval: "200ms")
       other.priorities = [200, 250, 100]
       try cluster.write(other)
-      try await reload(cluster)
+      try await cluster.reloadAll()
       try await cluster.holder(is: "n2")
       #expect(try cluster.router(on: "n1").interval == .milliseconds(200))
     }
   }
 
-  @Test("An invalid file is rejected with line and column, and the old configuration stays", arguments: Way.allCases)
-  func broken(way: Way) async throws {
+  @Test("An invalid file is rejected with line and column, and the old configuration stays", arguments: Cluster.ReloadTrigger.allCases)
+  func broken(trigger: Cluster.ReloadTrigger) async throws {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
       let digest = try cluster.status("n1").configuration?.digest
       let client = try await cluster.client()
       let transitions = try cluster.router(on: "n1").transitions
       try cluster.write(text: ClusterFile(interval: "1s").text(for: .lan()).replacing("interval:", with: "intervall:"))
-      switch way {
+      switch trigger {
       case .signal:
         try cluster.daemon("n1").send(SIGHUP)
       case .command:
@@ -273,7 +227,7 @@ struct ReloadTests {
       #expect(try cluster.router(on: "n1").transitions == transitions)
       // After the file is fixed, a reload works again.
       try cluster.write(ClusterFile())
-      try await reload(cluster, way)
+      try await cluster.reloadAll(by: trigger)
     }
   }
 

@@ -8,19 +8,6 @@ import Testing
 /// Outages that the holder cannot see from the inside: what the status says of them, with and without `verify`.
 @Suite("The view from outside", .secondTier, .runsClusters, .printsDaemonLogs)
 struct VerifyTests {
-  private static let file = ClusterFile(trackers: ["proxy": "tcp: 80, timeout: 10s"], more: ["verify: {tcp: 80}"])
-
-  private func withReachableAddress(
-    _ file: ClusterFile = file, on layout: TestbedLayout = .lan(), _ body: (Cluster) async throws -> Void
-  ) async throws {
-    try await Cluster.with(file, on: layout) { cluster in
-      try await cluster.holder(is: "n1")
-      let standbys = layout.nodes.dropFirst().map(\.name).joined(separator: " and ")
-      try await cluster.awaitStatus(on: "n1", saying: "OK, 10.0.10.39 is reachable from \(standbys)")
-      try await body(cluster)
-    }
-  }
-
   private func vipctl(_ words: String..., on node: TestbedNode) throws -> CommandResult {
     try node.run(Programs.beside("vipctl"), words)
   }
@@ -50,34 +37,9 @@ struct VerifyTests {
     }
   }
 
-  @Test(
-    "The holder's firewall drops incoming packets: all outputs agree, the history has the outage, and nothing moves")
-  func firewall() async throws {
-    try await withReachableAddress { cluster in
-      let transitions = try cluster.router(on: "n1").transitions
-      try cluster["n1"].filterInput("drop")
-      for node in cluster.testbed.nodes {
-        try await cluster.awaitStatus(
-          on: node.name, saying: "CRITICAL", "n1 holds it and its checks pass, but port 80 times out from n2 and n3")
-        #expect(try vipctl("probe", "--timeout", "60s", on: node).status == .exited(2))
-        #expect(try cluster.status(node.name).summary?.addresses.map(\.state) == [.unreachable])
-        let metrics = try node.ask("/metrics").text
-        #expect(metrics.contains(#"state="unreachable"} 1"#) && metrics.contains(#"from="n2"} 0"#))
-        #expect(metrics.contains(#"kind="unreachable",severity="critical""#))
-      }
-      try await cluster.awaitLog(of: "n1", saying: "ingress: 10.0.10.39 is unreachable: port 80 times out")
-      try cluster["n1"].openInput()
-      try await cluster.awaitLog(of: "n1", saying: "ingress: 10.0.10.39 is reachable again, on n1")
-      try await cluster.wait(until: "the holder's history has the outage") {
-        try vipctl("history", on: cluster["n1"]).output.contains(/unreachable for \d.*\s+port 80 times out from n/)
-      }
-      #expect(try cluster.router(on: "n1").transitions == transitions)
-    }
-  }
-
   @Test("If the holder loses every second attempt, the address is not called reachable")
   func loss() async throws {
-    try await withReachableAddress(on: .lan(nodes: 2)) { cluster in
+    try await Cluster.withReachableAddress(on: .lan(nodes: 2)) { cluster in
       // A repeated SYN must not get through, so the attempt's own sequence number decides.
       try cluster["n1"].filterInput("tcp flags == syn tcp sequence & 0x100 == 0 drop")
       try await cluster.awaitStatus(on: "n1", saying: "is in doubt", "port 80 times out repeatedly from n2")
@@ -86,7 +48,7 @@ struct VerifyTests {
 
   @Test("Standbys that disagree are a warning that names both")
   func disagreement() async throws {
-    try await withReachableAddress { cluster in
+    try await Cluster.withReachableAddress { cluster in
       try cluster["n1"].filterInput("ip saddr 10.0.10.33 tcp dport 80 drop")
       try await cluster.awaitStatus(
         on: "n2", saying: "WARNING", "disagree: port 80 times out from n3; reachable from n2")
@@ -98,7 +60,7 @@ struct VerifyTests {
 
   @Test("A standby that has the address on lo, or no route to it, says that it cannot verify it")
   func blindStandbys() async throws {
-    try await withReachableAddress { cluster in
+    try await Cluster.withReachableAddress { cluster in
       try cluster["n2"].perform("sysctl -w net.ipv4.conf.all.arp_ignore=1", "ip address add 10.0.10.39/32 dev lo")
       try cluster["n3"].perform("ip route add unreachable 10.0.10.39")
       try await cluster.awaitStatus(
@@ -119,7 +81,7 @@ struct VerifyTests {
 
   @Test("drain and move report whether the new holder answers, and a node that keeps connections does not ask itself")
   func plannedMoves() async throws {
-    try await withReachableAddress(Self.file.keepingConnections, on: .lan(nodes: 2)) { cluster in
+    try await Cluster.withReachableAddress(ClusterFile.verifying.keepingConnections, on: .lan(nodes: 2)) { cluster in
       try cluster["n1"].startEchoService()
       let connections = try await Clients.connected(on: cluster["client"], to: [Cluster.address])
       try cluster["n2"].filterInput("tcp dport 80 drop")
@@ -137,7 +99,7 @@ struct VerifyTests {
 
   @Test("drain fails if the address returns while it waits for the new holder to answer")
   func resumeDuringDrain() async throws {
-    try await withReachableAddress(on: .lan(nodes: 2)) { cluster in
+    try await Cluster.withReachableAddress(on: .lan(nodes: 2)) { cluster in
       // The closed port keeps the command waiting.
       try cluster["n2"].filterInput("tcp dport 80 drop")
       let drain = try cluster["n1"].spawn(Programs.beside("vipctl"), ["drain"])

@@ -1,0 +1,32 @@
+import Status
+import TestTraits
+import Testbed
+import Testing
+
+@testable import ClusterSupport
+
+/// The main case of a reload. `ReloadTests` in the second tier has the others.
+@Suite("A reload of addresses", .runsClusters, .printsDaemonLogs)
+struct AddressReloadTests {
+  @Test("Addresses are added and removed; those that stay are not touched")
+  func addresses() async throws {
+    try await Cluster.with(ClusterFile(addresses: ["10.0.10.39/24", "10.0.10.40/24"])) { cluster in
+      try await cluster.holder(is: "n1")
+      let client = try await cluster.client()
+      let transitions = try cluster.router(on: "n1").transitions
+      try cluster.write(ClusterFile(addresses: ["10.0.10.39/24", "10.0.10.41/24"]))
+      try await cluster.reloadAll()
+      try await cluster.holder(is: "n1")
+      #expect(!cluster["n1"].holds("10.0.10.40") && cluster["n1"].holds("10.0.10.41"))
+      _ = try await cluster.client(to: "10.0.10.41")
+      #expect(try cluster.router(on: "n1").transitions == transitions)
+      cluster.expectUndisturbed(client)
+      try await cluster.wait(until: "no node finds that another one lacks an address") {
+        try cluster.testbed.nodes.allSatisfy { try cluster.status($0.name).peers.allSatisfy { $0.mismatches == [] } }
+      }
+      try await cluster.stop("n1")
+      try await cluster.holder(is: "n2")
+      #expect(cluster["n1"].addresses.map(\.address).filter { $0.hasPrefix("10.0.10.") } == ["10.0.10.31"])
+    }
+  }
+}
