@@ -34,9 +34,9 @@ public final class Testbed: Sendable {
         })
       for node in nodes + [client] {
         try node.powerOn()
-        try connect(node)
+        try connect(node, isBooting: true)
       }
-      for node in nodes + [client] { try node.waitForAddresses() }
+      for node in nodes + [client] { try node.finishBoot() }
     } catch {
       close()
       throw error
@@ -70,9 +70,12 @@ public final class Testbed: Sendable {
   }
 
   /// Connects all interfaces of a node to the bridges, and adds the addresses of its layout.
-  public func connect(_ node: TestbedNode) throws(TestbedError) {
+  ///
+  /// - Parameter isBooting: shortens duplicate address detection until the boot is finished.
+  func connect(_ node: TestbedNode, isBooting: Bool = false) throws(TestbedError) {
     var wireCommands: [String] = []
     var nodeCommands = ["link set lo up"]
+    if isBooting, node.hasIPv6 { nodeCommands += node.retransTimerCommands(milliseconds: 20) }
     let process = try node.living().first.processIdentifier
     for (number, (interface, port)) in zip(node.layout.interfaces, try node.ports()).enumerated() {
       let network = networks.firstIndex(of: interface.network) ?? 0
@@ -139,22 +142,36 @@ extension Testbed {
   public func bootHost(_ node: TestbedNode) throws(TestbedError) {
     guard !node.isAlive else { throw TestbedError(node.name, cause: "this host is already up") }
     try node.powerOn()
-    try connect(node)
-    try node.waitForAddresses()
+    try connect(node, isBooting: true)
+    try node.finishBoot()
   }
 }
 
 extension TestbedNode {
+  fileprivate var hasIPv6: Bool { layout.interfaces.flatMap(\.addresses).contains { $0.contains(":") } }
+
+  /// The commands for `ip` that set RetransTimer, which is how long duplicate address detection waits. RFC 4862 §5.1
+  fileprivate func retransTimerCommands(milliseconds: Int) -> [String] {
+    layout.interfaces.map { "ntable change name ndisc_cache dev \($0.name) retrans \(milliseconds)" }
+  }
+
+  /// Waits for the host's addresses, and restores the default RetransTimer, so that daemons see an ordinary host.
+  fileprivate func finishBoot() throws(TestbedError) {
+    guard hasIPv6 else { return }
+    try waitForAddresses()
+    try require("ip", ["-batch", "-"], input: retransTimerCommands(milliseconds: 1000).joined(separator: "\n"))
+  }
+
   /// Blocks until duplicate address detection is over, as a host does before it starts its services. RFC 4862 §5.4
   ///
   /// - Throws: If an address has failed it.
   public func waitForAddresses() throws(TestbedError) {
-    guard layout.interfaces.flatMap(\.addresses).contains(where: { $0.contains(":") }) else { return }
-    for _ in 0..<300 {
+    guard hasIPv6 else { return }
+    for _ in 0..<1200 {
       let pending = try run("ip", ["-oneline", "-6", "address", "show", "tentative"]).output
       if pending.isEmpty { return }
       if pending.contains("dadfailed") { throw TestbedError(name, cause: "has given up an address: \(pending)") }
-      usleep(200_000)
+      usleep(50_000)
     }
     throw TestbedError(name, cause: "duplicate address detection does not end")
   }
