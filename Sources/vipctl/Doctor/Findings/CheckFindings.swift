@@ -4,6 +4,7 @@ import HealthChecks
 import HostTools
 import ProblemTypes
 import Status
+import TextOutput
 
 /// Runs each health check of this node once, unless vipd runs. A script runs as the same user as in vipd, but without
 /// systemd's sandbox.
