@@ -35,4 +35,16 @@ struct ShellScriptTests {
     #expect(impure.allSatisfy { output.contains($0) } && !output.contains(pure), "\(output)")
     #expect(output.contains("swift package describe has failed"), "\(output)")
   }
+
+  @Test(".ci/check ignores a user's own files, and says what it skips without git")
+  func untidyClone() async throws {
+    let copy = "mkdir /run/clone; cp -r .ci .github * /run/clone; cd /run/clone"
+    let tracked = "touch tracked; git init --quiet; git add ."
+    let untidy = try await run("\(copy); \(tracked); touch my.log Tests/my.log; bash .ci/check")
+    #expect(untidy.contains("tracked: nothing else") && !untidy.contains(/my\.log|new folder|skipped/), "\(untidy)")
+
+    let withoutGit = try await run("\(copy); echo ' Tests/absent' >>README.md; bash .ci/check")
+    #expect(withoutGit.contains("check: skipped") && !withoutGit.contains("fatal"), "\(withoutGit)")
+    #expect(withoutGit.contains("there is no Tests/absent"), "\(withoutGit)")
+  }
 }
