@@ -15,11 +15,12 @@ import VRRP
     await harness.runningNode.status().health.problems.map(\.kind)
   }
 
-  /// A better node advertises until this one has yielded.
+  /// A better node advertises until this one has yielded, and has been notified that its address is gone.
   private func expectNoProblemAsBackup(_ harness: Harness) async throws {
     try await eventually("it is a Backup") {
       harness.hear(from: "10.0.0.2", priority: .contending(.pinned), centiseconds: 100)
-      return await harness.runningNode.status().virtualRouters.first?.state == .backup
+      guard let router = await harness.runningNode.status().virtualRouters.first else { return false }
+      return router.state == .backup && !router.addresses.contains(where: \.installed)
     }
     #expect(await kinds(harness) == [])
     await harness.end()
@@ -39,6 +40,9 @@ import VRRP
     let claim = GratuitousARP(
       address: IPv4Address(rawValue: 0x0a00_0009), hardwareAddress: MACAddress(bytes: [2, 0, 0, 0, 0, 9])!)
     try await harness.becomesActive()
+    try await eventually("it has the address") {
+      await harness.runningNode.status().virtualRouters.first?.addresses.allSatisfy(\.installed) == true
+    }
     try await eventually("reported") {
       harness.host.claim([ReceivedFrame(bytes: claim.frame, interfaceIndex: 2)])
       try await eventually("read") { harness.host.claimsWaiting == 0 }

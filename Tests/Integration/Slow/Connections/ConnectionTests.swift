@@ -109,12 +109,16 @@ struct ConnectionTests {
 
   @Test("Connections are reset when the node that serves them freezes, or its vipd is killed")
   func failures() async throws {
-    try await KeptConnections.withCluster { cluster in
+    var file = KeptConnections.file
+    // The priorities are far apart, so that n3 does not take over before n2 on a busy machine.
+    file.priorities = [250, 240, 10]
+    try await KeptConnections.withCluster(file) { cluster in
       var open = try cluster["client"].converse(with: Cluster.address, count: 10)
       try await cluster.waitForList(of: 10)
       try await cluster["n1"].freeze()
       try cluster.testbed.partition(cluster["n1"])
       #expect(try IdleClients(open).ends(within: .seconds(30)).count == 10)
+      try await cluster.waitForHolders(of: [Cluster.address]) { $0.contains("n2") && !$0.contains("n3") }
       open = try cluster["client"].converse(with: Cluster.address, count: 10)
       try cluster["n1"].thaw()
       try await cluster.wait(until: "n1 runs again") { try cluster.router(on: "n1").state != .initialize }
