@@ -199,7 +199,7 @@ let package = Package(
     module("Tests/Support/Repository"),
     // What a test needs, and when it may run. It is a test target, because only those can import Testing.
     .testTarget(
-      name: "TestTraits", dependencies: ["Testbed", "Repository", "HostTools", "NetworkTypes"],
+      name: "TestTraits", dependencies: ["Testbed", "Repository"] + support,
       path: "Tests/Support/TestTraits", swiftSettings: strict),
     // Expectations about clusters of real daemons, for both tiers.
     tests(

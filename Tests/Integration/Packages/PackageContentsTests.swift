@@ -3,6 +3,7 @@ import Repository
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 /// The contents of the packages, and the results of lintian and similar tools.
 @Suite("Packages", .secondTier)
@@ -84,7 +85,7 @@ struct PackageContentsTests {
   @Test("The programs' code uses no function that came after glibc 2.34")
   func glibcSymbols() throws {
     // `0000000000099a40 g DF .text 0000000000000025 (GLIBC_2.2.5) name`, a line for each version of a symbol.
-    let table = try shell("objdump -T $(ldd \(Programs.beside("vipd")) | grep -oE '/\\S+/lib[cm]\\.so\\.6')")
+    let table = try shell("objdump -T $(ldd \(Programs.beside("vipd").shellWord) | grep -oE '/\\S+/lib[cm]\\.so\\.6')")
     let all = table.matches(of: /GLIBC_([0-9.]+)\)?\s+(\w+)/).map {
       (name: $0.output.2, version: numbers(in: String($0.output.1)))
     }

@@ -2,6 +2,7 @@ import Repository
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 /// The Ansible playbook of the examples, on two booted hosts.
 @Suite("The Ansible playbook", .secondTier)
@@ -95,7 +96,7 @@ private struct ControlMachine {
     try node.write(
       "#!/bin/sh\nshift $(($# - 2))\ncase $1 in\n\(cases.joined(separator: "\n"))\nesac\n", toRun: "play/ssh")
     try node.perform(
-      "chmod +x /run/play/ssh", "cp \(Repository.root)/Packaging/examples/playbook.yml /run/play/",
+      "chmod +x /run/play/ssh", "cp \(Repository.root.shellWord)/Packaging/examples/playbook.yml /run/play/",
       "openssl rand -hex 32 >/run/play/key")
   }
 

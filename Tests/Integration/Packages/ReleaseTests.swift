@@ -3,6 +3,7 @@ import Repository
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 /// The way from a tag to the files of a release: the workflow, `Packaging/scripts/artifacts`, and the Dockerfile, with
 /// a real Docker.
@@ -55,7 +56,7 @@ struct ReleaseTests {
       #expect(Set(kinds) == [".deb", ".rpm", ".tar.gz"] && kinds.count == 3, "\(verified)")
       _ = try shell("cmp /run/release/*.deb /run/clone/built/*.deb && cmp /run/release/*.rpm /run/clone/built/*.rpm")
 
-      let version = try shell("\(Programs.beside("vipd")) --version")
+      let version = try shell("\(Programs.beside("vipd").shellWord) --version")
       _ = try shell(
         "docker image rm --force $(docker image ls --quiet vipd | uniq) && docker load --input /run/release/*.tar.gz")
       #expect(try shell("docker run --rm --network none vipd --version") == version)
@@ -74,7 +75,7 @@ struct ReleaseTests {
     try await Testbed.with(.lan(nodes: 1)) { testbed in
       // Like a Docker that ignores --output, this one succeeds and writes nothing.
       let script =
-        "install -D /dev/null /run/bin/docker; cd /run; \(Repository.root)/Packaging/build --docker"
+        "install -D /dev/null /run/bin/docker; cd /run; \(Repository.root.shellWord)/Packaging/build --docker"
       let result = try testbed["n1"].run(
         "sh", ["-c", script], environment: ["PATH": "/run/bin:/usr/bin:/bin", "VIPD_TAG": tag])
       #expect(result.status == .exited(1) && result.output.contains(message), "\(result)")

@@ -3,6 +3,7 @@ import Repository
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ClusterSupport
 
@@ -52,7 +53,7 @@ struct MonitoringTests {
     let lines = guide.replacing("192.168.20", with: "10.0.10").split(separator: "\n")
     func line(_ start: String) throws -> String { String(try #require(lines.first { $0.hasPrefix(start) })) }
     let probes = [
-      try line("vipctl probe").replacing("vipctl", with: Programs.beside("vipctl")),
+      try line("vipctl probe").replacing("vipctl", with: Programs.beside("vipctl").shellWord),
       try "/usr/lib/nagios/plugins/" + line("check_http"),
       "curl -s '127.0.0.1:9115/probe?module=vipd&target=http://10.0.10.39:9112/v1/status' | grep '^probe_success 1'",
     ]

@@ -44,9 +44,9 @@ struct DoctorTestbed: Sendable {
 
   /// Runs the finding's commands on the host that it names.
   func fix(_ finding: Problem, foundOn node: String) throws {
-    let directory = try Programs.beside("vipctl").split(separator: "/").dropLast().map { "/\($0)" }.joined()
+    let directory = try Programs.directory()
     for command in finding.fix.commands {
-      let line = "PATH=/run/bin:\(directory):$PATH; \(command)"
+      let line = "PATH=/run/bin:\(directory.shellWord):$PATH; \(command)"
       let result = try testbed[finding.fix.host ?? node].run("sh", ["-c", line])
       try #require(result.status.isSuccess, "\(command): \(result.output)")
     }

@@ -2,6 +2,7 @@ import HostTools
 import NetworkTypes
 import Testbed
 import Testing
+import TextOutput
 
 /// One fault on n1 of three nodes, and how often the address must move.
 struct FaultTableRow: Sendable, CustomTestStringConvertible {
@@ -41,7 +42,7 @@ struct FaultTableRow: Sendable, CustomTestStringConvertible {
   private func startWithLimits(_ cluster: Cluster) throws {
     for node in cluster.testbed.nodes {
       try node.perform("mkdir -p /run/vipd", "mount -t tmpfs -o size=256k,mode=755 tmpfs /run/vipd")
-      _ = try node.script("exec prlimit --nofile=\(Self.maxDescriptors) \(Programs.beside("vipd")) \"$@\"")
+      _ = try node.script("exec prlimit --nofile=\(Self.maxDescriptors) \(Programs.beside("vipd").shellWord) \"$@\"")
     }
     cluster.replaceProgram(with: .vipd(file: cluster.fileText, executable: cluster.n1.scriptPath))
     try cluster.startAll()

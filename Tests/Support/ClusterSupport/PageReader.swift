@@ -2,6 +2,7 @@ import FoundationEssentials
 import Repository
 import Testbed
 import Testing
+import TextOutput
 
 /// A reader of the documentation: has the hosts that a page expects, and types its commands.
 ///
@@ -41,7 +42,7 @@ struct PageReader {
   init(_ testbed: Testbed, _ environment: Environment) throws {
     self.testbed = testbed
     self.environment = environment
-    directory = try Programs.beside("vipctl").split(separator: "/").dropLast().map { "/\($0)" }.joined()
+    directory = try Programs.directory()
   }
 
   /// The path of the real Traefik, which `Tests/run integration` finds or installs.
@@ -78,7 +79,7 @@ struct PageReader {
   /// Each command has its own shell, so the aliases are saved in between. The pages show a terminal of 80 columns.
   private func run(_ line: String, on host: String) throws -> CommandResult {
     let script = """
-      mkdir -p /run/work; cd /run/work; PATH=/run/bin:\(directory):$PATH; \(line.contains(" | ") ? "" : "export COLUMNS=80")
+      mkdir -p /run/work; cd /run/work; PATH=/run/bin:\(directory.shellWord):$PATH; \(line.contains(" | ") ? "" : "export COLUMNS=80")
       shopt -s expand_aliases; trap 'alias >/run/aliases' EXIT; [ ! -e /run/aliases ] || . /run/aliases
       \(line)
       """
@@ -149,8 +150,8 @@ struct PageReader {
       install)
         mount -t tmpfs tmpfs /usr/share/doc
         mkdir -p /etc/vipd /usr/share/doc/vipd
-        cp -r \(Repository.root)/Packaging/examples /usr/share/doc/vipd
-        sysctl -qp \(Repository.root)/Packaging/files/sysctl.conf ;;
+        cp -r \(Repository.root.shellWord)/Packaging/examples /usr/share/doc/vipd
+        sysctl -qp \(Repository.root.shellWord)/Packaging/files/sysctl.conf ;;
       purge) systemctl stop vipd 2>/dev/null; rm -r /etc/vipd ;;
     esac
     """
@@ -350,6 +351,6 @@ struct PageReader {
         "docker", on: node.name,
         #"PATH=${PATH#*:}; if [ "$1" = compose ]; then shift; docker-compose "$@"; else docker "$@"; fi"#)
     }
-    try require("mkdir dns; cp \(Repository.root)/Packaging/examples/compose.yaml dns/", on: "dns1")
+    try require("mkdir dns; cp \(Repository.root.shellWord)/Packaging/examples/compose.yaml dns/", on: "dns1")
   }
 }

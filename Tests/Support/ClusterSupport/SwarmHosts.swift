@@ -66,8 +66,8 @@ final class SwarmHosts {
 
   /// `Tests/run integration` makes the image's files. Its settings are those that the Dockerfile's last stage adds to them.
   func loadImage(on node: String) throws {
-    let settings = "sed '1,/^COPY --from=files /d; /^#/d' \(Self.root)/Packaging/docker/Dockerfile"
-    try run("docker import --change \"$(\(settings))\" \(Self.root)/.build/image/files.tar vipd", on: node)
+    let settings = "sed '1,/^COPY --from=files /d; /^#/d' \(Self.root.shellWord)/Packaging/docker/Dockerfile"
+    try run("docker import --change \"$(\(settings))\" \(Self.root.shellWord)/.build/image/files.tar vipd", on: node)
   }
 
   /// Kills everything at once. The disk remains.

@@ -2,6 +2,7 @@
 
 import Repository
 import Testbed
+import TextOutput
 
 extension TestbedNode {
   /// Starts what swarm.yaml checks, besides the service on port 80.
@@ -28,6 +29,15 @@ extension TestbedNode {
     try perform("chmod 755 \(write(text + "\n", toRun: path))")
   }
 
-  /// Mounts the clone on /mnt, because it may be in a directory that other users cannot enter.
-  func shareClone() throws { try require("mount", ["--bind", Repository.root, "/mnt"]) }
+  /// Copies the clone's scripts and examples to /run/clone, because other users may not be able to read the clone.
+  func shareScripts() throws {
+    let paths = [
+      ".ci", "Packaging/build", "Packaging/examples", "Packaging/rehearse", "Packaging/scripts", "Tests/run",
+      "Tests/Support/Scripts", "Sources/Core/ControlAPI/Version.swift",
+    ]
+    try perform(
+      "mkdir /run/clone", "cd \(Repository.root.shellWord)",
+      "cp -r --parents \(paths.joined(separator: " ")) /run/clone",
+      "chmod -R a+rX /run/clone")
+  }
 }

@@ -1,8 +1,10 @@
 // What a test needs beyond Swift. If that is missing, the test is skipped, and says why.
 
 import Glibc
+import HostTools
 import Repository
 import Testing
+import TextOutput
 
 extension Trait where Self == ConditionTrait {
   /// The suite needs the shipped programs and the packages that `Tests/run integration` provides.
@@ -15,7 +17,38 @@ extension Trait where Self == ConditionTrait {
 
   /// The test makes namespaces or mounts. Root is not enough for that in an ordinary container.
   public static var needsNamespaces: Self {
-    .enabled(if: namespaceObstacle == nil, "needs namespaces: \(namespaceObstacle ?? "")")
+    let obstacle = namespaceObstacle ?? Tool.obstacle(toUsing: [.ip, .nft, .pgrep])
+    return .enabled(if: obstacle == nil, "needs namespaces: \(obstacle ?? "")")
+  }
+
+  /// The test runs another project's program. `Tests/run` installs it, but `swift test` does not.
+  public static func needs(_ tool: Tool) -> Self {
+    let obstacle = Tool.obstacle(toUsing: [tool])
+    return .enabled(if: obstacle == nil, "\(obstacle ?? "")")
+  }
+
+  /// The test uses ::1 in this machine's own network namespace.
+  public static var needsIPv6Loopback: Self {
+    let loopback = String(repeating: "0", count: 31) + "1"
+    return .enabled(if: SmallFile.text("/proc/net/if_inet6")?.contains(loopback) == true, "lo does not have ::1")
+  }
+}
+
+/// A program that a minimal system lacks. The raw value is Debian's package.
+public enum Tool: String {
+  case curl, keepalived, openssl, strace
+  case ip = "iproute2"
+  case nft = "nftables"
+  case pgrep = "procps"
+
+  private var isOnPath: Bool {
+    let directories = (Terminal.variable("PATH") ?? "").split(separator: ":")
+    return directories.contains { access("\($0)/\(self)", X_OK) == 0 }
+  }
+
+  /// Which of the programs is missing, with the remedy; nil if none is.
+  fileprivate static func obstacle(toUsing tools: [Tool]) -> String? {
+    tools.first { !$0.isOnPath }.map { "\($0) is not on the PATH (apt-get install \($0.rawValue))" }
   }
 }
 
@@ -23,7 +56,7 @@ extension Trait where Self == ConditionTrait {
 /// script before it builds.
 private let namespaceObstacle: String? = {
   let script = "\(Repository.root)/Packaging/scripts/namespaces"
-  guard let output = popen("'\(script)' check 2>&1", "re") else { return "cannot run \(script)" }
+  guard let output = popen("\(script.shellWord) check 2>&1", "re") else { return "cannot run \(script)" }
   var bytes = [UInt8](repeating: 0, count: 1024)
   let count = fread(&bytes, 1, bytes.count, output)
   guard pclose(output) != 0 else { return nil }

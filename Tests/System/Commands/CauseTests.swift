@@ -2,6 +2,7 @@ import Status
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ClusterSupport
 
@@ -58,7 +59,7 @@ struct CauseTests {
   @Test("The debug log has the checks, the members, and the steps of a handover, but no output of a check")
   func debugLog() async throws {
     try await Cluster.with(Self.file, on: .lan(nodes: 2), daemons: false) { cluster in
-      let wrapper = try cluster["n1"].script("exec \(Programs.beside("vipd")) --log-level debug \"$@\"")
+      let wrapper = try cluster["n1"].script("exec \(Programs.beside("vipd").shellWord) --log-level debug \"$@\"")
       let daemon = try cluster.start("n1", executable: wrapper)
       let quiet = try cluster.start("n2")
       try await cluster.holder(is: "n1")
@@ -73,7 +74,7 @@ struct CauseTests {
   }
 
   @Test(
-    "A move to keepalived is in the history, and blames neither an admin nor an equal priority",
+    "A move to keepalived is in the history, and blames neither an admin nor an equal priority", .needs(.keepalived),
     arguments: [(254, "n2 is ready, and has the higher priority"), (200, "n2 won the election")])
   func toKeepalived(priority: Int, cause: String) async throws {
     try await Cluster.with(ClusterFile(), on: .lan(nodes: 2)) { cluster in
@@ -90,7 +91,8 @@ struct CauseTests {
     }
   }
 
-  @Test("If the holder dies and keepalived takes over, another node records the move without a cause")
+  @Test(
+    "If the holder dies and keepalived takes over, another node records the move without a cause", .needs(.keepalived))
   func afterDeath() async throws {
     var file = ClusterFile()
     file.priorities = [250, 240, 10]

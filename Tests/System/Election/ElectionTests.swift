@@ -77,7 +77,7 @@ struct ElectionTests {
     }
   }
 
-  @Test("The control API answers requests for health and metrics, and takes no commands over TCP")
+  @Test("The control API answers requests for health and metrics, and takes no commands over TCP", .needs(.curl))
   func controlAPI() async throws {
     try await Cluster.with(ClusterFile(), services: false) { cluster in
       try await cluster.holder(is: "n1")

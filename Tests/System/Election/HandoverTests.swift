@@ -54,7 +54,7 @@ struct HandoverTests {
     }
   }
 
-  @Test("A drain hands over to a node that has gone back to keepalived")
+  @Test("A drain hands over to a node that has gone back to keepalived", .needs(.keepalived))
   func replacedVipd() async throws {
     try await Cluster.with(ClusterFile(), on: .lan(nodes: 2)) { cluster in
       try await cluster.holder(is: "n1")

@@ -2,6 +2,7 @@ import Glibc
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ClusterSupport
 @testable import Status
@@ -52,7 +53,9 @@ struct TrackerTests {
     }
   }
 
-  @Test("https: the certificate must be trusted by the host, and must be for the name in the cluster file")
+  @Test(
+    "https: the certificate must be trusted by the host, and must be for the name in the cluster file", .needs(.openssl)
+  )
   func https() async throws {
     let tracker = "http: {url: \"https://127.0.0.1:8443/\", host: proxy.example}, interval: 100ms, timeout: 2s"
     try await Cluster.with(ClusterFile(trackers: ["proxy": tracker]), daemons: false) { cluster in
@@ -68,7 +71,8 @@ struct TrackerTests {
           """
         try #require(node.run("sh", ["-c", script]).status.isSuccess)
         servers.append(try serve("proxy", on: node))
-        let daemon = try "#!/bin/sh\nSSL_CERT_FILE=/run/authorities.pem exec \(Programs.beside("vipd")) \"$@\"\n"
+        let daemon = try
+          "#!/bin/sh\nSSL_CERT_FILE=/run/authorities.pem exec \(Programs.beside("vipd").shellWord) \"$@\"\n"
         try node.write(daemon, toRun: "trusting/vipd")
         try node.require("chmod", ["755", "/run/trusting/vipd"])
         try cluster.start(node.name, executable: "/run/trusting/vipd")

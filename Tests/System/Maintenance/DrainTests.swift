@@ -1,6 +1,7 @@
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ClusterSupport
 @testable import Status
@@ -115,8 +116,9 @@ struct DrainTests {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.stop("n1")
       let node = cluster["n1"]
-      let settings = try "LD_PRELOAD=\(Programs.beside("libShiftedClock.so")) VIPD_CLOCK_OFFSET=/run/rehearsal/offset"
-      try cluster.start("n1", executable: try node.script("exec env \(settings) \(Programs.beside("vipd")) \"$@\""))
+      let settings = try Programs.shiftedClockSettings()
+      try cluster.start(
+        "n1", executable: try node.script("exec env \(settings) \(Programs.beside("vipd").shellWord) \"$@\""))
       try await cluster.holder(is: "n1")
       #expect(try command("drain?for=3600", on: "n1", cluster).status == 200)
 

@@ -1,7 +1,7 @@
-import Repository
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ClusterSupport
 
@@ -14,15 +14,10 @@ struct FirstCommandsTests {
   /// Runs a line in a chroot, where the kernel refuses user namespaces.
   private func run(_ line: String) async throws -> CommandResult {
     try await Testbed.with(.lan(nodes: 1)) { testbed in
-      try testbed.client.shareClone()
-      try testbed.client.perform("mount --rbind / /media")
-      return try testbed.client.run("chroot", ["/media", "sh", "-c", "cd /mnt && \(line)"])
+      try testbed.client.shareScripts()
+      try testbed.client.perform("mount --rbind / /tmp")
+      return try testbed.client.run("chroot", ["/tmp", "sh", "-c", "cd /run/clone && \(line)"])
     }
-  }
-
-  /// The path of a program of this build, relative to the clone.
-  private func pathInClone(of program: String) throws -> String {
-    String(try Programs.beside(program).trimmingPrefix(Repository.root + "/"))
   }
 
   @Test(
@@ -38,7 +33,8 @@ struct FirstCommandsTests {
   @Test("In an ordinary container, a test that needs namespaces is skipped, and says why")
   func skip() async throws {
     let tests =
-      try pathInClone(of: "vipdPackageTests.xctest") + " --testing-library swift-testing --filter SystemTests.InitTests"
+      try Programs.beside("vipdPackageTests.xctest").shellWord
+      + " --testing-library swift-testing --filter SystemTests.InitTests"
     let result = try await run("\(Self.asContainerRoot) \(tests)")
     #expect(result.status.isSuccess, "\(result)")
     #expect(result.output.contains("needs namespaces: root lacks CAP_SYS_ADMIN"), "\(result)")
@@ -49,7 +45,7 @@ struct FirstCommandsTests {
     let tests = try await run("\(Self.asUser) Tests/run --help")
     #expect(tests.status.isSuccess && tests.output.contains("Tests/run integration"), "\(tests)")
     let script = try await run("\(Self.asUser) Packaging/rehearse --help")
-    let program = try await run(pathInClone(of: "rehearse") + " --help")
+    let program = try await run(Programs.beside("rehearse").shellWord + " --help")
     let options = [script, program].map { result in Set(result.output.matches(of: /--[a-z-]+/).map(\.output)) }
     #expect(script.status.isSuccess && options[0] == options[1])
   }
@@ -78,14 +74,69 @@ struct FirstCommandsTests {
   func packageOnMac() async throws {
     let mac = stub("uname", "echo Darwin") + stub("swift", "echo Apple Swift version 6.3")
     let docker = stub("docker", "cd /run/bin; echo package >vipd_1.deb; tar -c vipd_1.deb")
-    let result = try await run(mac + docker + "cd /run; /mnt/Packaging/build")
+    let result = try await run(mac + docker + "cd /run; /run/clone/Packaging/build")
     #expect(result.status.isSuccess && result.output.contains("/run/vipd_1.deb"), "\(result)")
     #expect(result.output.contains("with Debian 12, Ubuntu 22.04, and later releases"), "\(result)")
   }
 
   @Test("A Docker without BuildKit is reported with the package that it needs")
   func missingBuildx() async throws {
-    let result = try await run(stub("docker", "exit 1") + "cd /run; /mnt/Packaging/build --docker")
+    let result = try await run(stub("docker", "exit 1") + "cd /run; /run/clone/Packaging/build --docker")
     #expect(result.status == .exited(1) && result.output.contains("apt-get install docker-buildx"), "\(result)")
+  }
+
+  @Test("Both commands also run under sh", arguments: ["Packaging/rehearse", "Tests/run"])
+  func otherShell(command: String) async throws {
+    let result = try await run(stub("swift", "echo Swift version 5.10.1") + "CDPATH=/run/clone sh \(command)")
+    #expect(result.status == .exited(1) && result.output.hasPrefix("\(command): vipd needs Swift"), "\(result)")
+  }
+
+  @Test("A noexec /tmp is reported with its remedy", arguments: ["Packaging/rehearse", "Tests/run"])
+  func noexec(command: String) async throws {
+    let result = try await run(stub("swift", "echo Swift version 6.3") + "mount -t tmpfs -o noexec x /tmp; \(command)")
+    #expect(result.status == .exited(1) && result.output.contains("mount -o remount,exec /tmp"), "\(result)")
+  }
+
+  /// The beginning of a shell line on a machine that lacks all packages, and whose apt has a broken source.
+  private var brokenApt: String {
+    "mount -t tmpfs x /usr/sbin; " + stub("dpkg-query", "exit 1")
+      + stub("apt-get", #"echo apt-get "$@" >&2; [ $1 != update ]"#)
+  }
+
+  @Test("A broken source of apt does not prevent the installation")
+  func brokenSource() async throws {
+    let result = try await run(brokenApt + "Packaging/scripts/dependencies rehearse")
+    #expect(result.status.isSuccess && result.output.contains(/apt-get install .*nftables/), "\(result)")
+  }
+
+  @Test("Root in an ordinary container installs nothing for the cluster tests")
+  func packagesInContainer() async throws {
+    let result = try await run(
+      stub("swift", "echo Swift version 6.3") + brokenApt + "\(Self.asContainerRoot) Tests/run")
+    let installation = try #require(result.output.firstMatch(of: /apt-get install .*/), "\(result)").output
+    #expect(installation.contains("curl") && !installation.contains("keepalived"))
+  }
+
+  @Test("Without apt, only what is really missing is reported")
+  func withoutApt() async throws {
+    let tools = stub("curl", "") + "for p in bash id uname; do ln -s $(command -v $p) /run/bin; done; "
+    let command = "PATH=/run/bin Packaging/scripts/dependencies unit"
+    #expect(try await run(tools + command).output.contains("install the equivalents of: openssl)"))
+    #expect(try await run(tools + stub("openssl", "") + command).status.isSuccess)
+  }
+
+  @Test("A killed run takes its tests with it, and the next run has other logs")
+  func killedRun() async throws {
+    let start = "logs=.build/tests; . Tests/Support/Scripts/functions; echo $logs"
+    let result = try await run(
+      """
+      bash -c '\(start); quietly test sleep 999' &
+      until pgrep -fx 'sleep 999' >/dev/null; do sleep 0.1; done
+      pkill -KILL --oldest --exact bash
+      timeout 20 sh -c 'while pgrep -fx "sleep 999" >/dev/null; do sleep 0.1; done' || exit
+      cd /run/clone && bash -c '\(start)'
+      """)
+    let folders = Set(result.output.split(separator: "\n").filter { $0.hasPrefix(".build/tests") })
+    #expect(result.status.isSuccess && folders.count == 2, "\(result)")
   }
 }

@@ -119,9 +119,10 @@ struct PrivilegeTests {
       try await cluster.wait(until: "vipd responds") { (try? cluster.status("n1")) != nil }
       #expect(try node.run("stat", ["--format", "%U:%G %a", "/run/vipd/vipd.sock"]).output == "root:vipd 660\n")
 
-      // Other users cannot load Swift's libraries from a toolchain in a private home.
-      let vipctl = try Programs.beside("vipctl")
-      try node.perform("install -D -t /run/lib $(ldd '\(vipctl)' | grep -o '/[^ ]*/swift/linux/[^ ]*')")
+      // Other users cannot run a program from a private clone, or load Swift's libraries from a private home.
+      let vipctl = "/run/vipctl"
+      try node.require("install", [Programs.beside("vipctl"), vipctl])
+      try node.perform("ldd \(vipctl) | grep -o '/.*/swift/linux/[^ ]*' | xargs -d '\\n' install -D -t /run/lib")
 
       func ask(_ user: String, groups: String, _ command: String) throws -> CommandResult {
         let identity = ["--reuid", user, "--regid", user, groups.isEmpty ? "--clear-groups" : "--groups=\(groups)"]

@@ -15,8 +15,10 @@ struct RehearseCommand: AsyncParsableCommand {
     abstract: "Run the cluster on this machine, inject failures, and measure each outage.",
     discussion: "Start it with Packaging/rehearse, whose --help says more.")
 
+  private static let example = Repository.root + "/Packaging/examples/swarm.yaml"
+
   @Argument(help: "The cluster file.")
-  var file = Repository.root + "/Packaging/examples/swarm.yaml"
+  var file = example
 
   @Option(help: ArgumentHelp("The vipd to run. Default: the one beside this program.", valueName: "path"))
   var vipd: String?
@@ -87,6 +89,7 @@ struct RehearseCommand: AsyncParsableCommand {
     run.faults = Set(only)
     run.runs = runs
     run.keep = keep
+    run.requiresPassingChecks = file == Self.example
     defer { progress.end() }
     return try await Interruption.cancelling { [self, run] in
       try await run.perform { report in

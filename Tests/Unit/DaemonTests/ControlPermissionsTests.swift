@@ -40,7 +40,7 @@ struct ControlCallerTests {
     #expect((permissions.refusal(of: caller, to: "drain") == nil) == example.allowed)
   }
 
-  @Test("A server with groups that does not respond delays only the commands of other users", .needsRoot)
+  @Test("A server with groups that does not respond delays only the commands of other users", .needs(.curl), .needsRoot)
   func slowGroups() async throws {
     let gate = DispatchSemaphore(value: 0)
     let permissions = ControlPermissions {

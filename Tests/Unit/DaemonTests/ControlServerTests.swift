@@ -330,7 +330,7 @@ import TextOutput
   }
 }
 
-@Suite(.timeLimit(.minutes(2)), .usesRealTime) struct ControlListenerTests {
+@Suite(.timeLimit(.minutes(2)), .usesRealTime, .serialized) struct ControlListenerTests {
   @Test(
     "An invalid address in `listen` is rejected",
     arguments: [
@@ -364,14 +364,20 @@ import TextOutput
     }
   }
 
-  @Test func changesTheTCPListener() async throws {
+  @Test func changesTheTCPListener() async throws { try await expectChangeOfListener(to: "127.77.7.8") }
+
+  @Test(.needsIPv6Loopback) func changesTheTCPListenerToIPv6() async throws {
+    try await expectChangeOfListener(to: "::1")
+  }
+
+  private func expectChangeOfListener(to address: String) async throws {
     try await withServer { server in
       // Other tests do not use this address, so that no other server gets the port after it is closed.
       try await server.server.changeTCPListener(to: ClusterConfiguration.Endpoint("127.77.7.7"))
       let old = server.server.tcpPort
       #expect(try await RawAnswer(Self.ask("127.77.7.7", old)).status == 200)
-      try await server.server.changeTCPListener(to: ClusterConfiguration.Endpoint("::1"))
-      #expect(server.server.tcpAddress?.ipAddress == "::1")
+      try await server.server.changeTCPListener(to: ClusterConfiguration.Endpoint(address))
+      #expect(server.server.tcpAddress?.ipAddress == address)
       await #expect(throws: (any Error).self) {
         try await RawClient(SocketAddress(ipAddress: "127.77.7.7", port: old))
       }

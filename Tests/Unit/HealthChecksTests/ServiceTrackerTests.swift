@@ -108,7 +108,8 @@ struct ServiceTrackerTests {
     try await server.close()
   }
 
-  @Test("A check runs immediately when its service stops listening", arguments: ["http", "tcp", "script"])
+  @Test(
+    "A check runs immediately when its service stops listening", .needs(.curl), arguments: ["http", "tcp", "script"])
   func serviceEnds(kind: String) async throws {
     let server = try await StandInServer { _ in .answer(200, "") }
     let kinds: [String: ClusterConfiguration.TrackerKind] = [

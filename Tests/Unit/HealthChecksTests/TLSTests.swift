@@ -9,7 +9,7 @@ import Testing
 
 /// HTTPS with a stub server that uses the same TLS handler, and with OpenSSL's own server: which certificates are
 /// accepted, and the message for each that is not.
-@Suite("TLS", .usesRealTime)
+@Suite("TLS", .needs(.openssl), .usesRealTime)
 struct TLSTests {
   private let directory: TemporaryDirectory
   private let known: Certificate

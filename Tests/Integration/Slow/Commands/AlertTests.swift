@@ -2,6 +2,7 @@ import Status
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ClusterSupport
 
@@ -78,7 +79,7 @@ struct AlertTests {
     let crontab = try DocumentationPage.block(of: "Notifications.md", with: "hc-ping.com")
     try await Phone.with(example: "ntfy.sh") { cluster, phone in
       let command = crontab.replacing("* * * * * root ", with: "").replacing("https://hc-ping.com", with: Phone.url)
-      let probe = "'\(try Programs.beside("vipctl"))' probe"
+      let probe = "\(try Programs.beside("vipctl").shellWord) probe"
       _ = try cluster["n2"].shell(command.replacing("vipctl probe", with: probe))
       try await phone.awaitLast("/YOUR-UUID/0")
     }

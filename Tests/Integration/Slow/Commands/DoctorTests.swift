@@ -406,9 +406,7 @@ struct DoctorTests {
       // All processes share this machine's clock, so only the daemon gets another time.
       let daemon = try node.spawn(
         Programs.beside("vipd"), ["--config", "/run/rehearsal/vipd.yaml", "--control", "/run/vipd/vipd.sock"],
-        environment: [
-          "LD_PRELOAD": Programs.beside("libShiftedClock.so"), "VIPD_CLOCK_OFFSET": "/run/rehearsal/offset",
-        ])
+        environment: Programs.shiftedClockEnvironment())
       try await cluster.wait(until: "n1 holds the address: \(daemon.log)") {
         try cluster.router(on: "n1").state == .active
       }

@@ -197,7 +197,9 @@ struct ReloadTests {
     }
   }
 
-  @Test("An invalid file is rejected with line and column, and the old configuration stays", arguments: Cluster.ReloadTrigger.allCases)
+  @Test(
+    "An invalid file is rejected with line and column, and the old configuration stays",
+    arguments: Cluster.ReloadTrigger.allCases)
   func broken(trigger: Cluster.ReloadTrigger) async throws {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")

@@ -1,6 +1,7 @@
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ClusterSupport
 @testable import Status
@@ -68,9 +69,10 @@ struct ReportTests {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.stop("n2")
       let node = cluster["n2"]
-      let settings = try "LD_PRELOAD=\(Programs.beside("libShiftedClock.so")) VIPD_CLOCK_OFFSET=/run/rehearsal/offset"
+      let settings = try Programs.shiftedClockSettings()
       try node.write("3600", toRun: "rehearsal/offset")
-      try cluster.start("n2", executable: try node.script("exec env \(settings) \(Programs.beside("vipd")) \"$@\""))
+      try cluster.start(
+        "n2", executable: try node.script("exec env \(settings) \(Programs.beside("vipd").shellWord) \"$@\""))
       try await cluster.wait(until: "n1 knows that the clock of n2 is wrong") {
         let errors =
           try cluster.status("n1").nodes?.compactMap { node in node.clockError.map { (node.node, $0) } } ?? []
@@ -84,9 +86,9 @@ struct ReportTests {
   @Test("A step of the wall clock moves nothing, and does not disturb a later handover")
   func clockSteps() async throws {
     try await Cluster.with(ClusterFile(), daemons: false) { cluster in
-      let settings = try "LD_PRELOAD=\(Programs.beside("libShiftedClock.so")) VIPD_CLOCK_OFFSET=/run/rehearsal/offset"
+      let settings = try Programs.shiftedClockSettings()
       for node in cluster.testbed.nodes {
-        let script = try node.script("exec env \(settings) \(Programs.beside("vipd")) \"$@\"")
+        let script = try node.script("exec env \(settings) \(Programs.beside("vipd").shellWord) \"$@\"")
         try cluster.start(node.name, executable: script)
       }
       try await cluster.holder(is: "n1")

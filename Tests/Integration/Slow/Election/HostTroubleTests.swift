@@ -2,6 +2,7 @@ import HostTools
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ClusterSupport
 
@@ -17,7 +18,7 @@ struct HostTroubleTests {
       let script = try node.script(
         """
         truncate --size=16M /run/disk && mkfs.ext4 -q /run/disk && mkdir /run/disk.d &&
-        mount -o loop /run/disk /run/disk.d && exec \(Programs.beside("vipd")) "$@" --control /run/disk.d/vipd.sock 2>/run/disk.d/log
+        mount -o loop /run/disk /run/disk.d && exec \(Programs.beside("vipd").shellWord) "$@" --control /run/disk.d/vipd.sock 2>/run/disk.d/log
         """)
       try cluster.start("n1", executable: script)
       let client = try await cluster.client()
@@ -66,7 +67,8 @@ struct HostTroubleTests {
   @Test("vipd does not start with too few descriptors, and says how many it needs", arguments: [52, 127])
   func tooFewDescriptors(limit: Int) async throws {
     try await Cluster.with(ClusterFile(), on: .lan(nodes: 1), services: false, daemons: false) { cluster in
-      let script = try cluster["n1"].script("exec prlimit --nofile=\(limit) \(Programs.beside("vipd")) \"$@\"")
+      let script = try cluster["n1"].script(
+        "exec prlimit --nofile=\(limit) \(Programs.beside("vipd").shellWord) \"$@\"")
       let daemon = try cluster.start("n1", executable: script)
       #expect(try await daemon.wait() == .exited(78))
       #expect(daemon.log.contains("the hard limit on open files is \(limit), but vipd needs at least 128"))
@@ -80,7 +82,7 @@ struct HostTroubleTests {
     try await Cluster.with(file, daemons: false) { cluster in
       let node = cluster["n1"]
       // Only the hard limit counts, because vipd raises the soft one.
-      let script = try node.script("exec prlimit --nofile=20:128 \(Programs.beside("vipd")) \"$@\"")
+      let script = try node.script("exec prlimit --nofile=20:128 \(Programs.beside("vipd").shellWord) \"$@\"")
       for node in cluster.testbed.nodes {
         try cluster.start(node.name, executable: node.name == "n1" ? script : nil)
       }

@@ -2,6 +2,7 @@ import Status
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ClusterSupport
 
@@ -189,7 +190,8 @@ struct HelperTests {
     try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
       let node = cluster["n1"]
       try cluster.start(
-        "n1", executable: node.script("exec unshare --pid --fork --mount-proc \(Programs.beside("vipd")) \"$@\""))
+        "n1",
+        executable: node.script("exec unshare --pid --fork --mount-proc \(Programs.beside("vipd").shellWord) \"$@\""))
       try await cluster.wait(until: "ten checks have timed out") {
         try cluster.tracker("hangs", on: "n1").timeouts ?? 0 >= 10
       }

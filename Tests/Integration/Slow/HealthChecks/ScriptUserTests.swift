@@ -48,7 +48,7 @@ struct ScriptUserTests {
       try node.install("#!/bin/sh\nif (: </dev/tty); then echo yes; else echo no; fi >/run/out/$1", as: "try")
       try node.perform("mkdir -m 777 /run/out")
       let path = try node.write(cluster.fileText, toRun: "vipd.yaml")
-      let line = try "/run/try admin; \(Programs.beside(program)) \(arguments) --config \(path)"
+      let line = try "/run/try admin; \(Programs.beside(program).shellWord) \(arguments) --config \(path)"
       try node.spawn("script", ["--command", line, "/dev/null"])
       var answers: [Substring] = []
       try await cluster.wait(until: "both checks have run") {

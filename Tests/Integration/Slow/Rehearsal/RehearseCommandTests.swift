@@ -6,6 +6,7 @@ import Glibc
 import HostTools
 import TestTraits
 import Testing
+import TextOutput
 
 @testable import ClusterSupport
 @testable import Testbed
@@ -62,7 +63,7 @@ struct RehearseCommandTests {
       let command = try outer.client.spawn(
         "sh",
         [
-          "-c", "exec \"$0\" \"$1\" --json --svg /run/out.svg > /run/out.json",
+          "-c", "umask 077; exec \"$0\" \"$1\" --json --svg /run/out.svg > /run/out.json",
           try Programs.beside("rehearse"), file,
         ])
       let status = try await waitWhileItProceeds(command)
@@ -71,7 +72,7 @@ struct RehearseCommandTests {
       let report = try JSONDecoder().decode(Report.self, from: Data(json.utf8))
       #expect(status == .exited(report.as_predicted ? 0 : 1), "\(command.log)")
       let rows = try #require(report.virtual_routers.first?.rows)
-      #expect(rows.count == 10)
+      #expect(rows.count == 10 && !json.contains("tracker dockerd fails"))
       for row in rows { #expect(row.after == [row.expected].compactMap { $0 }, "\(row)") }
       #expect(rows.allSatisfy { $0.predicted_outage_seconds?.count == 2 }, "\(rows)")
       #expect(
@@ -88,10 +89,13 @@ struct RehearseCommandTests {
   @Test("Without root, the example prints one line for each step, with the event first")
   func withoutRoot() async throws {
     try await Testbed.with(.lan(nodes: 1)) { outer in
-      try outer.client.shareClone()
+      try outer.client.shareScripts()
+      try outer.client.require("mount", ["--bind", Programs.directory(), "/mnt"])
+      // The user's namespaces get an empty /run.
+      try outer.client.perform("mount --bind /run/clone/Packaging/examples /srv")
       let line = """
-        exec setpriv --reuid 2001 --regid 2001 --clear-groups /mnt/Packaging/scripts/namespaces enter \
-        /mnt/.build/integration/rehearse /mnt/Packaging/examples/swarm.yaml --only service --only host --svg /dev/null
+        exec setpriv --reuid 2001 --regid 2001 --clear-groups /run/clone/Packaging/scripts/namespaces enter \
+        /mnt/rehearse /srv/swarm.yaml --only service --only host --svg /dev/null
         """
       let command = try outer.client.spawn("sh", ["-c", line])
       _ = try await waitWhileItProceeds(command)
@@ -104,6 +108,18 @@ struct RehearseCommandTests {
       // A busy machine can miss a predicted time.
       #expect(command.log.ranges(of: "predicted: ").count == command.log.ranges(of: "✗").count, "\(command.log)")
       try expectNothingLeft(outer.client)
+    }
+  }
+
+  @Test("The example's rehearsal fails if a check does not pass before the first fault")
+  func failingCheck() async throws {
+    try await Testbed.with(.lan(nodes: 1)) { outer in
+      let vipd = "#!/bin/sh\nrm /run/docker.sock; exec \(try Programs.beside("vipd").shellWord) \"$@\""
+      try outer.client.install(vipd, as: "bin/vipd")
+      try outer.client.perform("mount --bind /run/bin /usr/local/sbin")
+      let result = try outer.client.run(
+        Programs.beside("rehearse"), ["--vipd", "/usr/local/sbin/vipd", "--svg", "/dev/null"])
+      #expect(result.status == .exited(1) && result.output.contains("all checks pass (dockerd:"), "\(result)")
     }
   }
 

@@ -1,6 +1,7 @@
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ClusterSupport
 
@@ -120,7 +121,7 @@ struct ForeignTextTests {
     let command = try DocumentationPage.block(of: "Notifications.md", with: "hc-ping.com")
       .replacing("* * * * * root ", with: "")
       .replacing("https://hc-ping.com", with: "http://10.0.10.250:82")
-      .replacing("vipctl", with: "'\(Programs.beside("vipctl"))'")
+      .replacing("vipctl", with: Programs.beside("vipctl").shellWord)
     _ = try node.shell(command)
   }
 }

@@ -18,7 +18,7 @@ struct SystemCallTests {
     "clone", "clone3", "rt_sigprocmask",
   ]
 
-  @Test("After the start, the thread makes only the listed calls")
+  @Test("After the start, the thread makes only the listed calls", .needs(.strace))
   func afterStart() async throws {
     let file = ClusterFile(trackers: ["web": "tcp: '127.0.0.1:80'", "disk": "file: /run/healthy"]).keepingConnections
     try await Cluster.with(file, on: .lan(nodes: 2)) { cluster in

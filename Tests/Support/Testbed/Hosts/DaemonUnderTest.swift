@@ -55,14 +55,32 @@ public struct DaemonUnderTest: Sendable {
 }
 
 public enum Programs {
-  /// The path of a program in the same directory as the running one. `vipd`, `vipctl`, and the tests are in one directory.
+  /// The directory of the running program. `vipd`, `vipctl`, and the tests are in one directory.
+  public static func directory() throws(TestbedError) -> String {
+    Files.parent(of: try Files.absolutePath("/proc/self/exe")) ?? "/"
+  }
+
+  /// The path of a program in ``directory()``.
   public static func beside(_ name: String) throws(TestbedError) -> String {
-    let directory = Files.parent(of: try Files.absolutePath("/proc/self/exe")) ?? "/"
-    let path = "\(directory)/\(name)"
+    let path = "\(try directory())/\(name)"
     guard access(path, X_OK) == 0 else {
       throw TestbedError(path, cause: systemError(errno), remedy: "build or install \(name) in that place")
     }
     return path
+  }
+
+  /// The variables that shift a program's clock by the seconds in /run/rehearsal/offset.
+  public static func shiftedClockEnvironment() throws(TestbedError) -> [String: String] {
+    // LD_PRELOAD cannot name a path with a space.
+    [
+      "LD_LIBRARY_PATH": try directory(), "LD_PRELOAD": "libShiftedClock.so",
+      "VIPD_CLOCK_OFFSET": "/run/rehearsal/offset",
+    ]
+  }
+
+  /// The same variables as arguments for `env` in a shell script.
+  public static func shiftedClockSettings() throws(TestbedError) -> String {
+    try shiftedClockEnvironment().map { "\($0.key)=\($0.value.shellWord)" }.joined(separator: " ")
   }
 
   /// The number in the first line of `PROGRAM --version`, for example 2.2.7.

@@ -42,6 +42,12 @@ public final class Namespaces: Sendable {
     mount -n --make-rprivate /
     mount -n --bind "$1" /run
     mount -n -t proc proc /proc
+    # The tests put scripts into /run, which Debian and Ubuntu mount with noexec.
+    mount -n -o remount,bind,exec /run
+    # A new namespace copies the machine's IPv4 settings. Restore the kernel's defaults.
+    for setting in forwarding rp_filter proxy_arp arp_accept arp_announce arp_filter arp_ignore arp_notify; do
+      for scope in all default; do echo 0 >"/proc/sys/net/ipv4/conf/$scope/$setting"; done
+    done
     # Duplicate address detection is on, as on any host, but begins without its random delay.
     for setting in default/router_solicitation_delay default/accept_ra; do
       [ ! -e "/proc/sys/net/ipv6/conf/$setting" ] || echo 0 >"/proc/sys/net/ipv6/conf/$setting"

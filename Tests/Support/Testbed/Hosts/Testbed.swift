@@ -16,6 +16,8 @@ public final class Testbed: Sendable {
 
   /// Creates the namespaces and connects them. First removes what test beds of ended processes left behind.
   public init(_ layout: TestbedLayout) throws(TestbedError) {
+    // vipd's helpers run as other users, and must be able to read the hosts' files. The hosts inherit this mask.
+    umask(0o022)
     let directory = try TestbedDirectory()
     let hosts = (layout.nodes + [layout.client, .init("wire", [])]).enumerated().map {
       TestbedNode($1, index: $0, in: directory)

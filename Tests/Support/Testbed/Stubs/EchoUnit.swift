@@ -1,4 +1,5 @@
 import Glibc
+import TextOutput
 
 /// The echo service as a unit that can fail, with the scripts that daemons use to check and control it.
 ///
@@ -73,7 +74,7 @@ public struct EchoUnit {
       touch /run/service.wanted
       if [ -e /run/service.broken ]; then touch /run/service.failed; exit 1; fi
       rm -f /run/service.failed
-      control --start --oknodo --background --make-pidfile --startas '\(try Programs.beside("stub"))' -- echo
+      control --start --oknodo --background --make-pidfile --startas \(try Programs.beside("stub").shellWord) -- echo
     }
     stop() { rm -f /run/service.wanted && control --stop --oknodo --retry KILL/5; }
     case $1 in

@@ -49,6 +49,17 @@ actor RehearsalHarness {
     }
   }
 
+  /// Throws if a check keeps failing although no fault was injected. The rehearsal would then show nothing about it.
+  nonisolated func waitForPassingChecks() async throws {
+    var failures: [String] = []
+    try await eventually(within: .seconds(30), "all checks pass (\(failures.joined(separator: "; ")))") {
+      try await checkDaemons()
+      let results = trackers()
+      failures = results.values.joined().filter { !$0.up }.map { "\($0.name): \($0.detail)" }.uniqued
+      return results.count == configuration.nodes.count && failures.isEmpty
+    }
+  }
+
   func inject(_ fault: RehearsalFault, on node: String) async throws {
     switch fault {
     case .stubKilled(let stub, _): try await stubs.kill(stub, on: cluster[node])

@@ -15,6 +15,8 @@ struct RehearsalRun: Sendable {
   var runs = 1
   /// Keeps the cluster running at the end, until the task is cancelled.
   var keep = false
+  /// Whether a check that fails before the first fault is an error. A user's own checks may need more than the stubs.
+  var requiresPassingChecks = false
 
   private let daemon: DaemonUnderTest
   private let tell: @Sendable (News) -> Void
@@ -56,6 +58,7 @@ struct RehearsalRun: Sendable {
     return try await Testbed.with(configuration.testbedLayout) { testbed in
       let harness = try await RehearsalHarness(configuration, testbed, daemon: daemon)
       tell(.step(1, of: steps, "waiting until the addresses are held"))
+      if requiresPassingChecks { try await harness.waitForPassingChecks() }
       var report = RehearsalReport(cluster: configuration.name)
       for (router, faults) in plans {
         var rehearsal = try RouterRehearsal(router, harness, tell: tell)

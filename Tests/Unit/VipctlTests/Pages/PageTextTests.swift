@@ -49,6 +49,6 @@ struct PageTextTests {
     let page = try #require(try DocumentationPage.all().first { $0.name == "Architecture.md" })
     let named = Set(page.text.matches(of: /\n\| `(\w+)` \|/).map { String($0.output.1) })
     let sources = try FileManager.default.contentsOfDirectory(atPath: "\(Repository.root)/Sources")
-    #expect(named == Set(sources))
+    #expect(named == Set(sources.filter { !$0.contains(".") }))
   }
 }
