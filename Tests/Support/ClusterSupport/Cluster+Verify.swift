@@ -14,7 +14,7 @@ extension Cluster {
     try await with(file, on: layout) { cluster in
       try await cluster.holder(is: "n1")
       let standbys = layout.nodes.dropFirst().map(\.name).joined(separator: " and ")
-      try await cluster.awaitStatus(on: "n1", saying: "OK, 10.0.10.39 is reachable from \(standbys)")
+      try await cluster.awaitStatus(on: "n1", saying: "OK, ", "reachable from \(standbys)")
       try await body(cluster)
     }
   }

@@ -259,15 +259,6 @@ struct DemotionTests {
 }
 
 extension Cluster {
-  fileprivate static func withReachableAddress(_ file: ClusterFile, _ body: (Cluster) async throws -> Void) async throws
-  {
-    try await with(file) { cluster in
-      try await cluster.holder(is: "n1")
-      try await cluster.awaitStatus(on: "n1", saying: "reachable from n2 and n3")
-      try await body(cluster)
-    }
-  }
-
   /// Closes the firewall of n1 for 1.5 s. The kernel measures that time, because a busy machine would prolong a sleep.
   fileprivate func reloadFirewall(_ rule: String) throws {
     let set = "set closed { type ifname; flags timeout; elements = { eth0 timeout 1500ms }; }"
