@@ -50,6 +50,16 @@ private func router(_ text: String) throws -> ClusterConfiguration.VirtualRouter
     #expect(candidates.map(\.priority.rawValue) == [100, 50, 255])
   }
 
+  @Test("A weight must also move the address to the third node, in case the second one is down")
+  func laterStandby() throws {
+    let outcome = ClusterFile.parse(text: weighted([100, 90, 80], weights: [-20]), fileName: "test")
+    #expect(CheckReport(outcome).exitCode(strict: true) != 0)
+    #expect(
+      outcome.diagnostics.flatMap(\.details) == ["t1 fails on n1 (n2 away): 100 → 80, n3 (80) does not take over"])
+    #expect(diagnostics(of: weighted([100, 90, 80], weights: [-21])) == [])
+    #expect(diagnostics(of: weighted([100, 90, 80], weights: [-20, -20])) == [])
+  }
+
   @Test("With when_all_fail: release, any failure moves the address, whatever the weight")
   func releasingMovesTheAddress() throws {
     func findings(_ policy: String) -> [String] {

@@ -8,8 +8,8 @@ import VRRP
 /// A node that holds the addresses because all better nodes are away, and the node that is next.
 public struct FailoverCase: Sendable, Hashable {
   public let holder: RankedNode
-  /// The best of the nodes that rank below the holder, with all its trackers up. Nil for the last node.
-  public let next: RankedNode?
+  /// The nodes that rank below the holder while all their trackers are up, the best first.
+  let standbys: [RankedNode]
   fileprivate let router: ClusterConfiguration.VirtualRouterEntry
   /// The trackers that only other nodes have.
   var trackersOfOtherNodes: [TrackerName]
@@ -25,6 +25,9 @@ public struct FailoverCase: Sendable, Hashable {
 
     public static func < (lhs: Self, rhs: Self) -> Bool { (lhs.priority, lhs.address) < (rhs.priority, rhs.address) }
   }
+
+  /// The best standby; nil for the last node.
+  public var next: RankedNode? { standbys.first }
 
   /// The longest time from the death of the holder's host until the next node takes over; nil for the last node.
   ///
@@ -43,9 +46,16 @@ public struct FailoverCase: Sendable, Hashable {
     tracks(tracker) && holder.base != .addressOwner && priority(failed: [tracker]) != nil
   }
 
-  /// Whether the tracker's weight is too small to ever move the addresses to the next node.
-  public func isStuck(_ tracker: TrackerName) -> Bool {
-    next != nil && holder.base != .addressOwner && tracks(tracker) && !canMove(tracker)
+  /// A sentence about the first standby to which the tracker's weight can never move the addresses; nil if there is
+  /// none. Each standby counts, because the better ones may be down.
+  public func whyStuck(_ tracker: TrackerName) -> String? {
+    guard holder.base != .addressOwner, tracks(tracker), let standby = standbysOutOfReach(of: tracker).first else {
+      return nil
+    }
+    let away = standbys.prefix { $0 != standby }.map(\.name)
+    let withoutThem = FailoverCase(
+      holder: holder, standbys: [standby], router: router, trackersOfOtherNodes: trackersOfOtherNodes)
+    return withoutThem.message(for: tracker, away: away)
   }
 
   /// The holder's priority while these trackers are down; nil if it does not participate then.
@@ -62,41 +72,53 @@ public struct FailoverCase: Sendable, Hashable {
     return remaining < next.priority
   }
 
-  /// Whether a failure of this tracker can move the addresses, alone or together with others that do not suffice
-  /// without it.
+  /// Whether a failure of this tracker can move the addresses to the next node, alone or together with others that do
+  /// not suffice without it.
   public func canMove(_ tracker: TrackerName) -> Bool {
-    if moves(failed: [tracker]) { return true }
-    // Nothing ranks below priority 1, and trackers do not change the priority of an address owner.
-    guard let next, next.priority > .least, holder.base != .addressOwner else { return false }
-    // The holder's priority must fall by this much to be below that of the next node.
-    let needed = Int(holder.base.rawValue) + router.trackers.bonus - Int(next.priority.rawValue) + 1
-    var ownPenalty = 0
-    // Whether failures of the other trackers can lower the priority by exactly this much, for each value below
-    // `needed`.
-    var isReachable = [true] + [Bool](repeating: false, count: needed - 1)
-    for other in router.trackers {
+    guard let next else { return false }
+    return !standbysOutOfReach(of: tracker).contains(next)
+  }
+
+  /// The standbys for which the tracker's failure never decides whether they take over, the best first.
+  private func standbysOutOfReach(of tracker: TrackerName) -> [RankedNode] {
+    guard let remaining = priority(failed: [tracker]) else { return [] }
+    let stillBehind = standbys.filter { $0.priority <= remaining }
+    // Trackers do not change the priority of an address owner.
+    guard let last = stillBehind.last, holder.base != .addressOwner else { return stillBehind }
+    let ownPenalty = abs(router.trackers.first { $0.tracker == tracker }?.weight ?? 0)
+    let isPossible = possiblePenalties(below: penalty(toFallBehind: last), without: tracker)
+    return stillBehind.filter { standby in
+      // The tracker matters if the others can come so close that its own penalty covers the rest.
+      let canTipBalance = isPossible.prefix(penalty(toFallBehind: standby)).suffix(ownPenalty).contains(true)
+      // Nothing ranks below priority 1.
+      return standby.priority == .least || !canTipBalance
+    }
+  }
+
+  /// By how much the holder's priority must fall to be below that of a standby.
+  private func penalty(toFallBehind standby: RankedNode) -> Int {
+    Int(holder.base.rawValue) + router.trackers.bonus - Int(standby.priority.rawValue) + 1
+  }
+
+  /// For each number below `limit`, whether failures of the other trackers can lower the priority by exactly that much.
+  private func possiblePenalties(below limit: Int, without tracker: TrackerName) -> [Bool] {
+    var isPossible = [true] + [Bool](repeating: false, count: limit - 1)
+    for other in router.trackers where other.tracker != tracker {
+      let releasesAlone = router.releasesWhenUnhealthy && other.weight <= 0
+      guard !releasesAlone else { continue }
       let weight = abs(other.weight)
-      if other.tracker == tracker {
-        ownPenalty = weight
-        continue
-      }
-      // A tracker whose failure alone releases the addresses is left out of the sums.
-      let sufficesAlone = router.releasesWhenUnhealthy && other.weight <= 0
-      if !sufficesAlone {
-        for penalty in stride(from: needed - 1, through: weight, by: -1) where isReachable[penalty - weight] {
-          isReachable[penalty] = true
-        }
+      for penalty in stride(from: limit - 1, through: weight, by: -1) where isPossible[penalty - weight] {
+        isPossible[penalty] = true
       }
     }
-    // The tracker matters if the others can come so close to `needed` that its own penalty covers the rest.
-    return isReachable.suffix(ownPenalty).contains(true)
+    return isPossible
   }
 }
 
 extension FailoverCase {
   /// A sentence about the tracker's failure: `docker fails on swarm1: 200 → 80, swarm2 (150) takes over`.
   ///
-  /// - Parameter away: the better nodes, which must be away for this case.
+  /// - Parameter away: the nodes that must be away for this case.
   public func message(for tracker: TrackerName, away: [NodeName] = []) -> String {
     let aside = away.isEmpty ? "" : " (\(away.map(\.rawValue).joined(separator: ", ")) away)"
     let remaining = priority(failed: [tracker])
@@ -116,10 +138,11 @@ extension ClusterConfiguration {
     let ranking = router.candidates.compactMap { candidate in rank(candidate, in: routerSeen(by: candidate.node)) }
       .sorted(by: >)
     return ranking.enumerated().map { index, holder in
-      let next = ranking.dropFirst(index + 1).first
+      let standbys = Array(ranking.dropFirst(index + 1))
       let trackersOfOtherNodes = nodeSpecific.filter { !$0.nodes.contains(holder.name) }.map(\.tracker)
       return FailoverCase(
-        holder: holder, next: next, router: routerSeen(by: holder.name), trackersOfOtherNodes: trackersOfOtherNodes)
+        holder: holder, standbys: standbys, router: routerSeen(by: holder.name),
+        trackersOfOtherNodes: trackersOfOtherNodes)
     }
   }
 

@@ -87,17 +87,21 @@ struct WeightChecks {
   private func warningIfStuck(
     _ tracker: TrackerName, in router: VirtualRouterEntry, _ yaml: YAMLNode, _ cases: [FailoverCase]
   ) -> Diagnostic? {
-    let stuck = cases.filter { $0.isStuck(tracker) }
-    guard let first = stuck.first else { return nil }
-    let isEverywhere = stuck.count == cases.count { $0.next != nil }
+    let stuck = cases.compactMap { failover in failover.whyStuck(tracker).map { (failover: failover, cause: $0) } }
+    guard let first = stuck.first?.failover else { return nil }
+    let stuckAtNext = stuck.map(\.failover).filter { !$0.canMove(tracker) }
     let problem =
-      isEverywhere
-      ? "the weight of '\(tracker)' is too small to ever move the address"
-      : "a failure of '\(tracker)' on \(first.holder.name) cannot move the address"
+      if stuckAtNext.count == cases.count(where: { $0.next != nil }) {
+        "the weight of '\(tracker)' is too small to ever move the address"
+      } else if let failover = stuckAtNext.first {
+        "a failure of '\(tracker)' on \(failover.holder.name) cannot move the address"
+      } else {
+        "a failure of '\(tracker)' on \(first.holder.name) cannot move the address to every standby"
+      }
     let weight = root["trackers"]?[tracker.rawValue]?["weight"]
     let place = weight ?? yaml["track"]?.elements.first { $0.text == tracker.rawValue }
     let suffix = router.trackers.count > 1 ? ", whatever else fails" : ""
-    let details = stuck.map { $0.message(for: tracker) + suffix }
+    let details = stuck.map { $0.cause + suffix }
     return warning(router, problem, at: place?.position, details: details, hint: hint(for: [tracker], in: router))
   }
 
@@ -131,7 +135,7 @@ struct WeightChecks {
     return "\(numbers): \(list); or leave \(leaveOut) out, and vipd finds what works"
   }
 
-  /// Whether each tracker with one of these weights moves the address by itself, from every node that has a next one.
+  /// Whether each tracker with one of these weights moves the address by itself, from every node to each later one.
   private func works(_ weights: [(tracker: TrackerName, weight: Int)], in router: VirtualRouterEntry) -> Bool {
     guard weights.allSatisfy({ PriorityRules.weights.contains($0.weight) }) else { return false }
     var changed = router
@@ -140,9 +144,9 @@ struct WeightChecks {
       changed.trackers[index].weight = new.weight
     }
     return cluster.failoverCases(of: changed).allSatisfy { failover in
-      guard failover.next != nil, failover.holder.base != .addressOwner else { return true }
+      guard let last = failover.standbys.last, failover.holder.base != .addressOwner else { return true }
       let trackers = weights.map(\.tracker).filter(failover.tracks)
-      return trackers.allSatisfy { failover.moves(failed: [$0]) }
+      return trackers.compactMap { failover.priority(failed: [$0]) }.allSatisfy { $0 < last.priority }
     }
   }
 

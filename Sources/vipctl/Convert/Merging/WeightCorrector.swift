@@ -64,7 +64,8 @@ struct WeightCorrector {
       let oldGap = oldPriority(of: failover.holder.name) - oldPriority(of: failover.next?.name)
       let movedInKeepalived = tracked.nodes.isEmpty && abs(tracked.weight) > oldGap
       let noLongerMoves = movedInKeepalived && !failover.moves(failed: [name])
-      if failover.isStuck(name) || noLongerMoves { return failover.message(for: name) }
+      if noLongerMoves { return failover.message(for: name) }
+      if let cause = failover.whyStuck(name) { return cause }
     }
     return nil
   }
