@@ -95,16 +95,16 @@ struct TrackerKindTests {
         "7:11: error: 'http' must be a URL that starts with http:// or https://, not '127.0.0.1:80'"),
       Case(
         withTracker("http: http://"),
-        "7:11: error: 'http' must be a URL that starts with http:// or https://, not 'http://'"),
+        "7:11: error: 'http' must be a URL with a valid host name or address, not 'http://'"),
       Case(
         withTracker("http: http://a:b/"),
-        "7:11: error: 'http' must be a URL that starts with http:// or https://, not 'http://a:b/'"),
+        "7:11: error: 'http' must be a URL with a port from 1 to 65535, not 'http://a:b/'"),
       Case(
         withTracker("http: http://u@a/"),
-        "7:11: error: 'http' must be a URL that starts with http:// or https://, not 'http://u@a/'"),
+        "7:11: error: 'http' must be a URL without a user, not 'http://u@a/'"),
       Case(
         withTracker("http: 'http://a/b c'"),
-        "7:11: error: 'http' must be a URL that starts with http:// or https://, not 'http://a/b c'"),
+        "7:11: error: 'http' must be a URL in ASCII, without spaces, not 'http://a/b c'"),
       Case(withTracker("http: {socket: /run/x}"), "7:11: error: missing key 'url'"),
       Case(
         withTracker("http: {url: http://a, method: get}"),

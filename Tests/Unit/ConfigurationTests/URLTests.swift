@@ -14,7 +14,7 @@ struct URLTests {
     arguments: [
       ("http://localhost/", "localhost"), ("https://localhost:443/", "localhost"),
       ("http://localhost:443/", "localhost:443"),
-      ("http://[::1]/", "[::1]"),
+      ("http://[::1]/", "[::1]"), ("http://web_traefik.local./", "web_traefik.local."),
     ])
   func authority(url: String, expected: String) throws {
     let kind = try outcome("http: '\(url)'").get().trackers[0].kind
@@ -36,4 +36,15 @@ struct URLTests {
     ("http://host:80/a@b", "http://host:80/a@b"),
   ])
   func unusualPassword(url: String, shown: String) { #expect(url.hidingPasswords == shown) }
+
+  @Test(
+    "An error names the wrong part of a URL",
+    arguments: [
+      ("http://<host>/", "valid host"), ("http://127.0.0.1,8080/", "valid host"), ("http://::1/", "valid host"),
+      ("http://localhost:80800/", "port from 1"), ("http://[fe80::1%eth0]:80/", "IPv6 zone"),
+    ])
+  func wrongPart(url: String, words: String) {
+    let result = outcome("http: '\(url)'")
+    #expect(result.configuration == nil && result.diagnostics.map { $0.message.contains(words) } == [true])
+  }
 }

@@ -36,7 +36,7 @@ struct WebhookTests {
     "Invalid settings of a webhook are reported",
     arguments: [
       ("url: 'https://x/${nod}'", "unknown placeholder"), ("url: 'https://x/${secret}'", "unknown placeholder"),
-      ("url: 'https://${node}/'", "host cannot have a placeholder"),
+      ("url: 'https://${node}/'", "without a placeholder in its host"),
       ("url: 'https://x/', values: {id: {a: 1}}", "no value for node 'b'"),
       ("url: 'https://x/', headers: {'a b': c}", "not a valid name"),
       ("url: 'http://x/', secret: {file: /t}", "clear text"),

@@ -12,7 +12,8 @@ extension ClusterConfiguration.Request {
       defaults: Self(url: .init(.init(host: "", port: 80))),
       keys: [
         Key(
-          "url", \.url, urlFormat, isRequired: true, example: "https://ntfy.sh/my-cluster",
+          "url", \.url, ClusterConfiguration.HTTPCheck.urlFormat, isRequired: true,
+          example: "https://ntfy.sh/my-cluster",
           "The URL. Its path, the headers, and the body may have placeholders: \(placeholders.map { "`${\($0)}`" }.joined(separator: ", ")), "
             + "`${secret}`, and the names in `values`."),
         Key(
@@ -47,14 +48,6 @@ extension ClusterConfiguration.Request {
           hint: unknown == "secret"
             ? "add 'secret: {file: PATH}'" : "there are \(known.joined(separator: ", ")); add your own to 'values'")
       })
-  }
-
-  private static let urlFormat = Format<ClusterConfiguration.HTTPCheck> { node in
-    let url = try ClusterConfiguration.HTTPCheck.urlFormat.read(node)
-    if url.service.host.contains("$") { throw node.error("the URL's host cannot have a placeholder") }
-    return url
-  } write: { url in
-    ClusterConfiguration.HTTPCheck.urlFormat.write(url)
   }
 
   /// The names and values of HTTP headers. RFC 9110 §5.1, §5.5

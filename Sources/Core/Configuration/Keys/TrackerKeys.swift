@@ -153,7 +153,7 @@ extension ClusterConfiguration.Tracker {
 
   private static let serviceFormat = Format<ClusterConfiguration.Service>.text("a host and a port") { text in
     if let port = UInt16(text), port > 0 { return .init(host: "127.0.0.1", port: port) }
-    return text.isVisibleASCII ? .init(text[...], standardPort: nil) : nil
+    return try? .init(text[...], standardPort: nil)
   }
 
   private static let unitFormat = Format.string(
@@ -323,25 +323,27 @@ extension ClusterConfiguration.HTTPCheck {
       }
     })
 
-  static let urlFormat = Format<Self>.text(
-    "a URL that starts with http:// or https://",
-    hint: { text in
-      text.contains("@") ? "a user and a password are not supported (use a script)" : nil
-    },
-    parse: { text in
-      guard text.isVisibleASCII, let scheme = ["http://", "https://"].first(where: { text.lowercased().hasPrefix($0) })
-      else { return nil }
-      let rest = text.dropFirst(scheme.count).prefix { $0 != "#" }
-      let authority = rest.prefix { $0 != "/" && $0 != "?" }
-      let isSecure = scheme == "https://"
-      let port = standardPort(isSecure: isSecure)
-      guard let service = ClusterConfiguration.Service(authority, standardPort: port) else { return nil }
-      let target = rest[authority.endIndex...]
+  static let urlFormat = Format<Self> { node in
+    let expected = "a URL that starts with http:// or https://"
+    let text = try Format<String>.text(expected) { $0 }.read(node)
+    guard let scheme = ["http://", "https://"].first(where: { text.lowercased().hasPrefix($0) }) else {
+      throw node.mismatch(expected)
+    }
+    guard text.isVisibleASCII else { throw node.mismatch("a URL in ASCII, without spaces") }
+    let rest = text.dropFirst(scheme.count).prefix { $0 != "#" }
+    let authority = rest.prefix { $0 != "/" && $0 != "?" }
+    let target = rest[authority.endIndex...]
+    let isSecure = scheme == "https://"
+    do throws(ClusterConfiguration.Service.Flaw) {
+      let service = try ClusterConfiguration.Service(authority, standardPort: standardPort(isSecure: isSecure))
       return Self(service, isSecure: isSecure, target: target.hasPrefix("/") ? String(target) : "/\(target)")
-    },
-    write: { check in
-      check.url
-    })
+    } catch {
+      let hint = text.contains("@") ? "a user and a password are not supported (use a script)" : nil
+      throw node.mismatch("a URL \(error.rawValue)", hint: hint)
+    }
+  } write: { check in
+    check.url.yaml
+  }
 
   static let methodFormat = Format.string("an HTTP method in capital letters") { text in
     text.allSatisfy { ("A"..."Z").contains($0) }
@@ -359,8 +361,19 @@ extension ClusterConfiguration.HTTPCheck {
 }
 
 extension ClusterConfiguration.Service {
+  /// The wrong part of `HOST:PORT`. The raw value follows the words "must be a URL".
+  enum Flaw: String, Error {
+    case host = "with a valid host name or address"
+    case port = "with a port from 1 to 65535"
+    case zone = "without an IPv6 zone"
+    case placeholder = "without a placeholder in its host"
+    case user = "without a user"
+  }
+
   /// Reads `HOST:PORT`, or `HOST` if there is a standard port. An IPv6 address is in brackets.
-  init?(_ text: Substring, standardPort: UInt16?) {
+  init(_ text: Substring, standardPort: UInt16?) throws(Flaw) {
+    if text.contains("@") { throw .user }
+    if text.contains("$") { throw .placeholder }
     var host = text
     var port = standardPort
     if let colon = text.lastIndex(of: ":"), !text.hasSuffix("]") {
@@ -369,11 +382,13 @@ extension ClusterConfiguration.Service {
     }
     if host.hasPrefix("["), host.hasSuffix("]") {
       host = host.dropFirst().dropLast()
-      guard IPAddress(host)?.family == .ipv6 else { return nil }
-    } else if host.contains(where: { ":/@[]".contains($0) }) {
-      return nil
+      if host.contains("%") { throw .zone }
+      guard IPAddress(host)?.family == .ipv6 else { throw .host }
+    } else {
+      // Docker's names have underscores, although RFC 1123 §2.1 does not allow them.
+      guard !host.isEmpty, String(host).isAlphanumeric(orIn: "-._") else { throw .host }
     }
-    guard !host.isEmpty, let port, port > 0 else { return nil }
+    guard let port, port > 0 else { throw .port }
     self.init(host: String(host), port: port)
   }
 }
