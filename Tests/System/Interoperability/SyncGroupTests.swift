@@ -31,6 +31,7 @@ struct SyncGroupTests {
         Programs.beside("vipctl"), ["convert", "n1=/run/k.conf", "n2=/run/k.conf", "-o", "/run/new.yaml"])
       let lines = question.output.split(separator: "\n")
       try #require(lines.count == 2 && question.status == .exited(1), "\(question)")
+      #expect(lines[0].contains("never change"))
       let command = lines[1].replacing(/n(.)=IPV(.)_ON_(\w+)/) {
         "n\($0.1)=\($0.2 == "6" ? "fd10::" : $0.3 == links[0] ? "10.0.10." : "10.0.20.")3\($0.1)"
       }

@@ -54,6 +54,24 @@ struct KeepalivedConversionTests {
     (1...3).map { instance($0, keys: keys, more: more) }
   }
 
+  @Test("A weight that reaches only the second node is replaced", arguments: [(-60, true), (-101, false)])
+  func laterStandby(weight: Int, isReplaced: Bool) {
+    let script = "vrrp_script up {\n script /bin/true\n weight \(weight)\n}"
+    let conversion = convert(three(keys: "track_script { up }", more: script))
+    #expect(conversion.findings.contains { "\($0)".contains("(n2 away)") } == isReplaced)
+  }
+
+  @Test("A script's group is reported as dropped", arguments: [("pi docker", true), ("pi", false)])
+  func scriptGroup(identity: String, warns: Bool) {
+    for files in [
+      three(keys: "track_script { up }", more: "vrrp_script up {\n script /bin/true\n user \(identity)\n}"),
+      three(more: "global_defs {\n script_user \(identity)\n}"),
+      three(keys: "notify_master /bin/true \(identity)"),
+    ] {
+      #expect(convert(files).findings.contains { "\($0)".contains("is dropped") } == warns)
+    }
+  }
+
   @Test("Three unicast hosts become one file that `vipctl check` accepts")
   func cluster() throws {
     let more = """
@@ -67,7 +85,7 @@ struct KeepalivedConversionTests {
         script "/usr/local/bin/check --url 'http://a b/'"
         interval 5
         timeout 3
-        weight -60
+        weight -110
         rise 2
         fall 2
       }
@@ -90,7 +108,7 @@ struct KeepalivedConversionTests {
             root: true
           proxy:
             script: [/usr/local/bin/check, "--url", "http://a b/"]
-            weight: -60
+            weight: -110
             interval: 5s
             timeout: 3s
             rise: 2
@@ -157,8 +175,8 @@ struct KeepalivedConversionTests {
         more: "vrrp_script a {\n script /bin/true\n weight 200\n}", message: "weight 200 cannot move",
         text: "[/bin/true]\n    root: true\nvirtual_routers"),
       Difference(
-        testDescription: "a weight in the instance", keys: "track_script { a weight -70 }",
-        more: "vrrp_script a {\n script /bin/true\n weight -2\n}", message: "", text: "weight: -70"),
+        testDescription: "a weight in the instance", keys: "track_script { a weight -170 }",
+        more: "vrrp_script a {\n script /bin/true\n weight -2\n}", message: "", text: "weight: -170"),
       Difference(
         testDescription: "a file that means a fault", keys: "track_file { f }",
         more: "track_file f {\n file /run/f\n weight 0\n}", message: "", text: "! grep -qs '[1-9]'"),

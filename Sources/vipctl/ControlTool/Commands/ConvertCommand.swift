@@ -67,8 +67,11 @@ struct ConvertCommand: ParsableCommand {
     let words = ["vipctl"] + CommandLine.arguments.dropFirst() + missing.flatMap { ["--address", $0] }
     let others =
       missing.contains { $0.hasPrefix("OTHER_HOST=") } ? " Name each other host, or better add its file." : ""
+    let stability =
+      missing.contains { $0.contains("=IPV6") }
+      ? " Use IPv6 addresses that never change, such as the link-local ones." : ""
     return
-      "the files lack addresses of the hosts themselves (`ip -brief address` there).\(others) Replace the placeholders in:\n"
+      "the files lack addresses of the hosts themselves (`ip -brief address` there).\(others)\(stability) Replace the placeholders in:\n"
       + words.map(\.shellWord).joined(separator: " ")
   }
 

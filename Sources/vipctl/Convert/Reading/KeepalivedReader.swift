@@ -44,7 +44,7 @@ struct KeepalivedReader {
       if let version = values.number(statement, 2...3) { settings.version = version }
     case "vrrp_mcast_group4", "vrrp_mcast_group6":
       settings.hasOwnGroup = settings.hasOwnGroup || statement.namesOwnGroup
-    case "script_user": settings.scriptUser = statement.arguments.first
+    case "script_user": settings.scriptUser = values.user(statement.arguments, at: statement.place)
     case "vrrp_strict": settings.isStrict = true
     case "v3_checksum_as_v2": settings.usesV2Checksum = true
     default: values.logUnconverted(statement, in: "global_defs")
@@ -65,7 +65,7 @@ struct KeepalivedReader {
             "keepalived uses only the first word of a script without quotes, and so does the new file",
             at: line.place)
         }
-      case "user": script.user = line.arguments.first
+      case "user": script.user = values.user(line.arguments, at: line.place)
       case "interval": script.interval = values.seconds(line) ?? 1
       case "timeout": script.timeout = values.seconds(line)
       case "weight": script.weight = values.weight(line.arguments, at: line.place) ?? 0

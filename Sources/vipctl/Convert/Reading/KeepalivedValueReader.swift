@@ -33,6 +33,17 @@ struct KeepalivedValueReader {
     }
   }
 
+  /// The user in `USER [GROUP]`. The cluster file has no key for the group.
+  func user(_ words: ArraySlice<String>, at place: KeepalivedPlace) -> String? {
+    guard let user = words.first else { return nil }
+    if let group = words.dropFirst().first, group != user {
+      log.warning(
+        "the group \(group) is dropped, because vipd runs scripts with their user's own groups (add \(user) to that group)",
+        at: place)
+    }
+    return user
+  }
+
   private static let roles: [String: ClusterConfiguration.Role] = [
     "notify_master": .active, "notify_backup": .backup, "notify_fault": .fault, "notify_stop": .stop,
   ]
@@ -44,7 +55,7 @@ struct KeepalivedValueReader {
       return nil
     }
     let command = command(statement)
-    let user = statement.arguments.dropFirst().first
+    let user = user(statement.arguments.dropFirst(), at: statement.place)
     guard !command.words.isEmpty else { return nil }
     return .init(role: Self.roles[statement.keyword], command: command, user: user, place: statement.place)
   }
