@@ -13,8 +13,7 @@ trackers:
     process: nginx                  # is it running? vipd detects its exit immediately
   site:
     http: http://127.0.0.1/healthz
-    interval: 2s                    # and does it respond?
-    timeout: 1s
+    timeout: 2s                     # and does it respond?
     rise: 2
     fall: 2                         # one failed request does not move the address, two in a row do
 
@@ -23,11 +22,11 @@ virtual_routers:
     vrid: 20
     addresses: [192.168.20.10/24]
     track: [nginx, site]
-    verify: {tcp: 80}               # the standby connects to this port, and `vipctl status` shows the result
-    # If your network filters source addresses, as most clouds do, delete the next two lines. Open connections
-    # would hang after a planned move instead of being reset, and `vipctl status` would not warn.
-    connections: keep               # open connections survive a planned move
-    interval: 300ms                 # a dead host is replaced within a second. Use it only with `connections: keep`
+    verify: {tcp: 80, failover: true}   # the address leaves a holder that the standby cannot reach
+    # The next two lines need a network that does not filter source addresses. Most clouds filter them, and open
+    # connections then hang after a planned move instead of being reset, without a warning in `vipctl status`.
+    # connections: keep             # open connections survive a planned move
+    # interval: 300ms               # a dead host is replaced within a second. Use it only with `connections: keep`
     # After a reboot, web1 must be healthy for 30 s before it takes the address back. This lets nginx warm its caches, and a
     # host in a boot loop does not cause outages.
     preempt: {after: 30s}

@@ -14,7 +14,7 @@ nodes:                              # each manager finds its own entry by its ad
 trackers:
   dockerd: {docker: {service: web_traefik}, interval: 5s, weight: -50}   # dockerd responds, and runs Traefik
   membership: {swarm: on, weight: -50}   # this manager is in the Swarm, so Traefik gets its routes
-  traefik: {http: "http://127.0.0.1/ping", weight: -100}   # start Traefik with --ping.entrypoint=web
+  traefik: {http: "http://127.0.0.1/ping", timeout: 2s, weight: -100}   # start Traefik with --ping.entrypoint=web
 
 virtual_routers:
   - name: main
@@ -22,7 +22,7 @@ virtual_routers:
     addresses: [192.168.20.39/24]   # the address in your DNS records; do not configure it on any host
     track: [dockerd, membership, traefik]
     verify: {tcp: 443, failover: true}   # the address leaves a holder that the standbys cannot reach
-    # If your network filters source addresses, as most clouds do, delete the next two lines. Open connections
-    # would hang after a planned move instead of being reset, and `vipctl status` would not warn.
+    # The next two lines need a network that does not filter source addresses. Most clouds filter them, and open
+    # connections then hang after a planned move instead of being reset, without a warning in `vipctl status`.
     connections: keep               # open connections survive a planned move. Use it for a web proxy, never for a database
     interval: 300ms                 # a dead host is replaced within a second. Use it only with `connections: keep`

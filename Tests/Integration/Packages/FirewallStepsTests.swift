@@ -73,7 +73,7 @@ struct FirewallStepsTests {
   private func commandsOfInit(on host: BootedHost, nodes: Int) throws -> String {
     let addresses = (1...nodes).map { "10.0.10.3\($0)" }.joined(separator: ",")
     let output = try host.must("sh", "-c", "vipctl init 10.0.10.39/24 --nodes \(addresses) --directory $(mktemp -d)")
-    let step = try #require(output.split(separator: "\n\n").first { $0.contains("firewall") })
+    let step = try #require(output.split(separator: "\n\n").first { $0.contains("IP protocol 112") })
     return step.split(separator: "\n").dropFirst().map { line in line.trimmingPrefix("  ") + "\n" }.joined()
   }
 

@@ -38,21 +38,21 @@ struct InitTests {
     }
   }
 
-  @Test("The README's command writes the README's cluster, and leaves `failover` out for two nodes", arguments: [3, 2])
+  @Test("The README's command writes the README's cluster, also for two nodes", arguments: [3, 2])
   func traefik(nodeCount: Int) async throws {
     let readme = "../README.md"
     var command = try DocumentationPage.block(of: readme, with: "vipctl init")
     var expected = try DocumentationPage.block(of: readme, with: "virtual_routers:")
     if nodeCount == 2 {
       command.replace(",swarm3=192.168.20.33", with: "")
-      expected.replace(/.*swarm3.*\n|, failover: true/, with: "")
+      expected.replace(/.*swarm3.*\n/, with: "")
     }
     let arguments = command.split { $0.isWhitespace || $0 == "\\" }.dropFirst(2).map(String.init)
     try await Testbed.with(.lan(nodes: 1)) { testbed in
       let result = try initialize(arguments, on: testbed["n1"])
       #expect(result.status.isSuccess && !result.output.contains("TCP port 9112"), "\(result)")
       let text = try testbed["n1"].shell("cat /run/new/vipd.yaml")
-      #expect(text.contains(/filters source addresses.*next two lines.*\n.*\n +connections: keep.*\n +interval:/))
+      #expect(text.contains(/next two lines.*filter source addresses.*\n.*\n +connections: keep.*\n +interval:/))
       let written = Configuration.ClusterFile.parse(text: text, fileName: "f")
       #expect(written.diagnostics.isEmpty)
       #expect(try written.get() == Configuration.ClusterFile.parse(text: expected, fileName: "f").get())
@@ -138,6 +138,60 @@ struct InitTests {
       for command in commands { try node.perform(String(command)) }
       let rules = try node.shell("nft --numeric list ruleset")
       #expect(rules.contains("l4proto 112 accept") && rules.contains("udp dport 9112 accept"), "\(rules)")
+    }
+  }
+
+  @Test("It writes `verify` only for a web port on loopback, and `failover` for a pair only in the address's subnet")
+  func verify() async throws {
+    let pair = "10.0.10.31,10.0.10.32"
+    let distantPair = "10.0.20.31,10.0.20.32"
+    let cases: [(nodes: String, options: String, verify: Substring?)] = [
+      (pair, "--check http://127.0.0.1/", "tcp: 80, failover: true"),
+      (pair, "--check tcp=[::1]:80", "tcp: 80, failover: true"),
+      (pair, "--check tcp=80 --check https://localhost/", "tcp: 443, failover: true"),
+      (pair, "--traefik proxy", "tcp: 443, failover: true"),
+      (distantPair, "--check tcp=80", "tcp: 80"),
+      (distantPair, "--traefik proxy", "tcp: 443"),
+      (distantPair + ",10.0.20.33", "--check tcp=80", "tcp: 80, failover: true"),
+      (pair, "--check http://127.0.0.1:8404/", nil),
+      (pair, "--check http://10.0.10.1/", nil),
+      (pair, "--check process=nginx", nil),
+      ("10.0.10.31", "--traefik proxy", nil),
+    ]
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      for (nodes, options, verify) in cases {
+        let arguments = "10.0.10.39/24 --nodes \(nodes) \(options)".split(separator: " ").map(String.init)
+        let output = try initialize(arguments, on: testbed["n1"]).output
+        let text = try testbed["n1"].shell("cat /run/new/vipd.yaml; rm -r /run/new")
+        #expect(text.firstMatch(of: /\n +verify: \{(.*)\}/)?.1 == verify, "\(arguments)")
+        #expect(output.contains(verify == nil ? "will not notice" : "ufw limit"), "\(output)")
+        #expect(text.contains("timeout: 2s") == text.contains("{http:"), "\(text)")
+        #expect(!text.contains(/connections:|300ms/), "\(text)")
+        let canKeepConnections = options.hasPrefix("--traefik") && nodes.contains(",")
+        #expect(output.contains("resets open connections") == canKeepConnections, "\(output)")
+      }
+    }
+  }
+
+  @Test("With its file and its firewall rules, the address leaves a holder that closes port 80", .printsDaemonLogs)
+  func protection() async throws {
+    try await Cluster.with(text: "", on: .lan(nodes: 2), daemons: false) { cluster in
+      let firewall = """
+        table inet wall {
+          chain web { tcp dport 80 accept; }
+          chain input { type filter hook input priority 0; policy drop; iif lo accept; ct state established accept; jump web; }
+        }
+        """
+      for node in cluster.testbed.nodes { try node.require("nft", [firewall]) }
+      let arguments = ["10.0.10.39/24", "--nodes", "n1=10.0.10.31,n2=10.0.10.32", "--check", "http://127.0.0.1/"]
+      let rules = try initialize(arguments, on: cluster.n1).output.split(separator: "\n").filter {
+        $0.hasPrefix("  nft ")
+      }
+      for node in cluster.testbed.nodes { try node.perform(rules.joined(separator: "\n")) }
+      try cluster.write(text: cluster.n1.shell("cat /run/new/vipd.yaml"))
+      try cluster.startAll()
+      try await cluster.awaitStatus(on: "n1", saying: "OK, 10.0.10.39 is reachable from n2")
+      try await cluster.expectMove { try cluster.n1.perform("nft flush chain inet wall web") }
     }
   }
 }

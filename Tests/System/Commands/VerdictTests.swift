@@ -25,7 +25,7 @@ struct VerdictTests {
       #expect(probe.output.contains("UNKNOWN - system-test: 10.0.10.39 is not checked yet"), "\(probe)")
       #expect(try cluster.status("n1").summary?.problems == [])
       try cluster["n1"].write("", toRun: "go")
-      try await ShopFixture.read("started", on: "n1", ["OK, 10.0.10.39 is healthy"], probe: 0, cluster)
+      try await ShopFixture.read("started", on: "n1", ["OK, 10.0.10.39 passes its checks"], probe: 0, cluster)
     }
   }
 

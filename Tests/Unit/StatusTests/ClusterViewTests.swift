@@ -288,12 +288,12 @@ struct ClusterViewTests {
   @Test(
     "The verdict is the strongest word for which there is evidence",
     arguments: [
-      (CheckSummary.absent, Reachability.Result.unknown, 60, "held (no health check)"),
-      (.failing, .unknown, 60, "held"),
-      (.passing, .unknown, 60, "healthy"), (.passing, .reachable, 60, "reachable from swarm2"),
-      (.passing, .unreachable, 60, "unreachable"), (.passing, .unreliable, 60, "in doubt"),
+      (CheckSummary.absent, Reachability.Result.unknown, 60, "is held (no health check)"),
+      (.failing, .unknown, 60, "is held"),
+      (.passing, .unknown, 60, "passes its checks"), (.passing, .reachable, 60, "is reachable from swarm2"),
+      (.passing, .unreachable, 60, "is unreachable"), (.passing, .unreliable, 60, "is in doubt"),
       // What a standby has seen of the previous holder does not count.
-      (.passing, .reachable, 1, "healthy"), (.passing, .unreachable, 1, "healthy"),
+      (.passing, .reachable, 1, "passes its checks"), (.passing, .unreachable, 1, "passes its checks"),
     ])
   func words(checks: CheckSummary, outside: Reachability.Result, secondsHeld: Int, expected: String) throws {
     var status = swarm1(since: .seconds(secondsHeld))
@@ -303,7 +303,7 @@ struct ClusterViewTests {
     standby.report = try #require(standby.report.received)
     #expect(
       clusterView(status, reports: ["swarm2": standby]).summary.verdict
-        == "10.0.10.39 is \(expected)")
+        == "10.0.10.39 \(expected)")
   }
 
   @Test("An address conflict is named as the cause only of its own address", arguments: ["10.0.10.39", "10.0.10.40"])
@@ -408,18 +408,20 @@ struct ClusterViewTests {
       clusterView(swarm1(), reports: ["swarm2": swarm2, "swarm3": swarm3]).summary.firstLine
     }
     let dead = report(priority: 100, age: .seconds(60))
-    #expect(line(Self.standby, Self.standby) == "OK, 10.0.10.39 is healthy")
-    #expect(line(Self.standby, dead) == "WARNING: swarm3 does not answer; 10.0.10.39 is healthy; swarm1 holds it")
+    #expect(line(Self.standby, Self.standby) == "OK, 10.0.10.39 passes its checks")
+    #expect(
+      line(Self.standby, dead) == "WARNING: swarm3 does not answer; 10.0.10.39 passes its checks; swarm1 holds it")
     #expect(
       line(report(priority: 30, problem: "proxy fails"), dead)
-        == "WARNING: swarm3 does not answer; 10.0.10.39 is healthy; swarm1 holds it; no standby is ready")
+        == "WARNING: swarm3 does not answer; 10.0.10.39 passes its checks; swarm1 holds it; no standby is ready")
     #expect(
       line(dead, dead) == "WARNING: swarm2 and swarm3 do not answer, so 10.0.10.39 has no standby; swarm1 holds it")
 
     var booted = Self.standby
     booted.report.roles[0].fault = .init("proxy is not checked yet", .unknown)
     #expect(
-      line(Self.standby, booted) == "STARTING: the health checks of swarm3 have no result yet; 10.0.10.39 is healthy")
+      line(Self.standby, booted)
+        == "STARTING: the health checks of swarm3 have no result yet; 10.0.10.39 passes its checks")
     #expect(line(booted, dead).hasPrefix("WARNING: swarm3 does not answer"))
   }
 

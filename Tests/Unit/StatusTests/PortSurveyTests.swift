@@ -83,7 +83,7 @@ struct PortSurveyTests {
     let closed = Situation()
     #expect(summary(in: closed, after: [(0, closed), (59, closed)]).level == .ok)
     let status = summary(in: closed, after: [(0, closed), (60, closed)])
-    #expect(status.firstLine == "WARNING: port 443 is closed on swarm2; 10.0.10.39 is healthy; swarm1 holds it")
+    #expect(status.firstLine == "WARNING: port 443 is closed on swarm2; 10.0.10.39 passes its checks; swarm1 holds it")
     #expect(status.problems.map(\.kind) == [.closedPort])
     #expect(status.addresses[0].nextInWords == "swarm2, not ready: port 443 is closed")
   }

@@ -115,7 +115,8 @@ private struct ConfigurationSummary {
     if router.interval < .oneSecond, !router.keepsConnections {
       let pause = (router.interval.duration * 2).inWords
       lines.append("  note: a pause of more than \(pause) can move the addresses, and break open connections")
-      lines.append("    for a web proxy, add `connections: keep`; otherwise remove `interval`")
+      lines.append("    remove `interval`, or add `connections: keep` for a web proxy,")
+      lines.append("    unless your network filters source addresses, as most clouds do")
     }
     let demotionLines = demotion(in: router, cases)
     if router.trackers.isEmpty, demotionLines.isEmpty {

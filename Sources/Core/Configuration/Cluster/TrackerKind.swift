@@ -1,3 +1,5 @@
+import NetworkTypes
+
 // What a tracker checks.
 
 extension ClusterConfiguration {
@@ -147,6 +149,8 @@ extension ClusterConfiguration {
     /// A name, or an address without brackets.
     public var host: String
     public var port: UInt16
+
+    public var isLoopback: Bool { host.lowercased() == "localhost" || IPAddress(host)?.isLoopback == true }
   }
 
   /// Succeeds while the file exists, or contains a number.

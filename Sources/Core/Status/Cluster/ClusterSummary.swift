@@ -61,7 +61,7 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
     if level != .starting { headline = Headline(summary: self).text }
   }
 
-  /// `OK, 10.0.10.39 is healthy`, or `WARNING: web1 does not answer, so 10.0.10.39 has no standby`.
+  /// `OK, 10.0.10.39 passes its checks`, or `WARNING: web1 does not answer, so 10.0.10.39 has no standby`.
   public var firstLine: String {
     let level = level.rawValue.uppercased()
     return headline.map { "\(level): \($0)" } ?? "\(level), \(verdict)"
@@ -72,7 +72,7 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
     problems.contains { $0.severity == .critical && [.cutOff, .nodeAddress].contains($0.kind) }
   }
 
-  /// One line for `systemctl status`: `web1 holds 10.0.10.39; OK, 10.0.10.39 is healthy`
+  /// One line for `systemctl status`: `web1 holds 10.0.10.39; OK, 10.0.10.39 passes its checks`
   public func line(for node: String) -> String {
     let held = addresses.filter { $0.holders.contains(node) }.flatMap(\.addresses)
     let list = held.count > Self.maxListedAddresses ? "\(held.count) addresses" : held.inWords
@@ -97,9 +97,13 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
     let count = group.flatMap(\.affectedAddresses).count
     let haveSameObservers = Set(group.map(\.observersInWords)).count == 1
     let observers = haveSameObservers ? group[0].observersInWords : ""
-    if count <= 1 { return "\(group[0].affectedTitle) is \(state)\(observers)" }
+    // Readers take "is healthy" to mean that clients are served, which only `verify` can show.
+    let onlyPassesChecks = group[0].state == .healthy
+    if count <= 1 {
+      return group[0].affectedTitle + (onlyPassesChecks ? " passes its checks" : " is \(state)\(observers)")
+    }
     let amount = count == total ? "\(total)" : "\(count) of \(total)"
-    return "\(amount) addresses are \(state)\(observers)"
+    return "\(amount) addresses " + (onlyPassesChecks ? "pass their checks" : "are \(state)\(observers)")
   }
 }
 

@@ -41,6 +41,13 @@ struct InitCommand: AsyncParsableCommand {
       valueName: "service"))
   var traefik: String?
 
+  @Flag(
+    help: """
+      Let open connections survive a planned move, and replace a dead host within a second. Not for databases, or \
+      for networks that filter source addresses, as most clouds do.
+      """)
+  var keepConnections = false
+
   @Option(help: ArgumentHelp("The cluster's name.", valueName: "name"))
   var cluster = "vipd"
 
@@ -59,6 +66,9 @@ struct InitCommand: AsyncParsableCommand {
   func run() async throws {
     let file = try validFile()
     try writeFiles(file)
+    for paragraph in [verifyNotes(for: file), timingNotes] where !paragraph.isEmpty {
+      Terminal.write("\n" + paragraph.joined(separator: "\n") + "\n")
+    }
     Terminal.write(await remainingSteps(for: file.nodes))
   }
 
@@ -69,7 +79,8 @@ struct InitCommand: AsyncParsableCommand {
     let entries = nodes.joined(separator: ",").split { $0 == "," || $0.isWhitespace }
     let hosts = try entries.map(NodeArgument.init)
     let file = StarterFile(
-      cluster: cluster, address: virtualAddress, nodes: hosts, checks: check, traefikService: traefik)
+      cluster: cluster, address: virtualAddress, nodes: hosts, checks: check, traefikService: traefik,
+      keepsConnections: keepConnections)
     let outcome = ClusterFile.parse(text: file.text, fileName: filePath)
     for diagnostic in outcome.diagnostics {
       let hint = diagnostic.hint.map { " (\($0))" } ?? ""
@@ -82,13 +93,7 @@ struct InitCommand: AsyncParsableCommand {
 
   /// A check of one node's address has the same result on all nodes, so it could never move the virtual address.
   private func refuseChecks(in configuration: ClusterConfiguration, ofOneAmong nodes: [NodeArgument]) throws {
-    let checkedAddresses = configuration.trackers.compactMap { tracker in
-      switch tracker.kind {
-      case .http(let check): IPAddress(check.service.host)
-      case .tcp(let service): IPAddress(service.host)
-      default: IPAddress?.none
-      }
-    }
+    let checkedAddresses = configuration.trackers.compactMap(\.kind.target).compactMap { IPAddress($0.host) }
     guard let node = nodes.first(where: { checkedAddresses.contains($0.address) }) else { return }
     throw CommandFailure("--check: every node would check \(node.name), and not its own service (write 127.0.0.1)")
   }
@@ -117,6 +122,44 @@ struct InitCommand: AsyncParsableCommand {
     }
   }
 
+  // MARK: What the file does
+
+  /// These name no firewall rule for the port, because a rule for only the nodes would hide an outage from `verify`.
+  private func verifyNotes(for file: StarterFile) -> [String] {
+    guard let port = file.verifiedPort else {
+      let limit =
+        "The file has no `verify`, so vipd will not notice if clients cannot reach the holder, for example after a wrong firewall rule."
+      return file.nodes.count < 2
+        ? [limit] : [limit, "To cover that, enable `verify` with the TCP port that your clients use."]
+    }
+    let caveat =
+      "Change or remove `verify` if they are not allowed to (an allow-list, `ufw limit`), or if clients use another port."
+    guard file.failsOver else {
+      return [
+        "With `verify`, the nodes connect to port \(port) on the virtual address, as clients do.", caveat,
+        "The nodes are not in that address's subnet, so vipd only reports an unreachable holder, and does not fail over.",
+      ]
+    }
+    return [
+      "With `verify`, the nodes connect to port \(port) on the virtual address and on each other's own addresses, as clients do.",
+      caveat,
+    ]
+  }
+
+  private var timingNotes: [String] {
+    var notes: [String] = []
+    if traefik != nil || check.contains(where: { $0.kind == "http" }) {
+      notes.append("HTTP checks wait 2 s for a response, so a hung service is replaced after about 4.5 s.")
+    }
+    if traefik != nil, !keepConnections {
+      notes += [
+        "An update of Traefik resets open connections, and a dead host is replaced after 3 s.",
+        "--keep-connections improves both, unless your network filters source addresses, as most clouds do.",
+      ]
+    }
+    return notes
+  }
+
   // MARK: What is left to do
 
   private func remainingSteps(for nodes: [NodeArgument]) async -> String {
@@ -127,9 +170,6 @@ struct InitCommand: AsyncParsableCommand {
     let lacking = directory == Self.standardDirectory ? addresses.filter { !ownAddresses.contains($0) } : addresses
 
     var text = firewallStep(await FirewallOpening(for: addresses, among: interfaces))
-    if traefik != nil {
-      text += step("It expects Traefik on port 443. If your clients use another port, change `verify`.", [])
-    }
     if !lacking.isEmpty {
       text += step("Copy both files to the other nodes, after you have installed vipd there:", lacking.map(copyCommand))
     }

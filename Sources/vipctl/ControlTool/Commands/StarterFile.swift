@@ -10,6 +10,10 @@ struct StarterFile {
   let checks: [CheckArgument]
   /// The name of Traefik's service in the Swarm, for the README's cluster; nil for a file with only `checks`.
   let traefikService: String?
+  let keepsConnections: Bool
+
+  /// With 1 s, a busy service made the address flap. With 3 s, `verify` demoted a hung proxy before its check failed.
+  fileprivate static let httpTimeout = "timeout: 2s"
 
   /// Two nodes cannot tell which of them has lost its IP connectivity, unless they check a third host.
   private static let gatewaySuggestion = [
@@ -21,23 +25,66 @@ struct StarterFile {
 
   private var isPair: Bool { nodes.count == 2 }
 
-  var text: String {
-    var lines = [
+  var text: String { (linesUpToTrack + verifyLines + connectionLines).joined(separator: "\n") + "\n" }
+
+  /// The port for `verify`; nil if there is no standby, or if the clients' port is unknown.
+  ///
+  /// Only 80 and 443 count. Another checked port may be an admin port, which stays reachable while clients get nothing.
+  var verifiedPort: UInt16? {
+    guard nodes.count >= 2, !address.ip.isLinkLocal else { return nil }
+    if traefikService != nil { return 443 }
+    let draft = ClusterFile.parse(text: linesUpToTrack.joined(separator: "\n"), fileName: "")
+    let services = draft.configuration?.trackers.compactMap(\.kind.target) ?? []
+    let localPorts = services.filter(\.isLoopback).map(\.port)
+    return [443, 80].first(where: localPorts.contains)
+  }
+
+  /// Whether `verify` may move the address.
+  ///
+  /// In a pair, one standby is the only witness. If it reaches the virtual address through another interface than its
+  /// peer, a fault of that interface would demote a working holder every ten minutes.
+  var failsOver: Bool {
+    let addresses = nodes.map(\.address)
+    if isPair { return addresses.allSatisfy(address.network(contains:)) }
+    return addresses.allSatisfy { $0.family == address.family && !$0.isLinkLocal }
+  }
+
+  private var linesUpToTrack: [String] {
+    let header = [
       "# The same file belongs on every node. `vipctl explain KEY` describes a key, and `vipctl check` checks the file.",
       "cluster: \(cluster.yaml)",
       "",
       "# In order of preference. Each host finds its own entry by its address.",
       "nodes:",
     ]
-    lines += traefikService.map(linesForTraefik) ?? linesForChecks
-    return lines.joined(separator: "\n") + "\n"
+    return header + (traefikService.map(linesForTraefik) ?? linesForChecks)
+  }
+
+  private var verifyLines: [String] {
+    guard let port = verifiedPort else {
+      return ["    # verify: {tcp: PORT}    # The standbys try this port, as a client does."]
+    }
+    guard failsOver else { return ["    verify: {tcp: \(port)}    # The standbys try this port, as a client does."] }
+    return [
+      "    verify: {tcp: \(port), failover: true}    # The address leaves a holder that the standbys cannot reach."
+    ]
+  }
+
+  private var connectionLines: [String] {
+    guard keepsConnections else { return [] }
+    return [
+      "    # The next two lines need a network that does not filter source addresses. Most clouds filter them, and open",
+      "    # connections then hang after a planned move instead of being reset, without a warning in `vipctl status`.",
+      "    connections: keep    # Open connections survive a planned move. vipd adds nftables rules for this.",
+      "    interval: 300ms    # A dead host is replaced within a second.",
+    ]
   }
 
   private var linesForChecks: [String] {
     var lines = nodes.map { "  - {\($0.keys)}" }
     if !checks.isEmpty {
       lines += ["", "# Health checks. Each node checks its own host.", "trackers:"]
-      lines += zip(trackerNames, checks).map { name, check in "  \(name): {\(check.kind): \(check.value)}" }
+      lines += zip(trackerNames, checks).map { name, check in "  \(name): {\(check.keys)}" }
     }
     if isPair {
       if checks.isEmpty { lines += ["", "# trackers:    # The check below needs this line too."] }
@@ -46,7 +93,7 @@ struct StarterFile {
     lines += virtualRouter
     if !checks.isEmpty { lines.append("    track: [\(trackerNames.joined(separator: ", "))]") }
     if checks.isEmpty, isPair { lines.append("    # track: [gateway]") }
-    return lines + ["    # verify: {tcp: 80}    # The standbys try this port, as a client does."]
+    return lines
   }
 
   /// The distance between the nodes' priorities, and the smallest weight.
@@ -72,22 +119,10 @@ struct StarterFile {
       "trackers:",
       "  dockerd: {docker: {service: \(service.yaml)}, interval: 5s, weight: \(dockerWeight)}    # dockerd responds, and runs Traefik.",
       "  membership: {swarm: on, weight: \(dockerWeight)}    # This manager is in the Swarm, so Traefik gets its routes.",
-      "  traefik: {http: \"http://127.0.0.1/ping\", weight: \(traefikWeight)}    # Start Traefik with --ping.entrypoint=web.",
+      "  traefik: {http: \"http://127.0.0.1/ping\", \(Self.httpTimeout), weight: \(traefikWeight)}    # Start Traefik with --ping.entrypoint=web.",
     ]
     if isPair { lines += Self.gatewaySuggestion }
-    // With two nodes, a holder that blocks only its peer could lose the address to a useless standby.
-    let verify =
-      nodes.count > 2
-      ? "{tcp: 443, failover: true}    # The address leaves a holder that the standbys cannot reach."
-      : "{tcp: 443}    # The standby tries this port, as a client does."
-    return lines + virtualRouter + [
-      "    track: [dockerd, membership, traefik]",
-      "    verify: \(verify)",
-      "    # If your network filters source addresses, as most clouds do, delete the next two lines. Open connections",
-      "    # would hang after a planned move instead of being reset, and `vipctl status` would not warn.",
-      "    connections: keep    # Open connections survive a planned move. vipd adds nftables rules for this.",
-      "    interval: 300ms    # A dead host is replaced within a second.",
-    ]
+    return lines + virtualRouter + ["    track: [dockerd, membership, traefik]"]
   }
 
   private var virtualRouter: [String] {
@@ -163,6 +198,9 @@ struct CheckArgument {
       throw ValidationError("write a URL, tcp=PORT, process=NAME, unit=NAME, script=PATH, or docker=SERVICE")
     }
   }
+
+  /// Its keys in the cluster file.
+  fileprivate var keys: String { "\(kind): \(value)" + (kind == "http" ? ", \(StarterFile.httpTimeout)" : "") }
 
   /// A program and its arguments, as a YAML list.
   private static func commandList(_ command: String) throws -> String {

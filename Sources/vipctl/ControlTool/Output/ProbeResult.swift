@@ -16,7 +16,7 @@ struct ProbeResult: Sendable, Hashable {
   private static let maxDetails = 6
 
   let level: Level
-  /// The plugin's output: `VIPD OK - swarm-prod: 10.0.10.39 is healthy; 10.0.10.39 on swarm1 | active=1;;;0;1 …`
+  /// The plugin's output: `VIPD OK - swarm-prod: 10.0.10.39 passes its checks; 10.0.10.39 on swarm1 | active=1;;;0;1 …`
   let line: String
 
   init(_ status: NodeStatus) {

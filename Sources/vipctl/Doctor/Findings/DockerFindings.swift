@@ -59,11 +59,10 @@ struct DockerFindings {
   /// A warning if the tracker connects to a published port on a loopback address, where docker-proxy answers.
   private func dockerProxy(behind tracker: ClusterConfiguration.Tracker) -> Problem? {
     guard case .tcp(let target) = tracker.kind else { return nil }
-    let isLoopback = target.host == "localhost" || IPAddress(target.host)?.isLoopback == true
     let publisher = facts.containers.first { container in
       (container.ports ?? []).contains { $0.publicPort == target.port && $0.type == "tcp" }
     }
-    guard isLoopback, let publisher else { return nil }
+    guard target.isLoopback, let publisher else { return nil }
     return Problem(
       .clusterFile, .warning, "tracker \(tracker.name)",
       seen: "\(target) is answered by docker-proxy, and not by the container \(publisher.name)",

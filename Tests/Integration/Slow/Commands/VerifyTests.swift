@@ -64,7 +64,7 @@ struct VerifyTests {
       try cluster["n2"].perform("sysctl -w net.ipv4.conf.all.arp_ignore=1", "ip address add 10.0.10.39/32 dev lo")
       try cluster["n3"].perform("ip route add unreachable 10.0.10.39")
       try await cluster.awaitStatus(
-        on: "n1", saying: "is healthy", "n2 cannot verify it: it has 10.0.10.39 itself",
+        on: "n1", saying: "passes its checks", "n2 cannot verify it: it has 10.0.10.39 itself",
         "n3 cannot verify it: it has no route")
     }
   }

@@ -143,7 +143,7 @@ struct AddressLabelTests {
       try cluster["n1"].perform("ip address add 10.0.10.39/24 dev eth0")
       let client = try await cluster.client()
       try await rollOut(beginningOn: "n1", in: cluster)
-      try await cluster.awaitStatus(on: "n2", saying: "OK, 10.0.10.39 (web) is healthy")
+      try await cluster.awaitStatus(on: "n2", saying: "OK, 10.0.10.39 (web) passes its checks")
       cluster.expectUndisturbed(client)
       try cluster["n1"].perform("ip address del 10.0.10.39/24 dev eth0")
       try await cluster.wait(within: .seconds(2), until: "it is back") { cluster["n1"].holds(Cluster.address) }

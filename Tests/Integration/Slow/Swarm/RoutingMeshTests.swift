@@ -40,7 +40,7 @@ struct RoutingMeshTests {
         ])
       #expect(try cluster.status("n2").summary?.addresses.map(\.state) == [.inDoubt])
       try cluster["n1"].setEngine(Self.engine(modes: ["ingress"]))
-      try await cluster.awaitStatus(on: "n2", saying: "OK, 10.0.10.39 is healthy")
+      try await cluster.awaitStatus(on: "n2", saying: "OK, 10.0.10.39 passes its checks")
 
       // Docker is asked every 10 s, but a healthy node renews its report only every 30 s.
       try cluster["n1"].setEngine(Self.engine(modes: ["ingress"], runningTasks: 0))
