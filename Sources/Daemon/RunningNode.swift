@@ -338,7 +338,7 @@ extension RunningNode: ControlSource {
     guard !context.isStopping else { return }
     switch action {
     case .setDemotion(let demotion, let vrid): driver.submit(.demotion(demotion, in: vrid))
-    case .crossCheck(let vrids):
+    case .surveyOutages(let vrids):
       let names = vrids.compactMap { driver.node.routers[$0]?.configuration.name }
       trackers.verifications.crossCheck(only: Set(names), with: context.helper(.checks))
     }

@@ -43,5 +43,5 @@ public enum WatchAction: Sendable {
   /// Demote this node in a virtual router, or end its demotion (nil).
   case setDemotion(Demotion?, in: VRID)
   /// Connect to the standbys of these virtual routers, and of no others.
-  case crossCheck(Set<VRID>)
+  case surveyOutages(Set<VRID>)
 }

@@ -1,7 +1,7 @@
 // Each node sends the other nodes a report: a summary of its roles, problems, and recent history. This file writes this
 // node's report, combines the received ones into a view of the cluster, and logs what changes in that view.
 //
-// The election never reads a report, so this runs on the control server's thread, and so do `DemotionRule` and
+// The election never reads a report, so this runs on the control server's thread, and so do `DemotionPolicy` and
 // `AlertRule`. It wakes after each event, and once a second while anything is wrong; the VRRP thread only copies its state.
 
 import ControlAPI
@@ -40,11 +40,7 @@ public actor ClusterWatch {
   private var isRefreshDue = false
   private var isAwaitingStatus = false
 
-  private var demotionRule = DemotionRule()
-  private var demotionExpiry = DemotionExpiry()
-  private var closedPorts = ClosedPortWatch()
-  /// Whether this node has been asked to connect to any standby.
-  private var isCrossChecking = false
+  private var demotions = DemotionPolicy()
   private var historyWriter = HistoryWriter()
   private var fileDigest: String?
   /// The last report of each other node, by its name.
@@ -126,16 +122,15 @@ public actor ClusterWatch {
       guard isRunning else { return }
       let view = refresh(local)
       updateDemotions(in: view)
-      closedPorts.update(with: view, at: .now())
       let isAlertPending = source.updateAlerts(with: view)
       scheduleRefresh(in: interval(after: view.summary, isAlertPending: isAlertPending))
     }
   }
 
   private func interval(after summary: ClusterSummary, isAlertPending: Bool) -> TimeAmount {
-    if isRefreshDue || demotionRule.isConfirming { return Self.minInterval }
+    if isRefreshDue || demotions.isConfirming { return Self.minInterval }
     let isSettling = summary.addresses.contains(where: \.hasJustMoved)
-    let isCounting = isAlertPending || closedPorts.isCounting
+    let isCounting = isAlertPending || demotions.closedPorts.isCounting
     let isQuiet = !isSettling && !isCounting && summary.level == .ok
     return isQuiet ? Self.quietInterval : Self.problemInterval
   }
@@ -153,16 +148,13 @@ public actor ClusterWatch {
   }
 
   private func updateDemotions(in view: ClusterView) {
-    let evidence = view.demotionEvidence
-    let doubted = Set(evidence.filter(\.value.needsCrossCheck).keys)
-    if isCrossChecking || !doubted.isEmpty { source.perform(.crossCheck(doubted)) }
-    isCrossChecking = !doubted.isEmpty
-
-    for (vrid, change) in demotionRule.evaluate(evidence, at: .now()) {
-      let demotion = change == .demote ? Demotion(cause: view.causeOfDemotion(in: vrid)) : nil
-      source.perform(.setDemotion(demotion, in: vrid))
+    for action in demotions.evaluate(view.policyEvidence, at: .now()) {
+      switch action {
+      case .surveyOutages(let vrids): source.perform(.surveyOutages(vrids))
+      case .demote(let vrid): source.perform(.setDemotion(Demotion(cause: view.causeOfDemotion(in: vrid)), in: vrid))
+      case .restore(let vrid): source.perform(.setDemotion(nil, in: vrid))
+      }
     }
-    for vrid in demotionExpiry.evaluate(view.expiryEvidence, at: .now()) { source.perform(.setDemotion(nil, in: vrid)) }
   }
 
   private func updateServiceStatus(_ line: String) {
@@ -226,7 +218,7 @@ public actor ClusterWatch {
     let log = history.log
     return ClusterView(
       local, reports: reports, history: log.moves, earlierTenures: log.earlierTenures(localNode: local.name),
-      closedPorts: closedPorts.confirmed, wallClock: .wallClock)
+      closedPorts: demotions.closedPorts.confirmed, wallClock: .wallClock)
   }
 
   // MARK: The log

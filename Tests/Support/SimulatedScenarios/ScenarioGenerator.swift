@@ -27,38 +27,42 @@ public struct ScenarioGenerator {
   /// Reloads of a changed file that the remaining nodes have not done yet.
   private var rollout: [Scenario.Happening] = []
 
-  /// Even seeds have a default file. A third of all scenarios have notify scripts, and about an eighth have
-  /// `failover: true` and closed ports.
+  /// Even seeds have a default file. A third of all scenarios have notify scripts, and about a sixth have
+  /// `failover: true` and closed ports. Every sixteenth seed has those at the README's 300 ms.
   ///
   /// - Parameter seed: for generating the scenario, and for running it.
   public static func scenario(seed: UInt64) -> Scenario {
     let fileKind: FileKind = seed.isMultiple(of: 2) ? .defaults : .tuned
-    var scenario = baseScenario(seed: seed, fileKind)
+    let isLikeReadme = seed % 16 == 15
+    var scenario = baseScenario(seed: seed, fileKind, centiseconds: isLikeReadme ? 30 : nil)
     var random = SplitMix64(seed: seed.byteSwapped)
     for index in scenario.blueprint.routers.indices where fileKind == .tuned {
       scenario.blueprint.routers[index].keepsConnections = random.happens(perMille: 500)
     }
     if random.happens(perMille: 333) { scenario.addScripts(using: &random) }
-    if fileKind == .tuned, scenario.canAffordDemotions {
+    if fileKind == .tuned, isLikeReadme || scenario.canAffordDemotions {
       var random = SplitMix64(seed: ~seed.byteSwapped)
-      if random.one(of: [false, true]) { scenario.addDemotions(using: &random) }
+      if isLikeReadme || random.one(of: [false, true]) { scenario.addDemotions(using: &random) }
     }
     return scenario
   }
 
   /// A scenario without scripts. Tests repeat some by their seeds, so those with a tuned file must stay as they are.
-  public static func baseScenario(seed: UInt64, _ fileKind: FileKind) -> Scenario {
-    var generator = ScenarioGenerator(seed: seed, fileKind)
+  ///
+  /// - Parameter centiseconds: the advertisement interval of a tuned file. Default: a random one.
+  public static func baseScenario(seed: UInt64, _ fileKind: FileKind, centiseconds: Int? = nil) -> Scenario {
+    var generator = ScenarioGenerator(seed: seed, fileKind, centiseconds: centiseconds)
     generator.drawSchedule()
     return NetworkFaults.add(to: generator.scenario, calm: generator.settling + generator.backoff)
   }
 
-  private init(seed: UInt64, _ fileKind: FileKind) {
+  private init(seed: UInt64, _ fileKind: FileKind, centiseconds: Int?) {
     self.fileKind = fileKind
     random = SplitMix64(seed: seed)
     // A run lasts a number of intervals, and costs a hello for each second. Scenario files have the longest intervals.
-    let centiseconds = [100, 100, 10, 10, 1, 3, 300, 600, 1 + random.below(400)]
-    interval = given(AdvertisementInterval(centiseconds: centiseconds[random.below(centiseconds.count)]))
+    let choices = [100, 100, 10, 10, 1, 3, 300, 600, 1 + random.below(400)]
+    let drawn = choices[random.below(choices.count)]
+    interval = given(AdvertisementInterval(centiseconds: centiseconds ?? drawn))
     longest = interval
     scenario = Scenario(seed: seed)
     drawCluster()

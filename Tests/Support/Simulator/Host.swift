@@ -32,8 +32,7 @@ public struct Host: Sendable {
   /// Whether other hosts can connect to the service's port.
   var isPortOpen = true
   var verifyAttempts: [VRID: VerifyAttempts] = [:]
-  var demotionRule = DemotionRule()
-  var demotionExpiry = DemotionExpiry()
+  var demotions = DemotionPolicy()
   /// vipd got SIGTERM, and waits for successors.
   var isStopping = false
   /// Saved to files, so that they outlive vipd.
@@ -144,8 +143,7 @@ public struct Host: Sendable {
     vipd = nil
     (reconciler, wanted, announcements, isReconcilerHanging) = (Reconciler(), nil, [], false)
     for vrid in verifyAttempts.keys { verifyAttempts[vrid]?.forget() }
-    demotionRule = DemotionRule()
-    demotionExpiry = DemotionExpiry()
+    demotions = DemotionPolicy()
     hasOwnTrouble = false
     isStopping = false
     isUDPRefused = false

@@ -1,5 +1,5 @@
-// `verify: {failover: true}` in virtual time. Connections and status reports are modeled, and `DemotionRule` and
-// `DemotionExpiry` are the real ones.
+// `verify: {failover: true}` in virtual time. Connections and status reports are modeled, and `DemotionPolicy` is
+// the real one.
 
 import Failover
 import NetworkTypes
@@ -36,8 +36,7 @@ extension Simulation {
     queue.add(.verify, at: now + .seconds(1))
     let running = hosts.indices.filter { hosts[$0].vipd != nil && !hosts[$0].isFrozen }
     for node in running { tryAddresses(from: node) }
-    for node in running { runDemotionRule(on: node) }
-    for node in running { expireDemotions(on: node) }
+    for node in running { runDemotionPolicy(on: node) }
   }
 
   private mutating func tryAddresses(from node: Int) {
@@ -58,19 +57,25 @@ extension Simulation {
     return networks.segments[0].reaches(target, from: source) && networks.segments[0].reaches(source, from: target)
   }
 
-  private mutating func runDemotionRule(on node: Int) {
+  private mutating func runDemotionPolicy(on node: Int) {
     guard let vipd = hosts[node].vipd else { return }
     var held: [VRID: DemotionRule.Evidence] = [:]
     for router in vipd.routers where router.configuration.demotionStep != nil {
       if router.holders(at: now) == [hosts[node].name] { held[router.vrid] = evidence(in: router, of: vipd, on: node) }
     }
-    for (vrid, change) in hosts[node].demotionRule.evaluate(held, at: now).sorted(by: { $0.key < $1.key }) {
-      deliver(.demotion(change == .demote ? Demotion(cause: "it was unreachable") : nil, in: vrid), to: node)
+    // Closed standbys matter only to the status, which is not simulated.
+    let evidence = DemotionPolicy.Evidence(held: held, demoted: expiryEvidence(of: vipd, on: node), closedStandbys: [])
+    for action in hosts[node].demotions.evaluate(evidence, at: now) {
+      switch action {
+      case .demote(let vrid): deliver(.demotion(Demotion(cause: "it was unreachable"), in: vrid), to: node)
+      case .restore(let vrid): deliver(.demotion(nil, in: vrid), to: node)
+      // The modeled evidence always has the open ports.
+      case .surveyOutages: break
+      }
     }
   }
 
-  private mutating func expireDemotions(on node: Int) {
-    guard let vipd = hosts[node].vipd else { return }
+  private func expiryEvidence(of vipd: Node, on node: Int) -> [VRID: DemotionExpiry.Evidence] {
     var demotions: [VRID: DemotionExpiry.Evidence] = [:]
     for router in vipd.routers where router.participation.demotion != nil {
       let livePeers = vipd.members.filter { $0.isConfigured && $0.isAlive(at: now) }
@@ -81,7 +86,7 @@ extension Simulation {
         checksPass: vipd.conditions.failedTrackers(of: router.configuration).isEmpty,
         isPortOpen: observers.contains { canConnect(from: $0, to: node) })
     }
-    for vrid in hosts[node].demotionExpiry.evaluate(demotions, at: now) { deliver(.demotion(nil, in: vrid), to: node) }
+    return demotions
   }
 
   private func evidence(in router: RouterController, of vipd: Node, on holder: Int) -> DemotionRule.Evidence {

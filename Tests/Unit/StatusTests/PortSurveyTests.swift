@@ -63,19 +63,23 @@ struct PortSurveyTests {
   func expiry(_ row: Row) {
     var demoted = row.situation
     demoted.local.report.health.problems = [Problem(.demoted, virtualRouter: "ingress", "demoted")]
-    var expiry = DemotionExpiry()
+    var policy = DemotionPolicy()
     let timeline = [(0, demoted), (599, demoted), (600, demoted), (601, row.situation), (602, demoted)]
     let expirations = timeline.map { second, situation in
-      !expiry.evaluate(situation.view.expiryEvidence, at: Instant(sinceBoot: .seconds(second))).isEmpty
+      policy.evaluate(situation.view.policyEvidence, at: Instant(sinceBoot: .seconds(second))) == [
+        .restore(demoted.local.elections[0].vrid)
+      ]
     }
     #expect(expirations == [false, false, row.applies, false, false])
   }
 
   /// The status in a situation, after the watch has seen the situations of a timeline at their seconds.
   private func summary(in present: Situation, after timeline: [(Int, Situation)]) -> ClusterSummary {
-    var watch = ClosedPortWatch()
-    for (second, situation) in timeline { watch.update(with: situation.view, at: Instant(sinceBoot: .seconds(second))) }
-    return clusterView(present.local, reports: present.reports, closedPorts: watch.confirmed).summary
+    var policy = DemotionPolicy()
+    for (second, situation) in timeline {
+      _ = policy.evaluate(situation.view.policyEvidence, at: Instant(sinceBoot: .seconds(second)))
+    }
+    return clusterView(present.local, reports: present.reports, closedPorts: policy.closedPorts.confirmed).summary
   }
 
   @Test("A standby whose port has been closed for a minute is a warning, and is not ready")
@@ -86,6 +90,18 @@ struct PortSurveyTests {
     #expect(status.firstLine == "WARNING: port 443 is closed on swarm2; 10.0.10.39 passes its checks; swarm1 holds it")
     #expect(status.problems.map(\.kind) == [.closedPort])
     #expect(status.addresses[0].nextInWords == "swarm2, not ready: port 443 is closed")
+  }
+
+  @Test("The holder surveys the standbys for as long as one of them cannot connect")
+  func surveyDuringOutage() {
+    var outage = Situation()
+    outage.other.report.roles[0].reachability?.result = .unreachable
+    outage.other.report.roles[0].reachability?.crossCheck = CrossCheck(openNodes: [])
+    var policy = DemotionPolicy()
+    let actions = [Situation(), outage, Situation(), Situation()].map { situation in
+      policy.evaluate(situation.view.policyEvidence, at: Instant(sinceBoot: .zero))
+    }
+    #expect(actions == [[], [.surveyOutages([outage.local.elections[0].vrid])], [.surveyOutages([])], []])
   }
 
   static let warningRows: [Row] = [

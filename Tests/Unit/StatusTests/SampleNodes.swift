@@ -1,5 +1,6 @@
 // Three nodes with one virtual router, as swarm1 knows them.
 
+import Failover
 import NetworkTypes
 import ProblemTypes
 import RouterTypes

@@ -1,3 +1,4 @@
+import Failover
 import NetworkTypes
 import Peers
 import ProblemTypes

@@ -3,6 +3,7 @@
 // `ClusterReports` has the facts. From those, `AddressLocator` describes each address's holder and successor,
 // `AddressDiagnosis` its problems and its state, and `NodeDiagnosis` the problems of the nodes.
 
+import Failover
 import TextOutput
 
 /// The whole cluster, as one node sees it at one moment.

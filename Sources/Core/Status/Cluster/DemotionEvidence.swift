@@ -1,11 +1,18 @@
-// Translates the nodes' reports into the input of `DemotionRule` and `DemotionExpiry`, and a verdict into words.
+// Translates the nodes' reports into the input of `DemotionPolicy`, and a verdict into words.
 
 import Failover
 import VRRP
 
 extension ClusterView {
+  /// Everything in this view that `failover: true` acts on.
+  public var policyEvidence: DemotionPolicy.Evidence {
+    DemotionPolicy.Evidence(
+      held: demotionEvidence, demoted: expiryEvidence,
+      closedStandbys: cluster.local.elections.flatMap(cluster.closedStandbys))
+  }
+
   /// The evidence for each virtual router with `failover: true` that this node alone holds.
-  public var demotionEvidence: [VRID: DemotionRule.Evidence] {
+  var demotionEvidence: [VRID: DemotionRule.Evidence] {
     var held: [VRID: DemotionRule.Evidence] = [:]
     for election in cluster.local.elections where election.holders == [cluster.local.name] {
       held[election.vrid] = cluster.demotionEvidence(in: election)
@@ -14,7 +21,7 @@ extension ClusterView {
   }
 
   /// The evidence for each virtual router in which this node is demoted.
-  public var expiryEvidence: [VRID: DemotionExpiry.Evidence] {
+  var expiryEvidence: [VRID: DemotionExpiry.Evidence] {
     var demotions: [VRID: DemotionExpiry.Evidence] = [:]
     for election in cluster.local.elections {
       guard let own = cluster.member(cluster.local.name, in: election.name), own.isDemoted else { continue }
@@ -61,6 +68,16 @@ extension ClusterReports {
       }
     }
     return evidence
+  }
+
+  /// The healthy standbys whose port is closed at the moment.
+  func closedStandbys(in election: ElectionState) -> [ClosedPortWatch.Standby] {
+    guard election.failsOver, !election.followsPrimary else { return [] }
+    // Unless the holder's own address accepts connections, the service may listen only on the virtual address.
+    guard election.holders.allSatisfy({ portState(of: $0, in: election.name) == .open }) else { return [] }
+    return reportedRoles(of: election.name)
+      .filter { $0.isHealthyStandby && portState(of: $0.node, in: election.name) == .closed }
+      .map { ClosedPortWatch.Standby(node: $0.node, virtualRouter: election.name) }
   }
 }
 
