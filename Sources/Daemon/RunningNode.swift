@@ -340,7 +340,7 @@ extension RunningNode: ControlSource {
     case .setDemotion(let demotion, let vrid): driver.submit(.demotion(demotion, in: vrid))
     case .surveyOutages(let vrids):
       let names = vrids.compactMap { driver.node.routers[$0]?.configuration.name }
-      trackers.verifications.crossCheck(only: Set(names), with: context.helper(.checks))
+      trackers.verifications.surveyOutages(only: Set(names), with: context.helper(.checks))
     }
   }
 

@@ -139,9 +139,9 @@ extension Helper {
     case .verifyLabel(let label, let address):
       let verifier = Verifier(try definitions.verification(label: label, of: address))
       tasks[id] = Task { await verifier.run(report: report) }
-    case .crossCheck(let digest):
+    case .outageSurvey(let digest):
       let verifier = Verifier(try definitions.verification(digest))
-      tasks[id] = Task { await verifier.runCrossChecks { report(.crossCheck($0)) } }
+      tasks[id] = Task { await verifier.runOutageSurveys { report(.outageSurvey($0)) } }
     case .portSurvey(let digest):
       let verifier = Verifier(try definitions.verification(digest))
       tasks[id] = Task { await verifier.runPortSurveys { report(.portSurvey($0)) } }

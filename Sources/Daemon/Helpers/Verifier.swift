@@ -21,7 +21,7 @@ struct Verifier {
   private struct Outcome {
     var attempt = ConnectionAttempt.answered
     var failedAddresses: [IPAddress] = []
-    var crossCheck: CrossCheck?
+    var outageSurvey: OutageSurvey?
   }
 
   init(_ verification: ClusterConfiguration.Verification) {
@@ -37,17 +37,17 @@ struct Verifier {
     var hasFailed = false
     while !Task.isCancelled {
       let next = ContinuousClock.now + Self.interval
-      let result = await attemptAll(crossChecks: hasFailed && !candidates.isEmpty)
+      let result = await attemptAll(surveys: hasFailed && !candidates.isEmpty)
       hasFailed = result.attempt.isFailure
       if !Task.isCancelled {
-        report(.attempt(result.attempt, crossCheck: result.crossCheck, failedAddresses: result.failedAddresses))
+        report(.attempt(result.attempt, outageSurvey: result.outageSurvey, failedAddresses: result.failedAddresses))
       }
       try? await Task.sleep(until: next)
     }
   }
 
   /// Calls `report` with the nodes that accept connections, once a second, until the task is cancelled.
-  func runCrossChecks(report: (CrossCheck) -> Void) async {
+  func runOutageSurveys(report: (OutageSurvey) -> Void) async {
     while !Task.isCancelled {
       let next = ContinuousClock.now + Self.interval
       let result = await findOpenNodes()
@@ -67,12 +67,12 @@ struct Verifier {
     }
   }
 
-  /// The cross-check runs beside the attempt, because both may have to wait for a timeout.
-  private func attemptAll(crossChecks: Bool) async -> Outcome {
-    guard crossChecks else { return await attemptAll() }
-    async let crossCheck = crossCheck()
+  /// The outage survey runs beside the attempt, because both may have to wait for a timeout.
+  private func attemptAll(surveys: Bool) async -> Outcome {
+    guard surveys else { return await attemptAll() }
+    async let outageSurvey = outageSurvey()
     var outcome = await attemptAll()
-    if outcome.attempt.isFailure { outcome.crossCheck = await crossCheck }
+    if outcome.attempt.isFailure { outcome.outageSurvey = await outageSurvey }
     return outcome
   }
 
@@ -103,13 +103,13 @@ struct Verifier {
 
   /// Finds the nodes that accept connections; nil if the virtual addresses accept them. Only TCP counts: a wrong or slow
   /// HTTP response shows that the holder was reached.
-  private func crossCheck() async -> CrossCheck? {
+  private func outageSurvey() async -> OutageSurvey? {
     async let isHolderOpen = acceptsConnections(on: probes.map(\.address))
     let result = await findOpenNodes()
     return await isHolderOpen ? nil : result
   }
 
-  private func findOpenNodes() async -> CrossCheck { CrossCheck(openNodes: await surveyPorts().openNodes) }
+  private func findOpenNodes() async -> OutageSurvey { OutageSurvey(openNodes: await surveyPorts().openNodes) }
 
   private func surveyPorts() async -> PortSurvey {
     let targets = candidates.filter { _, addresses in addresses.allSatisfy { obstacle(to: $0) == nil } }

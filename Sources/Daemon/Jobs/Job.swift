@@ -66,7 +66,7 @@ enum Job: Codable, Sendable {
   /// sets aside for labels.
   case verifyLabel(String, address: IPAddress)
   /// Connect to the port of `verify` on the other nodes' own addresses once a second.
-  case crossCheck(digest: String)
+  case outageSurvey(digest: String)
   /// Connect to the port of `verify` on the other nodes' own addresses every ten seconds.
   case portSurvey(digest: String)
   /// Bring the hooks of a virtual router to a role.
@@ -83,10 +83,15 @@ enum Job: Codable, Sendable {
   /// The parameters are those of ``LabelWatch``.
   case labels(known: [LabeledService], nodes: Set<String>)
 
+  private enum CodingKeys: String, CodingKey {
+    case tracker, recheck, verify, verifyLabel, portSurvey, follow, alert, swarm, mesh, labels
+    case outageSurvey = "crossCheck"
+  }
+
   enum Result: Codable, Sendable {
     case tracker(TrackerReport)
-    case attempt(ConnectionAttempt, crossCheck: CrossCheck?, failedAddresses: [IPAddress]?)
-    case crossCheck(CrossCheck)
+    case attempt(ConnectionAttempt, outageSurvey: OutageSurvey?, failedAddresses: [IPAddress]?)
+    case outageSurvey(OutageSurvey)
     case portSurvey(PortSurvey)
     /// The hooks are in the wanted role.
     case followed
@@ -102,6 +107,16 @@ enum Job: Codable, Sendable {
     case labels(LabelReport)
     /// The job has failed for this reason, and is tried again.
     case failed(String)
+
+    private enum CodingKeys: String, CodingKey {
+      case tracker, attempt, portSurvey, followed, scriptFailed, hooks, delivered, swarm, mesh, labels, failed
+      case outageSurvey = "crossCheck"
+    }
+
+    private enum AttemptCodingKeys: String, CodingKey {
+      case _0, failedAddresses
+      case outageSurvey = "crossCheck"
+    }
   }
 
   /// The job that the next helper gets if the present helper ends after reporting `result`.
@@ -136,7 +151,7 @@ extension Job.Result {
     case .scriptFailed(let warning): HookProgress(warning: warning)
     case .failed(let failure): HookProgress(failure: failure)
     case .hooks(let progress): progress
-    case .tracker, .attempt, .crossCheck, .portSurvey, .delivered, .swarm, .mesh, .labels: nil
+    case .tracker, .attempt, .outageSurvey, .portSurvey, .delivered, .swarm, .mesh, .labels: nil
     }
   }
 }

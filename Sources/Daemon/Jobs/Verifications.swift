@@ -21,15 +21,15 @@ final class Verifications: Sendable {
     let verification: ClusterConfiguration.Verification
     var attempts: AttemptLog
     /// Whether this node, as the holder, has the job to connect to the standbys.
-    var isCrossChecking = false
-    var lastCrossCheck: (result: CrossCheck, time: Instant)?
+    var isSurveyingOutage = false
+    var lastOutageSurvey: (result: OutageSurvey, time: Instant)?
     var lastSurvey: (result: PortSurvey, time: Instant)?
 
     func reachability(at now: Instant) -> Reachability {
       var reachability = attempts.reachability(at: now)
-      // If this node has a result of its own, it is a standby again, and only that result's cross-check counts.
-      if let last = lastCrossCheck, now - last.time < AttemptLog.maxAge, reachability.result == .unknown {
-        reachability.crossCheck = last.result
+      // If this node has a result of its own, it is a standby again, and only that result's outage survey counts.
+      if let last = lastOutageSurvey, now - last.time < AttemptLog.maxAge, reachability.result == .unknown {
+        reachability.outageSurvey = last.result
       }
       if let last = lastSurvey, now - last.time < PortSurvey.maxAge { reachability.portSurvey = last.result }
       return reachability
@@ -68,7 +68,7 @@ final class Verifications: Sendable {
     let targets = routers.compactMap { cluster.verification(of: $0)?.targetDigest }
 
     for (name, digest) in old where wanted[name] != digest {
-      setCrossChecking(false, for: name, with: helper)
+      setSurveyingOutage(false, for: name, with: helper)
       helper.end("port survey \(name)")
     }
     for name in old.keys where wanted[name] == nil {
@@ -86,9 +86,9 @@ final class Verifications: Sendable {
       let wasReached = reachedTargets.contains(target)
       running.withLock { $0[name] = Entry(verification, replacing: $0[name], wasReached: wasReached) }
       helper.start("verify \(name)", job, timeout: AttemptLog.maxAge) { result in
-        if case .attempt(let attempt, let crossCheck, let failedAddresses) = result {
+        if case .attempt(let attempt, let outageSurvey, let failedAddresses) = result {
           if attempt == .answered { self.reached.withLock { _ = $0.insert(target) } }
-          self.record(attempt, crossCheck: crossCheck, failedAddresses: failedAddresses, for: name)
+          self.record(attempt, outageSurvey: outageSurvey, failedAddresses: failedAddresses, for: name)
         }
         if case .failed(let cause) = result { self.record(.impossible(cause), for: name) }
       }
@@ -109,21 +109,23 @@ final class Verifications: Sendable {
   }
 
   /// Makes this node connect to the standbys of the virtual routers with these names, and of no others.
-  func crossCheck(only names: Set<String>, with helper: HelperLink) {
-    for name in running.withLock({ Array($0.keys) }) { setCrossChecking(names.contains(name), for: name, with: helper) }
+  func surveyOutages(only names: Set<String>, with helper: HelperLink) {
+    for name in running.withLock({ Array($0.keys) }) {
+      setSurveyingOutage(names.contains(name), for: name, with: helper)
+    }
   }
 
-  private func setCrossChecking(_ isWanted: Bool, for name: String, with helper: HelperLink) {
-    guard let entry = running.withLock({ $0[name] }), entry.isCrossChecking != isWanted else { return }
+  private func setSurveyingOutage(_ isWanted: Bool, for name: String, with helper: HelperLink) {
+    guard let entry = running.withLock({ $0[name] }), entry.isSurveyingOutage != isWanted else { return }
     running.withLock { running in
-      running[name]?.isCrossChecking = isWanted
-      running[name]?.lastCrossCheck = nil
+      running[name]?.isSurveyingOutage = isWanted
+      running[name]?.lastOutageSurvey = nil
     }
-    let id = "cross-check \(name)"
+    let id = "outage survey \(name)"
     guard isWanted else { return helper.end(id) }
-    helper.start(id, .crossCheck(digest: entry.verification.digest)) { result in
-      guard case .crossCheck(let crossCheck) = result else { return }
-      self.running.withLock { $0[name]?.lastCrossCheck = (crossCheck, .now()) }
+    helper.start(id, .outageSurvey(digest: entry.verification.digest)) { result in
+      guard case .outageSurvey(let outageSurvey) = result else { return }
+      self.running.withLock { $0[name]?.lastOutageSurvey = (outageSurvey, .now()) }
       self.events.wakeListeners()
     }
   }
@@ -134,12 +136,13 @@ final class Verifications: Sendable {
   }
 
   private func record(
-    _ attempt: ConnectionAttempt, crossCheck: CrossCheck? = nil, failedAddresses: [IPAddress]? = nil, for name: String
+    _ attempt: ConnectionAttempt, outageSurvey: OutageSurvey? = nil, failedAddresses: [IPAddress]? = nil,
+    for name: String
   ) {
     let now = Instant.now()
     let change = running.withLock { running in
       running[name]?.attempts.record(
-        attempt, crossCheck: crossCheck, failedAddresses: failedAddresses, at: now, wallClock: .wallClock)
+        attempt, outageSurvey: outageSurvey, failedAddresses: failedAddresses, at: now, wallClock: .wallClock)
     }
     guard let change else { return }
     if let outage = change.endedOutage {

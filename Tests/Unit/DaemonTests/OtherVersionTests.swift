@@ -1,6 +1,7 @@
 import HostTools
 import NetworkTypes
 import RouterTypes
+import Status
 import TestTraits
 import Testing
 import TextOutput
@@ -13,6 +14,16 @@ import VRRP
 @Suite("Other versions on this host", .usesRealTime)
 struct OtherVersionTests {
   private func read(_ text: String) -> (state: SavedState, losses: [String]) { SavedState.read(Array(text.utf8)[...]) }
+
+  @Test("An outage survey keeps its first name in the messages")
+  func outageSurvey() throws {
+    let survey = OutageSurvey(openNodes: [])
+    let messages: [any Encodable] = [
+      Job.outageSurvey(digest: ""), Job.Result.outageSurvey(survey),
+      Job.Result.attempt(.answered, outageSurvey: survey, failedAddresses: nil),
+    ]
+    for message in messages { #expect(try JSON.document(message).contains(#""cross_check""#)) }
+  }
 
   @Test("A helper reports a failed script also while another hook is being retried")
   func scriptBesideRetriedHook() {

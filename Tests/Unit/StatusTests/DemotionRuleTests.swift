@@ -24,7 +24,7 @@ struct DemotionRuleTests {
       var known = report(priority: 100)
       known.result = Reachability(
         result: .unreachable, detail: "port 443 times out", hasSucceeded: true,
-        crossCheck: CrossCheck(openNodes: [node]))
+        outageSurvey: OutageSurvey(openNodes: [node]))
       return known
     }
 
@@ -77,7 +77,7 @@ struct DemotionRuleTests {
     Row("a standby is drained", demotes: true) { $0.other.report.isDrained = true },
     Row("one standby is dead", demotes: true) { situation in
       situation.other.age = .seconds(9)
-      situation.local.report.roles[0].reachability = Reachability(crossCheck: CrossCheck(openNodes: ["swarm2"]))
+      situation.local.report.roles[0].reachability = Reachability(outageSurvey: OutageSurvey(openNodes: ["swarm2"]))
     },
     Row("only a dead node's port is open") { $0.other.age = .seconds(9) },
     Row("the holder is new") { $0.local.elections[0].since = .seconds(1) },
@@ -85,7 +85,7 @@ struct DemotionRuleTests {
     Row("one standby has never reached it", demotes: true) { $0.successor.result?.hasSucceeded = false },
     Row("no node has ever reached it") { $0.changeStandbys { standby in standby.result?.hasSucceeded = false } },
     Row("the successor cannot try", demotes: true) { $0.successor.result = Reachability(hasSucceeded: true) },
-    Row("the successor gets an HTTP error") { $0.successor.result?.crossCheck = nil },
+    Row("the successor gets an HTTP error") { $0.successor.result?.outageSurvey = nil },
     Row("a fourth node reaches it") { $0.addFourth(seeing: .reachable) },
     Row("a fourth node reaches it sometimes") { $0.addFourth(seeing: .unreliable) },
     Row("a fourth node gets an HTTP error") { $0.addFourth(seeing: .unreachable) },
@@ -100,14 +100,14 @@ struct DemotionRuleTests {
     },
     Row("only a survey has found an open port") { situation in
       situation.changeStandbys { standby in
-        standby.result?.crossCheck?.openNodes = []
+        standby.result?.outageSurvey?.openNodes = []
         standby.result?.portSurvey = PortSurvey(openNodes: ["swarm2", "swarm3"], closedNodes: [])
       }
     },
     Row("all hellos are overdue") { $0.changeStandbys { standby in standby.age = .seconds(2) } },
-    Row("only the last standby's port is open", demotes: true) { $0.other.result?.crossCheck?.openNodes = [] },
+    Row("only the last standby's port is open", demotes: true) { $0.other.result?.outageSurvey?.openNodes = [] },
     Row("only the holder's port is open") { situation in
-      situation.changeStandbys { $0.result?.crossCheck?.openNodes = ["swarm1"] }
+      situation.changeStandbys { $0.result?.outageSurvey?.openNodes = ["swarm1"] }
     },
   ]
 
@@ -207,10 +207,10 @@ struct DemotionRuleTests {
     expectAdvice(endingIn: "`vipctl resume` on swarm3 if its maintenance is over")
   }
 
-  @Test("A cross-check reaches the holder, also if no node is open", arguments: [nil, [], ["swarm2"]])
+  @Test("An outage survey reaches the holder, also if no node is open", arguments: [nil, [], ["swarm2"]])
   func wire(openNodes: [String]?) {
     var known = Situation().other
-    known.result?.crossCheck = openNodes.map { CrossCheck(openNodes: $0) }
+    known.result?.outageSurvey = openNodes.map { OutageSurvey(openNodes: $0) }
     #expect(known.report.received == known.report)
   }
 }

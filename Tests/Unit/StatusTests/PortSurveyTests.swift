@@ -96,7 +96,7 @@ struct PortSurveyTests {
   func surveyDuringOutage() {
     var outage = Situation()
     outage.other.report.roles[0].reachability?.result = .unreachable
-    outage.other.report.roles[0].reachability?.crossCheck = CrossCheck(openNodes: [])
+    outage.other.report.roles[0].reachability?.outageSurvey = OutageSurvey(openNodes: [])
     var policy = DemotionPolicy()
     let actions = [Situation(), outage, Situation(), Situation()].map { situation in
       policy.evaluate(situation.view.policyEvidence, at: Instant(sinceBoot: .zero))

@@ -44,7 +44,7 @@ public struct DemotionPolicy: Sendable {
   public mutating func evaluate(_ evidence: Evidence, at now: Instant) -> [Action] {
     var actions: [Action] = []
     // The request is repeated during an outage, because a reload may have ended the survey.
-    let outages = Set(evidence.held.filter(\.value.needsCrossCheck).keys)
+    let outages = Set(evidence.held.filter(\.value.needsOutageSurvey).keys)
     if isSurveying || !outages.isEmpty { actions.append(.surveyOutages(outages)) }
     isSurveying = !outages.isEmpty
 

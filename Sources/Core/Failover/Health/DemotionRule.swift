@@ -146,5 +146,5 @@ extension DemotionRule.Evidence {
   public var hasOpenStandby: Bool { standbys.contains { openNodes.contains($0.name) } }
 
   /// Whether the holder should try the standbys' own addresses. With two nodes, no other node can do that.
-  public var needsCrossCheck: Bool { standbys.contains { $0.result == .cannotConnect } }
+  public var needsOutageSurvey: Bool { standbys.contains { $0.result == .cannotConnect } }
 }

@@ -63,8 +63,8 @@ extension ClusterReports {
       }
       guard let reachability = member.role.reachability else { continue }
       if reachability.hasSucceeded, hasSameAddresses { evidence.wasEverReached = true }
-      if let crossCheck = reachability.crossCheck, DemotionRule.isFresh(reportAge: member.known.age) {
-        evidence.openNodes.formUnion(crossCheck.openNodes)
+      if let outageSurvey = reachability.outageSurvey, DemotionRule.isFresh(reportAge: member.known.age) {
+        evidence.openNodes.formUnion(outageSurvey.openNodes)
       }
     }
     return evidence
@@ -88,9 +88,9 @@ extension ReportedRole {
     case .unknown: return .unknown
     case .reachable: return .reaches
     case .unreliable: return .connects
-    // A standby adds a cross-check only if it cannot connect. Without one, it has connected, but its request has
+    // A standby adds an outage survey only if it cannot connect. Without one, it has connected, but its request has
     // failed.
-    case .unreachable: return reachability.crossCheck == nil ? .connects : .cannotConnect
+    case .unreachable: return reachability.outageSurvey == nil ? .connects : .cannotConnect
     }
   }
 }

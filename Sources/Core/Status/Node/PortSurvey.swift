@@ -1,7 +1,7 @@
 /// One node's result of connecting to the port of `verify` on the other nodes' own addresses. A node in neither list
 /// was not tried.
 ///
-/// With `failover: true`, each node repeats this all the time. Unlike a ``CrossCheck``, it never helps to begin a
+/// With `failover: true`, each node repeats this all the time. Unlike an ``OutageSurvey``, it never helps to begin a
 /// demotion: a port that was open some seconds ago may have been closed on all nodes since.
 public struct PortSurvey: Codable, Sendable, Hashable {
   public static let interval = Duration.seconds(10)

@@ -25,7 +25,7 @@ public struct Reachability: Codable, Sendable, Hashable {
   public var outageBegan: Int?
   /// The result of trying the same port on the other nodes. With `failover: true`, a standby sets it while it cannot
   /// connect to the addresses, and the holder then sets it too. Otherwise it is nil.
-  public var crossCheck: CrossCheck?
+  public var outageSurvey: OutageSurvey?
   /// The addresses that did not answer in the last failed attempt; nil unless attempts fail, and from vipd 0.6.
   public var failedAddresses: [IPAddress]?
   /// Nil without `failover: true`, without a recent result, and from vipd 0.6.
@@ -34,7 +34,7 @@ public struct Reachability: Codable, Sendable, Hashable {
   enum CodingKeys: String, CodingKey {
     case result, detail
     case hasSucceeded = "has_succeeded"
-    case crossCheck = "cross_check"
+    case outageSurvey = "cross_check"
     case failedAddresses = "failed_addresses"
     case portSurvey = "port_survey"
     case outageBegan = "outage_began"
@@ -53,9 +53,9 @@ public struct Reachability: Codable, Sendable, Hashable {
   }
 }
 
-/// The result of connecting to the other nodes' own addresses while a standby cannot connect to a virtual address. It
-/// distinguishes a broken holder from a broken standby.
-public struct CrossCheck: Codable, Sendable, Hashable {
+/// A ``PortSurvey`` that was made while a standby cannot connect to a virtual address. It distinguishes a broken holder
+/// from a broken standby. The formats keep its first name, `cross_check`.
+public struct OutageSurvey: Codable, Sendable, Hashable {
   /// The nodes that accept connections to the same port on their own addresses.
   public var openNodes: [String]
 
@@ -129,7 +129,8 @@ public struct AttemptLog: Sendable {
   /// - Parameter wallClock: the time since 1970, which dates the beginning of an outage.
   /// - Returns: What has changed; nil if the result stays the same.
   public mutating func record(
-    _ attempt: ConnectionAttempt, crossCheck: CrossCheck? = nil, failedAddresses: [IPAddress]? = nil, at now: Instant,
+    _ attempt: ConnectionAttempt, outageSurvey: OutageSurvey? = nil, failedAddresses: [IPAddress]? = nil,
+    at now: Instant,
     wallClock: Duration
   ) -> Change? {
     let oldResult = reachability(at: now).result
@@ -147,7 +148,7 @@ public struct AttemptLog: Sendable {
       lastFailedAddresses = failedAddresses
       append(isAnswered: false, wallClock: wallClock)
     }
-    latest.crossCheck = latest.result == .unreachable ? crossCheck : nil
+    latest.outageSurvey = latest.result == .unreachable ? outageSurvey : nil
     var endedOutage = outage == nil ? oldOutage : nil
     // A measurement can end without a successful attempt, for example when this node takes over. The outage may then
     // continue, so mark its length as a lower bound.

@@ -102,7 +102,7 @@ extension Reachability {
       result: Result(rawValue: wire.result) ?? .unknown, detail: wire.detail.nonEmpty,
       hasSucceeded: wire.hasSucceeded_p,
       outageBegan: wire.outageBegan == 0 ? nil : Int(wire.outageBegan),
-      crossCheck: wire.hasCrossCheck ? CrossCheck(openNodes: wire.crossCheck.openNodes) : nil)
+      outageSurvey: wire.hasCrossCheck ? OutageSurvey(openNodes: wire.crossCheck.openNodes) : nil)
     if !wire.failedAddresses.isEmpty { failedAddresses = wire.failedAddresses.compactMap { IPAddress($0) } }
     if wire.hasPortSurvey {
       portSurvey = PortSurvey(openNodes: wire.portSurvey.openNodes, closedNodes: wire.portSurvey.closedNodes)
@@ -115,7 +115,7 @@ extension Reachability {
     wire.detail = detail ?? ""
     wire.hasSucceeded_p = hasSucceeded
     wire.outageBegan = UInt32(clamping: outageBegan ?? 0)
-    if let crossCheck { wire.crossCheck.openNodes = crossCheck.openNodes }
+    if let outageSurvey { wire.crossCheck.openNodes = outageSurvey.openNodes }
     wire.failedAddresses = failedAddresses?.map(\.description) ?? []
     if let portSurvey {
       wire.portSurvey.openNodes = portSurvey.openNodes

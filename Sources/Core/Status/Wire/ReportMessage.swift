@@ -118,8 +118,8 @@ extension NodeReport {
       guard unseen.remove(role.name) != nil else { return nil }
       var role = role
       if let holder = role.activeNode, !nodes.contains(holder) { role.activeNode = nil }
-      if let open = role.reachability?.crossCheck?.openNodes {
-        role.reachability?.crossCheck = CrossCheck(openNodes: nodes.intersection(open).sorted())
+      if let open = role.reachability?.outageSurvey?.openNodes {
+        role.reachability?.outageSurvey = OutageSurvey(openNodes: nodes.intersection(open).sorted())
       }
       if let survey = role.reachability?.portSurvey {
         role.reachability?.portSurvey = PortSurvey(
