@@ -1,5 +1,7 @@
 import ArgumentParser
 import HostTools
+import NetworkTypes
+import Status
 import TextOutput
 
 /// vipctl move: puts addresses on a certain node.
@@ -10,7 +12,8 @@ struct MoveCommand: AsyncParsableCommand {
     discussion: """
       Works on any node. The old holder serves until the new one does. The addresses stay there, regardless of the other nodes' \
       priorities, until that node fails, or until `vipctl resume` there. With `verify` in the cluster file, this reports \
-      whether the new holder responds, and exits with 1 if it does not.
+      whether the new holder responds, and exits with 1 if it does not. It also exits with 1 if an address has left \
+      the node again, and refuses a node about whose closed port or lost IP packets `vipctl status` warns.
       """)
 
   @Argument(help: "The node's name in the cluster file.")
@@ -42,18 +45,35 @@ struct MoveCommand: AsyncParsableCommand {
       Terminal.report(hint)
       throw ExitCode.failure
     }
-    // To find out what has moved, use the holder in this node's elections (`activeRouter`). The cluster summary shows a
-    // new holder only later, when that holder's report arrives.
-    let after = try await daemon.client.status()
-    let possiblyOnTarget = after.virtualRouters.filter { router in
-      let holder = router.activeRouter?.node
-      return holder == nil || holder == node
-    }
-    let namesOnTarget = possiblyOnTarget.map(\.name)
-    let moved = before.clusterSummary.addresses.filter { address in
-      let wasOnTargetAlready = address.holders == [node]
-      return namesOnTarget.contains(address.virtualRouter) && !wasOnTargetAlready
-    }
+    let requested = before.clusterSummary.addresses.filter { isRequested($0, in: before) }
+    let moved = requested.filter { $0.holders != [node] }
     try await NewHolderCheck(client: daemon.client, moved: moved, remedy: "move it to another node").run()
+    try await requireOnTarget(requested.map(\.virtualRouter))
+  }
+
+  /// Whether the arguments mean this virtual router. Without addresses, they mean all in which the target participates.
+  private func isRequested(_ router: AddressSummary, in status: NodeStatus) -> Bool {
+    guard addresses.isEmpty else {
+      // The summary leaves out link-local addresses.
+      let configured = status.virtualRouters.filter { $0.name == router.virtualRouter }.flatMap(\.addresses)
+      let ips = configured.compactMap { InterfaceAddress($0.address)?.ip }
+      return addresses.contains { word in
+        word == router.virtualRouter || word == router.service || ips.contains { $0 == IPAddress(word) }
+      }
+    }
+    guard let report = status.nodes?.first(where: { $0.node == node })?.report else { return true }
+    guard let role = report.virtualRouters.first(where: { $0.name == router.virtualRouter }) else { return false }
+    let lacksContainer = router.service != nil && role.state == .initialize
+    return !lacksContainer
+  }
+
+  /// Throws if an address has left the target again, so that `vipctl move NODE && reboot` does not reboot its holder.
+  private func requireOnTarget(_ routers: [String]) async throws {
+    let present = try await daemon.client.status().clusterSummary.addresses
+    for address in present where routers.contains(address.virtualRouter) && !address.holders.contains(node) {
+      let holder = address.holders.first ?? "no node"
+      throw CommandFailure(
+        printable("\(address.title) has left \(node) again, and \(holder) holds it (`vipctl history` says why)"))
+    }
   }
 }
