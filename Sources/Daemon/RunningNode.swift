@@ -10,6 +10,7 @@ import ProblemTypes
 import RouterTypes
 import Status
 import TextOutput
+import VRRP
 
 /// Puts the daemon's parts together, starts and stops them in order, and routes directives and commands to them.
 ///
@@ -288,19 +289,30 @@ actor RunningNode {
 extension RunningNode: ControlSource {
   nonisolated var history: History { setup.history }
 
-  /// Commands wait for continuations, which must not resume in the shared thread pool. See ``WorkerThread``.
-  func execute(_ command: ControlCommand) async throws(ControlFailure) -> String {
-    try await withTaskExecutorPreference(loop) { () async throws(ControlFailure) in try await dispatch(command) }
+  nonisolated(nonsending) func execute(_ command: ControlCommand, with watch: ClusterWatch) async throws(ControlFailure)
+    -> String
+  {
+    let view = await watch.view(from: localState())
+    return try await execute(command, risks: view.handoverRisks)
   }
 
-  private func dispatch(_ command: ControlCommand) async throws(ControlFailure) -> String {
-    let drainCommands = DrainCommands(context: context, drains: drains, connections: setup.connections)
+  /// Commands wait for continuations, which must not resume in the shared thread pool. See ``WorkerThread``.
+  func execute(_ command: ControlCommand, risks: [VRID: HandoverRisks] = [:]) async throws(ControlFailure) -> String {
+    try await withTaskExecutorPreference(loop) { () async throws(ControlFailure) in
+      try await dispatch(command, risks: risks)
+    }
+  }
+
+  private func dispatch(_ command: ControlCommand, risks: [VRID: HandoverRisks]) async throws(ControlFailure) -> String
+  {
+    let drainCommands = DrainCommands(context: context, drains: drains, connections: setup.connections, risks: risks)
     switch command {
     case .reload: return try await reload(for: .request)
     case .compareFiles: return try await reloader.compareFiles()
     case .drain(let request): return try await drainCommands.drain(request)
     case .resume: return try await drainCommands.resume()
-    case .move(let successor, let words): return try await MoveHandler(context: context).move(words, to: successor)
+    case .move(let successor, let words):
+      return try await MoveHandler(context: context, risks: risks).move(words, to: successor)
     }
   }
 

@@ -214,6 +214,10 @@ extension Problem.Kind {
   public static let splitBrain: Self = "split_brain"
   /// Advertisements are lost in one direction.
   public static let oneWay: Self = "one_way"
+  /// A standby receives the holder's Ethernet frames, but neither its advertisements nor its UDP datagrams.
+  public static let noIPContact: Self = "no_ip_contact"
+  /// Like ``noIPContact``, from a node that does exchange UDP with a third one. Only the nodes' reports have this kind.
+  public static let isolatedPeer: Self = "isolated_peer"
   /// Another router's advertisements do not match this node's configuration.
   public static let peerMismatch: Self = "peer_mismatch"
   public static let addressConflict: Self = "address_conflict"

@@ -9,6 +9,7 @@ import NetworkTypes
 import RouterTypes
 import Status
 import TextOutput
+import VRRP
 
 /// `vipctl drain` and `vipctl resume`. A drained node hands its addresses over, and holds them only if no other node
 /// can. With --force, it holds none.
@@ -17,6 +18,7 @@ struct DrainCommands {
   let drains: DrainKeeper
   /// The thread that keeps connections alive across a move; nil if addresses move without their connections.
   let connections: ConnectionWorker?
+  let risks: [VRID: HandoverRisks]
 
   private var driver: NodeDriver { context.driver }
 
@@ -78,9 +80,11 @@ struct DrainCommands {
       throw refusal("\(cause). To drain it anyway, run `vipctl drain` without --wait")
     }
     try context.requireRunning()
-    if !request.isForced, let obstacle = driver.checks.drainObstacle {
+    guard !request.isForced else { return }
+    if let obstacle = driver.checks.drainObstacle {
       throw refusal("\(obstacle); `vipctl status` says why, and `vipctl drain --force` gives up the addresses anyway")
     }
+    if let risk = driver.checks.drainRefusal(given: risks) { throw refusal(risk) }
   }
 
   /// Waits until this node has handed over the virtual routers in `held`. Returns why that has failed; nil on success.

@@ -5,10 +5,12 @@ import Logging
 import NetworkTypes
 import RouterTypes
 import Status
+import VRRP
 
 /// `vipctl move`, which pins addresses to a node.
 struct MoveHandler {
   let context: NodeContext
+  let risks: [VRID: HandoverRisks]
 
   private var driver: NodeDriver { context.driver }
 
@@ -20,8 +22,12 @@ struct MoveHandler {
     let observer = HandoverObserver(driver: driver)
     let moving = try routers(called: words, for: successor)
     for router in moving {
-      guard let obstacle = driver.checks.moveObstacle(router.vrid, to: successor) else { continue }
-      throw ControlFailure("\(router.name): \(obstacle)")
+      if let obstacle = driver.checks.moveObstacle(router.vrid, to: successor) {
+        throw ControlFailure("\(router.name): \(obstacle)")
+      }
+      if let risk = driver.checks.refusal(toHand: router.vrid, to: successor, given: risks) {
+        throw ControlFailure(risk)
+      }
     }
 
     context.reporter.logger.notice("moving \(moving.names) to \(successor)")

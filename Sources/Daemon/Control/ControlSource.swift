@@ -29,7 +29,8 @@ public protocol ControlSource: Sendable {
   /// Executes an admin's command, and returns when it is complete.
   ///
   /// - Returns: A message for the admin.
-  func execute(_ command: ControlCommand) async throws(ControlFailure) -> String
+  nonisolated(nonsending) func execute(_ command: ControlCommand, with watch: ClusterWatch) async throws(ControlFailure)
+    -> String
 
   /// The last transitions of this node.
   var history: History { get }

@@ -1,4 +1,5 @@
 import FoundationEssentials
+import ProblemTypes
 import Repository
 import Status
 import TestTraits
@@ -14,6 +15,8 @@ struct FirewallStepsTests {
     /// Shell commands that turn it on with its default rules, and off.
     var start: String
     var stop: String
+    /// What the status reports. A stateful firewall still passes vipd's UDP.
+    var problem = Problem.Kind.oneWay
   }
 
   private static let firewalls = [
@@ -21,7 +24,7 @@ struct FirewallStepsTests {
       program: "nft",
       start:
         "nft 'add table inet filter; add chain inet filter input { type filter hook input priority 0; policy drop; }'",
-      stop: "nft delete table inet filter"),
+      stop: "nft delete table inet filter", problem: .noIPContact),
     Firewall(
       program: "firewall-cmd", start: "systemctl start firewalld && firewall-cmd --state",
       stop: "systemctl stop firewalld"),
@@ -51,7 +54,7 @@ struct FirewallStepsTests {
       for firewall in Self.firewalls {
         try standby.must("sh", "-ec", firewall.start)
         try await eventually(within: .seconds(60), "\(firewall.program) drops VRRP") {
-          try standby.status().summary?.problems.map(\.kind) == [.oneWay]
+          try standby.status().summary?.problems.map(\.kind) == [firewall.problem]
         }
         let commands = try commandsOfInit(on: standby, nodes: 3)
         for (tutorial, nodes) in [("SwarmManagers", 3), ("Swarm", 3), ("FromKeepalived", 3), ("Nginx", 2)] {

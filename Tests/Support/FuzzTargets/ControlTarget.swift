@@ -115,5 +115,5 @@ struct FittestDaemon: ControlSource {
     do { return try JSON.decode(NodeStatus.self, from: text.utf8) } catch { fatalError("\(error)") }
   }
 
-  func execute(_ command: ControlCommand) async -> String { "done" }
+  func execute(_ command: ControlCommand, with watch: ClusterWatch) async -> String { "done" }
 }

@@ -74,18 +74,46 @@ public struct CommandChecks {
   }
 
   private func drainObstacle(in router: RouterController) -> String? {
-    var drained = Fitness(.least, of: router.configuration.healthyPriority)
-    drained.isHealthy = false
     let peers = node.members.filter { mayHold($0, in: router) }
     let weaknesses = peers.compactMap { weakness(of: $0, in: router) }
     let details = weaknesses.isEmpty ? "" : " (\(weaknesses.joined(separator: ", ")))"
-    switch router.election.chooseSuccessor(for: drained, at: now) {
+    switch successorIfDrained(in: router) {
     case .plainVRRP: return nil
     case .member(let address):
       let isHealthy = router.members.states.current(address, at: now)?.report.fitness.isHealthy == true
       return isHealthy ? nil : "its successor is not healthy\(details)"
     case nil: return "no other node can take over\(details)"
     }
+  }
+
+  private func successorIfDrained(in router: RouterController) -> Successor? {
+    var drained = Fitness(.least, of: router.configuration.healthyPriority)
+    drained.isHealthy = false
+    return router.election.chooseSuccessor(for: drained, at: now)
+  }
+
+  /// Why a drain would hand addresses to a node that the status warns about, with the remedy; nil if it would not.
+  public func drainRefusal(given risks: [VRID: HandoverRisks]) -> String? {
+    let refusals = node.routers.filter(\.isActive).compactMap { router -> String? in
+      guard case .member(let address) = successorIfDrained(in: router) else { return nil }
+      return refusal(toHand: router.vrid, to: router.name(of: address), given: risks)
+    }
+    return refusals.isEmpty ? nil : refusals.joined(separator: "; ")
+  }
+
+  /// The status's warning about a successor, with a command that works; nil if there is no warning.
+  public func refusal(toHand vrid: VRID, to successor: String, given risks: [VRID: HandoverRisks]) -> String? {
+    guard let router = node.routers[vrid], let risks = risks[vrid], let warning = risks.warnings[successor] else {
+      return nil
+    }
+    let name = router.configuration.name
+    let cause = "\(name): clients may not reach \(successor), because \(warning)"
+    if let alternative = risks.alternatives.first(where: { moveObstacle(vrid, to: $0) == nil }) {
+      let selection = node.configurations.count > 1 ? " \(name)" : ""
+      return "\(cause) (`vipctl move \(alternative)\(selection)` hands it to a node that is ready)"
+    }
+    let holder = router.holders(at: now).first ?? "the holder"
+    return "\(cause) (`vipctl drain --force` on \(holder) gives up the addresses anyway)"
   }
 
   public func isHandingOver(_ vrid: VRID) -> Bool { node.routers[vrid]?.election.phase.handover != nil }

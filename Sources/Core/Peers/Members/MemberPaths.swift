@@ -13,7 +13,7 @@ public struct MemberPaths: Sendable {
   var hardwareAddress: MACAddress?
   /// The transports over which the member receives this node's envelopes, according to its latest hello. Only the
   /// network of ``interfaceIndex`` counts.
-  var outgoing: Set<EnvelopeTransport> = []
+  public internal(set) var outgoing: Set<EnvelopeTransport> = []
   private var arrivals: [EnvelopePath: Arrival] = [:]
 
   private struct Arrival {

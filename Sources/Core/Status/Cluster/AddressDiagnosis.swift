@@ -59,6 +59,9 @@ struct AddressDiagnosis {
       let needsDrain = cluster.member(holder, in: router)?.role.fault == nil
       return "\(repair); \(advice(toResume: standby))" + (needsDrain ? ", and then `vipctl drain` on \(holder)" : "")
     }
+    if let next = location.successor.node, location.risks.warnings[next] != nil {
+      return location.risks.alternatives.first.map { "\(repair); `vipctl move \($0)` moves the address" } ?? repair
+    }
     let mayAcceptDrain = members.contains(where: \.isHealthyStandby) || location.successor.isUnknown
     return mayAcceptDrain ? "\(repair); `vipctl drain` there moves the address" : repair
   }

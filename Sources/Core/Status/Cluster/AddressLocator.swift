@@ -20,6 +20,7 @@ struct AddressLocation {
   let isPinned: Bool
   /// The healthy standbys whose port has been closed for a minute.
   let closedStandbys: [String]
+  let risks: HandoverRisks
 
   /// Creates a problem whose text begins with the address.
   func problem(_ kind: Problem.Kind, _ severity: Problem.Severity, _ text: String, advice: String? = nil) -> Problem {
@@ -37,12 +38,20 @@ struct AddressLocator {
   private let election: ElectionState
   private let members: [ReportedRole]
   private let closedStandbys: [String]
+  private let missingContact: MissingIPContact?
+  /// The standbys that are not ready because of ``missingContact``.
+  private let cutOffStandbys: [String]
 
-  init(of election: ElectionState, in cluster: ClusterReports, closedPorts: Set<ClosedPortWatch.Standby>) {
+  init(
+    of election: ElectionState, in cluster: ClusterReports, closedPorts: Set<ClosedPortWatch.Standby>,
+    nodeProblems: [Problem]
+  ) {
     self.cluster = cluster
     self.election = election
     members = cluster.reportedRoles(of: election.name)
     closedStandbys = cluster.closedStandbys(in: election).filter(closedPorts.contains).map(\.node)
+    missingContact = election.holders.first.flatMap { MissingIPContact(of: $0, in: nodeProblems) }
+    cutOffStandbys = missingContact?.riskyStandbys(among: members) ?? []
   }
 
   private var router: String { election.name }
@@ -56,7 +65,7 @@ struct AddressLocator {
       virtualRouter: router, addresses: shownAddresses, service: election.service, holders: holders, since: since,
       successor: successorStatus(holders: holders), checks: holderRole?.checks,
       outsideView: outsideView(holders: holders, tenure: since), isPinned: holderRole?.isPinned ?? false,
-      closedStandbys: closedStandbys)
+      closedStandbys: closedStandbys, risks: risks)
   }
 
   /// The addresses without prefix lengths. Link-local ones are shown only if there are no others.
@@ -92,6 +101,17 @@ struct AddressLocator {
   }
 
   // MARK: The successor
+
+  private var risks: HandoverRisks {
+    var warnings: [String: String] = [:]
+    for node in closedStandbys { warnings[node] = "\(election.verifiedPortInWords) is closed on \(node)" }
+    for node in cutOffStandbys { warnings[node] = missingContact?.problem.text }
+    guard !warnings.isEmpty else { return HandoverRisks() }
+    // Do not recommend a node whose port is closed now, even if its minute is not over.
+    let closedNow = cluster.closedStandbys(in: election).map(\.node)
+    let good = members.filter { $0.isHealthyStandby && warnings[$0.node] == nil && !closedNow.contains($0.node) }
+    return HandoverRisks(warnings: warnings, alternatives: good.map(\.node))
+  }
 
   private func successorStatus(holders: [String]) -> SuccessorStatus {
     guard let holder = holders.first else { return .noHolder }
@@ -131,6 +151,7 @@ struct AddressLocator {
   /// Why the successor is not ready; nil if it is ready.
   private func obstacle(for next: ReportedRole, toReplacing holder: String, isSplitBrain: Bool) -> String? {
     if let problem = next.role.fault?.text { return problem }
+    if cutOffStandbys.contains(next.node) { return "no IP packets pass between it and \(holder)" }
     if closedStandbys.contains(next.node) { return "\(election.verifiedPortInWords) is closed" }
     return isSplitBrain ? nil : mismatch(of: next, with: holder)
   }

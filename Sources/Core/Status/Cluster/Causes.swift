@@ -12,8 +12,14 @@ extension Problem {
 extension [Problem] {
   /// The problems without those that only follow from another one.
   var oneForEachCause: [Problem] {
-    filter { problem in !problem.isAboutLostAdvertisements && !isConsequence(problem) } + lostAdvertisements
+    let contacts = compactMap(\.peer).uniqued.sorted().compactMap { MissingIPContact(of: $0, in: self) }
+    let others = filter { problem in !problem.isAboutLostAdvertisements && !isConsequence(problem) }
+    let distinct = contacts.filter { contact in !contacts.contains { $0.covers(contact) } }
+    return others + distinct.map(\.problem) + lostAdvertisements(besides: contacts)
   }
+
+  /// The nodes that report that they cannot send advertisements.
+  var muteNodes: [String?] { filter { [.firewall, .notSent].contains($0.kind) }.map(\.node) }
 
   private func isConsequence(_ problem: Problem) -> Bool {
     switch problem.kind {
@@ -37,13 +43,14 @@ extension [Problem] {
 
   /// Merges all reports of lost advertisements into one problem. Senders that cannot send at all are left out, because
   /// they report that themselves.
-  private var lostAdvertisements: [Problem] {
-    let muteNodes = filter { [.firewall, .notSent].contains($0.kind) }.map(\.node)
+  private func lostAdvertisements(besides contacts: [MissingIPContact]) -> [Problem] {
+    let muteNodes = muteNodes
     // Skip virtual routers for which a node has already traced the loss to differing configurations.
     let explainedRouters = filter { $0.kind == .oneWay && $0.peer == nil }.compactMap(\.virtualRouter)
     let losses = filter { loss in
       let isExplained = explainedRouters.contains { $0 == loss.virtualRouter }
-      return loss.isAboutLostAdvertisements && !muteNodes.contains(loss.peer) && !isExplained
+      let lacksIP = contacts.contains { $0.holder == loss.peer && $0.standbys.contains(loss.subject ?? "") }
+      return loss.isAboutLostAdvertisements && !muteNodes.contains(loss.peer) && !isExplained && !lacksIP
     }
     let receivers = losses.compactMap(\.subject).uniqued.sorted()
     guard let firstReceiver = receivers.first else { return [] }

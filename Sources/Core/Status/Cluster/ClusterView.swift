@@ -5,6 +5,7 @@
 
 import Failover
 import TextOutput
+import VRRP
 
 /// The whole cluster, as one node sees it at one moment.
 public struct ClusterView: Sendable {
@@ -33,6 +34,8 @@ public struct ClusterView: Sendable {
   let history: [HistoryEntry]
   /// Where each address is, and what is wrong.
   public let summary: ClusterSummary
+  /// What a planned move must avoid in each virtual router.
+  public private(set) var handoverRisks: [VRID: HandoverRisks] = [:]
 
   /// - Parameters:
   ///   - reports: the other nodes' reports, by node name.
@@ -44,12 +47,14 @@ public struct ClusterView: Sendable {
     earlierTenures: [String: EarlierTenure] = [:], closedPorts: Set<ClosedPortWatch.Standby> = [], wallClock: Duration
   ) {
     let cluster = ClusterReports(local, peerReports: reports, wallClock: wallClock)
+    let nodeProblems = NodeDiagnosis(cluster: cluster).problems
     let diagnoses = local.elections.map { election in
       AddressDiagnosis(
         cluster: cluster, election: election,
-        location: AddressLocator(of: election, in: cluster, closedPorts: closedPorts).location)
+        location: AddressLocator(of: election, in: cluster, closedPorts: closedPorts, nodeProblems: nodeProblems)
+          .location)
     }
-    let problems = diagnoses.flatMap(\.problems) + NodeDiagnosis(cluster: cluster).problems
+    let problems = diagnoses.flatMap(\.problems) + nodeProblems
     let anHourAgo = (wallClock - .seconds(3600)).timestamp()
     let recentMoves = Dictionary(grouping: history.filter { $0.isMove && $0.time >= anHourAgo }, by: \.virtualRouter)
     let addresses = diagnoses.map { diagnosis -> AddressSummary in
@@ -63,6 +68,7 @@ public struct ClusterView: Sendable {
     summary = ClusterSummary(
       problems: problems.oneForEachCause, addresses: addresses, awaitedNodes: cluster.awaitedNodes,
       uncheckedNodes: cluster.uncheckedNodes)
+    for diagnosis in diagnoses { handoverRisks[diagnosis.election.vrid] = diagnosis.location.risks }
   }
 
   /// Whether a node of the cluster file does not answer.

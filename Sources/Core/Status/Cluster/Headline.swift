@@ -34,8 +34,10 @@ struct Headline {
   /// `; no standby is ready`. Empty if each held address has a ready standby, or may have one.
   private var standbyClause: String {
     let exposed = summary.addresses.filter { address in
-      // A closed port does not change the order of succession, so a ready standby may follow that successor.
-      let hasClosedSuccessor = summary.problems.contains { $0.kind == .closedPort && $0.node == address.next }
+      // These problems do not change the order of succession, so a ready standby may follow that successor.
+      let hasClosedSuccessor = summary.problems.contains { problem in
+        problem.kind == .closedPort ? problem.node == address.next : problem.kind == .noIPContact
+      }
       let mayHaveStandby = address.isReady || address.successor.isUnknown || hasClosedSuccessor
       return !address.holders.isEmpty && !mayHaveStandby
     }

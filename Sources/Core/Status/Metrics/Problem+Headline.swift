@@ -53,6 +53,7 @@ extension Problem {
     case .notSent: "\(node) cannot send advertisements"
     case .oneWay where isAboutReceivingNothing: "\(node) receives no packets"
     case .oneWay: "advertisements do not reach \(subject ?? node)"
+    case .noIPContact: "no IP packets pass between \(subject ?? "two nodes")"
     case .unmanagedAddress: "another program has added \(address) on \(node)"
     case .misplacedAddress: "\(subject ?? address) uses the wrong interface on \(all)"
     case .addressConflict: "another host claims \(address)"

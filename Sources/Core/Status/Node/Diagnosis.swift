@@ -165,7 +165,27 @@ public struct Diagnosis {
     // Report members that miss this node's hellos only if there is no one-way link, which describes the fault better.
     let deafness = links.isEmpty ? deafMemberProblems : []
     let claims = node.claims.sorted(node.members).map(\.claim.problem)
-    return silence + conflicts + links + deafness + mismatches + claims + duplicateOwnAddressProblems
+    return silence + conflicts + (links.isEmpty ? [] : missingIPContacts) + links + deafness + mismatches + claims
+      + duplicateOwnAddressProblems
+  }
+
+  /// A problem for each link between this node and a member on which only Ethernet frames reach the standby.
+  private var missingIPContacts: [Problem] {
+    let members = node.members.filter { $0.isConfigured && $0.isAlive(at: now) }
+    let links = node.routers.flatMap { $0.oneWayLinks(among: node.members, at: now) }.filter { $0.cause == .unknown }
+    return links.uniqued.compactMap { link in
+      guard let member = members.first(where: { [link.from, link.to].contains($0.node) }) else { return nil }
+      let arriving = link.to == member.node ? member.paths.outgoing : Set(member.transports(at: now))
+      guard arriving == [.ethernet] else { return nil }
+      let reachesThirdNode = members.contains {
+        $0.paths.outgoing.contains(.udp) && $0.transports(at: now).contains(.udp)
+      }
+      var problem = Problem(
+        reachesThirdNode ? .isolatedPeer : .noIPContact, subject: link.to,
+        "no IP packets pass from \(link.from) to \(link.to)")
+      problem.peer = link.from
+      return problem
+    }
   }
 
   /// A problem for each member that does not receive this node's messages. A member with a different key is left out,

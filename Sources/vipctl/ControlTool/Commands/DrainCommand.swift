@@ -12,7 +12,8 @@ struct DrainCommand: AsyncParsableCommand {
     commandName: "drain",
     abstract: "Move this node's addresses to other nodes, and hold them only if no other node can.",
     discussion: """
-      This node serves until another one takes over. If none does, this command fails, and the node is not drained. With `verify` \
+      This node serves until another one takes over. If none does, this command fails, and the node is not drained. It also \
+      refuses a successor about whose closed port or lost IP packets `vipctl status` warns. With `verify` \
       in the cluster file, it also reports whether the new holder responds. A drain survives a restart of vipd. Without --for, it ends when the host boots.
 
       With `connections: keep` in the cluster file, open TCP connections continue here, and `vipctl drain --wait && reboot` breaks \

@@ -49,6 +49,7 @@ struct DaemonFindings: Sendable {
   private func explains(_ finding: Problem, _ problem: Problem) -> Bool {
     switch problem.kind {
     case .peerMismatch: Self.mismatchKinds.contains(finding.kind)
+    case .noIPContact: finding.kind == .firewall
     case .oneWay where problem.node == nil: [.oneWay, .firewall].contains(finding.kind)
     case .severalHolders: finding.kind == .splitBrain
     case _ where isOnOtherNode(problem): false
@@ -98,6 +99,7 @@ struct DaemonFindings: Sendable {
     case .stateDisk: "failover works without it, but a drained node may take the address back after a restart"
     case .failedScript: "its work may be incomplete"
     case .cutOff: "the others cannot reach this node"
+    case .noIPContact: "clients may not reach the node at fault, and the election ignores that"
     case .closedPort: "the election ignores this, so the address may still move there"
     case .unreadyStandby: "if the holder fails now, clients may get no answer"
     case .silentNode, .stoppedNode, .plainVRRP: "it may not take over if the holder fails"
