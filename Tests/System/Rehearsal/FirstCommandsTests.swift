@@ -99,7 +99,7 @@ struct FirstCommandsTests {
 
   /// The beginning of a shell line on a machine that lacks all packages, and whose apt has a broken source.
   private var brokenApt: String {
-    "mount -t tmpfs x /usr/sbin; " + stub("dpkg-query", "exit 1")
+    "{ [ -L /usr/sbin ] || mount -t tmpfs x /usr/sbin; }; " + stub("dpkg-query", "exit 1")
       + stub("apt-get", #"echo apt-get "$@" >&2; [ $1 != update ]"#)
   }
 
@@ -119,7 +119,7 @@ struct FirstCommandsTests {
 
   @Test("Without apt, only what is really missing is reported")
   func withoutApt() async throws {
-    let tools = stub("curl", "") + "for p in bash id uname; do ln -s $(command -v $p) /run/bin; done; "
+    let tools = stub("curl", "") + "for p in bash id uname setpriv perl; do ln -s $(command -v $p) /run/bin; done; "
     let command = "PATH=/run/bin Packaging/scripts/dependencies unit"
     #expect(try await run(tools + command).output.contains("install the equivalents of: openssl)"))
     #expect(try await run(tools + stub("openssl", "") + command).status.isSuccess)

@@ -89,7 +89,7 @@ struct RehearseCommand: AsyncParsableCommand {
     run.faults = Set(only)
     run.runs = runs
     run.keep = keep
-    run.requiresPassingChecks = file == Self.example
+    run.requiresPassingChecks = Set([file, Self.example].map { try? Files.absolutePath($0) }).count == 1
     defer { progress.end() }
     return try await Interruption.cancelling { [self, run] in
       try await run.perform { report in

@@ -66,7 +66,7 @@ struct InitCommand: AsyncParsableCommand {
   func run() async throws {
     let file = try validFile()
     try writeFiles(file)
-    for paragraph in [verifyNotes(for: file), timingNotes] where !paragraph.isEmpty {
+    for paragraph in [verifyNotes(for: file), timingNotes(for: file)] where !paragraph.isEmpty {
       Terminal.write("\n" + paragraph.joined(separator: "\n") + "\n")
     }
     Terminal.write(await remainingSteps(for: file.nodes))
@@ -129,7 +129,7 @@ struct InitCommand: AsyncParsableCommand {
     guard let port = file.verifiedPort else {
       let limit =
         "The file has no `verify`, so vipd will not notice if clients cannot reach the holder, for example after a wrong firewall rule."
-      return file.nodes.count < 2
+      return !file.canVerify
         ? [limit] : [limit, "To cover that, enable `verify` with the TCP port that your clients use."]
     }
     let caveat =
@@ -146,7 +146,8 @@ struct InitCommand: AsyncParsableCommand {
     ]
   }
 
-  private var timingNotes: [String] {
+  private func timingNotes(for file: StarterFile) -> [String] {
+    guard file.nodes.count >= 2 else { return [] }
     var notes: [String] = []
     if traefik != nil || check.contains(where: { $0.kind == "http" }) {
       notes.append("HTTP checks wait 2 s for a response, so a hung service is replaced after about 4.5 s.")
@@ -154,7 +155,8 @@ struct InitCommand: AsyncParsableCommand {
     if traefik != nil, !keepConnections {
       notes += [
         "An update of Traefik resets open connections, and a dead host is replaced after 3 s.",
-        "--keep-connections improves both, unless your network filters source addresses, as most clouds do.",
+        "To improve both, delete the file, and run this again with --keep-connections.",
+        "Do not do that if your network filters source addresses, as most clouds do.",
       ]
     }
     return notes

@@ -27,11 +27,14 @@ struct StarterFile {
 
   var text: String { (linesUpToTrack + verifyLines + connectionLines).joined(separator: "\n") + "\n" }
 
+  /// Whether there is a standby, and an address that it would try.
+  var canVerify: Bool { nodes.count >= 2 && !address.ip.isLinkLocal }
+
   /// The port for `verify`; nil if there is no standby, or if the clients' port is unknown.
   ///
   /// Only 80 and 443 count. Another checked port may be an admin port, which stays reachable while clients get nothing.
   var verifiedPort: UInt16? {
-    guard nodes.count >= 2, !address.ip.isLinkLocal else { return nil }
+    guard canVerify else { return nil }
     if traefikService != nil { return 443 }
     let draft = ClusterFile.parse(text: linesUpToTrack.joined(separator: "\n"), fileName: "")
     let services = draft.configuration?.trackers.compactMap(\.kind.target) ?? []
