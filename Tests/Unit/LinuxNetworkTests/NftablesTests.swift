@@ -15,7 +15,7 @@ import Testing
     }
   }
 
-  @Test("Only the end of a connection needs a command that reads other programs' elements")
+  @Test("Ordinary updates need no command that reads other programs' elements")
   func elementCommands() {
     let address = ip("10.0.10.39")
     let keeper = ip("10.0.10.31")
@@ -25,15 +25,37 @@ import Testing
     busy.elsewhere = [ClientConnection(from: (ip("10.0.10.250"), 50_000), to: (address, 80)): keeper]
     let table = RuleScript(family: .ipv4, name: "test")
     let pause = ResetPauseScript(family: .ipv4, name: "test").update(to: [address: .seconds(1)])
-    for script in [table.update(from: nil, to: busy), table.update(from: busy, to: busy), pause] {
+    for script in [
+      table.update(from: nil, to: busy), table.update(from: busy, to: busy), table.update(from: busy, to: idle), pause,
+    ] {
       #expect(script.contains("elements = ") && !script.contains(" element "))
     }
-    #expect(table.update(from: busy, to: idle).contains("delete element"))
   }
 
-  @Test("The thread rests only after an expensive script, and then for as long")
+  @Test(
+    "Elements are deleted one by one only from an incomplete or a long list",
+    arguments: [(1000, true, false), (1001, true, true), (1, false, true)])
+  func deletion(remaining: Int, isComplete: Bool, deletes: Bool) {
+    func rules(count: Int) -> ConnectionRules {
+      var rules = ConnectionRules(lease: .seconds(4))
+      rules.isComplete = isComplete
+      for port in 1...UInt16(count) {
+        let connection = ClientConnection(from: (ip("10.0.10.250"), port), to: (ip("10.0.10.39"), 80))
+        rules.here.insert(connection)
+        rules.elsewhere[connection] = ip("10.0.10.31")
+      }
+      return rules
+    }
+    let script = RuleScript(family: .ipv4, name: "test").update(
+      from: rules(count: remaining + 1), to: rules(count: remaining))
+    #expect(script.ranges(of: "delete element").count == (deletes ? 3 : 0))
+    #expect(script.ranges(of: "10.0.10.250").count == 3 * (deletes ? 1 : remaining))
+  }
+
+  @Test("The thread rests only after an expensive script, for as long, and at most half a second")
   func rest() {
     #expect(NftablesSession.rest(after: .milliseconds(100)) == nil)
     #expect(NftablesSession.rest(after: .milliseconds(101)) == .milliseconds(101))
+    #expect(NftablesSession.rest(after: .seconds(4)) == .milliseconds(500))
   }
 }

@@ -10,8 +10,10 @@ final class NftablesSession {
   private var context: OpaquePointer?
 
   /// How long the thread sleeps after a script that has used this much CPU time. It is a real-time thread, which would
-  /// otherwise starve the host's services.
-  static func rest(after cpuTime: Duration) -> Duration? { cpuTime > .milliseconds(100) ? cpuTime : nil }
+  /// otherwise starve the host's services. The rest is limited, because the rules' lease runs out meanwhile.
+  static func rest(after cpuTime: Duration) -> Duration? {
+    cpuTime > .milliseconds(100) ? min(cpuTime, .milliseconds(500)) : nil
+  }
 
   /// Performs a script completely or not at all.
   func run(_ script: String, isDryRun: Bool = false) throws(HostNetworkFailure) {

@@ -253,6 +253,7 @@ struct RuleScript {
         set(.forwarded).adding(forwarded) + set(.forwarded).deleting(keepers.keys.map(\.description))
       }
     let carriers = inFamily(new.interfaces).map { address, name in "\(address) . \"\(name)\" \(lease)" }
+    let oldElsewhere = old?.elsewhere ?? [:]
     let oldHere = old?.here ?? []
     return [
       forwardedRemoval,
@@ -263,20 +264,41 @@ struct RuleScript {
       set(.kept).replacingAll(with: inFamily(new.kept).keys.map { address in "\(address) \(lease)" }),
       set(.carriers).replacingAll(with: carriers),
       set(.own).replacingAll(with: ownAddresses.map(\.description)),
-      set(.here).deleting(oldHere.subtracting(new.here).compactMap(element)),
-      set(.here).adding(new.here.subtracting(oldHere).compactMap(element)),
-      updateElsewhere(from: old?.elsewhere ?? [:], to: new.elsewhere),
+      update(.here, from: oldHere, to: new.here, isComplete: new.isComplete),
+      update(.listed, from: Set(oldElsewhere.keys), to: Set(new.elsewhere.keys), isComplete: new.isComplete),
+      updateElsewhere(from: oldElsewhere, to: new.elsewhere, isComplete: new.isComplete),
     ].joined()
   }
 
-  private func updateElsewhere(from old: [ClientConnection: IPAddress], to new: [ClientConnection: IPAddress]) -> String
+  private func update(_ name: SetName, from old: Set<ClientConnection>, to new: Set<ClientConnection>, isComplete: Bool)
+    -> String
   {
-    let removed = old.filter { connection, hop in new[connection] != hop }.keys.compactMap(element)
-    let added = new.filter { connection, hop in old[connection] != hop }.compactMap { connection, hop in
-      element(connection).map { key in (key: key, entry: "\(key) : \(hop)") }
+    let removed = old.subtracting(new).compactMap(element)
+    if !removed.isEmpty, canReplace(with: new, isComplete: isComplete) {
+      return set(name).replacingAll(with: new.compactMap(element))
     }
-    return set(.elsewhere).deleting(removed) + set(.listed).deleting(removed)
-      + set(.elsewhere).adding(added.map(\.entry)) + set(.listed).adding(added.map(\.key))
+    return set(name).deleting(removed) + set(name).adding(new.subtracting(old).compactMap(element))
+  }
+
+  private func updateElsewhere(
+    from old: [ClientConnection: IPAddress], to new: [ClientConnection: IPAddress], isComplete: Bool
+  ) -> String {
+    func entries(_ hops: [ClientConnection: IPAddress]) -> [String] {
+      hops.compactMap { connection, hop in element(connection).map { key in "\(key) : \(hop)" } }
+    }
+    let removed = old.filter { connection, hop in new[connection] != hop }.keys.compactMap(element)
+    if !removed.isEmpty, canReplace(with: new.keys, isComplete: isComplete) {
+      return set(.elsewhere).replacingAll(with: entries(new))
+    }
+    let added = new.filter { connection, hop in old[connection] != hop }
+    return set(.elsewhere).deleting(removed) + set(.elsewhere).adding(entries(added))
+  }
+
+  /// Whether to write a set anew, and so avoid ``NamedSet/deleting(_:)``. An incomplete list lacks the elements that
+  /// an earlier vipd has added, and a long one takes longer to write than to change.
+  private func canReplace(with remaining: some Sequence<ClientConnection>, isComplete: Bool) -> Bool {
+    let maxElements = 1000
+    return isComplete && remaining.count { $0.address.family == family } <= maxElements
   }
 
   private func inFamily<Value>(_ all: [IPAddress: Value]) -> [IPAddress: Value] {
