@@ -162,6 +162,8 @@ extension Problem.Kind {
   /// vipd runs only for labels, and no service has one.
   public static let noLabel: Self = "no_label"
   public static let stoppedNode: Self = "stopped_node"
+  /// Another node's vipd has restarted ten times within a minute, and last less than a minute ago.
+  public static let crashLoop: Self = "crash_loop"
   /// Another node's clock differs from this host's.
   public static let clockSkew: Self = "clock_skew"
 }

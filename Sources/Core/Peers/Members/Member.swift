@@ -33,6 +33,7 @@ public struct Member: Sendable {
   var clock = MemberClock()
   public internal(set) var paths = MemberPaths()
   public internal(set) var status = MemberStatus()
+  public internal(set) var restarts = Restarts()
   /// The last authentic envelope from the member, which is stored to recognize duplicates without decrypting them.
   var lastEnvelope: (bytes: [UInt8], stamp: PeerMessage.Stamp)?
   /// When this node sent the latest hello that the member has received.

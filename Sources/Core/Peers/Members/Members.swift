@@ -219,6 +219,7 @@ extension Members {
     let isOnFirstNetwork = interface == all[index].interfaceIndex
     let wasAlive = all[index].isAlive(at: now)
     let isNewIncarnation = message.stamp.incarnation != all[index].clock.incarnation
+    let isRestart = isNewIncarnation && all[index].clock.incarnation != nil
     // Record this before checking that the hello is recent. A member that lacks this node's key has no stamp to echo,
     // so its hellos may never pass that check.
     if hello.lacksKey { all[index].lackedOwnKeyAt = now }
@@ -230,6 +231,7 @@ extension Members {
     }
 
     unansweredSince = nil
+    if isRestart { all[index].restarts.record(at: now) }
     if isOnFirstNetwork { setHardwareAddress(hello.hardwareAddress, of: index) }
     let isFirstContact = !all[index].runsVipd
     if isFirstContact || hello.transports != all[index].paths.outgoing { changes.isChannelNew = true }

@@ -81,10 +81,11 @@ public struct AlertMessage: Codable, Sendable, Hashable {
 
 extension ClusterView {
   /// Whether this node sends alerts. It defers to any live node that is listed earlier in the configuration, has the
-  /// same configuration, and can deliver alerts.
+  /// same configuration, is not in a crash loop, and can deliver alerts.
   public var isAlertSender: Bool {
     let earlierNodes = cluster.liveNodes.prefix { $0.name != cluster.local.name }
-    return !earlierNodes.map(\.known.report).contains { report in
+    let stableNodes = earlierNodes.filter { cluster.local.peer($0.name)?.isInCrashLoop != true }
+    return !stableNodes.map(\.known.report).contains { report in
       let canDeliver = !report.health.problems.contains { $0.kind == .failedAlert }
       return canDeliver && report.digest == cluster.local.report.digest
     }

@@ -5,7 +5,7 @@ import TextOutput
 struct Headline {
   /// The problems that keep a node from taking over, with causes before their effects.
   private static let nodeFaults: [Problem.Kind] = [
-    .silentNode, .stoppedNode, .firewall, .nodeAddress, .blocked, .tracker, .demoted, .drainedNode,
+    .silentNode, .stoppedNode, .crashLoop, .firewall, .nodeAddress, .blocked, .tracker, .demoted, .drainedNode,
   ]
   /// The problems that put an address in doubt.
   private static let doubts: [Problem.Kind] = [
@@ -35,10 +35,11 @@ struct Headline {
   private var standbyClause: String {
     let exposed = summary.addresses.filter { address in
       // These problems do not change the order of succession, so a ready standby may follow that successor.
-      let hasClosedSuccessor = summary.problems.contains { problem in
-        problem.kind == .closedPort ? problem.node == address.next : problem.kind == .noIPContact
+      let hasRiskySuccessor = summary.problems.contains { problem in
+        guard let next = address.next else { return false }
+        return problem.kind == .noIPContact || (problem.kind == .closedPort && problem.node == next)
       }
-      let mayHaveStandby = address.isReady || address.successor.isUnknown || hasClosedSuccessor
+      let mayHaveStandby = address.isReady || address.successor.isUnknown || hasRiskySuccessor
       return !address.holders.isEmpty && !mayHaveStandby
     }
     guard let first = exposed.first else { return "" }

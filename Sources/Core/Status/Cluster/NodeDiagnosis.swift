@@ -12,7 +12,15 @@ struct NodeDiagnosis {
 
   /// The problems of all nodes, or only those of this node while it is cut off.
   var problems: [Problem] {
-    cluster.isCutOff ? cutOffProblems : cluster.nodeNames.flatMap(problems(of:)) + differentFiles
+    cluster.isCutOff ? cutOffProblems : crashLoops + cluster.nodeNames.flatMap(problems(of:)) + differentFiles
+  }
+
+  private var crashLoops: [Problem] {
+    cluster.local.peers.filter(\.isInCrashLoop).map { peer in
+      Problem(
+        .crashLoop, node: peer.name, "vipd keeps restarting, so its health checks may not move an address",
+        advice: "`journalctl --unit vipd` there shows why")
+    }
   }
 
   private var ownName: String { cluster.local.name }

@@ -36,6 +36,7 @@ extension Problem {
     case .closedPort: "\(subject ?? "the port") is closed on \(all)"
     case .silentNode: "\(all) \(nodes.count > 1 ? "do" : "does") not answer"
     case .stoppedNode: "vipd is stopped on \(all)"
+    case .crashLoop: "vipd keeps restarting on \(all)"
     case .plainVRRP: "no vipd messages arrive from \(all)"
     case .unheardNode: "\(subject ?? "another node") receives no vipd messages from \(node)"
     case .label: "Docker or a label needs attention on \(all)"

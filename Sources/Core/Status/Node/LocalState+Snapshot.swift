@@ -99,7 +99,8 @@ extension StatusSnapshot {
     return PeerState(
       name: name, address: addresses[0], contact: contact, hasKeyMismatch: hasKeyMismatch,
       lastAdvertisement: lastHeard.map { now - $0 }, report: member.flatMap(encodedReport(of:)),
-      isReportAwaited: member?.isStatusAwaited(at: now) == true)
+      isReportAwaited: member?.isStatusAwaited(at: now) == true,
+      isInCrashLoop: member?.restarts.isCrashLoop(at: now) == true)
   }
 
   private func contact(with member: Member) -> PeerState.Contact {

@@ -85,6 +85,7 @@ public struct PeerState: Sendable {
   public var report: EncodedReport?
   /// Whether ``report`` is missing, but not overdue yet.
   var isReportAwaited = false
+  var isInCrashLoop = false
 
   /// A member's report, as the channel between nodes has received it.
   public struct EncodedReport: Sendable, Hashable {
