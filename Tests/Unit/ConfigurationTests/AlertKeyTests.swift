@@ -5,7 +5,7 @@ import Testing
 struct AlertKeyTests {
   @Test(arguments: [
     ("{http: {url: 'https://ntfy.sh/topic', body: '${status}'}}", "changes of the status go to ntfy.sh\n"),
-    ("{http: {url: 'htps://a/b'}}", "not 'htps://…'"),
+    ("{http: {url: 'htps://a/b'}}", "not 'htps://a/b'"),
     ("{run: [./mail]}", "not './mail'"),
     ("{run: [/bin/mail], when: active}", "unknown key 'when'"),
     ("{run: [/bin/mail], retry: true}", "unknown key 'retry'"),
@@ -32,16 +32,30 @@ struct AlertKeyTests {
   }
 
   @Test(
-    "An error does not repeat the URL of an alert or a hook",
+    "A logged error repeats no value and no unknown key of an alert or a hook",
     arguments: [
       "[{http: {url: 'htps://ntfy.sh/s3cret'}}]", "[{http: {url: ntfy.sh/s3cret}}]", "[{http: {url: s3cret}}]",
       "[{http: {url: 'https://ntfy.sh:s3cret'}}]", "[{http: {url:https://ntfy.sh/s3cret}}]",
       "[{http: 'https://ntfy.sh/s3cret'}]", "['https://ntfy.sh/s3cret']", "'https://ntfy.sh/s3cret'",
+      "[{http: {secret: s3cret}}]", "[{http: {headers: 'Authorization: Bearer s3cret'}}]", "[{s3cret}]",
+      "[{http: {headers: {Bearer s3cret}}}]", "[{http: {headers: {s3cret}}}]", "[{s3cret: 1, s3cret: 2}]",
+      "[{http: {url: 'https://a/${s3cret}'}}]", #"[{run: ["curl -H 'a' s3cret"]}]"#, "[{run: curl s3cret}]",
+      "[{http: {secret: {credential: 'a/s3cret'}}}]", "[{user: 'a s3cret'}]",
     ])
   func mistypedURL(value: String) {
     for text in ["alerts: \(value)", "virtual_routers: [{notify: \(value)}]"] {
       let log = ClusterFile.parse(text: text, fileName: "f").diagnostics.map(\.description).joined()
-      #expect(log.contains("…' (hidden") && !log.contains("s3cret"), "\(log)")
+      #expect(log.contains("'…'") && !log.contains("s3cret"), "\(log)")
     }
+  }
+
+  @Test("A logged error keeps its position and its hint, and errors in other sections keep their quotations")
+  func position() {
+    let text = "alerts: [{http: {ulr: s3cret}}]\ncontrl: {}\n" + clusterFile()
+    #expect(
+      ClusterFile.parse(text: text, fileName: "f").diagnostics.map(\.description) == [
+        "f:1:18: error: unknown key '…' (did you mean 'url'?)",
+        "f:2:1: error: unknown key 'contrl' (did you mean 'control'?)",
+      ])
   }
 }

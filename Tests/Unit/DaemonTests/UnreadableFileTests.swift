@@ -12,7 +12,7 @@ import Testing
 
 /// Cluster files and keys that vipd cannot read.
 @Suite(.usesRealTime) struct UnreadableFileTests {
-  @Test("A reload names vipd's user only if a permission is missing")
+  @Test("A reload says how to repair the owner only if a permission is missing")
   func reloadAdvice() {
     do throws(UnreadableFile) {
       _ = try ClusterFile.bytes(ofFileAt: "/nonexistent/vipd.yaml")
@@ -21,7 +21,7 @@ import Testing
       #expect(LoadFailure(clusterFile: error).description == error.description)
       var denied = error
       denied.code = EACCES
-      #expect(LoadFailure(clusterFile: denied).description.hasSuffix("the user that vipd runs as)"))
+      #expect(LoadFailure(clusterFile: denied).description.hasSuffix("chmod 640 /nonexistent/vipd.yaml`)"))
     }
   }
 

@@ -10,6 +10,11 @@ public enum ClusterFile {
   /// The size limit of a file, in bytes. A larger file is an error.
   public static let maxSize = YAMLParser.maxBytes
 
+  /// The command that lets vipd and its helpers read a cluster file, and that lets the root helper trust it.
+  public static func repair(_ path: String) -> String {
+    "`chown root:vipd \(path.shellWord) && chmod 640 \(path.shellWord)`"
+  }
+
   /// The result of reading a file.
   public struct Outcome: Sendable {
     /// The path that the caller gave.
@@ -56,9 +61,11 @@ public enum ClusterFile {
     var followsSwarm = false
     var controlSocket: String?
     var validTrackers: [ClusterConfiguration.Tracker] = []
+    var secrets = SecretSections()
     var digestInput = bytes
     do {
       var root = try YAMLParser.parse(source, diagnostics: &diagnostics)
+      secrets = SecretSections(of: root)
       followsSwarm = root.followsSwarm
       controlSocket = root["control"]?["socket"]?.text
       validTrackers = root["trackers"].map(ClusterConfiguration.Tracker.readValid) ?? []
@@ -71,7 +78,7 @@ public enum ClusterFile {
     } catch {
       diagnostics.all += (error as? Diagnostics)?.all ?? []
     }
-    let found = diagnostics.all.map { completed($0, fileName: fileName, source: source) }
+    let found = diagnostics.all.map { completed(secrets.concealing($0), fileName: fileName, source: source) }
     // Sorting is stable: at the same position, diagnostics stay in the order in which they were found.
     return Outcome(
       fileName: fileName, configuration: configuration, diagnostics: found.sorted { $0.position < $1.position },

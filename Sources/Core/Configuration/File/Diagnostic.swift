@@ -16,6 +16,8 @@ public struct Diagnostic: Sendable, Hashable {
   public var position: SourcePosition
   /// What is wrong, in one sentence.
   public var message: String
+  /// What the log gets in place of a `message` that may quote a secret.
+  var concealedMessage: String?
   /// More lines, for example the arithmetic behind a warning.
   public var details: [String] = []
   /// How to fix the mistake.
@@ -40,7 +42,7 @@ public struct SourcePosition: Sendable, Hashable, Comparable {
 extension Diagnostic: CustomStringConvertible {
   /// One line for a log: `file:line:column: error: message (hint)`.
   public var description: String {
-    let text = "\(file):\(line):\(column): \(severity.rawValue): \(message)"
+    let text = "\(file):\(line):\(column): \(severity.rawValue): \(concealedMessage ?? message)"
     guard let hint else { return text }
     return "\(text) (\(hint))"
   }

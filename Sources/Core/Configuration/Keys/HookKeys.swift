@@ -89,9 +89,9 @@ extension Format<[ClusterConfiguration.Program]> {
     return Format { node in
       // A list that begins with a text is one command with its arguments.
       if case .sequence(let elements) = node.content, elements.first?.text == nil {
-        return try node.readHidingURLs(list.read)
+        return try list.read(node)
       }
-      return [try node.readHidingURLs(program.read)]
+      return [try program.read(node)]
     } write: { programs in
       list.write(programs)
     }

@@ -44,7 +44,7 @@ extension ClusterConfiguration {
         "alerts", example: #"[{http: {url: "https://ntfy.sh/my-cluster", body: "${status}"}}]"#,
         "A list of requests and programs. One node sends the cluster's status to each, 15 s after it has changed."
       ) { node, cluster in
-        cluster.alerts = try node.readHidingURLs { try $0.readElements(Program.alertKeys.read) }
+        cluster.alerts = try node.readElements(Program.alertKeys.read)
       },
       Key(
         "signing", example: "{keys: {1: {file: /etc/vipd/signing-key}}}",

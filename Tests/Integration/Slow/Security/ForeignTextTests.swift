@@ -102,7 +102,7 @@ struct ForeignTextTests {
       for outlet in outlets { #expect(!outlet.isEmpty && !outlet.contains("s3cret")) }
       #expect(try cluster["n2"].shell("cat /run/outlet").contains("proxy is not running here: “…”"))
       let log = cluster.logs()
-      #expect(log.contains("htps://") && !log.contains("s3cret-url"))
+      #expect(log.contains("'url' must be a URL") && !log.contains("s3cret-url"))
     }
   }
 

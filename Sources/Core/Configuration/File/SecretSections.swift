@@ -1,0 +1,57 @@
+/// The parts of a cluster file under `alerts` and `notify`, whose text must stay out of the log.
+///
+/// After a typing error, any value or key there may be a token or the URL of a webhook. So a logged error quotes only
+/// vipd's own words. `vipctl check` shows everything, because its user can read the file.
+struct SecretSections {
+  private typealias Request = ClusterConfiguration.Request
+
+  private static let ellipsis = "'…'"
+  private static let endOfFile = SourcePosition(line: .max, column: .max)
+  private static let sectionKeys = ["alerts", "notify"]
+  private static let ownWords = Set(
+    [
+      sectionKeys, ClusterConfiguration.Program.keys.keys.map(\.name), Request.keys.keys.map(\.name),
+      Request.Secret.keys.keys.map(\.name), ["active", "backup", "fault", "stop", "true", "false", "root: true"],
+    ].joined().map(\.quoted))
+
+  private var ranges: [Range<SourcePosition>] = []
+  /// The keys and values that an error at each position may quote.
+  private var texts: [SourcePosition: [String]] = [:]
+
+  init() {}
+
+  init(of root: YAMLNode) { collect(root, upTo: Self.endOfFile, isSecret: false) }
+
+  /// The diagnostic, with a message for the log if it is an error in one of the sections.
+  func concealing(_ diagnostic: Diagnostic) -> Diagnostic {
+    guard diagnostic.severity == .error, ranges.contains(where: { $0.contains(diagnostic.position) }) else {
+      return diagnostic
+    }
+    var message = diagnostic.message
+    // Whole texts go first, because they may contain quotation marks.
+    for text in texts[diagnostic.position] ?? [] where !Self.ownWords.contains(text.quoted) {
+      message.replace(text.quoted, with: Self.ellipsis)
+    }
+    var concealed = diagnostic
+    concealed.concealedMessage = message.replacing(#/(?<space>^| )(?<quotation>'.*?')(?=[ ,:;]|$)/#) { match in
+      Self.ownWords.contains(String(match.quotation)) ? match.0 : match.space + Self.ellipsis
+    }
+    return concealed
+  }
+
+  /// - Parameter end: where the next key or element after `node` begins.
+  private mutating func collect(_ node: YAMLNode, upTo end: SourcePosition, isSecret isInSection: Bool) {
+    let isSecret = isInSection || Self.sectionKeys.contains(node.key)
+    if isSecret, !isInSection { ranges.append(node.keyPosition..<max(end, node.keyPosition)) }
+    if isSecret {
+      texts[node.keyPosition, default: []].append(node.key)
+      if let text = node.text { texts[node.position, default: []].append(text) }
+    }
+    switch node.content {
+    case .sequence(let children), .mapping(let children):
+      let ends = children.dropFirst().map(\.keyPosition) + [end]
+      for (child, end) in zip(children, ends) { collect(child, upTo: end, isSecret: isSecret) }
+    case .scalar, .unusable: break
+    }
+  }
+}
