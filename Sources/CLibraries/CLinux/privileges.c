@@ -49,17 +49,18 @@ int file_rules_create(void) {
   return (int)syscall(SYS_landlock_create_ruleset, &rules, sizeof rules, 0);
 }
 
-void file_rules_allow(int rules, const char *path, bool may_write) {
+int file_rules_allow(int rules, const char *path, bool may_write) {
   struct landlock_path_beneath_attr rule = {.allowed_access = LANDLOCK_ACCESS_FS_READ_FILE, .parent_fd = open(path, O_PATH | O_CLOEXEC)};
   struct stat file;
-  if (fstat(rule.parent_fd, &file) != 0) return;
-  if (S_ISDIR(file.st_mode)) rule.allowed_access |= LANDLOCK_ACCESS_FS_READ_DIR;
+  if (rule.parent_fd < 0) return errno;
+  if (fstat(rule.parent_fd, &file) == 0 && S_ISDIR(file.st_mode)) rule.allowed_access |= LANDLOCK_ACCESS_FS_READ_DIR;
   if (may_write) {
     rule.allowed_access |=
         LANDLOCK_ACCESS_FS_WRITE_FILE | LANDLOCK_ACCESS_FS_REMOVE_FILE | LANDLOCK_ACCESS_FS_MAKE_REG | LANDLOCK_ACCESS_FS_MAKE_SOCK;
   }
-  syscall(SYS_landlock_add_rule, rules, LANDLOCK_RULE_PATH_BENEATH, &rule, 0);
+  int error = syscall(SYS_landlock_add_rule, rules, LANDLOCK_RULE_PATH_BENEATH, &rule, 0) == 0 ? 0 : errno;
   close(rule.parent_fd);
+  return error;
 }
 
 int file_rules_enforce(int rules) { return (int)syscall(SYS_landlock_restrict_self, rules, 0); }

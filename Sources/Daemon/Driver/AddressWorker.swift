@@ -300,9 +300,7 @@ func startThread(named name: String, priority: CInt, _ body: @escaping @Sendable
   let isCallerRealTime = is_real_time()
   let thread = HostThread(named: name) {
     // The VRRP thread handles signals.
-    var all = sigset_t()
-    sigfillset(&all)
-    pthread_sigmask(SIG_BLOCK, &all, nil)
+    clinux_block_nonfatal_signals()
     // LimitRTPRIO allows the new thread to request its own priority.
     if isCallerRealTime { HostThread.becomeRealTime(priority: priority) }
     body()

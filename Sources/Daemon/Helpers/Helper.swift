@@ -41,6 +41,7 @@ public struct Helper {
   /// - Returns: The process's exit status.
   public static func main(_ kind: HelperKind, source: ClusterSource) -> Int32 {
     _ = kind.name.withCString { prctl_int(PR_SET_NAME, UInt(bitPattern: $0)) }
+    clinux_report_crashes("\(kind.name) \(vipdVersion)")
     var helper = Helper(kind, source: source, socket: STDIN_FILENO)
     do throws(ControlFailure) {
       try Privileges.drop(for: kind, dockerSockets: helper.definitions.dockerSockets)

@@ -1,4 +1,5 @@
 import CLinux
+import Configuration
 import ControlAPI
 import Glibc
 import HostTools
@@ -110,6 +111,7 @@ extension Launcher {
     // Ctrl-C is for vipd, which needs its helpers while it stops.
     setsid()
     _ = "vipd-launcher".withCString { prctl_int(PR_SET_NAME, UInt(bitPattern: $0)) }
+    clinux_report_crashes("vipd-launcher \(vipdVersion)")
     _ = prctl_int(PR_SET_CHILD_SUBREAPER, 1)
     for name in ["NOTIFY_SOCKET", "WATCHDOG_USEC"] { unsetenv(name) }
     let staysRoot = allowsRoot && geteuid() == 0

@@ -1,4 +1,5 @@
 import CLinux
+import ControlAPI
 import Glibc
 import HostTools
 import Logging
@@ -18,24 +19,35 @@ enum Confinement {
   /// - Parameters:
   ///   - read: files that vipd reads again later.
   ///   - written: files that it changes.
-  static func apply(reading read: [String], writing written: [String], _ logger: Logger) {
+  /// - Throws: If the host is short of files or memory. A rule that is missing now would be missing for good.
+  static func apply(reading read: [String], writing written: [String], _ logger: Logger) throws(ControlFailure) {
+    let files = try read + read.map(resolved) + mappedFiles()
     let rules = file_rules_create()
     guard rules >= 0 else {
+      try rejectShortage(errno)
       // The kernel lacks Landlock or has it turned off, or an older systemd or Docker filters its system calls.
       return logger.notice("Landlock is not available, so vipd does not limit its own access to files")
     }
     defer { close(rules) }
     let credentials = Credentials.directory.map { [$0] } ?? []
-    let files = read + read.map(resolved) + mappedFiles
     let readable = systemPaths + credentials + files.map(directory)
-    for path in Set(readable) { file_rules_allow(rules, path, false) }
-    for path in written.map(directory) { file_rules_allow(rules, path, true) }
-    if file_rules_enforce(rules) != 0 { logger.warning("access to files is not limited: \(systemError(errno))") }
+    for path in Set(readable) { try rejectShortage(file_rules_allow(rules, path, false)) }
+    for path in written.map(directory) { try rejectShortage(file_rules_allow(rules, path, true)) }
+    guard file_rules_enforce(rules) != 0 else { return }
+    try rejectShortage(errno)
+    logger.warning("access to files is not limited: \(systemError(errno))")
+  }
+
+  private static func rejectShortage(_ code: CInt) throws(ControlFailure) {
+    if isShortage(code) { throw ControlFailure("cannot limit access to files: \(systemError(code))") }
   }
 
   /// This program and its libraries. libnftables, which is loaded later, is beside them.
-  private static var mappedFiles: [String] {
-    guard let mappings = SmallFile.text("/proc/self/maps") else { return [] }
+  private static func mappedFiles() throws(ControlFailure) -> [String] {
+    guard let mappings = SmallFile.text("/proc/self/maps") else {
+      try rejectShortage(errno)
+      return []
+    }
     return mappings.split(separator: "\n").compactMap { line in
       let isExecutable = line.contains(" r-xp ")
       guard isExecutable, let pathStart = line.firstIndex(of: "/") else { return nil }

@@ -50,7 +50,8 @@ public final class Daemon: Sendable {
   ///
   /// - Returns: The process's exit status. Errors have those of sysexits(3), for the service manager.
   public func run() -> Int32 {
-    reportingFailure { try operate(try assemble()) }
+    clinux_report_crashes("vipd \(vipdVersion)")
+    return reportingFailure { try operate(try assemble()) }
   }
 
   private func reportingFailure(_ body: () throws -> Int32) -> Int32 {
@@ -93,6 +94,7 @@ public final class Daemon: Sendable {
   }
 
   private func assemble() throws -> Parts {
+    try Privileges.protectMemory()
     try raiseDescriptorLimit()
     if let addresses = source.labelRangeStarts { try checkArguments(addresses) }
     Heap.returnLargeBuffers()
@@ -218,7 +220,7 @@ extension Daemon {
   {
     RealTime.request(logger)
     try Privileges.drop(to: identity)
-    Confinement.apply(
+    try Confinement.apply(
       reading: [source.path].compactMap(\.self) + KeyLocation.paths + (cluster?.signing?.files ?? []),
       writing: paths, logger)
     if identity.requiresSwitch, identity.name != "vipd" {
@@ -329,7 +331,8 @@ extension Daemon {
   private func warnOfUnreadableFile() {
     guard (try? source.outcome()) == nil else { return }
     logger.warning(
-      "\(source.name): not readable by the user that vipd runs as, so a reload will fail (chgrp vipd, chmod 0640)")
+      "\(source.name): not readable by the user that vipd runs as, so a reload will fail (\(ClusterFile.repair(source.name)))"
+    )
   }
 }
 

@@ -1,5 +1,6 @@
 import CLibcap
 import CLinux
+import Configuration
 import ControlAPI
 import Glibc
 import HostTools
@@ -50,12 +51,16 @@ enum Privileges {
   /// Drops all capabilities of a helper, except for the root helper. The helper gets vipd's group, to read the cluster
   /// file.
   static func drop(for helper: HelperKind, dockerSockets: [String]) throws(ControlFailure) {
-    guard helper != .root else { return }
+    guard helper != .root else { return try protectMemory() }
     let user = try identity(helper.name)
     var groups = try LocalGroups().groups(of: user.name) + [identity().group]
     if helper == .docker { groups += dockerSockets.compactMap(group(ofDockerSocket:)) }
     try drop(to: user, groups: groups, keeping: [], bounds: helper == .checks ? pingBounds : [])
-    // Scripts have the same user, and must not change this process's memory.
+  }
+
+  /// Forbids core dumps, which would contain the cluster key, and tracing by scripts that have the same user. Unlike a
+  /// limit on cores, this does not pass on to scripts.
+  static func protectMemory() throws(ControlFailure) {
     try attempt("forbid tracing", prctl_int(PR_SET_DUMPABLE, 0))
   }
 
@@ -92,6 +97,8 @@ enum Privileges {
     try keep(capabilities)
     try attempt("clear the ambient capabilities", prctl_int(PR_CAP_AMBIENT, UInt(PR_CAP_AMBIENT_CLEAR_ALL)))
     try attempt("set no_new_privs", prctl_int(PR_SET_NO_NEW_PRIVS, 1))
+    // A change of the user resets this.
+    try protectMemory()
   }
 
   private static func dropBounding(except kept: [cap_value_t]) throws(ControlFailure) {

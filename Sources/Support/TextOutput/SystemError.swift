@@ -11,3 +11,6 @@ public func systemError(_ code: CInt) -> String {
   guard let first = text.first, let second = text.dropFirst().first, second.isLowercase else { return text }
   return first.lowercased() + text.dropFirst()
 }
+
+/// Whether an `errno` means that descriptors or memory have run out, so that a later attempt may succeed.
+public func isShortage(_ code: CInt) -> Bool { [EMFILE, ENFILE, ENOMEM].contains(code) }

@@ -17,10 +17,10 @@ struct ReleaseTests {
     mkdir -p /run/clone/Packaging/scripts /run/clone/built /run/base/bin /run/base/usr/bin
     cd "$1"
     cp --parents .dockerignore Packaging/build Packaging/docker/Dockerfile Packaging/scripts/artifacts Packaging/scripts/toolchain Sources/Core/ControlAPI/Version.swift /run/clone
-    cp .build/packages/*.deb .build/packages/*.rpm .build/image/files.tar /run/clone/built
+    cp .build/packages/*.deb .build/packages/*.rpm .build/packages/*.debug .build/image/files.tar /run/clone/built
     cd /run/clone/Packaging/scripts
     echo '#!/bin/sh' | tee release deb rpm image
-    for kind in deb rpm; do echo "mkdir \\$1 && cp built/*.$kind \\$1" >>$kind; done
+    for kind in deb rpm; do echo "mkdir \\$1 && cp built/*.$kind built/*.debug \\$1" >>$kind; done
     echo 'mkdir $1 && tar -xf built/files.tar -C $1' >>image
     chmod +x *
     cd /run/base
@@ -51,9 +51,9 @@ struct ReleaseTests {
       )
 
       let verified = try shell("cd /run/release && sha256sum --check SHA256SUMS").split(separator: "\n")
-      let kinds = verified.map { line in line.firstMatch(of: /(\.deb|\.rpm|\.tar\.gz): OK$/)?.output.1
+      let kinds = verified.map { line in line.firstMatch(of: /(\.deb|\.debug|\.rpm|\.tar\.gz): OK$/)?.output.1
       }
-      #expect(Set(kinds) == [".deb", ".rpm", ".tar.gz"] && kinds.count == 3, "\(verified)")
+      #expect(Set(kinds) == [".deb", ".debug", ".rpm", ".tar.gz"] && kinds.count == 4, "\(verified)")
       _ = try shell("cmp /run/release/*.deb /run/clone/built/*.deb && cmp /run/release/*.rpm /run/clone/built/*.rpm")
 
       let version = try shell("\(Programs.beside("vipd").shellWord) --version")

@@ -73,7 +73,7 @@ struct FirstCommandsTests {
   @Test("On a Mac, the package is built with Docker, and the command says where it installs")
   func packageOnMac() async throws {
     let mac = stub("uname", "echo Darwin") + stub("swift", "echo Apple Swift version 6.3")
-    let docker = stub("docker", "cd /run/bin; echo package >vipd_1.deb; tar -c vipd_1.deb")
+    let docker = stub("docker", "cd /run/bin; echo package | tee vipd-1.debug >vipd_1.deb; tar -c vipd*")
     let result = try await run(mac + docker + "cd /run; /run/clone/Packaging/build")
     #expect(result.status.isSuccess && result.output.contains("/run/vipd_1.deb"), "\(result)")
     #expect(result.output.contains("with Debian 12, Ubuntu 22.04, and later releases"), "\(result)")

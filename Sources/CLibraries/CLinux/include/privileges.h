@@ -31,7 +31,8 @@ bool is_real_time(void);
 int file_rules_create(void);
 
 /// Allows a file, or everything below a directory, to be read. Does nothing if it does not exist.
-void file_rules_allow(int rules, const char *path, bool may_write);
+/// Returns 0, or the error number.
+int file_rules_allow(int rules, const char *path, bool may_write);
 
 /// Applies the rules permanently to the calling thread and its descendants.
 int file_rules_enforce(int rules);
