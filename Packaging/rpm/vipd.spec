@@ -47,8 +47,8 @@ can_read_key() {
 systemctl daemon-reload || :
 if [ "$1" -gt 1 ] && systemctl is-active --quiet vipd.service; then
   # A restart moves no address. The old version keeps running if the new one rejects the cluster file, or if
-  # the user vipd cannot read the file or a key, or if there is an edit that nobody has reloaded.
-  if vipctl check >/dev/null && can_read_key && vipctl reload --dry-run >/dev/null; then
+  # vipd or a helper cannot use the file or a key, or if there is an edit that nobody has reloaded.
+  if vipctl check --helpers >/dev/null && can_read_key && vipctl reload --dry-run >/dev/null; then
     systemctl restart vipd.service || :
   else
     echo "vipd: the old version is still running (restore any missing or unreadable file, follow vipctl doctor, then systemctl restart vipd)" >&2

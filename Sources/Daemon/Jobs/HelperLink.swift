@@ -1,3 +1,4 @@
+import Configuration
 import HostTools
 import Logging
 import NetworkTypes

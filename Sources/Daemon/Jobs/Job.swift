@@ -16,40 +16,6 @@ import RouterTypes
 import Status
 import VRRP
 
-/// The processes beside vipd. Each has other rights, and runs only while it has a job.
-public enum HelperKind: String, Sendable, Codable, CaseIterable {
-  /// Trackers and programs, without any privileges.
-  case checks
-  /// Requests to Docker. This helper starts no programs.
-  case docker
-  /// Programs and trackers with `root: true` or a `user`.
-  case root
-  /// The HTTP requests of `notify` and `alerts`. It starts no programs, so no script has the user that may read their
-  /// tokens.
-  case requests
-
-  /// The name of its process and of its systemd unit.
-  var name: String { "vipd-\(rawValue)" }
-
-  init(for tracker: ClusterConfiguration.Tracker) {
-    if tracker.user != nil {
-      self = .root
-    } else if tracker.kind.engineSocket != nil {
-      self = .docker
-    } else {
-      self = .checks
-    }
-  }
-
-  init(for program: ClusterConfiguration.Program) {
-    if program.request != nil {
-      self = .requests
-    } else {
-      self = program.user == nil ? .checks : .root
-    }
-  }
-}
-
 /// What vipd asks a helper to do until further notice. The names of cases and labels are JSON keys.
 enum Job: Codable, Sendable {
   /// Repeat a health check, and report its results.
@@ -169,22 +135,4 @@ struct JobMessage<Content: Codable & Sendable>: Codable, Sendable {
 struct JobHeader: Decodable, Sendable, Hashable {
   var id: String
   var serial: Int
-}
-
-extension ClusterConfiguration {
-  /// Whether anything in the file runs in the root helper.
-  var needsRoot: Bool {
-    if trackers.contains(where: { $0.user != nil }) { return true }
-    return (virtualRouters.flatMap(\.notify) + alerts).contains { $0.user != nil }
-  }
-
-  /// Whether `node` has a job for the root helper.
-  func needsRoot(on node: NodeName) -> Bool {
-    let ownRouters = virtualRouters(for: node)
-    let tracked = Set(ownRouters.flatMap(\.trackers).map(\.tracker))
-    if trackers.contains(where: { $0.user != nil && tracked.contains($0.name.rawValue) }) { return true }
-    let ownVRIDs = Set(ownRouters.map(\.vrid))
-    let hooks = virtualRouters.filter { ownVRIDs.contains($0.vrid) }.flatMap(\.notify)
-    return (hooks.filter { $0.runs(on: node) } + alerts).contains { $0.user != nil }
-  }
 }

@@ -1,3 +1,4 @@
+import Configuration
 import ConfigurationFiles
 import Glibc
 import TextOutput
@@ -23,10 +24,10 @@ struct LoadFailure: Error, CustomStringConvertible {
     if isMistake { description += " (\(fix))" }
   }
 
-  /// A cluster file that cannot be read. The advice names vipd's user, because `vipctl reload` shows it to another one.
+  /// A cluster file that cannot be read. The advice is not about the caller, who may run `vipctl reload` as root.
   init(clusterFile file: UnreadableFile) {
     if file.code == EACCES {
-      let fix = "it must be readable by the user that vipd runs as"
+      let fix = "vipd and its helpers must be able to read it: \(ClusterFile.repair(file.path))"
       self.init(reading: "\(file.path): cannot open", code: EACCES, fix: fix)
     } else {
       self.init(file.description, code: file.code)

@@ -147,7 +147,7 @@ final class Reloader {
 
   /// Throws if `file` has a job for a helper that cannot be started. Its checks would fail, and move the address.
   private func requireHelpers(for file: ClusterConfiguration) throws(ControlFailure) {
-    guard !allowsRoot, file.needsRoot(on: context.name) else { return }
+    guard !allowsRoot, file.helpers(on: context.name).contains(.root) else { return }
     throw ControlFailure(
       "\(source.name): vipd has given up root, because the file had no 'root' or 'user' at startup "
         + "(drain this node, and restart vipd as root)")

@@ -1,3 +1,4 @@
+import Configuration
 import Glibc
 import HostTools
 import ProblemTypes
@@ -26,9 +27,8 @@ struct RequiredFile: Sendable, Hashable {
 
   /// The warning after opening the file has failed with the `errno` `code`; nil if that says nothing about a restart.
   func problem(after code: CInt, startsAsRoot: Bool) -> Problem? {
-    let isShortage = [EMFILE, ENFILE, ENOMEM].contains(code)
     let isReadableAtStart = code == EACCES && startsAsRoot
-    guard !isShortage, !isReadableAtStart else { return nil }
+    guard !isShortage(code), !isReadableAtStart else { return nil }
 
     let isDeletedKey = kind == .clusterKey && code == ENOENT
     let consequence = isDeletedKey ? "a restart or a reload would drop the key" : "a restart would fail"
@@ -39,7 +39,7 @@ struct RequiredFile: Sendable, Hashable {
   }
 
   private var repair: String {
-    kind == .clusterFile ? "`chgrp vipd \(path) && chmod 640 \(path)`" : KeyLocation.repair(path)
+    kind == .clusterFile ? ClusterFile.repair(path) : KeyLocation.repair(path)
   }
 }
 

@@ -11,6 +11,8 @@ import Testbed
 import Testing
 import TextOutput
 
+@testable import ClusterSupport
+
 /// One test runs at a time. Where the kernel limits the real-time share of control groups, each booted host reserves a
 /// tenth of it, so all suites together can boot at most ten hosts at once.
 @Suite("Booted hosts with the package", .secondTier, .serialized)
@@ -37,6 +39,56 @@ struct BootedHostsTests {
       try expectPermissions(on: hosts[0])
       try await hang(hosts[0])
       try addRootCheck(on: hosts[0])
+    }
+  }
+
+  @Test("A crash leaves a backtrace that the contributing guide's command resolves to a line, and no core")
+  func crash() async throws {
+    try await withInstalledHosts(count: 1) { testbed, hosts, _ in
+      let pid = try hosts[0].unit("MainPID")
+      // These files belong to root only if the process cannot dump core. proc(5)
+      #expect(try hosts[0].must("stat", "--format", "%U", "/proc/\(pid)/mem") == "root\n")
+      try hosts[0].must("kill", "-ILL", pid)
+      try await eventually("systemd has restarted vipd") { try hosts[0].unit("NRestarts") == "1" }
+      try hosts[0].must("journalctl", "--sync")
+      let journal = try hosts[0].must("journalctl", "--unit", "vipd")
+      #expect(journal.contains("crashed with SIGILL") && journal.contains("status=4/ILL"), "\(journal)")
+
+      let guide = try String(contentsOfFile: "\(Repository.root)/.github/CONTRIBUTING.md", encoding: .utf8)
+      let command = try #require(guide.split(separator: "\n").first { $0.contains("| addr2line") })
+      let notes = try testbed.client.run("readelf", ["--notes", Programs.beside("vipd")]).output
+      let symbols = try Packages.find("-\(#require(notes.firstMatch(of: /Build ID: (\w+)/)).1).debug")
+      try testbed.client.write(journal, toRun: "crash.log")
+      let lines = try testbed.client.shell("cd /run; " + command.replacing(/vipd-\S+\.debug/, with: symbols.shellWord))
+      #expect(lines.contains(/EpollLoop\.swift:[1-9]/), "\(lines)")
+    }
+  }
+
+  @Test("An upgrade does not restart vipd while a helper could not use the cluster file")
+  func fileOwner() async throws {
+    try await withInstalledHosts(count: 1) { _, hosts, package in
+      let host = hosts[0]
+      func upgrade(after change: String) throws -> (hasRestarted: Bool, output: String) {
+        let pid = try host.unit("MainPID")
+        let output = try host.must("sh", "-c", "cd /etc/vipd && \(change) && dpkg --install \(package)")
+        return (try host.unit("MainPID") != pid, output)
+      }
+      let repair = "chown root:vipd /etc/vipd/vipd.yaml && chmod 640 /etc/vipd/vipd.yaml"
+      try host.must("chmod", "600", "/etc/vipd/vipd.yaml")
+      #expect(try host.run("vipctl", "reload").output.contains(repair))
+
+      let unreadable = try upgrade(after: "chown vipd vipd.yaml")
+      #expect(!unreadable.hasRestarted && unreadable.output.contains(repair), "\(unreadable)")
+      #expect(try host.run("vipctl", "doctor", "--listen", "0", "--json").output.contains("vipd-checks cannot read it"))
+      // Without a job for the root helper, the owner does not matter.
+      #expect(try upgrade(after: "chown vipd:vipd vipd.yaml && chmod 640 vipd.yaml").hasRestarted)
+
+      try host.must("sh", "-c", repair)
+      try addRootCheck(on: host)
+      let untrusted = try upgrade(after: "chown -R vipd:vipd .")
+      #expect(!untrusted.hasRestarted && untrusted.output.contains("vipd-root would refuse it"), "\(untrusted)")
+      #expect(untrusted.output.contains("`chown root /etc/vipd`, and `\(repair)`"), "\(untrusted)")
+      #expect(try upgrade(after: "chown root /etc/vipd && \(repair)").hasRestarted)
     }
   }
 

@@ -7,7 +7,7 @@ import NetworkTypes
 
 /// vipctl check: reports the errors in a cluster file, and summarizes what it does. Needs neither privileges nor a
 /// running vipd.
-struct CheckCommand: ParsableCommand {
+struct CheckCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "check",
     abstract: "Check cluster files, and summarize what they do.",
@@ -31,9 +31,13 @@ struct CheckCommand: ParsableCommand {
   @Flag(help: "Treat warnings as errors.")
   var strict = false
 
+  /// For the packages, which restart vipd only if its helpers could use the host's cluster file too.
+  @Flag(help: .private)
+  var helpers = false
+
   @OptionGroup var color: ColorOptions
 
-  func run() throws {
+  func run() async throws {
     var allAreValid = true
     let interfaces = HostInterface.all()
     let paths = files.isEmpty ? [ClusterFile.standardPath] : files
@@ -44,6 +48,7 @@ struct CheckCommand: ParsableCommand {
         let separator = index > 0 && !json ? "\n" : ""
         Terminal.write(separator + (json ? report.json() : report.text(color.style)))
         if files.isEmpty { warnIfNoNode(of: outcome, on: interfaces) }
+        if helpers, await !isUsableByHelpers(outcome, on: interfaces) { allAreValid = false }
         if report.exitCode(strict: strict) != 0 { allAreValid = false }
       } catch {
         Terminal.report(error.description)
@@ -51,6 +56,16 @@ struct CheckCommand: ParsableCommand {
       }
     }
     if !allAreValid { throw ExitCode.failure }
+  }
+
+  private func isUsableByHelpers(_ outcome: ClusterFile.Outcome, on interfaces: [HostInterface]) async -> Bool {
+    guard let configuration = outcome.configuration else { return false }
+    // With `nodes: swarm`, the file does not name this host.
+    let own = try? configuration.node(holding: Set(interfaces.flatMap(\.addresses).map(\.ip)))
+    let access = HelperAccess(configuration, on: own.map { [$0] } ?? configuration.nodes)
+    guard let problem = await access.unreadableFile() ?? access.untrustedFile else { return true }
+    Terminal.report("\(outcome.fileName): \(problem.sentence)")
+    return false
   }
 
   /// Warns if the host's own file has no node for this host, as with an example that was not edited.

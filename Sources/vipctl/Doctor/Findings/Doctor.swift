@@ -59,6 +59,11 @@ public struct Doctor: Sendable {
     findings += BondFindings(context: context).findings
     findings += ScriptFindings(context: context).findings
     findings += SecretFindings(context: context).findings
+    let isFileInQuestion = findings.contains { $0.subject == context.file.path }
+    if context.file.path == ClusterFile.standardPath, !isFileInQuestion {
+      let helpers = HelperAccess(context.configuration, on: [context.node])
+      if let problem = await helpers.unreadableFile() { findings.append(problem) }
+    }
     if let keepalived = await HostFindings.keepalived(beside: context) { findings.append(keepalived) }
     return findings
   }

@@ -1,10 +1,8 @@
-import CLinux
 import Configuration
 import Glibc
 import HostTools
 import Peers
 import ProblemTypes
-import Synchronization
 import TextOutput
 
 /// Whether vipd can read the cluster file and the cluster key, and whether check scripts can read a secret.
@@ -22,7 +20,7 @@ struct SecretFindings {
     return Problem(
       .clusterFile, isInUse ? .error : .warning, path, seen: "the user vipd cannot read it",
       why: "vipd's unit would not start with this file, and a reload would fail",
-      advice: "give it the group vipd and the mode 640, in a directory that this group may enter", fix: [])
+      advice: "\(ClusterFile.repair(path)), in a directory that the group vipd may enter", fix: [])
   }
 
   private var damagedKey: Problem? {
@@ -65,19 +63,5 @@ struct SecretFindings {
         advice: "give it the mode 600, and the owner \(tokens.contains(path) ? "vipd-requests" : "vipd")",
         fix: [])
     }
-  }
-
-  /// Whether the user can read the file. Nil if there is no such user, or if the doctor is not root. All of vipd's
-  /// processes are in the group vipd.
-  private func canRead(_ path: String, as user: String) -> Bool? {
-    guard let account = Account(named: user) else { return nil }
-    let groups = account.groups + [groupNumber("vipd") ?? account.group]
-    let result = Mutex<Bool?>(nil)
-    // A separate thread takes on the user's identity for file access, so that the rest of the doctor stays root.
-    HostThread(named: "vipd-as-user") {
-      guard clinux_access_files_as(account.id, account.group, groups, groups.count) else { return }
-      result.withLock { $0 = SmallFile.head(path, limit: 1) != nil }
-    }?.join()
-    return result.withLock { $0 }
   }
 }

@@ -1,0 +1,64 @@
+import CLinux
+import Configuration
+import Glibc
+import HealthChecks
+import HostTools
+import ProblemTypes
+import Synchronization
+import TextOutput
+
+/// Tests whether the helpers could use the host's cluster file after a restart.
+///
+/// Each helper has its own user, and reads the file itself. A running one remembers the file, so a wrong owner goes
+/// unnoticed until the next upgrade stops all checks and alerts.
+public struct HelperAccess {
+  private let path = ClusterFile.standardPath
+  private let helpers: Set<HelperKind>
+
+  /// - Parameter nodes: the nodes that this host may be.
+  public init(_ configuration: ClusterConfiguration, on nodes: [ClusterConfiguration.NodeEntry]) {
+    helpers = Set(nodes.flatMap { configuration.helpers(on: $0.name) })
+  }
+
+  /// An error if the packaged units are in use, and a helper that has a job cannot read the file.
+  public func unreadableFile() async -> Problem? {
+    let users = helpers.subtracting([.root]).map(\.name).filter { canRead(path, as: $0) == false }.sorted()
+    guard !users.isEmpty, await usesPackagedUnits() else { return nil }
+    return problem("\(users.inWords) cannot read it")
+  }
+
+  /// An error if the root helper has a job, and would not obey the file.
+  public var untrustedFile: Problem? {
+    guard helpers.contains(.root), let cause = FileTrust().problem(with: path) else { return nil }
+    return problem("vipd-root would refuse it: \(cause)")
+  }
+
+  /// Otherwise, vipd starts as root, and its helpers read the file before they drop their privileges.
+  private func usesPackagedUnits() async -> Bool {
+    let result = await Programs.run("systemctl", ["show", "vipd.service", "--property=User"])
+    return result?.output.value(of: "User") == "vipd"
+  }
+
+  private func problem(_ seen: String) -> Problem {
+    Problem(
+      .clusterFile, .error, path, seen: seen,
+      why: "after the next restart or upgrade, health checks, hooks, and alerts would fail",
+      advice:
+        "`chown root /etc/vipd`, and \(ClusterFile.repair(path)); the group vipd must be able to enter the directory",
+      fix: [])
+  }
+}
+
+/// Whether the user can read the file. Nil if there is no such user, or if the doctor is not root. All of vipd's
+/// processes are in the group vipd.
+func canRead(_ path: String, as user: String) -> Bool? {
+  guard let account = Account(named: user) else { return nil }
+  let groups = account.groups + [groupNumber("vipd") ?? account.group]
+  let result = Mutex<Bool?>(nil)
+  // A separate thread takes on the user's identity for file access, so that the rest of the doctor stays root.
+  HostThread(named: "vipd-as-user") {
+    guard clinux_access_files_as(account.id, account.group, groups, groups.count) else { return }
+    result.withLock { $0 = SmallFile.head(path, limit: 1) != nil }
+  }?.join()
+  return result.withLock { $0 }
+}
