@@ -8,7 +8,7 @@ struct StatusCommand: AsyncParsableCommand {
     commandName: "status",
     abstract: "Show the state of each address, where it is, and what is wrong.",
     discussion: """
-      An address is held if a kernel has it, healthy if its checks pass there, and reachable if another node has just received \
+      An address is held if a kernel has it, passes its checks (state `healthy`) if they pass there, and is reachable if another node has just received \
       a response from it, which requires `verify` in the cluster file.
 
       Shows what this node knows. With --details, it also shows the elections, the trackers, and what the other nodes send. A Backup \
