@@ -17,9 +17,11 @@ struct LinkFindings: Sendable {
   func findings() async -> [Problem] {
     // If this host's firewall blocks outgoing advertisements, that one finding explains all losses from this node.
     let outgoingBlock = status.health.problems.first { $0.kind == .firewall }
+    // So does the status's finding that this host's IP packets are dropped.
+    let isCutOff = (status.summary?.problems ?? []).contains { $0.kind == .noIPContact && $0.fix.host == status.node }
     let otherLosses = links.filter { link in
-      let isNotSent = outgoingBlock != nil && link.from == status.node
-      return !isNotSent && !isDroppedHere(link)
+      let isExplained = (outgoingBlock != nil || isCutOff) && link.from == status.node
+      return !isExplained && !isDroppedHere(link)
     }
     var findings = combinedFindings(for: otherLosses)
     let senders = links.filter(isDroppedHere).map(\.from)

@@ -65,6 +65,7 @@ struct ChannelTests {
       try start(cluster, behind: Self.drop("meta l4proto { 112, udp }"))
       try await cluster.holder(is: "n1")
       try await waitForReports(cluster, by: ["ethernet"])
+      try await cluster.awaitStatus(on: "n2", saying: "no IP packets pass between n1 and the standbys n2 and n3")
       try cluster["n2"].require(Programs.beside("vipctl"), ["move", "n3"])
       try await cluster.holder(is: "n3")
     }
