@@ -45,12 +45,13 @@ struct ScriptFindings {
     // The root helper obeys only a cluster file that no other user can change.
     let fileProblem = script.user == nil ? nil : FileTrust().problem(with: context.file.path)
     guard let problem = ScriptValidation(script.command, user: script.user).problem ?? fileProblem else { return nil }
+    let path = problem == fileProblem ? context.file.path : script.command[0]
     return Problem(
       script.isTracker ? .tracker : .failedHook, .error, script.subject, seen: problem,
       why: script.isTracker
         ? "the tracker counts as failed. If that happens on all nodes, none may hold the address"
         : "this program does not run",
-      fix: ["namei -l \(script.command[0].shellWord)"])
+      fix: ["namei -l \(path.shellWord)"])
   }
 
   private func dependenceOnKeepalived(in script: Script) -> Problem? {
