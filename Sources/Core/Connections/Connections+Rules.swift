@@ -15,7 +15,7 @@ extension Connections {
     var rules = ConnectionRules(lease: lease)
     guard works else { return rules }
     if isSuspended, addressStates.isEmpty { return rules }
-    rules.isComplete = now - start >= Self.validity
+    rules.isComplete = now - start >= Renewals.validity
     addKeeping(to: &rules)
     addPredecessors(to: &rules)
     addForwarding(to: &rules)
@@ -26,20 +26,21 @@ extension Connections {
 
   /// Adds the addresses whose old connections this node serves, and the nearby ones among those connections.
   private func addKeeping(to rules: inout ConnectionRules) {
-    for (address, state) in addressStates where !state.isHolder || state.takeover == .asKeeper {
+    for (address, state) in addressStates where [.keeping, .installing(wasKeeping: true)].contains(state.phase) {
       rules.kept[address] = addressInterface(of: address)
     }
     // An address that is kept since `start` was resumed from the previous vipd. Which node serves its nearby
     // connections is not known until the members' lists have had time to arrive.
     let known = Set(rules.kept.keys.filter { address in rules.isComplete || addressStates[address]?.since != start })
     guard !known.isEmpty else { return }
-    rules.here = Set(own.keys.filter { connection in known.contains(connection.address) && isNearby(connection) })
+    rules.here = Set(
+      own.connections.filter { connection in known.contains(connection.address) && isNearby(connection) })
   }
 
   /// Forwards TCP segments that belong to no known connection to the previous holder of their address.
   private func addPredecessors(to rules: inout ConnectionRules) {
     for (address, predecessor) in predecessors {
-      if let node = predecessor.node, let role = members[node]?.addressRoles[address] {
+      if let node = predecessor.node, let role = members.byNode[node]?.addressRoles[address] {
         rules.predecessors[address] = role.nextHop
       } else {
         rules.predecessors[address] = predecessor.nextHop
@@ -51,12 +52,12 @@ extension Connections {
   /// Adds forwarding rules for the connections that members keep. An address has only one entry in `keepers`, so if
   /// several members keep it, the member with the most connections is used.
   private func addForwarding(to rules: inout ConnectionRules) {
-    let shortestListFirst = members.sorted { $0.value.connections.count < $1.value.connections.count }
+    let shortestListFirst = members.byNode.sorted { $0.value.connections.count < $1.value.connections.count }
     for (node, member) in shortestListFirst {
       var nextHops: [IPAddress: IPAddress] = [:]
       for address in member.addressRoles.keys { nextHops[address] = nextHop(to: address, on: node) }
       guard !nextHops.isEmpty else { continue }
-      for connection in member.connections where own[connection] == nil {
+      for connection in member.connections where !own.contains(connection) {
         guard let nextHop = nextHops[connection.address] else { continue }
         rules.keepers[connection.address] = nextHop
         if !canWait(connection, on: node) { rules.elsewhere[connection] = nextHop }
@@ -75,14 +76,14 @@ extension Connections {
   /// Whether a connection's forwarding rule can be added after the move. Adding thousands of rules would delay the
   /// move, and in the meantime all unknown segments are forwarded to the previous holder anyway.
   private func canWait(_ connection: ClientConnection, on node: String) -> Bool {
-    addressStates[connection.address]?.isInstalling == true && predecessors[connection.address]?.node == node
-      && !isNearby(connection)
+    guard case .installing = addressStates[connection.address]?.phase else { return false }
+    return predecessors[connection.address]?.node == node && !isNearby(connection)
   }
 
   /// The next hop for packets that are forwarded to a member; nil unless the member keeps connections to the address,
   /// or is about to.
   func nextHop(to address: IPAddress, on node: String) -> IPAddress? {
-    guard let role = members[node]?.addressRoles[address], isTracked(address) else { return nil }
+    guard let role = members.byNode[node]?.addressRoles[address], isTracked(address) else { return nil }
     let isKeeper = !role.isHolder || predecessors[address]?.node == node
     return isKeeper ? role.nextHop : nil
   }
@@ -125,7 +126,7 @@ extension Connections {
   public var ignored: Set<IPAddress> { Set(settings.addresses.keys.filter { !isTracked($0) }) }
 
   /// The key IDs with which the members' envelopes begin, for the kernel's filter; empty during a flood.
-  public var keyIDs: [UInt32] { floodEnd == nil ? Set(settings.memberLinks.flatMap(\.keyIDs)).sorted() : [] }
+  public var keyIDs: [UInt32] { members.floodEnd == nil ? Set(settings.memberLinks.flatMap(\.keyIDs)).sorted() : [] }
 
   /// A harmless packet for testing whether this host's firewall would block forwarded packets; nil if there is no
   /// member to send it to.
@@ -156,16 +157,17 @@ extension Connections {
   }
 
   public var summary: Summary {
-    let oldOfMembers = members.mapValues(\.oldConnectionCount).filter { _, count in count > 0 }
+    let oldOfMembers = members.byNode.mapValues(\.oldConnectionCount).filter { _, count in count > 0 }
     let neverKept = settings.addresses.filter { _, setting in setting.keeping == .never }
     return Summary(
-      open: own.count, old: oldConnections, oldOfMembers: oldOfMembers, abandoned: abandoned, resets: lost.resets,
+      open: own.connections.count, old: oldConnections, oldOfMembers: oldOfMembers, abandoned: abandoned,
+      resets: lost.resets,
       obstacle: obstacle, ignored: neverKept.keys.sorted())
   }
 
   private var oldConnections: [(key: ClientConnection, value: Instant)]? {
     if addressStates.values.allSatisfy(\.isHolder) { return nil }
-    return own.lazy
+    return own.firstSeen.lazy
       .filter { connection, _ in addressStates[connection.address]?.isHolder == false }
       .sorted { $0.value < $1.value }
   }

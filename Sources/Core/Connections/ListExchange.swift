@@ -40,7 +40,7 @@ struct ListExchange: Sendable {
   private static let minRequestInterval = Duration.milliseconds(500)
   /// The maximum time until this node requests a list again after a message was lost. The request is triggered by the
   /// first message that arrives after ``minRequestInterval``.
-  static let maxRepairTime = minRequestInterval + Connections.renewal
+  static let maxRepairTime = minRequestInterval + Renewals.interval
   /// The minimum time between sending two whole lists. They are expensive, and an attacker could replay a request.
   private static let minListInterval = Duration.milliseconds(100)
 
@@ -96,7 +96,7 @@ extension ListExchange {
     wantedStream = message.wantedStream
     incoming.sequence = message.sequence &+ 1
     // The list's validity counts from the time when the member's next message is due.
-    end = now + Connections.renewal + min(message.validity, Connections.restartValidity)
+    end = now + Renewals.interval + min(message.validity, Renewals.restartValidity)
     resets += wasResetAfterExpiry.filter(\.value).map { .reset($0.key) }
     wasResetAfterExpiry = [:]
     let abandoned = message.entries.flatMap { apply($0) }

@@ -1,10 +1,10 @@
 import NetworkTypes
-import Peers
 import Simulator
 import Testing
 import VRRP
 
 @testable import Connections
+@testable import Peers
 
 /// Three nodes exchange their lists in virtual time: what each keeps, forwards, and resets.
 struct ConnectionsTests {
@@ -30,7 +30,7 @@ struct ConnectionsTests {
       cluster.tell(1, .tracked(connection(port), isOpen: true))
       cluster.run(for: .milliseconds(60))
     }
-    var isKnown: Bool { cluster.nodes[0]?.members["1"]?.connections.contains(connection(4)) == true }
+    var isKnown: Bool { cluster.nodes[0]?.members.byNode["1"]?.connections.contains(connection(4)) == true }
     #expect(!isKnown)
     cluster.run(for: NodeObserver.resetPause - .milliseconds(120))
     #expect(isKnown)
@@ -201,7 +201,7 @@ struct ConnectionsTests {
       var forged = frame
       forged[forged.count - 2] ^= 1
       cluster.tell(1, .envelope(forged), .envelope(frame), .envelope(Array(frame.prefix(40))))
-      #expect(cluster.nodes[1]?.members["0"]?.connections == [connection(1)])
+      #expect(cluster.nodes[1]?.members.byNode["0"]?.connections == [connection(1)])
     }
   }
 
