@@ -15,7 +15,6 @@ struct AddressDiagnosis {
 
   let cluster: ClusterReports
   let election: ElectionState
-  /// Where the addresses are, according to ``AddressLocator``.
   let location: AddressLocation
 
   private var router: String { location.virtualRouter }
@@ -37,17 +36,25 @@ struct AddressDiagnosis {
 
   private func failedVerification(of holder: String) -> Problem? {
     guard var problem = location.outsideView?.problem(of: location, on: holder) else { return nil }
-    if problem.kind == .unreachable { problem.fix.advice = advice(forUnreachable: holder) }
-    guard let evidence = cluster.demotionEvidence(in: election),
-      case .withheld(let reason) = DemotionRule.verdict(on: evidence)
-    else { return problem }
-    problem.text += "; `failover` does not act, because \(reason.clause)"
-    // If no standby is known to be better, the advice to move the address could cause an outage.
-    let hasRunOutOfStandbys = evidence.isDemoted && standbyToResume == nil
-    if !evidence.hasOpenStandby || hasRunOutOfStandbys {
+    let withheld = withheldDemotion
+    if let withheld { problem.text += "; `failover` does not act, because \(withheld.reason)" }
+    if withheld?.hasBetterStandby == false {
+      // The advice to move the address could cause an outage.
       problem.fix.advice = "check the service and the firewall on all nodes"
+    } else if problem.kind == .unreachable {
+      problem.fix.advice = advice(forUnreachable: holder)
+    } else if problem.kind == .neverReached {
+      problem.fix.advice =
+        "if clients get answers, give `verify` their port in the cluster file, or let the nodes through the firewall"
     }
     return problem
+  }
+
+  private var withheldDemotion: (reason: String, hasBetterStandby: Bool)? {
+    guard let evidence = cluster.demotionEvidence(in: election) else { return nil }
+    guard case .withheld(let reason) = DemotionRule.verdict(on: evidence) else { return nil }
+    let hasRunOutOfStandbys = evidence.isDemoted && standbyToResume == nil
+    return (reason.clause, evidence.hasOpenStandby && !hasRunOutOfStandbys)
   }
 
   // MARK: Advice

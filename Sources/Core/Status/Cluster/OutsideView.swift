@@ -66,10 +66,7 @@ public struct OutsideView: Codable, Sendable, Hashable {
     location.addresses = affectedAddresses(among: location.addresses)
     let holderClause = location.checks == .passing ? "\(holder) holds it and its checks pass" : "\(holder) holds it"
     guard hasSucceeded else {
-      return location.problem(
-        .neverReached, .warning, "\(holderClause), but `verify` has never succeeded: \(sentence)",
-        advice:
-          "if clients get answers, give `verify` their port in the cluster file, or let the nodes through the firewall")
+      return location.problem(.neverReached, .warning, "\(holderClause), but `verify` has never succeeded: \(sentence)")
     }
     guard state == .unreachable else {
       let doubt = reachers.isEmpty ? sentence : "the other nodes disagree: \(sentence)"
