@@ -82,7 +82,7 @@ actor RunningNode {
     let reporter = Reporter(logger: setup.logger, events: events, history: setup.history)
     let worker = try AddressWorker(host: host, connections: setup.connections, logger: setup.logger)
     let driver = NodeDriver(node, loop: loop, host: host, worker: worker, reporter: reporter)
-    let verifications = Verifications(
+    let verifications = VerificationResults(
       on: setup.node.rawValue, reachedTargets: store.state.reachedTargets ?? [], history: setup.history, events: events,
       logger: setup.logger)
 
@@ -92,7 +92,7 @@ actor RunningNode {
     watchdog = setup.watchdog
     context = NodeContext(
       name: setup.node, cluster: cluster, driver: driver, reporter: reporter, store: store, connect: setup.connect)
-    trackers = TrackerSupervisor(context, verifications: verifications)
+    trackers = TrackerSupervisor(context, verifications: Verifications(reportingTo: verifications))
     labels = LabelSupervisor(context, trackers: trackers, refusals: restored?.problems ?? [])
     hooks = HookSupervisor(context, controlSocket: setup.controlSocket)
     alerts = Alerts(events: events, logger: setup.logger)
@@ -262,7 +262,7 @@ actor RunningNode {
   }
 
   private func saveReachedTargets() {
-    let targets = trackers.verifications.reachedTargets
+    let targets = trackers.verifications.results.reachedTargets
     context.store.update { $0.reachedTargets = targets.isEmpty ? nil : targets }
   }
 

@@ -17,7 +17,7 @@ struct SavedState: Codable, Sendable, Hashable {
   var meshServices: [MeshService]?
   var labels: SavedLabels?
   var hookRoles: SavedHookRoles?
-  /// See ``Verifications/reachedTargets``. They outlast a boot, or `failover` could not act after all nodes lost power.
+  /// The targets of `verify` that answered. They outlast a boot, or `failover` could not act after all nodes lost power.
   var reachedTargets: Set<String>?
 }
 

@@ -28,7 +28,7 @@ struct StatusInputs: Sendable {
   private let portFailure: HostNetworkFailure?
 
   private let trackers: [String: RunningTracker]
-  private let verifications: Verifications
+  private let verifications: VerificationResults
   private let hooks: [String: HookJob]
   private let alerts: Alerts
   private let services: ServiceFindings
@@ -57,7 +57,7 @@ struct StatusInputs: Sendable {
     portFailure = driver.envelopes.portFailure
 
     self.trackers = trackers.running
-    verifications = trackers.verifications
+    verifications = trackers.verifications.results
     self.hooks = hooks.jobs
     self.alerts = alerts
     self.services = services
@@ -77,7 +77,7 @@ struct StatusInputs: Sendable {
       faults: [absence].compactMap(\.self) + services.faults, warnings: warnings)
     let helpers = HelperResults(
       trackers: configuration.trackers.compactMap(state), hooks: hookStatuses,
-      reachability: verifications.results(at: now),
+      reachability: verifications.reachability(at: now),
       containers: services.containers)
     return StatusSnapshot(of: node, in: configuration, daemon: daemon, helpers: helpers, at: now, wallClock: .wallClock)
   }

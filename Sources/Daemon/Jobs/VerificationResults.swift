@@ -1,0 +1,104 @@
+import Configuration
+import HostTools
+import Logging
+import NetworkTypes
+import Status
+import Synchronization
+
+/// Keeps the results of `verify` for the status, and writes their changes to the log and the history.
+///
+/// They arrive on the helper link's thread, and never pass the VRRP thread. Only demotions depend on them.
+final class VerificationResults: Sendable {
+  private let node: String
+  private let history: History
+  private let events: EventBroadcaster
+  private let logger: Logger
+  private let state: Mutex<(byRouter: [String: Entry], reachedTargets: Set<String>)>
+
+  private struct Entry {
+    let verification: ClusterConfiguration.Verification
+    var attempts: AttemptLog
+    var outageSurvey: (result: OutageSurvey, time: Instant)?
+    var portSurvey: (result: PortSurvey, time: Instant)?
+
+    func reachability(at now: Instant) -> Reachability {
+      var reachability = attempts.reachability(at: now)
+      // If this node has a result of its own, it is a standby again, and only that result's outage survey counts.
+      if let last = outageSurvey, now - last.time < AttemptLog.maxAge, reachability.result == .unknown {
+        reachability.outageSurvey = last.result
+      }
+      if let last = portSurvey, now - last.time < PortSurvey.maxAge { reachability.portSurvey = last.result }
+      return reachability
+    }
+
+    /// Earlier attempts still count if only the nodes or `failover` have changed.
+    func attempts(validFor new: ClusterConfiguration.Verification) -> AttemptLog? {
+      new.check == verification.check && new.addresses == verification.addresses ? attempts : nil
+    }
+  }
+
+  /// - Parameter reachedTargets: what an earlier vipd has saved.
+  init(on node: String, reachedTargets: Set<String>, history: History, events: EventBroadcaster, logger: Logger) {
+    self.node = node
+    state = Mutex(([:], reachedTargets))
+    self.history = history
+    self.events = events
+    self.logger = logger
+  }
+
+  /// The `targetDigest` of each configured verification that has ever succeeded on this node.
+  var reachedTargets: Set<String> { state.withLock { $0.reachedTargets } }
+
+  /// Whether this node can reach each verified virtual router, by its name.
+  func reachability(at now: Instant) -> [String: Reachability] {
+    state.withLock { $0.byRouter }.mapValues { $0.reachability(at: now) }
+  }
+
+  /// Prepares for the results of these verifications, and forgets all others.
+  func expect(_ wanted: [String: ClusterConfiguration.Verification]) {
+    state.withLock { state in
+      state.byRouter = state.byRouter.filter { name, _ in wanted[name] != nil }
+      state.reachedTargets.formIntersection(wanted.values.map(\.targetDigest))
+      for (name, new) in wanted where state.byRouter[name]?.verification.digest != new.digest {
+        let empty = AttemptLog(wasReachedBeforeStart: state.reachedTargets.contains(new.targetDigest))
+        let attempts = state.byRouter[name]?.attempts(validFor: new) ?? empty
+        state.byRouter[name] = Entry(verification: new, attempts: attempts)
+      }
+    }
+  }
+
+  func record(_ survey: PortSurvey, for name: String) {
+    let previous = state.withLock { state in
+      let previous = state.byRouter[name]?.reachability(at: .now()).portSurvey
+      state.byRouter[name]?.portSurvey = (survey, .now())
+      return previous
+    }
+    if survey != previous { events.wakeListeners() }
+  }
+
+  func setOutageSurvey(_ survey: OutageSurvey?, for name: String) {
+    state.withLock { state in state.byRouter[name]?.outageSurvey = survey.map { ($0, .now()) } }
+    if survey != nil { events.wakeListeners() }
+  }
+
+  func record(_ result: Job.Result, target: String, for name: String) {
+    var result = result
+    if case .failed(let cause) = result {
+      result = .attempt(.impossible(cause), outageSurvey: nil, failedAddresses: nil)
+    }
+    guard case .attempt(let attempt, let survey, let failedAddresses) = result else { return }
+    let change = state.withLock { state in
+      if attempt == .answered { state.reachedTargets.insert(target) }
+      return state.byRouter[name]?.attempts.record(
+        attempt, outageSurvey: survey, failedAddresses: failedAddresses, at: .now(), wallClock: .wallClock)
+    }
+    guard let change else { return }
+    if let outage = change.endedOutage {
+      history.add(HistoryEntry(outage, of: name, seenFrom: node, endedAt: .wallClock))
+    }
+    let message = "\(name): \(change.reachability.sentence(from: node))"
+    let isOutage = change.reachability.isFailure && change.reachability.hasSucceeded
+    logger.log(level: isOutage ? .warning : .info, "\(message)")
+    events.publish(ControlEvent(kind: .address, message: message, virtualRouter: name))
+  }
+}
