@@ -10,26 +10,18 @@ import TextOutput
 /// by connecting again.
 ///
 /// The link has a thread of its own while there are jobs, so that the VRRP thread never parses what a helper sends.
-/// `HelperWatch` and `StallWatch` have the timing.
+/// `HelperWatch` has all the timing for a silent helper, and `StallWatch` for a silent job in a working helper.
 final class HelperLink: Sendable {
   /// Starts a helper, and returns the socket to it; nil if that failed.
   typealias Connect = @Sendable (HelperKind) -> CInt?
   typealias Channel = JobChannel<Job, Job.Result>
-
-  /// A health check never fails for a silence of its helper that is shorter than this.
-  private static let minCheckTimeout = Duration.seconds(3)
+  /// For a job that must report regularly. `onStall` is called on the link's thread, at each heartbeat of a stall.
+  typealias StallDetection = (watch: StallWatch, onStall: @Sendable () -> Void)
 
   private let kind: HelperKind
   private let connect: Connect
   private let logger: Logger
   private let state = Mutex(State())
-
-  /// The supervision of a job that must report regularly.
-  struct StallDetection {
-    var watch: StallWatch
-    /// Called on the link's thread, at each heartbeat while the job is stalled.
-    let onStall: @Sendable () -> Void
-  }
 
   private struct State {
     var jobs: [String: Entry] = [:]
@@ -47,25 +39,12 @@ final class HelperLink: Sendable {
     var timeout: Duration?
     var stallDetection: StallDetection?
 
-    /// The time without a heartbeat after which this job fails; nil unless a silent helper would hide a failure.
-    private var silenceToFail: Duration? {
+    /// The timeout, if a silent helper would hide a failure.
+    var activeTimeout: Duration? {
       switch message.content {
       case .tracker(_, wasUp: true, _), .verify, .verifyLabel: timeout
       default: nil
       }
-    }
-
-    /// The time without a heartbeat after which this job needs a new helper. For a check, that is a second before it would
-    /// fail, so that the service can still pass.
-    var silenceToReplace: Duration {
-      guard let silenceToFail else { return HelperWatch.maxSilence }
-      return min(silenceToFail - .seconds(1), HelperWatch.maxSilence)
-    }
-
-    func hasFailed(by watch: HelperWatch) -> Bool {
-      if let silenceToFail, watch.silence >= silenceToFail { return true }
-      // The outage's first second may have been shorter.
-      return !hasResult && watch.outage > HelperWatch.maxOutage + .seconds(1)
     }
   }
 
@@ -85,7 +64,6 @@ final class HelperLink: Sendable {
     state.withLock { state in
       state.serial += 1
       let message = JobMessage(id: id, serial: state.serial, content: job)
-      let timeout = timeout.map { max($0, Self.minCheckTimeout) }
       state.jobs[id] = Entry(message: message, report: report, timeout: timeout, stallDetection: stallDetection)
       state.channel.send(message)
     }
@@ -106,7 +84,6 @@ final class HelperLink: Sendable {
     }
   }
 
-  /// Ends the job with this ID.
   func end(_ id: String) {
     state.withLock { state in
       state.jobs[id] = nil
@@ -165,31 +142,27 @@ extension HelperLink {
 
   private func handleSilence(_ watch: inout HelperWatch) {
     let jobs = jobs
-    for job in jobs where job.hasFailed(by: watch) {
+    for job in jobs where watch.hasJobFailed(timeout: job.activeTimeout, hasResult: job.hasResult) {
       job.report(.failed("the process \(kind.name) does not answer (vipd's log says why)"))
     }
-    guard let limit = jobs.map(\.silenceToReplace).min() else { return disconnect(&watch) }
-    guard watch.mustReplace(limit: limit) else { return }
+    guard !jobs.isEmpty else { return disconnect(&watch) }
+    guard watch.mustReplace(shortestTimeout: jobs.compactMap(\.activeTimeout).min()) else { return }
     disconnect(&watch, because: "no answer for \(watch.silence.inWords)")
   }
 
   /// Counts a heartbeat against the jobs that must report regularly.
   private func handleStalls(_ watch: inout HelperWatch) {
-    updateStallWatches { $0.heartbeatArrived() }
+    updateJobs { $0.stallDetection?.watch.heartbeatArrived() }
     let detections = jobs.compactMap(\.stallDetection)
     for detection in detections where detection.watch.verdict == .stalled { detection.onStall() }
     guard detections.contains(where: { $0.watch.verdict == .needsNewHelper }) else { return }
-    updateStallWatches { $0.helperReplaced() }
+    updateJobs { $0.stallDetection?.watch.helperReplaced() }
     disconnect(&watch, because: "a health check has stopped running")
   }
 
-  private func updateStallWatches(_ update: (inout StallWatch) -> Void) {
+  private func updateJobs(_ update: (inout Entry) -> Void) {
     state.withLock { state in
-      for (id, entry) in state.jobs {
-        guard var detection = entry.stallDetection else { continue }
-        update(&detection.watch)
-        state.jobs[id]?.stallDetection = detection
-      }
+      for index in state.jobs.values.indices { update(&state.jobs.values[index]) }
     }
   }
 

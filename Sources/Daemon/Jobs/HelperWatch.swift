@@ -11,7 +11,9 @@ struct HelperWatch {
   /// After this time without a working helper, its jobs count as failed.
   static let maxOutage = Duration.seconds(10)
   /// A helper is replaced after this time without a heartbeat, unless a job needs that sooner.
-  static let maxSilence = Duration.seconds(5)
+  private static let maxSilence = Duration.seconds(5)
+  /// A health check never fails for a shorter silence of its helper.
+  private static let minCheckTimeout = Duration.seconds(3)
   private static let maxStartTime = Duration.seconds(9)
   /// A helper that always exits sooner than this does not work.
   private static let minWorkingTime = Duration.seconds(2)
@@ -39,12 +41,20 @@ struct HelperWatch {
 
   func mustStart(at now: Instant) -> Bool { phase == .absent && now >= lastStart + Self.heartbeatInterval }
 
-  /// - Parameter limit: the longest silence that the jobs allow a helper that has started.
-  func mustReplace(limit: Duration) -> Bool {
-    switch phase {
+  /// - Parameter hasResult: whether the present helper has reported a result of the job.
+  func hasJobFailed(timeout: Duration?, hasResult: Bool) -> Bool {
+    if let timeout, silence >= max(timeout, Self.minCheckTimeout) { return true }
+    // The outage's first interval may have been shorter.
+    return !hasResult && outage > Self.maxOutage + Self.heartbeatInterval
+  }
+
+  /// A helper is replaced one interval before a health check would fail, so that the service can still pass.
+  func mustReplace(shortestTimeout: Duration?) -> Bool {
+    let limit = shortestTimeout.map { max($0, Self.minCheckTimeout) - Self.heartbeatInterval } ?? Self.maxSilence
+    return switch phase {
     case .absent: false
     case .starting(let time): time >= Self.maxStartTime
-    case .running: silence >= limit
+    case .running: silence >= min(limit, Self.maxSilence)
     }
   }
 

@@ -13,9 +13,9 @@ struct HelperWatchTests {
     watch.started(at: begin)
     watch.heartbeatArrived(at: begin)
     watch.timerFired(at: begin + .seconds(60))
-    #expect(!watch.mustReplace(limit: .seconds(2)))
+    #expect(!watch.mustReplace(shortestTimeout: .seconds(3)))
     watch.timerFired(at: watch.deadline)
-    #expect(watch.mustReplace(limit: .seconds(2)))
+    #expect(watch.mustReplace(shortestTimeout: .seconds(3)))
   }
 
   @Test("A helper that exits after its first heartbeat is started once a second, and does not end the outage")
@@ -31,5 +31,16 @@ struct HelperWatchTests {
       watch.timerFired(at: watch.deadline)
     }
     #expect(watch.outage == .seconds(12))
+  }
+
+  @Test("A silent helper is replaced before its check fails", arguments: [(1, 2, 3), (4, 3, 4), (20, 5, 20)])
+  func timeouts(timeout: Int, replacedAfter: Int, failedAfter: Int) {
+    var watch = HelperWatch(at: begin)
+    watch.heartbeatArrived(at: begin)
+    for second in 1...failedAfter {
+      watch.timerFired(at: watch.deadline)
+      #expect(watch.mustReplace(shortestTimeout: .seconds(timeout)) == (second >= replacedAfter))
+      #expect(watch.hasJobFailed(timeout: .seconds(timeout), hasResult: true) == (second == failedAfter))
+    }
   }
 }
