@@ -1,5 +1,7 @@
 // Escapes text for use inside a URL.
 
+import NetworkTypes
+
 extension String {
   /// The text with each UTF-8 byte as `%XX`, except for the unreserved characters of RFC 3986 §2.3 and those in
   /// `allowed`.
@@ -13,8 +15,7 @@ extension String {
       if isASCIIAlphanumeric || plainSymbols.contains(character) {
         encoded.append(character)
       } else {
-        let digits = String(byte, radix: 16, uppercase: true)
-        encoded += digits.count == 1 ? "%0\(digits)" : "%\(digits)"
+        encoded += "%" + byte.hexadecimal.uppercased()
       }
     }
     return encoded

@@ -16,12 +16,5 @@ public struct MACAddress: Sendable, Hashable {
 }
 
 extension MACAddress: CustomStringConvertible {
-  public var description: String {
-    bytes.map(Self.twoHexDigits).joined(separator: ":")
-  }
-
-  private static func twoHexDigits(of byte: UInt8) -> String {
-    let digits = String(byte, radix: 16)
-    return byte < 0x10 ? "0" + digits : digits
-  }
+  public var description: String { bytes.map(\.hexadecimal).joined(separator: ":") }
 }

@@ -112,8 +112,7 @@ public enum ClusterFile {
     let offsetBasis: UInt64 = 0xcbf2_9ce4_8422_2325
     let prime: UInt64 = 0x100_0000_01b3
     let hash = bytes.reduce(offsetBasis) { hash, byte in (hash ^ UInt64(byte)) &* prime }
-    let digits = String(hash, radix: 16)
-    return String(repeating: "0", count: 16 - digits.count) + digits
+    return hash.hexadecimal
   }
 
   /// Reads, checks, and resolves the configuration; nil if `diagnostics` has errors afterwards.

@@ -3,6 +3,7 @@
 // A `Format` is a pair of functions: one reads a YAML value, and the other writes it. In `Format { … } write: { … }`,
 // the first closure reads. Formats are built from smaller ones, as in `.list(of: .integer(1...255))`.
 
+import NetworkTypes
 import TextOutput
 
 /// Reads and writes the values of one type. What it writes, it reads as the same value.
@@ -295,8 +296,7 @@ extension Unicode.Scalar {
     default:
       let isPrintableASCII = (0x20..<0x7f).contains(value)
       if isPrintableASCII { return String(self) }
-      let hex = String(value, radix: 16)
-      return "\\U" + String(repeating: "0", count: 8 - hex.count) + hex
+      return "\\U" + value.hexadecimal
     }
   }
 }

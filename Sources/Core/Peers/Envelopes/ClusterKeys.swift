@@ -1,6 +1,7 @@
 // The secret that all nodes of a cluster share, as in Corosync and Consul. Only a host that has it can talk to a node.
 
 import CLibssl
+import NetworkTypes
 
 /// A cluster's shared secret: 32 random bytes. `description` hides them.
 public struct ClusterKey: Sendable, Hashable, CustomStringConvertible {
@@ -84,7 +85,5 @@ public struct ClusterKeys: Sendable, Hashable {
 }
 
 extension [UInt8] {
-  fileprivate var hexadecimal: String {
-    map { byte in (byte < 16 ? "0" : "") + String(byte, radix: 16) }.joined()
-  }
+  fileprivate var hexadecimal: String { map(\.hexadecimal).joined() }
 }
