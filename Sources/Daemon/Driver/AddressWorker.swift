@@ -188,12 +188,6 @@ private struct HostKernel: AddressKernel {
   private(set) var hasChanged = false
   private(set) var sendFailures: [HostNetworkFailure] = []
 
-  init(host: any HostNetwork, connections: ConnectionWorker?, events: [Connections.Event]) {
-    self.host = host
-    self.connections = connections
-    self.events = events
-  }
-
   var now: Instant { .now() }
 
   /// Whether the firewall rules that keep connections must be changed before clients send to this host.

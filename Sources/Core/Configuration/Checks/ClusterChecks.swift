@@ -17,11 +17,6 @@ struct ClusterChecks {
   private let root: YAMLNode
   private var diagnostics = Diagnostics()
 
-  private init(cluster: ClusterConfiguration, root: YAMLNode) {
-    self.cluster = cluster
-    self.root = root
-  }
-
   /// All errors and warnings about `cluster`, which was read from `root` and is not resolved yet.
   ///
   /// - Parameter localOnly: this host's addresses that are only on `lo` or a dummy interface, with its name.

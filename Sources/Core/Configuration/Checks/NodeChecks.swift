@@ -9,11 +9,6 @@ struct NodeChecks {
   private let root: YAMLNode
   private var diagnostics = Diagnostics()
 
-  private init(cluster: ClusterConfiguration, root: YAMLNode) {
-    self.cluster = cluster
-    self.root = root
-  }
-
   /// The errors and warnings about the nodes. See ``ClusterChecks/diagnostics(in:root:localOnly:)`` for the parameters.
   static func diagnostics(in cluster: ClusterConfiguration, root: YAMLNode, localOnly: [IPAddress: String])
     -> Diagnostics

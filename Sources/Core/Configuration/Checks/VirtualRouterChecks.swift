@@ -14,12 +14,6 @@ struct VirtualRouterChecks {
   private let yaml: YAMLNode
   private var diagnostics = Diagnostics()
 
-  private init(cluster: ClusterConfiguration, router: ClusterConfiguration.VirtualRouterEntry, yaml: YAMLNode) {
-    self.cluster = cluster
-    self.router = router
-    self.yaml = yaml
-  }
-
   /// The errors and warnings about `router`, which was read from `yaml`.
   static func diagnostics(
     of router: ClusterConfiguration.VirtualRouterEntry, at yaml: YAMLNode, in cluster: ClusterConfiguration

@@ -41,14 +41,6 @@ extension ClusterConfiguration {
       case .process, .unit, .file, .interface, .docker, .swarm: false
       }
     }
-
-    /// Whether a change is noticed immediately. Otherwise the next check notices it.
-    public var reportsImmediately: Bool {
-      switch self {
-      case .process, .unit, .file, .interface: true
-      case .script, .http, .tcp, .docker, .swarm: false
-      }
-    }
   }
 
   /// Succeeds while enough matching processes run. Stopped ones (SIGSTOP) and zombies do not count.

@@ -20,8 +20,6 @@ public struct NodeConditions: Sendable {
   /// routers that use such a tracker get the same ``TakeoverGrace``, so that they stay on the same node.
   var takeoverScripts: [String: Duration] = [:]
 
-  init(name: String) { self.name = name }
-
   mutating func record(_ results: [String: TrackerResult]) { trackers.merge(results) { _, new in new } }
 
   /// Drops the results of all trackers except the named ones, so that a tracker that a later reload adds again does not

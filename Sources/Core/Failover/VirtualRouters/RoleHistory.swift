@@ -14,8 +14,6 @@ public struct RoleHistory: Sendable {
   /// When this node last left the addresses to another router; nil while it is the holder.
   public private(set) var yieldedAt: Instant?
 
-  init(since: Instant) { self.since = since }
-
   /// - Parameter hasSuccessor: whether this node knows of another holder after the transition.
   mutating func record(_ transition: Transition, hasSuccessor: Bool, at now: Instant) {
     since = now

@@ -8,21 +8,9 @@ public struct ListLink: Sendable, Hashable {
   public let node: String
   public let ownAddress: IPAddress
   public let interfaceIndex: Int
-  private let path: OutgoingEnvelope.Path
-  private let sealingKey: EnvelopeKey
-  private let openingKeys: [EnvelopeKey]
-
-  public init(
-    node: String, ownAddress: IPAddress, interfaceIndex: Int, path: OutgoingEnvelope.Path, sealingKey: EnvelopeKey,
-    openingKeys: [EnvelopeKey]
-  ) {
-    self.node = node
-    self.ownAddress = ownAddress
-    self.interfaceIndex = interfaceIndex
-    self.path = path
-    self.sealingKey = sealingKey
-    self.openingKeys = openingKeys
-  }
+  let path: OutgoingEnvelope.Path
+  let sealingKey: EnvelopeKey
+  let openingKeys: [EnvelopeKey]
 
   /// The member's first address.
   public var address: IPAddress { sealingKey.receiver }

@@ -11,13 +11,8 @@ struct TrackerConverter {
   private(set) var trackers: [Tracker] = []
   /// For each tracker, the line of keepalived.conf that first tracks it.
   private(set) var places: [TrackerName: KeepalivedPlace] = [:]
-  private let scripts: ScriptConverter
-  private let log: FindingLog
-
-  init(scripts: ScriptConverter, log: FindingLog) {
-    self.scripts = scripts
-    self.log = log
-  }
+  let scripts: ScriptConverter
+  let log: FindingLog
 
   /// Adds the trackers of a virtual router, and returns its references to them.
   mutating func addTrackers(of router: MatchedRouter) -> [ClusterConfiguration.TrackedBy] {

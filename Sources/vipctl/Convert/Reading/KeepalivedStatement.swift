@@ -54,14 +54,10 @@ extension KeepalivedFile {
 /// Builds the tree of statements from preprocessed lines.
 private struct TreeBuilder {
   /// The statements whose blocks are open, the innermost last.
-  private var open: [KeepalivedStatement] = []
+  var open: [KeepalivedStatement] = []
   /// The statements of the file, and those of each open block.
-  private var stack: [[KeepalivedStatement]] = [[]]
-  private let log: FindingLog
-
-  init(log: FindingLog) {
-    self.log = log
-  }
+  var stack: [[KeepalivedStatement]] = [[]]
+  let log: FindingLog
 
   mutating func read(_ line: KeepalivedLine) {
     // In a password, only double quotes mean something.

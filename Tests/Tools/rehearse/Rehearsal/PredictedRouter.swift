@@ -155,9 +155,13 @@ struct PredictedRouter: Sendable {
       case .node(.hostCrash), .node(.stop): isRepair ? router.trackers.map(\.tracker) : []
       case .node: []
       }
-    }.compactMap(configuration.tracker(named:)).map { tracker in
+    }.compactMap(configuration.tracker(named:)).map { tracker -> (Duration, Duration) in
       let least = tracker.interval * ((isRepair ? tracker.rise : tracker.fall) - 1)
-      return (least, tracker.kind.reportsImmediately ? least : least + tracker.interval)
+      switch tracker.kind {
+      // These kinds notice a change immediately, and the others at their next check.
+      case .process, .unit, .file, .interface: return (least, least)
+      case .script, .http, .tcp, .docker, .swarm: return (least, least + tracker.interval)
+      }
     }
     guard let least = times.map(\.0).min(), let most = times.map(\.1).max() else { return nil }
     return least...most
